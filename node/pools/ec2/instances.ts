@@ -23,6 +23,7 @@ interface Owner {
   readonly clusterId: string;
   readonly pool: string;
   readonly options: Ec2Options;
+  readonly settings: { readonly startTimeoutMs: number };
 }
 
 /** The instances of one pool, which are recognised by their tags. */
@@ -88,7 +89,7 @@ export class Instances {
   }
 
   #launch(request: MachineRequest, { type, subnet }: Placement): Ec2Parameters {
-    const { options } = this.#owner;
+    const { options, settings } = this.#owner;
     const { launchTemplate, securityGroups = [], spot = false } = options;
     const templateField = /^lt-[0-9a-f]{8,17}$/.test(launchTemplate ?? '') ? 'LaunchTemplateId' : 'LaunchTemplateName';
     const tags = Object.entries({ Name: request.name, ...options.tags, ...this.#tags, [MACHINE_TAG]: request.name });
@@ -110,7 +111,7 @@ export class Instances {
       'MetadataOptions.HttpEndpoint': 'enabled',
       'MetadataOptions.HttpTokens': 'required',
       InstanceInitiatedShutdownBehavior: 'terminate',
-      UserData: Buffer.from(userData(request, options)).toString('base64'),
+      UserData: Buffer.from(userData(request, options, settings.startTimeoutMs)).toString('base64'),
       ...numbered('TagSpecification', ['instance', 'volume'], (resource) => ({
         '.ResourceType': resource,
         ...numbered('.Tag', tags, ([key, value]) => ({ '.Key': key, '.Value': value })),

@@ -8,24 +8,32 @@ const USER_DATA_BYTES = 16 * 1024;
 
 /**
  * Runs the set-up and the worker, and then powers off, which terminates the instance. Both run in a subshell, so that
- * no syntax error, `exit`, `exec` or `trap` of the set-up can prevent that.
+ * no syntax error, `exit`, `exec` or `trap` of the set-up can prevent that. A watchdog ends a set-up that hangs, since
+ * the cluster may be gone.
  */
-export function userData(request: MachineRequest, { setup, program = ['quorate'] }: Ec2Options): string {
+export function userData(
+  request: MachineRequest,
+  { setup = '', program = ['quorate'] }: Ec2Options,
+  startTimeoutMs: number,
+): string {
   // Also without `spot`, because a launch template may ask for a spot instance.
   const workerArguments = [...request.workerArguments, '--spot', 'aws'];
   // Not in /tmp, which some images keep in memory.
   const worker = workerScript(
     { ...request, workerArguments },
-    { program, setup, dataFolder: '/var/lib/quorate-worker' },
+    { program, setup: `${setup}\nkill "$quorate_watchdog" 2>/dev/null || :`, dataFolder: '/var/lib/quorate-worker' },
   );
   const script = [
     '#!/bin/sh',
     "trap 'poweroff || poweroff -f' EXIT",
-    `trap 'kill "$!"; wait; exit' HUP INT TERM`,
+    `trap 'kill "$!"; wait "$!"; exit' HUP INT TERM`,
+    'trap exit ALRM',
     // cloud-init sets none.
     'export HOME="${HOME:-/root}"',
+    `(sleep ${Math.ceil(startTimeoutMs / 1000)} && kill -s ALRM $$) >/dev/null 2>&1 &`,
+    'quorate_watchdog=$!',
     `(eval ${quote(worker)}) &`,
-    'wait',
+    'wait "$!"',
     '',
   ].join('\n');
   const bytes = Buffer.byteLength(script);

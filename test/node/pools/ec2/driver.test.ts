@@ -56,7 +56,7 @@ async function setUp(options: Partial<Ec2Options> = {}) {
       {
         clusterId: 'c1',
         pool,
-        settings: {} as PoolSettings,
+        settings: { startTimeoutMs: 600_000 } as PoolSettings,
         options: ec2Options.parse({ ...OPTIONS, ...options }),
         engine,
         secret: async (name) => secrets[name]!,

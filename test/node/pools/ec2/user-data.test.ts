@@ -9,18 +9,24 @@ const request = { name: 'm1', token: "it's-secret", workerArguments: ['--name', 
 const region = 'eu-west-1';
 
 /** The PATH has one folder, so the real `poweroff` cannot be found. */
-function boot(setup: string): string[] {
+function boot(setup: string, sleep = 'exit 1'): string[] {
   const folder = mkdtempSync(join(tmpdir(), 'user-data-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const script = (name: string, text: string): void => writeFileSync(join(folder, name), text, { mode: 0o700 });
   for (const name of ['mktemp', 'rm']) {
     symlinkSync(execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim(), join(folder, name));
   }
+  script('sleep', `#!/bin/sh\n${sleep}\n`);
   script('poweroff', '#!/bin/sh\necho off\n');
   script('quorate', '#!/bin/sh\nread -r token; echo "$token $*"; exit 3\n');
-  script('user-data', userData(request, { region, setup }));
+  script('user-data', userData(request, { region, setup }, 600_000));
   const env = { PATH: folder, TMPDIR: folder };
-  return spawnSync('/bin/sh', [join(folder, 'user-data')], { env, encoding: 'utf8' })
+  return spawnSync('/bin/sh', [join(folder, 'user-data')], {
+    env,
+    encoding: 'utf8',
+    timeout: 10_000,
+    killSignal: 'SIGKILL',
+  })
     .stdout.trim()
     .split('\n');
 }
@@ -38,7 +44,11 @@ describe('the user data of an instance', () => {
     expect(boot(setup)).toEqual(['off']);
   });
 
+  it('powers off if the set-up outlasts the start timeout', () => {
+    expect(boot('trap "" TERM; while kill -0 $$; do :; done; exit', '[ "$1" = 600 ]')).toEqual(['off']);
+  });
+
   it('is refused if EC2 would not accept its size', () => {
-    expect(() => userData({ ...request, ca: 'x'.repeat(16_384) }, { region })).toThrow('shorten setup or ca');
+    expect(() => userData({ ...request, ca: 'x'.repeat(16_384) }, { region }, 1)).toThrow('shorten setup or ca');
   });
 });
