@@ -18,7 +18,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   'node/blobs': BELOW_ALL,
   'node/runner': BELOW_ALL,
   'node/worker': WORKER_SIDE,
-  'node/pools': ['node/runner', ...BELOW_ALL],
+  'node/pools': ['node/worker', 'node/runner', ...BELOW_ALL],
   'node/server': ['node/pools', 'node/worker', ...WORKER_SIDE],
   'node/client': CLIENT_SIDE,
   'node/pipelines': CLIENT_SIDE,

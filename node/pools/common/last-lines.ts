@@ -1,3 +1,6 @@
+import { constants } from 'node:fs';
+import { open } from 'node:fs/promises';
+
 const LINES = 3;
 const LENGTH = 600;
 
@@ -13,4 +16,12 @@ export function lastLines(output: string): string {
     .join(' | ')
     .slice(-LENGTH)
     .toWellFormed();
+}
+
+/** Jobs can replace the file, so a link or a pipe is not read. @throws a system error */
+export async function lastLinesOfFile(path: string): Promise<string> {
+  await using file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  const position = Math.max(0, (await file.stat()).size - OUTPUT_END_BYTES);
+  const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(OUTPUT_END_BYTES), position });
+  return lastLines(buffer.toString('utf8', 0, bytesRead));
 }

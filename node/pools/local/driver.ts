@@ -2,6 +2,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { getCompileCacheDir } from 'node:module';
 import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+import { howShown, shownFolders } from '../../runner/isolation/sandbox/shown-folders.ts';
 import { identifyProcess } from '../../runner/processes/process-identity.ts';
 import { workerScript } from '../common/worker-script.ts';
 import { type Driver, type DriverContext, EngineError, type MachineRequest } from '../driver.ts';
@@ -22,6 +24,16 @@ process.once('exit', () => {
 export function openDriver({ engine, folder, settings }: DriverContext<object, LocalEngine>): Driver {
   const folders = new MachineFolders(folder);
   const program = engine.program ?? [process.execPath, '--disable-sigusr1', process.argv[1] ?? ''];
+
+  /** A worker hides only its own data folder from sandboxes, and not that of the member around it. */
+  function expectHiddenData(): void {
+    if (process.platform !== 'linux') return;
+    const shown = shownFolders({ user: 'node', dataDir: join(folder, 'machines'), added: [] });
+    if (howShown(shown, folder) !== 'itself' || settings.machine.declared?.isolation?.includes('sandbox') === false)
+      return;
+    const advice = 'move it, for example to /var/lib, or set machine.isolation without sandbox';
+    throw new EngineError('refused', `sandboxes would see the data folder of this member: ${advice}`);
+  }
 
   async function launch(request: MachineRequest, path: string, log: number): Promise<void> {
     const passed = Object.entries(process.env).filter(([name]) => PASSED_VARIABLES.test(name));
@@ -47,12 +59,14 @@ export function openDriver({ engine, folder, settings }: DriverContext<object, L
 
   return {
     isOnMember: true,
-    check() {
+    async check() {
+      expectHiddenData();
       const cpu = (settings.machine.total.cpuMilli / 1000) * settings.max;
       const sentence = `Its machines are processes on this member, which has ${availableParallelism()} processors`;
-      return Promise.resolve(`${sentence}; together they would offer up to ${cpu}.`);
+      return `${sentence}; together they would offer up to ${cpu}.`;
     },
     async start(request) {
+      expectHiddenData();
       await folders.create(request.name, (path, log) => launch(request, path, log)).catch(failAs('refused'));
       return { id: request.name };
     },

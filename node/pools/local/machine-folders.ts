@@ -1,4 +1,4 @@
-import { mkdir, open, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, open, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { sleep } from '../../../src/async/sleep.ts';
@@ -6,7 +6,8 @@ import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout
 import { readIfPresent } from '../../platform/fs/durable-file.ts';
 import { readRunnerFile } from '../../runner/folders/runner-file.ts';
 import { isAlive, type ProcessIdentity } from '../../runner/processes/process-identity.ts';
-import { lastLines, OUTPUT_END_BYTES } from '../common/last-lines.ts';
+import { removeFolder } from '../../worker/images/own-user-namespace.ts';
+import { lastLinesOfFile } from '../common/last-lines.ts';
 import type { EngineMachine } from '../driver.ts';
 
 const PROCESS_FILE = 'process.json';
@@ -51,7 +52,7 @@ export class MachineFolders {
         if (this.#creating.has(name)) return { id: name, name, state: 'pending' };
         const worker = await this.#workerOf(name);
         if (worker !== null && isAlive(worker)) return { id: name, name, state: 'running' };
-        const message = lastLines(await endOf(join(this.#root, name, LOG_FILE)));
+        const message = await lastLinesOfFile(join(this.#root, name, LOG_FILE)).catch(() => '');
         return { id: name, name, state: 'ended', ...(message !== '' && { message }) };
       }),
     );
@@ -64,7 +65,7 @@ export class MachineFolders {
     for (const data of await namesIn(path)) {
       await end(readRunnerFile(runnerLayout(runnerRoot(join(path, data))).lockFile), signal);
     }
-    await rm(path, { recursive: true, force: true, maxRetries: 3 });
+    await removeFolder(path);
   }
 
   async #workerOf(name: string): Promise<ProcessIdentity | null> {
@@ -102,16 +103,5 @@ async function namesIn(folder: string): Promise<readonly string[]> {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
     throw error;
-  }
-}
-
-async function endOf(path: string): Promise<string> {
-  try {
-    await using file = await open(path);
-    const position = Math.max(0, (await file.stat()).size - OUTPUT_END_BYTES);
-    const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(OUTPUT_END_BYTES), position });
-    return buffer.toString('utf8', 0, bytesRead);
-  } catch {
-    return '';
   }
 }

@@ -1,11 +1,10 @@
-import { constants } from 'node:fs';
-import { mkdir, open, rm } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { quote } from '../../../src/base/quote.ts';
 import { parseDuration } from '../../../src/base/units.ts';
 import type { SlurmOptions } from '../../../src/pools/drivers/slurm.ts';
-import { lastLines, OUTPUT_END_BYTES } from '../common/last-lines.ts';
+import { lastLines, lastLinesOfFile } from '../common/last-lines.ts';
 import { programEnvironment, type ProgramResult, runProgram } from '../common/run-program.ts';
 import { workerScript } from '../common/worker-script.ts';
 import { type Driver, type DriverContext, EngineError, type EngineMachine, type MachineRequest } from '../driver.ts';
@@ -133,7 +132,9 @@ class SlurmDriver implements Driver {
   async #withOutput(job: NamedMachine): Promise<EngineMachine> {
     const file = this.#outputFile(job.name);
     if (file === null) return job;
-    const output = await endOf(file).catch(() => `no output in ${file}; do the compute nodes have that folder?`);
+    const output = await lastLinesOfFile(file).catch(
+      () => `no output in ${file}; do the compute nodes have that folder?`,
+    );
     return output === '' ? job : { ...job, message: `${job.message}: ${output}` };
   }
 
@@ -183,13 +184,4 @@ function machineIn(line: string, prefix: string): NamedMachine | null {
     ...machine,
     message: `Slurm job ${id} is ${state}${reason === 'None' || reason === '' ? '' : ` (${reason})`}`,
   };
-}
-
-/** Jobs can write to the folder, so a link or a pipe in it is not read. */
-async function endOf(path: string): Promise<string> {
-  await using file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
-  const { size } = await file.stat();
-  const position = Math.max(0, size - OUTPUT_END_BYTES);
-  const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(OUTPUT_END_BYTES), position });
-  return lastLines(buffer.toString('utf8', 0, bytesRead));
 }

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { DriverContext } from '../../../../node/pools/driver.ts';
+import type { DriverContext, EngineMachine } from '../../../../node/pools/driver.ts';
 import { openDriver } from '../../../../node/pools/local/driver.ts';
 import type { LocalEngine } from '../../../../node/pools/local/engine.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
@@ -51,6 +51,32 @@ describe('the driver local', () => {
     expect(await read('starts')).toMatch(/^\d+\n$/);
     expect(await open().list(signal)).toEqual([]);
     await open().stop({ id: 'small-1', name: 'small-1' }, signal);
+  });
+
+  it('removes the read-only folders that a killed worker has left', async () => {
+    const { open, read } = await poolWithWorker('mkdir -p cache/a; chmod 500 cache; echo >../../made');
+    await open().start(request, signal);
+    await read('made');
+    await open().stop({ id: 'small-1', name: 'small-1' }, signal);
+    expect(await open().list(signal)).toEqual([]);
+  });
+
+  it('does not follow a link that has replaced the log', async () => {
+    const { open } = await poolWithWorker('echo private >../../key; ln -sf ../../key worker.log');
+    await open().start(request, signal);
+    const isEnded = ({ state }: EngineMachine): boolean => state === 'ended';
+    const ended = await waitUntil('the end', async () => (await open().list(signal)).find(isEnded) ?? null);
+    expect(ended.message).toBeUndefined();
+  });
+
+  it.runIf(process.platform === 'linux')('offers no sandboxes that would see the data of the member', async () => {
+    const check = async (declared: object) => {
+      const context = { engine: {}, folder: '/usr/lib', settings: { machine: { total: {}, declared } } };
+      return openDriver(context as DriverContext<object, LocalEngine>).check(request, signal);
+    };
+    await expect(check({})).rejects.toThrow('sandboxes would see');
+    await expect(check({ isolation: ['sandbox'] })).rejects.toThrow('sandboxes would see');
+    await expect(check({ isolation: ['process'] })).resolves.toContain('processes on this member');
   });
 
   it('lists a worker that has ended with its last words', async () => {
