@@ -51,7 +51,9 @@ export function whyInfeasible(
     const isolation = ISOLATIONS.find((offered) => isolationLabel(offered) === constraint.label);
     if (isolation !== undefined) {
       const field = isolation === 'image' ? 'image' : 'isolation';
-      return { message: `${none} offers the isolation "${isolation}"`, field };
+      const message = `${none} offers the isolation "${isolation}"`;
+      const remedy = pools.length === 0 ? '' : '; an administrator can add it to machine.isolation of a pool';
+      return { message: message + remedy, field };
     }
     return { message: `${none} meets ${formatConstraint(constraint)}`, field: `constraints[${i}]` };
   }

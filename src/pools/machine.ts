@@ -43,11 +43,15 @@ export interface Machine {
   readonly lacks?: string;
   /** The attempts that have ended on it. Absent: none. */
   readonly attempts?: number;
+  /** One of them has run to an exit code, so the machine was able to run jobs. */
+  readonly hasWorked?: true;
   /** When the last of them ended. Without jobs it is idle since then, or else since `joinedAt`. */
   readonly lastEndedAt?: Timestamp;
 }
 
 export const MACHINE_NAME = /^[a-z][a-z0-9-]{0,61}[a-z0-9]$/;
+
+export const MACHINE_TOKEN_PREFIX = 'qm_';
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz234567';
 

@@ -24,6 +24,8 @@ export interface Pool {
   readonly manager: { readonly node: NodeId; readonly epoch: number } | null;
   /** Why no machine is requested at present. Null once a machine has proved that the pool works. */
   readonly problem: PoolProblem | null;
+  /** How its machines differ from its settings, while that keeps a job waiting. Other jobs can still use the pool. */
+  readonly mismatch?: string;
   /** The recent time from a request to the first session of its worker. Null: no machine has joined yet. */
   readonly startMs: number | null;
   /** The time of all its machines that were forgotten. Absent: 0. */

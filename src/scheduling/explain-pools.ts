@@ -56,6 +56,9 @@ export function explainPools(
       if (obstacle?.kind === 'mismatch') return { name, outlook: 'unsuitable', reason: obstacle.message };
       const machines = machinesOf.get(name) ?? [];
       const outlook = queue === 'holds' || decided?.kind === 'held' ? 'held' : outlookOf(pool, machines, decided, now);
+      // Only the manager remembers machines that have ended. If they suited this job, it would have requested one.
+      if (outlook === 'open' && machines.length === 0 && pool.mismatch !== undefined)
+        return { name, outlook: 'unsuitable', reason: pool.mismatch };
       return { name, outlook, ...startingOf(machines), ...(problem !== null && { problem }) };
     });
 }

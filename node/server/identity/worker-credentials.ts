@@ -3,6 +3,7 @@ import { parseWorkerCredential, workerIdOf } from '../../../src/access/worker-cr
 import type { AdmittedWorker } from '../../../src/api/endpoints/workers.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
+import { MACHINE_TOKEN_PREFIX } from '../../../src/pools/machine.ts';
 import { termsOf } from '../../../src/state/cluster/machines.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -83,7 +84,8 @@ export class WorkerCredentials {
       throwIfRefused(await this.#replica.propose(SYSTEM, [{ kind: 'admitMachine', machine, hash, name }]));
       return this.#admitted(hash);
     }
-    if (bearer?.startsWith('qm_')) throw new Rejection('unauthenticated', 'the token is not known to this cluster');
+    if (bearer?.startsWith(MACHINE_TOKEN_PREFIX))
+      throw new Rejection('unauthenticated', 'the token is not known to this cluster');
     const shown = parseToken(bearer ?? '');
     if (shown === null) {
       throw new Rejection(

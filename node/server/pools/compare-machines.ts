@@ -174,8 +174,9 @@ function unaskedEnd(input: Comparison, { machine, notes }: WatchedMachine): read
 }
 
 /** Whether an end at this time is a failure, and neither a later reclaim nor what the settings ask for. */
-function isEarly({ pool }: Comparison, { joinedAt, attempts = 0 }: Machine, endedAt: Timestamp): boolean {
+function isEarly({ pool }: Comparison, { joinedAt, hasWorked, attempts = 0 }: Machine, endedAt: Timestamp): boolean {
   if (joinedAt === undefined) return true;
+  if (hasWorked === true) return false;
   const { jobsPerMachine = Infinity, lifetimeMs = Infinity } = pool.settings;
   const plannedMs = lifetimeMs - 2 * DEADLINE_MARGIN_MS;
   return attempts < jobsPerMachine && endedAt - joinedAt < Math.min(MANAGER_TIMES.provenMs, plannedMs);

@@ -6,7 +6,7 @@ import { type Machine, machineName } from '../../../src/pools/machine.ts';
 import type { Pool, PoolProblem } from '../../../src/pools/pool.ts';
 import { isOn, machinesOf } from '../../../src/state/cluster/machines.ts';
 import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
-import type { RunnerRecord } from '../../../src/state/tables/records.ts';
+import type { RunnerRecord, WorkerCredentialRecord } from '../../../src/state/tables/records.ts';
 import type { MachineRequest } from '../../pools/driver.ts';
 import type { Replica } from '../replica/replica.ts';
 import { compareMachines, type Step, type WatchedMachine } from './compare-machines.ts';
@@ -67,11 +67,12 @@ export class PoolManager {
     const problem = hasNewSecrets ? null : this.#problemAfter(outcomes.failures, machines);
     const changes = [
       ...(problem === pool.problem ? [] : [{ kind: 'problem', problem } as const]),
+      ...this.#newMismatch(decision),
       ...this.#requests(outcomes.failures.length > 0 && problem !== pool.problem ? 0 : decision.request),
       ...outcomes.changes.filter((change) => this.#isNews(change)),
       ...steps.flatMap((step) => (step.kind === 'record' ? [step.change] : [])),
       ...removals,
-      ...decided(decision, steps),
+      ...decided(decision, steps).filter((change) => !this.#mayHaveWorker(change)),
     ].slice(0, MANAGER_LIMITS.commandsPerRound);
     this.#callEngine(records, steps, outcomes.changes, changes);
     if (changes.length > 0) await this.#await(() => this.#commit(changes));
@@ -143,6 +144,12 @@ export class PoolManager {
     return afterFailure(problem, failure, now);
   }
 
+  /** Only this member remembers the machines that have ended, so the others need its word. */
+  #newMismatch({ mismatch }: PoolDecision): readonly MachineChange[] {
+    const message = mismatch?.slice(0, MANAGER_LIMITS.messageLength).toWellFormed() ?? null;
+    return message === (this.#pool.mismatch ?? null) ? [] : [{ kind: 'mismatch', message }];
+  }
+
   #requests(wanted: number): readonly MachineChange[] {
     return Array.from({ length: Math.min(wanted, this.#calls.freeStarts) }, () => ({
       kind: 'request',
@@ -170,7 +177,7 @@ export class PoolManager {
       if (step.kind === 'startWorker') calls.startWorker(step.id, () => requestOf(step.name));
       if (step.kind !== 'start' || calls.freeStarts <= reserved) continue;
       const isChanging = [...answered, ...changes].some(
-        (change) => change.kind === 'problem' || change.name === step.name,
+        (change) => change.kind === 'problem' || ('name' in change && change.name === step.name),
       );
       if (!isChanging) calls.start(requestOf(step.name), 'repeated');
     }
@@ -182,12 +189,28 @@ export class PoolManager {
   /** An anonymous machine without a record can have a worker, which came with the shared token. */
   #runsJobs(id: string): boolean {
     if (this.#calls.traits.isAnonymous !== true) return false;
+    const { state, addresses = [] } = this.#calls.listing?.machines.find((entry) => entry.id === id) ?? {};
+    const isUnrecognisable = state === 'pending' && addresses.length === 0;
+    return this.#untiedWorkers().some(
+      ({ credential, isBusy }) => isBusy && (isUnrecognisable || isOn({ id, addresses }, credential)),
+    );
+  }
+
+  /** A machine seems unneeded when its own worker has taken the job before a list has shown its addresses. */
+  #mayHaveWorker(change: MachineChange): boolean {
+    const { listing, traits } = this.#calls;
+    if (change.kind !== 'stop' || (listing !== null && traits.isAnonymous !== true)) return false;
+    const { worker, addresses = [] } = this.#parts.replica.state.machines.get(change.name) ?? {};
+    return worker === undefined && addresses.length === 0 && this.#untiedWorkers().length > 0;
+  }
+
+  #untiedWorkers(): readonly { readonly credential: WorkerCredentialRecord; readonly isBusy: boolean }[] {
     const { workerCredentials, allocations } = this.#parts.replica.state;
-    const addresses = this.#calls.listing?.machines.find((entry) => entry.id === id)?.addresses ?? [];
-    return [...workerCredentials].some(([worker, credential]) => {
-      const allocation = allocations.get(worker);
-      const isBusy = allocation?.record.worker?.pool === this.#pool.name && allocation.jobs.size > 0;
-      return isBusy && isOn({ id, addresses }, credential);
+    return [...workerCredentials].flatMap(([worker, credential]) => {
+      const allocation = credential.machine === undefined ? allocations.get(worker) : undefined;
+      return allocation?.record.worker?.pool === this.#pool.name
+        ? [{ credential, isBusy: allocation.jobs.size > 0 }]
+        : [];
     });
   }
 

@@ -35,10 +35,11 @@ export function isSolved(
     return true;
   }
   return machines.some(({ machine, runner, notes }) => {
-    const { requestedAt, joinedAt, lostAt, lacks, attempts = 0 } = machine;
+    const { requestedAt, joinedAt, lostAt, lacks, hasWorked, attempts = 0 } = machine;
     if (requestedAt < failedAt || joinedAt === undefined) return false;
     if (problem.kind !== 'machine') return true;
     if (lostAt !== undefined || lacks !== undefined || notes.pauses !== undefined) return false;
-    return attempts >= jobsPerMachine || (runner !== undefined && now - joinedAt >= MANAGER_TIMES.provenMs);
+    if (hasWorked === true || attempts >= jobsPerMachine) return true;
+    return runner !== undefined && now - joinedAt >= MANAGER_TIMES.provenMs;
   });
 }

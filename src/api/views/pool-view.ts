@@ -26,6 +26,10 @@ const poolStatus = z.object({
       retryAt: time.describe('Until then it requests no machine.'),
     })
     .nullable(),
+  mismatch: z
+    .string()
+    .nullable()
+    .describe('How its machines differ from its settings, while that keeps a job waiting.'),
 });
 /** What an event says about a pool. */
 export type PoolStatusView = Wire<typeof poolStatus>;
@@ -88,9 +92,9 @@ function visibleOf(rights: Rights, projects: readonly string[]): string[] {
   ];
 }
 
-export function toPoolStatusView({ name, state, revision, manager, problem }: Pool): PoolStatusView {
+export function toPoolStatusView({ name, state, revision, manager, problem, mismatch }: Pool): PoolStatusView {
   const shown = problem && { ...problem, since: toTime(problem.since), retryAt: toTime(problem.retryAt) };
-  return { name, state, revision, manager: manager?.node ?? null, problem: shown };
+  return { name, state, revision, manager: manager?.node ?? null, problem: shown, mismatch: mismatch ?? null };
 }
 
 /** @param machines all that the pool has */

@@ -49,7 +49,8 @@ export type MachineChange =
   | { readonly kind: 'stop'; readonly name: string; readonly message?: string }
   /** Refused unless the machine is `requested` or `stopping`. A deleted pool goes with its last machine. */
   | { readonly kind: 'forget'; readonly name: string }
-  | { readonly kind: 'problem'; readonly problem: PoolProblem | null };
+  | { readonly kind: 'problem'; readonly problem: PoolProblem | null }
+  | { readonly kind: 'mismatch'; readonly message: string | null };
 
 /**
  * From the manager of a pool. If one change is refused, none is made, so changes that must not hold each other up belong
@@ -81,6 +82,7 @@ const CHANGES: ReadonlyMap<unknown, Check> = new Map(
     stop: shape({ name, message: optional(isString) }),
     forget: shape({ name }),
     problem: shape({ problem: orNull(isProblem) }),
+    mismatch: shape({ message: orNull(isString) }),
   } satisfies Record<MachineChange['kind'], Check>),
 );
 
@@ -109,20 +111,26 @@ function change(changes: ChangeSet, command: ChangeMachinesCommand): CommandResu
     return refuse('conflict', `${node} no longer manages the pool ${pool.name}`);
   const plan = planOf(state, pool, command, now.at);
   if ('code' in plan) return plan;
-  const last = command.changes.findLast((one) => one.kind === 'problem');
-  if (last !== undefined)
-    changes.put(state.pools, pool.name, { ...pool, problem: last.problem && copyOf(last.problem) });
+  const reported = command.changes.reduce(withReport, pool);
+  if (reported !== pool) changes.put(state.pools, pool.name, reported);
   for (const [key, after] of plan) carryOut(changes, state.machines.get(key), after);
   if (command.changes.some(({ kind }) => kind === 'bind')) tieEarlyWorkers(changes, pool.name, plan);
   removeIfDone(changes, pool.name);
   return DONE;
 }
 
+function withReport(pool: Pool, one: MachineChange): Pool {
+  if (one.kind === 'problem') return { ...pool, problem: one.problem && copyOf(one.problem) };
+  if (one.kind !== 'mismatch') return pool;
+  const { mismatch: _, ...rest } = pool;
+  return one.message === null ? rest : { ...rest, mismatch: cut(one.message) };
+}
+
 function planOf(state: ClusterState, pool: Pool, command: ChangeMachinesCommand, at: Timestamp): Plan | Refusal {
   const plan: Plan = new Map();
   let count = state.machines.size;
   for (const one of command.changes) {
-    if (one.kind === 'problem') continue;
+    if (one.kind === 'problem' || one.kind === 'mismatch') continue;
     const before = (plan.has(one.name) ? plan.get(one.name) : state.machines.get(one.name)) ?? null;
     if (before !== null && before.pool !== pool.name) return refuse('forbidden', `${one.name} belongs to another pool`);
     if (before === null && (one.kind !== 'request' || plan.has(one.name))) continue;
@@ -144,7 +152,7 @@ function requested(pool: Pool, machine: string, requestedBy: NodeId, at: Timesta
 function step(
   state: ClusterState,
   machine: Machine,
-  one: Exclude<MachineChange, { kind: 'problem' }>,
+  one: Exclude<MachineChange, { kind: 'problem' | 'mismatch' }>,
   at: Timestamp,
 ): Machine | null | Refusal {
   const enter = (next: Machine['state'], message?: string): Machine =>

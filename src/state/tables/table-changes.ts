@@ -81,7 +81,13 @@ export class TableChanges {
     const ended = after.past.at(-1);
     // A job that was handed back has no such attempt.
     if (machine === undefined || ended?.attempt !== before.current.attempt) return;
-    this.put(machines, name, { ...machine, attempts: (machine.attempts ?? 0) + 1, lastEndedAt: cluster?.clock ?? 0 });
+    const hasWorked = ended.exitCode !== null && ended.causedBy === undefined && ended.outcome !== 'lost';
+    this.put(machines, name, {
+      ...machine,
+      attempts: (machine.attempts ?? 0) + 1,
+      lastEndedAt: cluster?.clock ?? 0,
+      ...(hasWorked && { hasWorked }),
+    });
     const { startedAt, endedAt } = ended;
     const machineMs = shareOf(before.plan.demand, total) * (endedAt - (startedAt ?? endedAt));
     if (machineMs <= 0) return;

@@ -45,7 +45,7 @@ describe.each(releases)('a cluster of version $version', (release) => {
     const ofLevel2 = () => first.api.http.send('PUT', '/v1/cluster/settings', { body: '{"upgradeAfter":"1h"}' });
     await expectHeldBack(cluster(), release.level, LATEST_LEVEL, release.level < 2 ? [ofLevel2] : []);
     await replaceProgram(cluster(), second, QUORATE, COMPARE_OFTEN);
-    await replaceProgram(cluster(), third, QUORATE, COMPARE_OFTEN);
+    await replaceProgram(cluster(), third, QUORATE, [...COMPARE_OFTEN, '--engine', 'local']);
 
     await replaceProgram(cluster(), second, release.program, []);
     await load.progress();
@@ -62,6 +62,7 @@ describe.each(releases)('a cluster of version $version', (release) => {
     await writeFile(go, '');
     expect(await first.api.waitFinal(held.id)).toMatchObject({ state: 'failed', exitCode: 5, attempts: [{}] });
     await raiseLevel(cluster(), LATEST_LEVEL);
+    await expectEngineOf(third, first);
     await load.progress();
 
     const jobs = await load.end();
@@ -166,6 +167,16 @@ async function raiseLevel(cluster: TestCluster, level: number): Promise<void> {
   for (const { api } of cluster.nodes) {
     await waitUntil('every node to have the level', async () => (await read(api)).level === level || null);
   }
+}
+
+/** The member announces its engine without a restart, and another one forwards a dry run to it. */
+async function expectEngineOf(member: NodeProcess, asked: NodeProcess): Promise<void> {
+  const file = { driver: { kind: 'local' }, machine: { cpu: 0.1, memory: '64MiB' }, max: 1 };
+  const check = await waitUntil('the dry run of a pool', async () => {
+    const response = await asked.api.http.post('/v1/pools/one/check', file);
+    return response.status === 200 ? response.json() : null;
+  });
+  expect(check).toMatchObject({ member: await idOf(member) });
 }
 
 async function expectNote({ api }: NodeProcess): Promise<void> {

@@ -9,7 +9,7 @@ import { runQuorate } from '../../support/command-line/command-line.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const cluster = useCluster({ size: 1, flags: ['--no-runner'] });
+const cluster = useCluster({ size: 1, flags: ['--no-runner', '--engine', 'local'] });
 const api = () => cluster().node(0).api;
 
 async function startJob(script: string): Promise<string> {
@@ -57,6 +57,24 @@ describe('the process of a worker', () => {
     expect(existsSync(join(worker.dataDir, 'worker.json'))).toBe(false);
     expect(existsSync(runnerLayout(runnerRoot(worker.dataDir)).lockFile)).toBe(false);
     await api().cancel(other);
+  });
+
+  it('exits with 0 when its pool removes its machine', async () => {
+    // This worker takes the place of the pool's own, so that the engine cannot end it with a signal.
+    const token = Promise.withResolvers<string>();
+    const silent = await listen(
+      createHttpServer(({ headers }) => token.resolve(headers.authorization?.replace('Bearer ', '') ?? '')),
+    );
+    const { pools } = await cluster().client(cluster().node(0));
+    const machine = { cpu: 0.5, memory: '64MiB' };
+    await pools.set('one', { driver: { kind: 'local' }, machine, url: silent.url, min: 1, max: 1 });
+    const worker = await cluster().launchWorker({ urls: await cluster().urls(), token: await token.promise });
+    await waitUntil(
+      'the worker to be up',
+      () => readFileSync(join(worker.folder, 'worker.log'), 'utf8').includes('is up') || null,
+    );
+    await pools.delete('one');
+    expect(await worker.ended()).toBe(0);
   });
 
   it('leaves the cluster at the notice of a spot machine, and prints its id as JSON', async () => {

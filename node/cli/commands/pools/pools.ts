@@ -95,6 +95,7 @@ function describePool(view: PoolView): string {
       'problem',
       problem && `${problem.message} (${problem.kind}, since ${problem.since}, next try at ${problem.retryAt})`,
     ],
+    ['jobs wait because', view.mismatch],
   ]);
 }
 
@@ -111,7 +112,7 @@ function rowOf(view: PoolView): readonly string[] {
   const { name, state, settings, problem } = view;
   const { requested, starting, running, draining, stopping } = view.machines;
   const counts = [requested + starting, running, draining + stopping, settings.max].map(String);
-  const why = view.manager === null ? 'no manager' : (problem?.message ?? '');
+  const why = view.manager === null ? 'no manager' : (problem?.message ?? view.mismatch ?? '');
   return [name, state, settings.driver.engine ?? settings.driver.kind, sizeOf(view), ...counts, why];
 }
 

@@ -4,6 +4,7 @@ import { Registry } from 'prom-client';
 import { withTimeout } from '../../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
+import { MACHINE_TOKEN_PREFIX } from '../../../../src/pools/machine.ts';
 import { NodeWarnings } from '../../../platform/node-warnings.ts';
 import type { RunnerHost } from '../../attempts/runner-host.ts';
 import type { Control } from '../../control/control.ts';
@@ -32,7 +33,7 @@ import { openWorkerFolder, type WorkerFolder } from './worker-folder.ts';
 /** How long an ending worker waits until it has left. */
 const LEAVE_MS = 2_000;
 
-export type PlannedReason = LifetimeEnd | 'signal' | 'spotNotice';
+export type PlannedReason = LifetimeEnd | 'signal' | 'spotNotice' | 'removed';
 
 export interface WorkerProcessDependencies {
   readonly logger: Logger;
@@ -109,7 +110,15 @@ export async function runWorker(
   ending.abort();
   await announced;
   const parts = { joined, folder, host, logger };
-  if (end instanceof Error) return await fail(parts, end);
+  if (end instanceof Error) {
+    // A pool removes a machine by ending the credential of its idle worker.
+    const isOfPool = config.poolToken?.startsWith(MACHINE_TOKEN_PREFIX) === true;
+    const isRemoved =
+      isOfPool && end instanceof Rejection && end.code === 'unauthenticated' && assignments.count() === 0;
+    await endAfter(parts, end);
+    if (isRemoved) return 'removed';
+    throw end;
+  }
   logger.info({ reason: end }, 'the worker is ending');
   if (end !== 'signal' || config.onSignal === 'endJobs' || !(await canKeepJobs(parts))) await endAsPlanned(parts);
   return end;
@@ -209,11 +218,10 @@ async function leave({ joined, folder, logger }: Parts): Promise<void> {
 }
 
 /** Jobs that cannot be reported must not go on, because they may soon run elsewhere. */
-async function fail(parts: Parts, error: Error): Promise<never> {
+async function endAfter(parts: Parts, error: Error): Promise<void> {
   const { joined, host, folder } = parts;
   const isUnusable = error instanceof Rejection && (error.code === 'unauthenticated' || error.code === 'conflict');
   if (joined.session.current === null) await host.stop('killJobs');
   else await endAsPlanned(parts);
   if (isUnusable) await folder.forget();
-  throw error;
 }

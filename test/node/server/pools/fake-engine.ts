@@ -8,6 +8,7 @@ export interface Instance {
   readonly startedAt: number;
   state: EngineMachine['state'];
   message?: string;
+  addresses?: readonly string[];
   worker?: NodeId;
 }
 
@@ -61,11 +62,12 @@ export class FakeEngine {
         call('list', () =>
           own()
             .filter(({ startedAt }) => Date.now() - startedAt >= this.lagMs)
-            .map(({ id, name, state, message }) => ({
+            .map(({ id, name, state, message, addresses }) => ({
               id,
               name: isAnonymous ? null : name,
               state,
               ...(message && { message }),
+              ...(addresses && { addresses }),
             })),
         ),
       stop: ({ id }) =>

@@ -1,6 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { EngineError } from '../../../../node/pools/driver.ts';
 import { chooseManagers } from '../../../../node/server/leader/manager-choice.ts';
+import { toPoolStatusView } from '../../../../src/api/views/pool-view.ts';
+import { explainPools } from '../../../../src/scheduling/explain-pools.ts';
+import { submit } from '../../../src/builders.ts';
 import { randomRuns, SEED } from '../../../support/random-runs.ts';
 import type { EngineFault, FakeEngine } from './fake-engine.ts';
 import { A, B, PoolWorld } from './pool-world.ts';
@@ -90,6 +93,38 @@ describe('a pool that works', () => {
     await world.run(20_000);
     expect(world.machines).toMatchObject([{ id: 'i-1', message: 'no ssh yet' }]);
     expect(startWorker).toHaveBeenCalledTimes(2);
+  });
+});
+
+describe('a worker with the shared token that comes before its anonymous machine is listed', () => {
+  async function early(lagMs: number) {
+    const world = new PoolWorld();
+    world.bootMs = Infinity;
+    world.engine().traits = { isAnonymous: true };
+    const engine = world.setPool({ idleTime: '0s' });
+    engine.lagMs = lagMs;
+    world.submit(MINUTE);
+    await world.run(1000);
+    const instance = [...engine.instances][0]!;
+    world.joinWithSharedToken(instance, 'host');
+    return { world, engine, instance };
+  }
+
+  it('keeps the record of that machine', async () => {
+    const { world, instance } = await early(30_000);
+    await world.run(25_000);
+    Object.assign(instance, { state: 'running', addresses: ['host'] });
+    await world.run(10_000);
+    expect(world.machines).toMatchObject([{ state: 'running', worker: instance.worker }]);
+  });
+
+  it('keeps its job while an instance without a record has no addresses yet', async () => {
+    const { world, engine, instance } = await early(10_000);
+    const { manager } = world.pool();
+    const changes = [{ kind: 'stop', name: world.machines[0]!.name }] as const;
+    world.system({ kind: 'changeMachines', pool: 'ci', manager: manager!, changes });
+    await world.until(() => !engine.instances.has(instance), 2 * MINUTE);
+    expect(world.stoppedBusy).toEqual([]);
   });
 });
 
@@ -216,9 +251,10 @@ describe('an engine that fails', () => {
     expect(world.machines.map(({ message }) => message)).toContain(
       'not stopped yet: the engine did not answer within 60 s',
     );
+    const before = engine.created.length;
     world.submit();
     await vi.advanceTimersByTimeAsync(100);
-    expect(engine.created).toHaveLength(11);
+    expect(engine.created).toHaveLength(before + 1);
     engine.fault = () => null;
     await world.until(() => isEmpty(world), 2 * MINUTE);
   });
@@ -274,6 +310,45 @@ describe('machines that fail', () => {
     await world.run(20_000);
     expect(world.pool().problem).toMatchObject({ failures: 2, message: expect.stringMatching(/first minute$/) });
     await world.until(() => world.pool().problem === null, MINUTE);
+  });
+
+  it('ends that problem as soon as a later machine has finished a job', async () => {
+    const world = new PoolWorld();
+    world.setPool();
+    const job = world.submit();
+    await world.until(() => world.replica.job(job).state === 'assigned');
+    world.leave(world.machines[0]!.worker!);
+    await world.until(() => world.pool().problem !== null);
+    await world.until(() => world.waiting === 0);
+    await world.run(1000);
+    expect(world.pool().problem).toBeNull();
+  });
+
+  it('does not count the early end of one that has finished a job', async () => {
+    const world = new PoolWorld();
+    world.setPool();
+    world.submit();
+    await world.until(() => world.waiting === 0);
+    world.leave(world.machines[0]!.worker!);
+    await world.run(2000);
+    expect(world.pool().problem).toBeNull();
+  });
+
+  it('records why machines like the last one would not take a job, until the job is gone', async () => {
+    const world = new PoolWorld();
+    world.labels = { image: 'old' };
+    const engine = world.setPool();
+    const n = world.replica.index;
+    world.admin(submit(n, { spec: { constraints: ['image != old'] } }));
+    await world.until(() => engine.created.length > 0 && world.machines.length === 0);
+    const { id, plan } = world.replica.job(n);
+    const reason = 'its machines differ from its settings: they do not meet image != old';
+    expect(explainPools(world.state, plan, 'admits', Date.now())).toEqual([
+      { name: 'ci', outlook: 'unsuitable', reason },
+    ]);
+    expect(toPoolStatusView(world.pool()).mismatch).toBe(reason);
+    world.admin({ kind: 'cancel', job: id, mode: 'any' });
+    await world.until(() => world.pool().mismatch === undefined, 2000);
   });
 
   it('counts neither a later reclaim nor the end after jobsPerMachine', async () => {

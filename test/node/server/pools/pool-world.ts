@@ -8,13 +8,13 @@ import { machineRequest } from '../../../../node/server/pools/machine-request.ts
 import { PoolManagers } from '../../../../node/server/pools/pool-managers.ts';
 import { workerIdOf } from '../../../../src/access/worker-credential.ts';
 import { Fault } from '../../../../src/base/errors.ts';
-import type { NodeId } from '../../../../src/base/ids.ts';
+import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { takesJobs } from '../../../../src/matching/feasibility.ts';
 import type { Machine } from '../../../../src/pools/machine.ts';
 import type { Pool } from '../../../../src/pools/pool.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
-import { assign, ended, ending, I1, START, submit, TestReplica } from '../../../src/builders.ts';
+import { assign, createToken, ended, ending, I1, START, submit, TestReplica } from '../../../src/builders.ts';
 import { announceEngines, setPool } from '../../../src/machine-builders.ts';
 import { FakeEngine, type Instance } from './fake-engine.ts';
 
@@ -109,6 +109,14 @@ export class PoolWorld {
     const { jobsPerMachine: maxJobs } = pool.settings;
     const offer = { total, labels: { ...labels, ...this.labels }, ...(maxJobs && { maxJobs }) };
     this.system({ kind: 'registerWorker', runner, incarnation: I1, ...offer });
+  }
+
+  joinWithSharedToken(instance: Instance, address: string): void {
+    this.admin({ ...createToken('shared', []), workers: { pool: 'ci' } } as Command);
+    const hash = hashOf(instance.id).toString('hex');
+    this.system({ kind: 'admitWorker', token: 'shared' as TokenId, hash, name: 'worker', addresses: [address] });
+    instance.worker = workerIdOf(hash);
+    this.register(instance.worker);
   }
 
   failStart(n: number): void {

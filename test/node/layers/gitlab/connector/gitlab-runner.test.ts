@@ -25,6 +25,7 @@ import {
   register,
   TestReplica,
 } from '../../../../src/builders.ts';
+import { announceEngines, setPool } from '../../../../src/machine-builders.ts';
 import { GitlabServer, type ServedJob } from '../../../../support/gitlab-server.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
 
@@ -43,6 +44,7 @@ class Cluster {
   readonly replica = TestReplica.founded();
   readonly #sealer = new SecretSealer({ clusterKey: Buffer.alloc(32) });
   isCutOff = false;
+  barriers = 0;
   refusedBarriers = 0;
   /** How many proposals to store a job fail. */
   lostProposals = 0;
@@ -86,6 +88,7 @@ class Cluster {
           return replica.propose(principal, commands);
         },
         barrier: async () => {
+          this.barriers += 1;
           if (!this.isCutOff) return;
           this.refusedBarriers += 1;
           throw new Fault('noLeader', 'no quorum');
@@ -301,6 +304,31 @@ it('runs other jobs while one waits for artifacts', async () => {
   cluster.end(await cluster.begin(), ending());
   expect(await reported(other)).toMatchObject({ state: 'success' });
   expect(slow.end).toBeNull();
+});
+
+it('accepts as many jobs as the further machines of a pool hold, and none for a paused pool', async () => {
+  const gitlab = await GitlabServer.start();
+  const cluster = new Cluster(gitlab);
+  const { replica } = cluster;
+  replica.system({ kind: 'raiseLevel', level: 3 }, announceEngines(R1));
+  replica.local({ kind: 'drainRunner', runner: R1, mode: 'drain' }, setPool({ max: 1, jobsPerMachine: 1 }));
+  const taken = () => replica.state.gitlab.jobsOf('gitlab').length;
+  const settled = async (): Promise<number> => {
+    const { barriers } = cluster;
+    await waitUntil('further checks', () => (cluster.barriers > barriers + 5 ? true : null), { everyMs: 1 });
+    return taken();
+  };
+  gitlab.add(['true']);
+  replica.local({ kind: 'pausePool', name: 'ci', mode: 'pause' });
+  cluster.lead();
+  expect([await settled(), cluster.problem]).toEqual([0, null]);
+  replica.local({ kind: 'pausePool', name: 'ci', mode: 'resume' });
+  await waitUntil('a job', () => [...replica.state.queue.all()][0] ?? null, { everyMs: 1 });
+  await settled();
+  gitlab.add(['true']);
+  expect(await settled()).toBe(1);
+  replica.local(setPool({ max: 2, jobsPerMachine: 1 }));
+  await waitUntil('a second job', () => (taken() === 2 ? true : null), { everyMs: 1 });
 });
 
 it('requests no job while it cannot reach the other members', async () => {
