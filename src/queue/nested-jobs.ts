@@ -23,7 +23,7 @@ export class NestedJobs {
   }
 
   /** Nested jobs that are queued or wait for a permit of their group. If one of a run cannot borrow, none can. */
-  get pending(): ReadonlyMap<string, Pick<SortedRun<QueuedJob | WaitingJob>, 'values'>> {
+  get pending(): ReadonlyMap<string, Pick<SortedRun<QueuedJob | WaitingJob>, 'values' | 'size'>> {
     return this.#pending;
   }
 

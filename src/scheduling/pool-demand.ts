@@ -1,7 +1,6 @@
 import type { NodeId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 import type { QueuedJob } from '../jobs/job.ts';
-import { depthOf } from '../jobs/nesting.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { demandsOf } from '../matching/demands.ts';
 import { couldHold, maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
@@ -10,14 +9,18 @@ import { hasTimeFor, servesProject } from '../matching/worker.ts';
 import { times } from '../pools/decide.ts';
 import type { MachineInput, PoolInput, RunnerRoom, WaitingClass } from '../pools/decision.ts';
 import type { Machine } from '../pools/machine.ts';
-import { classKey, type JobClass, orderKey } from '../queue/lane.ts';
+import { classKey } from '../queue/lane.ts';
 import { addUse, useOfOne, withOneLess, withOneMore } from '../queue/use.ts';
 import { formatConstraint, matches, RUNNER_LABEL } from '../resources/constraint.ts';
+import { subtract } from '../resources/resources.ts';
+import { mayGrow } from '../state/admission/pool-room.ts';
 import { lendersAmong, lends } from '../state/placement/lending.ts';
 import type { RunnerRecord } from '../state/tables/records.ts';
 import { type Allocation, type ClusterState, settingsOf } from '../state/tables/state.ts';
 import { LimitsInRound } from './limits-in-round.ts';
+import { lendProcessors } from './loans.ts';
 import { PoolHistory } from './pool-history.ts';
+import { type QueuedGroup, queuedGroups } from './queued-groups.ts';
 
 /** The timeouts of this many jobs of a class are read. The later jobs are taken to be like the last of them. */
 const TIMED_JOBS = 256;
@@ -33,35 +36,49 @@ export function poolInputOf(state: ClusterState, now: Timestamp, history = new P
   history.observe(state, now);
   const pools = [...state.pools.values()];
   if (pools.length === 0) return { now, pools, machines: [], runners: [], waiting: [] };
-  const machines = [...state.machines.values()].map((machine) => inputOf(state, machine, now));
-  const inPools = new Set(machines.map(({ runner }) => runner?.id));
-  const runners = state.allocationList.filter(({ record }) => takesJobs(record) && !inPools.has(record.id)).map(roomOf);
+  // The leader is about to assign these jobs, so they count as running.
+  const borrowers = borrowersOf(state);
+  const byRunner = Map.groupBy(borrowers, ({ runner }) => runner);
+  const roomAt = (allocation: Allocation): Room => roomOf(allocation, byRunner.get(allocation.record.id) ?? []);
   const limits = new LimitsInRound(state);
-  const waiting = queuedGroups(state).map(({ first, size }): WaitingClass => {
-    const { plan } = first;
+  for (const { job } of borrowers) limits.count(job.plan, job.plan.demand, withOneMore);
+  const machines = [...state.machines.values()].map((machine) => inputOf(state, machine, roomAt, now));
+  const inPools = new Set(machines.map(({ runner }) => runner?.id));
+  const runners = state.allocationList.filter(({ record }) => takesJobs(record) && !inPools.has(record.id)).map(roomAt);
+  const usable = [...runners, ...machines.flatMap(({ runner }) => (runner?.condition === 'usable' ? [runner] : []))];
+  const waiting = new Map<string, WaitingClass>();
+  const sampled = timeoutsMatter(state) ? TIMED_JOBS : 1;
+  for (const group of queuedGroups(
+    state,
+    sampled,
+    borrowers.map(({ job }) => job),
+  )) {
+    const { plan, queuedAt } = group.first;
     const { suitable, mismatches } = choosePools(state, history, plan);
     const runsOn = (id: string): boolean => {
       const record = state.runners.get(id as NodeId);
       return record !== undefined && couldHold(record, plan) && hasTimeFor(record, plan, now);
     };
-    // Jobs that can run nowhere must not use up the limits of the others.
-    const canRun = suitable.length > 0 || state.allocationList.some(({ record }) => runsOn(record.id));
+    // Jobs that can run nowhere at present must not use up the limits of the others.
+    const canRun =
+      pools.some((pool) => suitable.includes(pool.name) && mayGrow(pool, now)) || usable.some(({ id }) => runsOn(id));
     const isPaused = settingsOf(state, plan.queue).state === 'paused';
-    const jobs = isPaused ? 0 : canRun ? admit(state, limits, first, size) : size;
+    const jobs = isPaused ? 0 : admit(state, canRun ? limits : new LimitsInRound(state), group);
     const pace = history.paceOf(plan);
     const key = waitingKeyOf(state, plan);
-    return {
+    const same = waiting.get(key);
+    waiting.set(key, {
       key,
       demand: plan.demand,
-      jobs,
-      since: first.queuedAt,
+      jobs: jobs + (same?.jobs ?? 0),
+      since: same?.since ?? queuedAt,
       pools: suitable,
       mismatches,
       runsOn,
       ...(pace && { pace }),
-    };
-  });
-  return { now, pools, machines, runners, waiting };
+    });
+  }
+  return { now, pools, machines, runners, waiting: [...waiting.values()] };
 }
 
 /** The key of a queued job in `Decision.waiting`. It may be missing there for a job far back in its class. */
@@ -73,49 +90,46 @@ function timeoutsMatter({ pools, runnerIndex }: ClusterState): boolean {
   return runnerIndex.hasEnds || pools.values().some(({ settings }) => settings.lifetimeMs !== undefined);
 }
 
-function roomOf({ record, free, jobs }: Allocation): RunnerRoom {
-  // Loans make the free processors negative, which does not keep out jobs that need none.
-  const room = free.cpuMilli < 0 ? { ...free, cpuMilli: 0 } : free;
-  return { id: record.id, free: room, attemptsLeft: maxAttemptsOf(record) - jobs.size };
+interface Borrower {
+  readonly job: QueuedJob;
+  readonly runner: NodeId;
 }
 
-function inputOf({ allocations }: ClusterState, machine: Machine, now: Timestamp): MachineInput {
+function borrowersOf(state: ClusterState): Borrower[] {
+  return lendProcessors(state, { runners: state.allocationList, assigned: [], reserved: [] }).flatMap((loan) => {
+    const job = state.jobs.get(loan.job);
+    return job?.state === 'queued' ? [{ job, runner: loan.placement.runner }] : [];
+  });
+}
+
+type Room = RunnerRoom & { readonly jobs: number };
+
+function roomOf({ record, free, jobs: own }: Allocation, borrowers: readonly Borrower[]): Room {
+  const left = borrowers.reduce((rest, { job }) => subtract(rest, job.plan.demand), free);
+  // Loans make the free processors negative, which does not keep out jobs that need none.
+  const room = left.cpuMilli < 0 ? { ...left, cpuMilli: 0 } : left;
+  const jobs = own.size + borrowers.length;
+  return { id: record.id, free: room, attemptsLeft: maxAttemptsOf(record) - jobs, jobs };
+}
+
+function inputOf(
+  { allocations }: ClusterState,
+  machine: Machine,
+  roomAt: (allocation: Allocation) => Room,
+  now: Timestamp,
+): MachineInput {
   const allocation = machine.worker === undefined ? undefined : allocations.get(machine.worker);
   if (allocation === undefined) return machine;
-  const { record, jobs } = allocation;
+  const { record } = allocation;
   const idleSince = machine.lastEndedAt ?? machine.joinedAt ?? now;
   const isOwnDrain = record.state === 'draining' && record.worker?.drainedByPool === true;
   const isUsable = takesJobs(isOwnDrain ? { ...record, state: 'ready' } : record);
   const condition = record.worker?.jobsLeft === 0 ? 'usedUp' : isUsable ? 'usable' : 'unusable';
-  return { ...machine, runner: { ...roomOf(allocation), jobs: jobs.size, idleSince, condition } };
-}
-
-interface Group {
-  readonly first: QueuedJob;
-  size: number;
-}
-
-/** The queued jobs by key, in the order in which they get what their limits allow. */
-function queuedGroups(state: ClusterState): Group[] {
-  const sampled = timeoutsMatter(state) ? TIMED_JOBS : 1;
-  const lanes = [...state.queue.queues.values()].flatMap((queue) => [...queue.lanes.values()]);
-  const groups = lanes.flatMap((lane) => [...lane.classes.values()].flatMap((one) => groupByTimeout(one, sampled)));
-  return groups.toSorted((a, b) => orderKey(a.first) - orderKey(b.first));
-}
-
-function groupByTimeout({ jobs }: JobClass, sampled: number): Group[] {
-  const groups = new Map<number | null, Group>();
-  const head = jobs.head(sampled);
-  for (const [at, job] of head.entries()) {
-    const group = groups.get(job.plan.timeoutMs) ?? { first: job, size: 0 };
-    group.size += at === head.length - 1 ? jobs.size - at : 1;
-    groups.set(job.plan.timeoutMs, group);
-  }
-  return [...groups.values()];
+  return { ...machine, runner: { ...roomAt(allocation), idleSince, condition } };
 }
 
 /** Counts as many of these equal jobs as their limits allow. @returns their number */
-function admit(state: ClusterState, limits: LimitsInRound, first: QueuedJob, size: number): number {
+function admit(state: ClusterState, limits: LimitsInRound, { first, depth, size }: QueuedGroup): number {
   const { plan } = first;
   const { demand } = plan;
   const one = useOfOne(demand);
@@ -128,7 +142,6 @@ function admit(state: ClusterState, limits: LimitsInRound, first: QueuedJob, siz
         extraMemoryBytes: one.extraMemoryBytes * jobs,
       }),
     );
-  const depth = depthOf(first);
   const lenders = depth > 0 && lends(state) ? lendersAmong(state, state.nested.lenders, depth) : [];
   // Lenders keep their memory.
   const loans = lenders.map((lender) => ({ owner: lender.plan, lent: { ...lender.plan.demand, memoryBytes: 0 } }));

@@ -5,7 +5,7 @@ import type { WaitingClass } from '../pools/decision.ts';
 import type { Machine } from '../pools/machine.ts';
 import { classKey } from '../queue/lane.ts';
 import type { RunnerRecord } from '../state/tables/records.ts';
-import type { Allocation, ClusterState } from '../state/tables/state.ts';
+import { type Allocation, type ClusterState, isLive } from '../state/tables/state.ts';
 
 /** The number of classes whose durations are kept. */
 const PACED_CLASSES = 1024;
@@ -62,13 +62,14 @@ export class PoolHistory {
     this.#running = new Map();
     this.#runningByClass = new Map();
     for (const id of joined.flatMap(({ allocation }) => [...allocation.jobs])) {
-      const plan = jobs.get(id)?.plan;
-      if (plan === undefined) continue;
-      const seen = before.get(id) ?? { key: paceKey(plan), since: now };
+      const job = jobs.get(id);
+      if (job === undefined || !isLive(job)) continue;
+      const seen = before.get(id) ?? { key: paceKey(job.plan), since: job.current.assignedAt };
       this.#running.set(id, seen);
       this.#runningByClass.set(seen.key, (this.#runningByClass.get(seen.key) ?? 0) + 1);
     }
-    for (const [id, { key, since }] of before) if (!this.#running.has(id)) this.#noteDuration(key, now - since);
+    for (const [id, { key, since }] of before)
+      if (!this.#running.has(id)) this.#noteDuration(key, Math.max(0, now - since));
   }
 
   #noteDuration(key: string, durationMs: number): void {

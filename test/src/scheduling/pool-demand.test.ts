@@ -11,12 +11,29 @@ import type { Command } from '../../../src/state/proposal.ts';
 import { allocate } from '../../../src/state/tables/derived.ts';
 import type { RunnerRecord } from '../../../src/state/tables/records.ts';
 import { Chance } from '../../sim/support/chance.ts';
-import { amounts, I1, jobId, R1, setQueue, START, submit, TestReplica } from '../builders.ts';
+import {
+  amounts,
+  assign,
+  createGroup,
+  ended,
+  groupId,
+  I1,
+  jobId,
+  R1,
+  register,
+  registerHosted,
+  setProject,
+  setQueue,
+  START,
+  submit,
+  TestReplica,
+} from '../builders.ts';
 import { poolOf } from '../pools/decide-builders.ts';
 
 /** A pool whose machines declare one processor. */
 function withPool(settings: Partial<PoolSettings> = {}): TestReplica {
   const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: 3 });
   const machine = { total: amounts({ cpuMilli: 1000 }), labels: { zone: 'a' } };
   replica.state.pools.set('p', poolOf({ machine, ...settings }));
   return replica;
@@ -47,6 +64,11 @@ it.each<[string, Partial<PoolSettings>, Command[], number]>([
   ['a limit that two classes share', {}, [setQueue('default', { limits: { running: 5 } }), ...jobs(3), ...jobs(4, { project: 'b' }, 10)], 5],
   ['a limit, and jobs that fit nowhere', {}, [setQueue('default', { limits: { running: 2 } }), ...jobs(3, { resources: { cpu: 9 } }), ...jobs(4, {}, 10)], 2],
   ['dependencies', {}, [...jobs(1), ...jobs(3, { dependsOn: [{ job: jobId(1) }] }, 10)], 1],
+  ['the limit of a project above', {}, [setProject('a', { limits: { running: 3 } }), ...jobs(2, { project: 'a/x' }), ...jobs(4, { project: 'a/y' }, 10), ...jobs(1, {}, 20)], 4],
+  ['a limit on processors', {}, [setProject('a', { limits: { cpuMilli: 2500 } }), ...jobs(7, { project: 'a' })], 2],
+  ['a limit for each project', {}, [setQueue('default', { projectLimits: { running: 2 } }), ...jobs(3), ...jobs(3, { project: 'b' }, 10)], 4],
+  ['the permits of a group', {}, [createGroup(1, { maxRunning: 2 }), ...jobs(5, { group: groupId(1) })], 2],
+  ['a delay', {}, [...jobs(3, { notBefore: new Date(START + 60_000).toISOString() }), ...jobs(1, {}, 10)], 1],
   ['constraints', {}, [...jobs(2, { constraints: ['zone == b'] }), ...jobs(1, { constraints: ['pool == p'] }, 10)], 1],
   ['other projects', { projects: ['b'] }, [...jobs(2), ...jobs(1, { project: 'b' }, 10)], 1],
   ['timeouts', { lifetimeMs: 600_000 }, [...jobs(2, { timeout: '1h' }), ...jobs(3, { timeout: '1m' }, 10)], 3],
@@ -54,6 +76,110 @@ it.each<[string, Partial<PoolSettings>, Command[], number]>([
   const replica = withPool(settings);
   for (const command of commands) expect(replica.local(command)).toMatchObject([{ ok: true }]);
   expect(decideOn(replica)?.request).toBe(expected);
+});
+
+function play(replica: TestReplica, ...commands: Command[]): void {
+  for (const command of commands) {
+    const isOfUser = command.kind === 'submit' || command.kind.startsWith('set');
+    expect(isOfUser ? replica.local(command) : replica.system(command)).toMatchObject([{ ok: true }]);
+  }
+}
+
+const M = 'm' as NodeId;
+
+/** The input with the runner M as a machine. The record is only there for this call, as it has no real worker. */
+function inputWithMachine({ state }: TestReplica, ms = 0, history?: PoolHistory) {
+  state.machines.set(M, {
+    name: M,
+    pool: 'p',
+    revision: 1,
+    state: 'running',
+    requestedBy: R1,
+    worker: M,
+    requestedAt: START,
+    changedAt: START,
+  });
+  const input = poolInputOf(state, START + ms, history);
+  state.machines.clear();
+  return input;
+}
+
+const ONE_CPU = amounts({ cpuMilli: 1000 });
+const IN_POOL = { constraints: ['zone == a'] };
+const NESTED = { awaitedBy: jobId(1) };
+const oneAtATime = setQueue('default', { limits: { running: 1 } });
+const parent = [register(R1, I1, ONE_CPU), ...jobs(1), assign(1, 1)];
+
+// prettier-ignore
+it.each<[string, Command[], number]>([
+  ['a child that can borrow', [...parent, ...jobs(1, NESTED, 10)], 0],
+  ['more children than can borrow', [...parent, ...jobs(3, NESTED, 10), ...jobs(1, {}, 20)], 3],
+  ['a child that has borrowed', [...parent, ...jobs(3, NESTED, 10), { ...assign(10, 1), borrowsAt: 1 } as Command], 2],
+  ['a loan that uses up a limit', [oneAtATime, ...parent, ...jobs(1, NESTED, 10), ...jobs(1, { ...NESTED, ...IN_POOL }, 20)], 0],
+  ['children that get the place of their parent in a limit', [oneAtATime, ...parent, ...jobs(3, { ...NESTED, ...IN_POOL }, 10)], 1],
+  ['such a child after an equal job that is not nested', [oneAtATime, ...parent, ...jobs(1, IN_POOL, 10), ...jobs(1, { ...NESTED, ...IN_POOL }, 20)], 1],
+  ['such a child before equal jobs', [setQueue('default', { limits: { running: 2 } }), ...parent, ...jobs(1, { ...NESTED, ...IN_POOL }, 10), ...jobs(3, IN_POOL, 20)], 1],
+  ['jobs for a hosted runner', [oneAtATime, registerHosted(R1), ...jobs(3, { constraints: ['executor == fleet'] })], 0],
+  ['other jobs after those', [oneAtATime, registerHosted(R1), ...jobs(3, { constraints: ['executor == fleet'] }), ...jobs(2, {}, 10)], 1],
+])('counts loans and other runners: %s', (_, commands, expected) => {
+  const replica = withPool();
+  play(replica, ...commands);
+  expect(decideOn(replica)?.request).toBe(expected);
+});
+
+it('does not offer the free room that a loan takes to other jobs', () => {
+  const replica = withPool();
+  play(replica, register(R1, I1, amounts({ cpuMilli: 2000 })), ...jobs(1), assign(1, 1));
+  play(replica, ...jobs(1, { ...NESTED, resources: { cpu: 2 } }, 10), ...jobs(1, {}, 20));
+  expect(decideOn(replica)?.request).toBe(1);
+});
+
+it.each<[string, (replica: TestReplica) => void]>([
+  [
+    'a lost runner',
+    (replica) =>
+      play(replica, register(R1, I1, ONE_CPU, { zone: 'b' }), { kind: 'loseRunner', runner: R1, incarnation: I1 }),
+  ],
+  [
+    'a paused pool',
+    ({ state }) =>
+      state.pools.set(
+        'q',
+        poolOf({ machine: { total: ONE_CPU, labels: { zone: 'b' } } }, { name: 'q', state: 'paused' }),
+      ),
+  ],
+])('does not spend a limit on jobs that wait for %s', (_, add) => {
+  const replica = withPool();
+  add(replica);
+  play(replica, oneAtATime, ...jobs(1, { constraints: ['zone == b'] }), ...jobs(2, IN_POOL, 10));
+  expect(decideOn(replica)?.request).toBe(1);
+});
+
+it('starts a machine for a job that avoids the idle one', () => {
+  const replica = withPool();
+  play(
+    replica,
+    register(M, I1, amounts(), { 'runner.id': M }),
+    register(R1, I1, ONE_CPU),
+    ...jobs(1),
+    assign(1, 1),
+    ...jobs(1, {}, 10),
+  );
+  expect(decide(inputWithMachine(replica)).pools.get('p')?.request).toBe(0);
+  play(replica, ...jobs(1, { avoidRunners: [M] }, 20));
+  expect(decide(inputWithMachine(replica)).pools.get('p')).toMatchObject({ request: 1, mismatch: null });
+});
+
+it('measures durations from the assignment, also of jobs that began before its first round', () => {
+  const [replica, history] = [withPool(), new PoolHistory()];
+  const paceAt = (ms: number) => inputWithMachine(replica, ms, history).waiting[0]?.pace;
+  play(replica, register(M, I1, amounts({ cpuMilli: 8000 })));
+  play(replica, ...jobs(9), ...[1, 2, 3, 4, 5, 6].map((n) => assign(n, 1, M)));
+  expect(paceAt(50_000)).toBeUndefined();
+  play(replica, ...[1, 2, 3, 4].map((n) => ended(n, 1)));
+  expect(paceAt(60_000)).toBeUndefined();
+  play(replica, ended(5, 1));
+  expect(paceAt(60_000)).toEqual({ durationMs: 60_000, running: 1 });
 });
 
 it.each<[Partial<RunnerRecord>, string]>([
