@@ -1,11 +1,14 @@
 import { LIMITS } from '../base/limits.ts';
 import type { Timestamp } from '../base/time.ts';
-import { type Resources, ZERO } from '../resources/resources.ts';
+import { type Resources, subtract, ZERO } from '../resources/resources.ts';
 import type { MachineInput, Obstacle, PoolDecision, Removal } from './decision.ts';
+import { shareOf } from './machine-hours.ts';
 import type { Pool } from './pool.ts';
 import { spareAt } from './spare-at.ts';
 
 const MINUTE_MS = 60_000;
+/** Up to this load, in machines, `spareFactor` adds nothing: a few jobs start only the machines that they need. */
+const SMALL_LOAD = 2;
 
 /** The room on a runner, or on a machine that will have one, while waiting jobs are packed into it. */
 export interface Bin {
@@ -123,22 +126,32 @@ export class PoolPlan {
     return isIdle && this.#hasPassed(runner.idleSince + idleMs) ? 'it takes no jobs' : null;
   }
 
-  /** The machines that have work, and those that `min` and `spare` ask for. Plans those that are missing. */
+  /** The machines that have work, and those that `min`, `spare` and `spareFactor` ask for. Plans the missing ones. */
   #chooseKept(): ReadonlySet<Bin> {
     const { settings, state } = this.pool;
     const kept = new Set(this.bins.filter(({ isNeeded, machine }) => isNeeded || isWorking(machine)));
     // Idle machines that the waiting jobs cannot use must make way for new ones.
     if (state === 'deleting' || this.isCramped) return kept;
     if (settings.periods.length > 0) this.#hasPassed(this.#now - (this.#now % MINUTE_MS) + MINUTE_MS);
+    const least = Math.max(settings.min, this.#sizeFor(kept));
     let spare = spareAt(settings, this.#now);
     for (const bin of this.bins) {
       const isIdle = (bin.machine?.runner?.jobs ?? 0) === 0;
-      if (kept.has(bin) || !(kept.size < settings.min || (isIdle && spare > 0))) continue;
+      if (kept.has(bin) || !(kept.size < least || (isIdle && spare > 0))) continue;
       kept.add(bin);
       if (isIdle) spare -= 1;
     }
-    for (; (kept.size < settings.min || spare > 0) && this.obstacle() === null; spare -= 1) kept.add(this.grow());
+    for (; (kept.size < least || spare > 0) && this.obstacle() === null; spare -= 1) kept.add(this.grow());
     return kept;
+  }
+
+  /** The machines for the load of these bins and its spare room. Random load varies by about its square root. */
+  #sizeFor(bins: ReadonlySet<Bin>): number {
+    const { machine, spareFactor } = this.pool.settings;
+    let load = 0;
+    for (const { free, attemptsLeft } of bins)
+      load += attemptsLeft > 0 ? shareOf(subtract(machine.total, free), machine.total) : 1;
+    return load > SMALL_LOAD ? Math.ceil(load + spareFactor * Math.sqrt(load)) : 0;
   }
 
   #whySurplus({ state, runner, requestedAt }: MachineInput): string | null {

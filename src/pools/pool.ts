@@ -50,6 +50,8 @@ export interface PoolSettings {
   readonly spare: number;
   /** Other values of `spare` by time of day. The last period that matches applies. */
   readonly periods: readonly SparePeriod[];
+  /** Free room to keep, in machines: this times the square root of the load, which is in machines too. */
+  readonly spareFactor: number;
   readonly idleMs: number;
   /** The time from a request within which its machine must join. */
   readonly startTimeoutMs: number;

@@ -28,6 +28,7 @@ const DAY_MINUTES = 24 * 60;
 const LONGEST_MS = 365 * DAY_MINUTES * 60_000;
 /** A worker ends its jobs 20 s before its deadline. */
 const LIFETIME_MIN_MS = 60_000;
+const SPARE_FACTOR_MAX = 10;
 /** The labels that a worker gets from its pool, its isolations and its devices. */
 const SET_BY_WORKER = /^(?:pool$|runner\.id$|isolation\.|device\/)/;
 
@@ -132,7 +133,15 @@ export const poolFileSchema = z
       .max(LIMITS.poolPeriods)
       .default([])
       .describe('Other values of `spare` by time of day. The last that matches applies.'),
-    idleTime: duration(0).default('5m').describe('After which an idle machine is removed.'),
+    spareFactor: z
+      .number()
+      .min(0)
+      .max(SPARE_FACTOR_MAX)
+      .default(1.3)
+      .describe(
+        'While jobs fill more than two machines, free room is kept: this times the square root of their number.',
+      ),
+    idleTime: duration(0).optional().describe('After which an idle machine is removed. Default: 1m; with Slurm, 5m.'),
     startTimeout: duration(1000)
       .optional()
       .describe('Within which a requested machine must join. Default: 10m; with Slurm, 1d.'),
@@ -198,8 +207,9 @@ export function toPoolSettings(file: PoolFile): PoolSettings {
     maxStarting: file.maxStarting ?? defaultStarting(max),
     spare,
     periods: file.periods.map(toPeriod),
-    idleMs: parseDuration(file.idleTime),
+    spareFactor: file.spareFactor,
     // A job that leaves Slurm's queue loses its place in it.
+    idleMs: parseDuration(file.idleTime ?? (driver.kind === 'slurm' ? '5m' : '1m')),
     startTimeoutMs: parseDuration(file.startTimeout ?? (driver.kind === 'slurm' ? '1d' : '10m')),
     ...(lifetime !== undefined && { lifetimeMs: parseDuration(lifetime) }),
     ...(jobsPerMachine !== undefined && { jobsPerMachine }),
@@ -239,6 +249,7 @@ export function toPoolFile(settings: PoolSettings): PoolFile {
       to: timeOf(to),
       ...rest,
     })),
+    spareFactor: settings.spareFactor,
     idleTime: formatDuration(settings.idleMs),
     startTimeout: formatDuration(settings.startTimeoutMs),
     ...(lifetimeMs !== undefined && { lifetime: formatDuration(lifetimeMs) }),

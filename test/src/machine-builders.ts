@@ -2,7 +2,8 @@ import type { NodeId } from '../../src/base/ids.ts';
 import { checkPoolFile, toPoolSettings } from '../../src/pools/settings.ts';
 import type { Command } from '../../src/state/proposal.ts';
 
-export const POOL_FILE = { driver: { kind: 'local' }, machine: { cpu: 4, memory: '8GiB' }, max: 4 };
+/** Without spare room, so that tests can count machines. */
+export const POOL_FILE = { driver: { kind: 'local' }, machine: { cpu: 4, memory: '8GiB' }, max: 4, spareFactor: 0 };
 
 export function setPool(some: object = {}, name = 'ci'): Command {
   return { kind: 'setPool', name, settings: toPoolSettings(checkPoolFile({ ...POOL_FILE, ...some })) };

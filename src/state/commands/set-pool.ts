@@ -81,6 +81,7 @@ const hasFields = shape({
       spare: isCount,
     } satisfies ChecksOf<SparePeriod>),
   ),
+  spareFactor: isAmount,
   idleMs: isCount,
   startTimeoutMs: isPositive,
   lifetimeMs: optional(isPositive),

@@ -24,7 +24,7 @@ function measure(name: string, policy: Policy): Row {
 function sweepTaskscaler(groups: 'perSize' | 'shared', idleCounts: readonly number[]): Row[] {
   return IDLE_TIMES.flatMap((idleTime) =>
     idleCounts.flatMap((idleCount) =>
-      [0, 0.5].map((scaleFactor) =>
+      [0, 0.25, 0.5, 1].map((scaleFactor) =>
         measure(
           `idle ${idleTime} s, count ${idleCount}, factor ${scaleFactor}`,
           taskscaler({ groups, idleTime, idleCount, scaleFactor }),
@@ -34,9 +34,19 @@ function sweepTaskscaler(groups: 'perSize' | 'shared', idleCounts: readonly numb
   );
 }
 
-const own = IDLE_TIMES.flatMap((idle) =>
-  [0, 1, 2].map((spare) => measure(`idle ${idle} s, spare ${spare}`, pools(idle, spare))),
-);
+const own = [
+  measure('defaults', pools()),
+  ...IDLE_TIMES.flatMap((idle) =>
+    [0, 1, 2].flatMap((spare) =>
+      [0, 0.7, 1.3, 2.5].map((spareFactor) =>
+        measure(
+          `idle ${idle} s, spare ${spare}, factor ${spareFactor}`,
+          pools({ idleTime: `${idle}s`, spare, spareFactor }),
+        ),
+      ),
+    ),
+  ),
+];
 const rules = {
   'fixed fleet': [6, 10, 15, 20, 30].map((size) => measure(`${size} machines`, fixed(size))),
   'queue length': IDLE_TIMES.flatMap((idle) =>

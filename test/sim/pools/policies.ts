@@ -1,12 +1,19 @@
 import { decide } from '../../../src/pools/decide.ts';
+import { checkPoolFile, toPoolSettings } from '../../../src/pools/settings.ts';
 import { cpus, machineOf, poolOf, waitingOf } from '../../src/pools/decide-builders.ts';
 import { type Fleet, MAX_MACHINES, type Policy, type SimMachine } from './fleet.ts';
 import { MACHINE_CPUS, SIZES } from './load.ts';
 
-/** The real `decide`. A machine that it drains is idle, and is stopped in the same step. */
-export function pools(idle: number, spare: number): Policy {
+/** The real `decide` with these keys of a pool file, and the real defaults. A machine that it drains is idle, and is stopped in the same step. */
+export function pools(some: object = {}): Policy {
+  const file = {
+    driver: { kind: 'local' },
+    machine: { cpu: MACHINE_CPUS, memory: '1GiB' },
+    max: MAX_MACHINES,
+    ...some,
+  };
   const machine = { total: cpus(MACHINE_CPUS), labels: {} };
-  const pool = poolOf({ machine, max: MAX_MACHINES, maxStarting: MAX_MACHINES, idleMs: idle * 1000, spare });
+  const pool = poolOf({ ...toPoolSettings(checkPoolFile(file)), machine });
   return (fleet) => {
     const machines = fleet.machines.map(({ name, requestedAt, readyAt, free, jobs, idleSince }) =>
       machineOf(

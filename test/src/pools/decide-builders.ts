@@ -22,6 +22,7 @@ export function poolOf(settings: Partial<PoolSettings> = {}, fields: Partial<Poo
       max: 10,
       maxStarting: 10,
       spare: 0,
+      spareFactor: 0,
       periods: [],
       idleMs: 300_000,
       startTimeoutMs: 600_000,

@@ -29,6 +29,8 @@ describe('decide', () => {
   const starting = machineOf('new', { state: 'starting' });
   const draining = machineOf('old', { state: 'draining' });
   const short = { since: NOW, pace: { durationMs: 1000, running: 4 } };
+  const roomy = [poolOf({ spareFactor: 1 })];
+  const partlyFull = [1, 3, 3, 3, 3].map((jobs, n) => machineOf(`m${n}`, {}, { jobs }));
   const slow = [poolOf({}, { startMs: 60_000 })];
 
   // prettier-ignore
@@ -41,6 +43,14 @@ describe('decide', () => {
     ['removes what is not needed', { machines: [idle, busy, draining, starting] }, 'drain idle, stop old, stop new'],
     ['waits for the idle time', { now: 299_999, machines: [idle, starting] }, ''],
     ['keeps spare machines beside busy ones', { pools: [poolOf({ spare: 2 })], machines: [idle, busy] }, 'request 1'],
+    ['adds no spare room for a single job', { pools: roomy, waiting: [waitingOf(1, { demand: cpus(4) })] }, 'request 1'],
+    ['adds none up to a load of two machines', { pools: roomy, machines: [busy], waiting: [waitingOf(4)] }, 'request 1'],
+    ['adds room for the root of a larger load', { pools: roomy, machines: [busy], waiting: [waitingOf(12)] }, 'request 5'],
+    ['counts free room on busy machines as spare', { pools: roomy, machines: partlyFull }, 'request 1'],
+    ['counts a machine for one job as full', { pools: [poolOf({ spareFactor: 1, jobsPerMachine: 1 })], waiting: [waitingOf(4)] }, 'request 6'],
+    ['removes idle machines beyond that room', { pools: roomy, machines: [...partlyFull.slice(1), idle, machineOf('more')] }, 'drain more'],
+    ['does not add spare machines to that room', { pools: [poolOf({ spareFactor: 1, spare: 1 })], waiting: [waitingOf(16)] }, 'request 6'],
+    ['keeps no room without load', { pools: roomy, machines: [idle] }, 'drain idle'],
     ['counts busy machines for the minimum', { pools: [poolOf({ min: 2 })], machines: [idle, busy] }, ''],
     ['replaces outdated machines', { pools: [poolOf({ min: 1 }, { revision: 2 })], machines: [busy, starting] }, 'request 1, drain busy, stop new'],
     ['empties a deleted pool', { pools: [poolOf({ min: 1 }, { state: 'deleting' })], machines: [busy] }, 'drain busy'],
@@ -75,7 +85,13 @@ describe('decide on any input', () => {
   const few = fc.nat(4);
   const inputs = fc
     .record({
-      settings: fc.record({ min: few, max: fc.nat(8), spare: few, maxStarting: fc.integer({ min: 1, max: 9 }) }),
+      settings: fc.record({
+        min: few,
+        max: fc.nat(8),
+        spare: few,
+        spareFactor: few,
+        maxStarting: fc.integer({ min: 1, max: 9 }),
+      }),
       state: fc.constantFrom('active', 'active', 'paused', 'deleting'),
       machines: fc.array(fc.tuple(fc.constantFrom(...MACHINE_STATES), fc.constantFrom(1, 1, 0), few, fc.nat(NOW))),
       waiting: fc.array(fc.tuple(fc.nat(9), few), { maxLength: 3 }),

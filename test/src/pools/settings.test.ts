@@ -29,6 +29,7 @@ it.each([
     url: 'https://example.com/',
     periods: [{ days: ['fri', 'mon'], from: '8:30', to: '24:00', spare: 1 }],
     lifetime: '90m',
+    spareFactor: 0.5,
   });
   expect(settings.machine).toMatchObject({
     total: { cpuMilli: 500, memoryBytes: 2 ** 30, diskBytes: 2e9, custom: { seat: 2000, phone: 1000 } },
@@ -36,6 +37,11 @@ it.each([
   });
   expect(settings.periods).toEqual([{ days: [1, 5], from: 510, to: 0, timeZone: 'UTC', spare: 1 }]);
   expect(toPoolSettings(checkPoolFile(JSON.parse(JSON.stringify(toPoolFile(settings)))))).toEqual(settings);
+});
+
+it('keeps idle machines longer with Slurm, where new ones wait in a queue', () => {
+  expect(settingsOf({}).idleMs).toBe(60_000);
+  expect(settingsOf({ driver: { kind: 'slurm' } }).idleMs).toBe(300_000);
 });
 
 it('finds the secrets of a driver, but none in a template', () => {
@@ -53,6 +59,8 @@ it.each([
   [{ driver: { kind: 'k8s' } }, 'driver.kind: must be one of local, kubernetes'],
   [{ driver: { kind: 'ec2', region: 'eu-west-1' } }, 'driver.image: must be set'],
   [{ min: 5 }, 'min: must not be above max'],
+  [{ spareFactor: -1 }, 'spareFactor: '],
+  [{ spareFactor: 50 }, 'spareFactor: '],
   [{ idleTime: 300 }, 'idleTime: '],
   [{ machine: { cpu: 1, memory: 4 } }, 'machine.memory: must be from'],
   [{ machine: { cpu: 1, memory: 'much' } }, 'machine.memory: '],

@@ -84,6 +84,7 @@ function describePool(view: PoolView): string {
       'size',
       `${min} to ${max}, ${spare} spare${periods.length === 0 ? '' : ` outside ${formatCount(periods.length, 'period')}`}`,
     ],
+    ['spare factor', settings.spareFactor?.toString() ?? null],
     ['idle time', settings.idleTime ?? null],
     ['lifetime', settings.lifetime ?? null],
     ['replaced after', jobsPerMachine === undefined ? null : formatCount(jobsPerMachine, 'job')],
