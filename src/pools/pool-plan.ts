@@ -39,6 +39,8 @@ export class PoolPlan {
   /** How many more machines the maximum allows. */
   #vacancies: number;
   #decideAt = Infinity;
+  /** Whether the manager is repeating a request that the engine has not answered. */
+  #hasUnanswered = false;
 
   constructor(pool: Pool, machines: readonly MachineInput[], now: Timestamp) {
     this.pool = pool;
@@ -59,7 +61,8 @@ export class PoolPlan {
   obstacle(): Obstacle | null {
     const { name: pool, state, problem, settings } = this.pool;
     if (state !== 'active') return { pool, kind: 'paused' };
-    if (problem !== null && !this.#hasPassed(problem.retryAt)) return { pool, kind: 'backingOff', problem };
+    if (problem !== null && (!this.#hasPassed(problem.retryAt) || this.#hasUnanswered))
+      return { pool, kind: 'backingOff', problem };
     return this.#vacancies > 0 ? null : { pool, kind: 'atMax', max: settings.max };
   }
 
@@ -102,7 +105,9 @@ export class PoolPlan {
       this.bins.push({ plan: this, machine, runner: id, free, attemptsLeft, isNeeded: false });
     } else if (isStarting(machine) && !this.#hasPassed(requestedAt + this.pool.settings.startTimeoutMs)) {
       // An overdue machine is no capacity. The manager stops it, and counts that as a failure.
-      this.#addEmpty(machine);
+      // Nor is one that the engine may never have heard of: its jobs go to other pools.
+      if (machine.state === 'requested' && this.pool.problem?.kind === 'unreachable') this.#hasUnanswered = true;
+      else this.#addEmpty(machine);
     }
   }
 

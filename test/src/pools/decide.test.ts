@@ -73,6 +73,20 @@ describe('decide', () => {
     expect(actionsOf({ pools, waiting: [waitingOf(8, { pools: ['a', 'p'] })] }, 'a')).toBe(expected);
   });
 
+  it.each([
+    ['requested', NOW + 5, 'request 1'],
+    ['requested', NOW - 5, 'request 1'],
+    ['starting', NOW + 5, ''],
+  ] as const)('relies only on machines that an unreachable engine has accepted: %s, %i', (state, retryAt, expected) => {
+    const cheap = poolOf({}, { problem: { ...PROBLEM, kind: 'unreachable', retryAt } });
+    const input = {
+      pools: [poolOf({ cost: 2 }, { name: 'a' }), cheap],
+      machines: [machineOf('new', { state })],
+      waiting: [waitingOf(4, { pools: ['a', 'p'] })],
+    };
+    expect([actionsOf(input, 'a'), actionsOf(input, 'p')]).toEqual([expected, '']);
+  });
+
   it('says why no machine comes, and when to decide again', () => {
     const decision = decideOn({ pools: [poolOf({}, { problem: PROBLEM })], waiting: [waitingOf(3)] });
     expect(decision.waiting.get('k')).toMatchObject({ kind: 'blocked', obstacles: [{ problem: PROBLEM }] });
