@@ -11,7 +11,7 @@ import type { MachineInput, PoolInput, RunnerRoom, WaitingClass } from '../pools
 import type { Machine } from '../pools/machine.ts';
 import { classKey } from '../queue/lane.ts';
 import { addUse, useOfOne, withOneLess, withOneMore } from '../queue/use.ts';
-import { formatConstraint, matches, RUNNER_LABEL } from '../resources/constraint.ts';
+import { matches, RUNNER_LABEL } from '../resources/constraint.ts';
 import { subtract } from '../resources/resources.ts';
 import { mayGrow } from '../state/admission/pool-room.ts';
 import { lendersAmong, lends } from '../state/placement/lending.ts';
@@ -175,16 +175,23 @@ function choosePools(
   return { suitable, mismatches };
 }
 
-/** Why a new machine like this one would not take the job; null: it would. */
+/**
+ * Why a new machine like this one would not take the job; null: it would. Other projects can read the text, so it
+ * describes only the machine.
+ */
 function whyUnlike({ total, labels, worker, registeredAt }: RunnerRecord, plan: JobPlan): string | null {
   if (!servesProject({ worker }, plan.project)) return 'their token is not for all projects of the pool';
   const unmet = plan.constraints.find((one) => one.label !== RUNNER_LABEL && !matches(one, labels));
-  if (unmet !== undefined) return `they do not meet ${formatConstraint(unmet)}`;
+  if (unmet !== undefined) {
+    const { label } = unmet;
+    return Object.hasOwn(labels, label)
+      ? `they have the label ${label}=${labels[label]}`
+      : `they lack the label ${label}`;
+  }
   for (const { field, wanted, of, perUnit } of demandsOf(plan)) {
-    if (wanted > of(total))
-      return `they offer ${of(total) / perUnit} of ${field}, and a job requests ${wanted / perUnit}`;
+    if (wanted > of(total)) return `they offer only ${of(total) / perUnit} of ${field}`;
   }
   const lifeMs = (worker?.endsAt ?? Infinity) - registeredAt;
   if (plan.timeoutMs === null || plan.timeoutMs + PLACING_MS <= lifeMs) return null;
-  return `they end ${Math.floor(lifeMs / 1000)}s after they join, and a job has a timeout of ${plan.timeoutMs / 1000}s`;
+  return `they end ${Math.floor(lifeMs / 1000)}s after they join, which is before the timeout of a job`;
 }

@@ -183,8 +183,8 @@ it('measures durations from the assignment, also of jobs that began before its f
 });
 
 it.each<[Partial<RunnerRecord>, string]>([
-  [{ total: amounts({ cpuMilli: 500 }) }, 'they offer 0.5 of resources.cpu, and a job requests 1'],
-  [{ labels: {} }, 'they do not meet zone'],
+  [{ total: amounts({ cpuMilli: 500 }) }, 'they offer only 0.5 of resources.cpu'],
+  [{ labels: {} }, 'they lack the label zone'],
   [{ worker: { name: 'm', pool: 'p', endsAt: START + 30_000 } }, 'they end 30s after they join'],
   [{ worker: { name: 'm', pool: 'p', projects: ['b'] } }, 'their token is not for all projects'],
 ])('starts no more machines for a job that the real ones do not take (%#)', (offer, message) => {

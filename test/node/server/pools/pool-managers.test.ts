@@ -342,7 +342,7 @@ describe('machines that fail', () => {
     world.admin(submit(n, { spec: { constraints: ['image != old'] } }));
     await world.until(() => engine.created.length > 0 && world.machines.length === 0);
     const { id, plan } = world.replica.job(n);
-    const reason = 'its machines differ from its settings: they do not meet image != old';
+    const reason = 'its machines differ from its settings: they have the label image=old';
     expect(explainPools(world.state, plan, 'admits', Date.now())).toEqual([
       { name: 'ci', outlook: 'unsuitable', reason },
     ]);
