@@ -7,6 +7,16 @@ type Issue = z.core.$ZodIssue;
 /** No schema has more levels, so what is deeper is refused or ignored anyway. */
 const DEPTH_MAX = 16;
 
+const TYPE_NAMES: Readonly<Record<string, string>> = {
+  string: 'a string',
+  number: 'a number',
+  int: 'an integer',
+  boolean: 'true or false',
+  array: 'a list',
+  object: 'an object',
+  record: 'an object',
+};
+
 /**
  * Checks input from outside against a schema.
  * @param explain returns a better error than the general one, or null
@@ -19,10 +29,18 @@ export function checkInput<Schema extends z.ZodType>(
 ): z.output<Schema> {
   const proto = findProto(value, DEPTH_MAX);
   if (proto !== null) throw unknownField(proto);
-  const result = schema.safeParse(value);
+  const result = schema.safeParse(value, { error: describeWrongType });
   if (result.success) return result.data;
   const { issues } = result.error;
   throw explain?.(issues) ?? rejectionOf(issues[0]);
+}
+
+/** Applies where the schema has no message of its own. Undefined keeps the library's message. */
+function describeWrongType(issue: z.core.$ZodRawIssue): string | undefined {
+  if ((issue.path ?? []).length === 0) return undefined;
+  if (issue.input === undefined) return 'is required';
+  const type = issue.code === 'invalid_type' ? TYPE_NAMES[issue.expected] : undefined;
+  return type === undefined ? undefined : `must be ${type}`;
 }
 
 function rejectionOf(first: Issue | undefined): Rejection {

@@ -34,7 +34,8 @@ const SET_BY_WORKER = /^(?:pool$|runner\.id$|isolation\.|device\/)/;
 
 function duration(minMs: number) {
   const message = `must be from ${formatDuration(minMs)} to ${formatDuration(LONGEST_MS)}`;
-  return readBy(parseDuration, (ms) => (ms < minMs || ms > LONGEST_MS ? message : null));
+  const inRange = readBy(parseDuration, (ms) => (ms < minMs || ms > LONGEST_MS ? message : null));
+  return z.string('must be a duration with a unit, such as "90s"').pipe(inRange);
 }
 
 function size(min: number, max: number) {

@@ -51,7 +51,15 @@ export function explainPools(
     .map((pool) => {
       const { name, problem } = pool;
       const unsuitable = whyInfeasible([], plan, [pool]);
-      if (unsuitable !== null) return { name, outlook: 'unsuitable', reason: unsuitable.message };
+      if (unsuitable !== null) {
+        const { message, field } = unsuitable;
+        // The message has the amounts, but not the name of the resource.
+        return {
+          name,
+          outlook: 'unsuitable',
+          reason: field?.startsWith('resources.') ? `${message} [${field}]` : message,
+        };
+      }
       const obstacle = decided?.obstacles.find((one) => one.pool === name);
       if (obstacle?.kind === 'mismatch') return { name, outlook: 'unsuitable', reason: obstacle.message };
       const machines = machinesOf.get(name) ?? [];

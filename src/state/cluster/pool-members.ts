@@ -45,7 +45,8 @@ export function refuseUnusable(state: ClusterState, settings: PoolSettings): Ref
   const { kind, engine } = driver;
   if (membersWithEngine(state, driver).length === 0) {
     const what = engine === kind ? `the engine ${kind}` : `an engine ${engine} of the kind ${kind}`;
-    const how = engine === kind ? `start one with --engine ${kind}, or ` : '';
+    const hasDefaults = kind !== 'fleeting' && kind !== 'command';
+    const how = engine === kind && hasDefaults ? `start one with --engine ${kind}, or ` : '';
     return refuse(
       'invalidRequest',
       `driver: no member has ${what}: ${how}add it to "engines" in a member's configuration`,

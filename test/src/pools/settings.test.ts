@@ -51,6 +51,12 @@ it('finds the secrets of a driver, but none in a template', () => {
 
 it.each([
   [{ max: undefined, maxx: 4 }, 'there is no field maxx; did you mean max?'],
+  [{ max: undefined }, 'max: is required'],
+  [{ machine: { memory: '1GiB' } }, 'machine.cpu: is required'],
+  [{ max: '4' }, 'max: must be a number'],
+  [{ max: 1.5 }, 'max: must be an integer'],
+  [{ projects: 'team-a' }, 'projects: must be a list'],
+  [{ idleTime: 30 }, 'idleTime: must be a duration with a unit, such as "90s"'],
   [{ idle_time: '1m' }, 'did you mean idleTime?'],
   [{ idleTimeout: '1m' }, 'did you mean idleTime?'],
   [{ machine: { cpu: 1, memroy: '1GiB' } }, 'machine.memroy; did you mean memory?'],

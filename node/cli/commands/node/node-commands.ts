@@ -54,7 +54,7 @@ const NODE_FLAGS = defineFlags({
     repeatable: true,
   },
   '--engine <KIND>': {
-    help: 'let this node manage pools of this kind: local, kubernetes, slurm, nomad or ec2',
+    help: 'let this node manage pools of this kind: local, kubernetes, slurm, nomad or ec2; fleeting and command need --engines',
     repeatable: true,
   },
   '--engines <JSON>': 'engines with names and settings, e.g. {"batch": {"kind": "slurm"}}',

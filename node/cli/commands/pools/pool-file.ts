@@ -1,7 +1,15 @@
-import { isMap, isScalar, LineCounter, parseDocument, visit } from 'yaml';
+import { type ErrorCode, isMap, isScalar, LineCounter, parseDocument, visit } from 'yaml';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
 import { UsageError } from '../../../client/usage-error.ts';
+
+/** The usual mistakes. The package's own messages may quote the file. */
+const MISTAKES: Readonly<Partial<Record<ErrorCode, string>>> = {
+  BAD_INDENT: 'the indentation is wrong, or a bracket is not closed',
+  DUPLICATE_KEY: 'this key is repeated',
+  MULTIPLE_DOCS: 'a second document begins here; a file describes one pool',
+  TAB_AS_INDENT: 'YAML is indented with spaces, not tabs',
+};
 
 /**
  * The settings in a file of JSON or YAML, which the node checks. Messages do not quote the file.
@@ -32,7 +40,8 @@ function readYaml(text: string, file: string): unknown {
     const [error] = [...document.errors, ...document.warnings];
     if (error !== undefined) {
       const { line, col } = lineCounter.linePos(error.pos[0]);
-      throw new UsageError(`${file}:${line}:${col}: not YAML or JSON (${error.code})`);
+      const mistake = MISTAKES[error.code] ?? `not YAML or JSON (${error.code})`;
+      throw new UsageError(`${file}:${line}:${col}: ${mistake}`);
     }
     visit(document, {
       Pair(_, { key, value }) {

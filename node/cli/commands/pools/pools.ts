@@ -7,7 +7,7 @@ import { formatCount, formatDuration, formatSize } from '../../../client/format.
 import { nameOf, readText } from '../../../client/read-input.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { formatAge, formatLabels } from '../../terminal/format-values.ts';
+import { formatLabels } from '../../terminal/format-values.ts';
 import { listResult } from '../../terminal/list-result.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { Result } from '../../terminal/result.ts';
@@ -75,7 +75,7 @@ function describePool(view: PoolView): string {
     ['pool', view.name],
     ['state', view.state],
     ['engine', (driver.engine ?? driver.kind) === driver.kind ? driver.kind : `${driver.engine} (${driver.kind})`],
-    ['manager', view.manager ?? 'none yet: it needs a live member with the engine'],
+    ['manager', view.manager ?? 'not chosen yet (any live member with the engine)'],
     ['machine', sizeOf(view)],
     ['labels', machine.labels === undefined ? null : formatLabels(machine.labels)],
     ['isolation', machine.isolation?.join(', ') ?? 'process'],
@@ -120,6 +120,6 @@ function rowOf(view: PoolView): readonly string[] {
 const MACHINE_HEADING = ['MACHINE', 'STATE', 'AGE', 'JOBS', 'ID', 'WORKER', 'MESSAGE'];
 
 function machineRow({ name, state, lostAt, requestedAt, jobs, id, worker, message }: MachineView): readonly string[] {
-  const age = formatAge(Date.now() - Date.parse(requestedAt));
+  const age = formatDuration(Math.max(0, Date.now() - Date.parse(requestedAt)));
   return [name, lostAt === null ? state : `${state} (lost)`, age, String(jobs), id ?? '', worker ?? '', message ?? ''];
 }

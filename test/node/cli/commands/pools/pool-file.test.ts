@@ -10,9 +10,11 @@ it.each([
 });
 
 it.each([
-  ['{"max": 4,\n "max": 40}', 'f:2:2: not YAML or JSON (DUPLICATE_KEY)'],
+  ['{"max": 4,\n "max": 40}', 'f:2:2: this key is repeated'],
+  ['machine:\n  cpu: 2\n memory: 1GiB', 'f:3:1: the indentation is wrong'],
+  ['machine:\n\tcpu: 2', 'f:2:1: YAML is indented with spaces, not tabs'],
   ['{“max”: 4}', 'f is not JSON'],
-  ['max: 4\n---\nmax: 5', 'MULTIPLE_DOCS'],
+  ['max: 4\n---\nmax: 5', 'a second document'],
   ['max: .inf', 'not finite'],
   ['max: !Ref most', 'f:1:6'],
   ['projects: [*]', 'f'],
