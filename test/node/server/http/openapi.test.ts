@@ -49,6 +49,7 @@ describe('the OpenAPI document', () => {
         "Pipeline",
         "PipelineJob",
         "PipelineSettings",
+        "Pool",
         "Problem",
         "Project",
         "Queue",
