@@ -34,6 +34,8 @@ export interface WorkerOptions extends RunnerConfig {
   readonly leaseMs: number;
   /** As in `CheckedSettings`. */
   readonly keyFiles: readonly string[];
+  /** As in `RunnerHostOptions`. */
+  readonly awaitsProbes?: boolean;
 }
 
 /** Connects the parts that run jobs on this machine. The caller passes changes to the host, and then starts it. */

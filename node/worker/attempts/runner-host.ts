@@ -67,6 +67,8 @@ export interface RunnerHostDependencies extends Omit<Control, 'caches' | 'images
 export interface RunnerHostOptions extends WantedIsolation, DeclaredResources {
   readonly labels: Readonly<Record<string, string>>;
   readonly leaseMs: number;
+  /** It registers only when all allowed isolations were tried. A pool removes a machine that lacks one. */
+  readonly awaitsProbes?: boolean;
 }
 
 /**
@@ -248,7 +250,8 @@ export class RunnerHost {
     if (session.registered === 'no') {
       this.#logObstacle();
       // A runner that holds attempts registers despite an obstacle, without resources, because they need a lease.
-      if (this.obstacle !== null && held.length === 0) return;
+      const isEarly = this.#options.awaitsProbes === true && this.isProbing;
+      if ((this.obstacle !== null || isEarly) && held.length === 0) return;
     }
     session.registered = 'pending';
     if (held.length > 0) {

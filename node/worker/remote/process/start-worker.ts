@@ -163,9 +163,10 @@ async function openJobs(
     mirror,
     logs: streams.logs,
   };
+  const awaitsProbes = config.runner.namedIsolations.length > 0;
   const host = await openWorker(
     { control, blobs, findJob, waits, logger, registry: new Registry(), warnings },
-    { ...withinAllocation(config), dataDir, leaseMs, keyFiles: config.keyFiles },
+    { ...withinAllocation(config), dataDir, leaseMs, keyFiles: config.keyFiles, awaitsProbes },
     shutdown,
   );
   streams.connectRunner(host);

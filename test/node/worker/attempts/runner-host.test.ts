@@ -72,6 +72,7 @@ function setUp(
     tryEngine = async (): Promise<void> => undefined,
     isolations = ['process', 'sandbox'] as readonly Isolation[],
     jobUser = null as string | null,
+    awaitsProbes = false,
     level = 2,
     held = left.map(({ job, attempt }) => ({ job, attempt })),
     close = async (): Promise<void> => undefined,
@@ -138,6 +139,7 @@ function setUp(
       total: { cpuMilli: 1000, memoryBytes: 0, gpu: 0, diskBytes: 0, custom: {} },
       labels: {},
       isolations,
+      awaitsProbes,
       jobUser,
       devices: [],
       leaseMs: LEASE_MS,
@@ -216,6 +218,20 @@ describe('RunnerHost', () => {
     emit({ kind: 'offers', isolations: ['process', 'sandbox'], missing: {} });
     await expect.poll(() => host.isRegistered).toBe(true);
     expect(proposed).toMatchObject([{ labels: { 'isolation.process': 'yes', 'isolation.sandbox': 'yes' } }]);
+  });
+
+  it.each([
+    { isolations: ['process', 'sandbox'], missing: {}, label: 'yes' },
+    { isolations: ['process'], missing: { sandbox: 'install bubblewrap' }, label: undefined },
+  ] as const)('registers only after all probes if it is told to: $isolations', async ({ label, ...offers }) => {
+    const { host, proposed, emit } = setUp([SELF], [], { awaitsProbes: true });
+    await host.start();
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(proposed).toEqual([]);
+    emit({ kind: 'offers', ...offers });
+    await expect.poll(() => host.isRegistered).toBe(true);
+    expect(proposed).toHaveLength(1);
+    expect((proposed[0] as { labels: Record<string, string> }).labels['isolation.sandbox']).toBe(label);
   });
 
   it('registers a runner that holds attempts, and refuses others while its machine cannot isolate them', async () => {
