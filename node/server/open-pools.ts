@@ -11,6 +11,7 @@ import type { Foundation } from './foundation.ts';
 import { MachineTokens } from './identity/machine-tokens.ts';
 import { EngineLink } from './pools/engine-link.ts';
 import { MANAGER_TIMES } from './pools/limits.ts';
+import { LocalLeftovers } from './pools/local-leftovers.ts';
 import { machineRequest } from './pools/machine-request.ts';
 import { PoolChecks } from './pools/pool-checks.ts';
 import { PoolManagers } from './pools/pool-managers.ts';
@@ -50,7 +51,13 @@ export function openPools(foundation: Foundation, replica: Replica, sealer: Secr
       ownUrls = [localUrl];
       // Only the clock of a leader follows the time of the log before the clocks were compared.
       const now = (): number => Math.max(clock.reached(), replica.state.cluster?.clock ?? 0);
-      const managers = new PoolManagers({ ...parts, logger, randomBytes, now });
+      const leftovers = new LocalLeftovers({ ...linkParts, manages: (pool) => managers.manages(pool) });
+      const sweep = (): void => {
+        if (Object.values(config.engines).some(({ kind }) => kind === 'local')) leftovers.wake();
+      };
+      const managers: PoolManagers = new PoolManagers({ ...parts, logger, randomBytes, now, onRelease: sweep });
+      shutdown.defer(() => leftovers.stop());
+      sweep();
       reactions.connectPools(shutdown.adopt(managers, () => managers.stop()));
     },
   };

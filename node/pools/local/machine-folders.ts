@@ -78,6 +78,24 @@ export class MachineFolders {
   }
 }
 
+/** Leaves the pools alone that a driver cares for. @returns how many machines of the others still run */
+export async function removeEndedMachines(
+  poolsFolder: string,
+  hasDriver: (pool: string) => boolean,
+  signal: AbortSignal,
+): Promise<number> {
+  let running = 0;
+  for (const pool of await namesIn(poolsFolder)) {
+    const folders = new MachineFolders(join(poolsFolder, pool));
+    for (const { id, state } of await folders.list()) {
+      if (hasDriver(pool)) break;
+      if (state === 'ended') await folders.remove(id, signal);
+      else running += 1;
+    }
+  }
+  return running;
+}
+
 async function end(identity: ProcessIdentity | null, signal: AbortSignal): Promise<void> {
   if (identity === null) return;
   const send = (name: NodeJS.Signals): void => {

@@ -9,6 +9,8 @@ import { PoolManager, type PoolManagerDependencies } from './pool-manager.ts';
 
 export interface PoolManagersDependencies extends Omit<PoolManagerDependencies, 'wake'> {
   readonly self: NodeId;
+  /** Called when this member has stopped managing a pool. */
+  readonly onRelease?: () => void;
 }
 
 /** Runs a manager for each pool that the leader has given to this member. Without such a pool it has no timer. */
@@ -37,6 +39,10 @@ export class PoolManagers {
   /** Must also be called at the start, and when a snapshot has replaced the state. */
   wake(): void {
     if (this.#parts.replica.state.pools.size > 0 || this.#managers.size > 0) this.#roundIn(0);
+  }
+
+  manages(pool: string): boolean {
+    return this.#managers.has(pool);
   }
 
   async stop(): Promise<void> {
@@ -80,7 +86,7 @@ export class PoolManagers {
     for (const [name, manager] of this.#managers) {
       if (pools.get(name)?.manager?.epoch === manager.tenure.epoch) continue;
       this.#managers.delete(name);
-      void manager.stop();
+      void manager.stop().then(this.#parts.onRelease);
     }
     for (const pool of pools.values()) {
       if (pool.manager?.node === self && !this.#managers.has(pool.name)) this.#manage(pool, pool.manager);
