@@ -20,13 +20,18 @@ it('runs a pool in a real Slurm', { timeout: RUN_MS + 10_000 }, async ({ skip, s
   if (missing !== null && process.env['TEST_REQUIRE_SLURM'] === undefined) skip(missing);
   expect(missing).toBeNull();
   const vitest = [process.execPath, 'node_modules/vitest/vitest.mjs', 'run', '--project', 'engines'];
-  const { stdout } = await promisify(execFile)('test/engines/slurm/with-slurm', [...vitest, 'engines/slurm/cluster'], {
-    cwd: ROOT,
-    env: { ...process.env, NO_COLOR: '1' },
-    signal,
-    timeout: RUN_MS,
-    // `unshare` ignores TERM while it waits.
-    killSignal: 'SIGKILL',
-  });
+  const { stdout, stderr } = await promisify(execFile)(
+    'test/engines/slurm/with-slurm',
+    [...vitest, 'engines/slurm/cluster'],
+    {
+      cwd: ROOT,
+      env: { ...process.env, NO_COLOR: '1' },
+      signal,
+      timeout: RUN_MS,
+      // `unshare` ignores TERM while it waits.
+      killSignal: 'SIGKILL',
+    },
+  );
+  process.stderr.write(stderr);
   expect(stdout).toMatch(/Tests +1 passed/);
 });

@@ -46,16 +46,29 @@ export class Release {
     );
   }
 
-  async client(): Promise<QuorateClient> {
-    return new QuorateClient({ urls: await this.urls(), token: this.token });
+  async logs(): Promise<string> {
+    return (await Promise.all((await podsIn(MEMBERS)).map((pod) => kubectl('logs', pod, ...MEMBERS)))).join('\n');
   }
 
-  /** Sends KILL to the container of the leader. The kubelet starts it again. */
-  async killLeader(): Promise<void> {
-    const [, pod = ''] = /\bleader\b.*\/\/(quorate-\d+)\./.exec(await this.quorate('cluster', 'status')) ?? [];
+  /** A quota keeps Kubernetes from replacing its Pod until the returned function is called. */
+  async killMember(id: string): Promise<() => Promise<void>> {
+    const { members } = await new QuorateClient({ urls: await this.urls(), token: this.token }).cluster.get();
+    const [pod = ''] = /quorate-\d+(?=\.)/.exec(JSON.stringify(members.find((member) => member.id === id))) ?? [];
     const field = 'jsonpath={.status.containerStatuses[0].containerID}';
-    const id = (await kubectl('get', 'pod', pod, ...MEMBERS, '--output', field)).replace('containerd://', '');
-    await run('ctr', ['--namespace', 'k8s.io', 'tasks', 'kill', '--all', '--signal', 'SIGKILL', id]);
+    const container = (await kubectl('get', 'pod', pod, ...MEMBERS, '--output', field)).replace('containerd://', '');
+    await kubectl(...MEMBERS, 'create', 'quota', 'none', '--hard', 'pods=0');
+    await run('ctr', ['--namespace', 'k8s.io', 'tasks', 'kill', '--all', '--signal', 'SIGKILL', container]);
+    await kubectl('delete', 'pod', pod, ...MEMBERS, '--now');
+    return async () => {
+      await kubectl(...MEMBERS, 'delete', 'quota', 'none');
+      await kubectl(
+        ...MEMBERS,
+        'wait',
+        'statefulset/quorate',
+        '--for=jsonpath={.status.readyReplicas}=3',
+        '--timeout=3m',
+      );
+    };
   }
 
   async quorate(...args: readonly string[]): Promise<string> {
