@@ -1,12 +1,14 @@
 import type { Readiness } from '../../src/api/views/views.ts';
+import { POOLS_LEVEL } from '../../src/pools/pool.ts';
+import { levelOf } from '../../src/state/tables/cluster-level.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import type { Replica } from './replica/replica.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { PeerNetwork } from './p2p/network.ts';
 
 export interface ReadinessSources {
-  readonly config: Pick<NodeConfig, 'runner'>;
-  readonly network: Pick<PeerNetwork, 'foreign'>;
+  readonly config: Pick<NodeConfig, 'runner' | 'engines'>;
+  readonly network: Pick<PeerNetwork, 'foreign' | 'self'>;
 }
 
 export function readinessOf(
@@ -19,6 +21,10 @@ export function readinessOf(
   if (foreign.length > 0) missing.push(`${foreign.join(', ')} now belongs to another cluster: see \`quorate rejoin\``);
   if (replica.leader === null) missing.push('no leader is known');
   if (replica.state.cluster === null) missing.push('the state of the cluster has not arrived yet');
+  const hasEngines = Object.keys(config.engines).length > 0 && levelOf(replica.state) >= POOLS_LEVEL;
+  if (hasEngines && replica.state.nodes.get(network.self)?.engines === undefined) {
+    missing.push('the cluster does not know the engines of this node yet');
+  }
   const obstacle = runner?.obstacle ?? null;
   // An outdated runner process is replaced by itself, but only once its jobs have ended, which may take days. Until
   // then the upgrade of the other nodes can continue.

@@ -5,8 +5,8 @@ import { ClusterState } from '../../../src/state/tables/state.ts';
 import { R1, TestReplica } from '../../src/builders.ts';
 
 const sources: ReadinessSources = {
-  config: { runner: { resources: {}, labels: {} } } as unknown as ReadinessSources['config'],
-  network: { foreign: () => [] },
+  config: { runner: { resources: {}, labels: {} }, engines: {} } as unknown as ReadinessSources['config'],
+  network: { foreign: () => [], self: R1 },
 };
 const { state } = TestReplica.founded();
 
@@ -35,4 +35,15 @@ it('a node is not ready without a leader and the state of its cluster', () => {
   const runner = { isRegistered: true, isProbing: false, obstacle: null };
   const { missing } = readinessOf(sources, { leader: null, state: new ClusterState() }, runner);
   expect(missing).toEqual(['no leader is known', 'the state of the cluster has not arrived yet']);
+});
+
+it('a node is not ready before a pool can name its engines', () => {
+  const config = { runner: null, engines: { local: { kind: 'local', settings: {} } } } as const;
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: 3 });
+  const { state } = replica;
+  const missing = () => readinessOf({ ...sources, config }, { leader: R1, state }, null).missing;
+  expect(missing()).toEqual(['the cluster does not know the engines of this node yet']);
+  state.nodes.set(R1, { engines: { local: 'local' } } as never);
+  expect(missing()).toEqual([]);
 });
