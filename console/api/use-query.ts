@@ -1,0 +1,85 @@
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { EventView } from '../../src/api/views/event-view.ts';
+import { onChange } from './changes.ts';
+
+/** The shortest pause between two reads. It grows with the time that a read takes, so pages cannot overload a node. */
+const PAUSE_MS = 500;
+const PAUSE_PER_READ_TIME = 4;
+const RETRY_MS = 3000;
+
+/** After a failed read, `value` is still that of the last successful one. */
+export interface Query<Value> {
+  readonly value: Value | undefined;
+  readonly error: unknown;
+}
+
+export interface Refresh {
+  /** The events after which it is read again. */
+  readonly on?: (event: EventView) => boolean;
+  /** For what changes without an event. */
+  readonly everyMs?: number;
+}
+
+/** Reads from the API and keeps the result current. A hidden page reads nothing. @param key all that `read` depends on */
+export function useQuery<Value>(
+  key: readonly unknown[],
+  read: (signal: AbortSignal) => Promise<Value>,
+  refresh: Refresh = {},
+): Query<Value> {
+  const id = JSON.stringify(key);
+  const [state, setState] = useState<Query<Value> & { readonly id?: string }>({ value: undefined, error: null });
+  const latest = useRef({ read, refresh });
+  latest.current = { read, refresh };
+
+  useEffect(() => {
+    const ending = new AbortController();
+    const { signal } = ending;
+    let isBusy = false;
+    let isStale = false;
+    let timer: ReturnType<typeof setTimeout> | undefined;
+
+    const request = (): void => {
+      isStale = true;
+      if (!isBusy && !document.hidden && !signal.aborted) void load();
+    };
+    const load = async (): Promise<void> => {
+      [isBusy, isStale] = [true, false];
+      clearTimeout(timer);
+      const began = performance.now();
+      let nextMs = latest.current.refresh.everyMs;
+      try {
+        const value = await latest.current.read(signal);
+        if (!signal.aborted) setState({ id, value, error: null });
+      } catch (error) {
+        if (!signal.aborted) setState((before) => ({ id, value: before.id === id ? before.value : undefined, error }));
+        if (isTemporary(error)) nextMs = RETRY_MS;
+      }
+      if (signal.aborted) return;
+      timer = setTimeout(
+        () => {
+          isBusy = false;
+          if (isStale) request();
+          else if (nextMs !== undefined) timer = setTimeout(request, nextMs);
+        },
+        Math.max(PAUSE_MS, Math.min(RETRY_MS, PAUSE_PER_READ_TIME * (performance.now() - began))),
+      );
+    };
+
+    const stopListening = onChange((event) => {
+      if (event === null || latest.current.refresh.on?.(event) === true) request();
+    });
+    document.addEventListener('visibilitychange', request, { signal });
+    void load();
+    return () => {
+      ending.abort();
+      stopListening();
+      clearTimeout(timer);
+    };
+  }, [id]);
+
+  return state.id === id ? state : { value: undefined, error: null };
+}
+
+function isTemporary(error: unknown): boolean {
+  return (error as { readonly retryable?: boolean }).retryable !== false;
+}

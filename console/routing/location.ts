@@ -1,0 +1,63 @@
+import { useEffect, useState } from 'preact/hooks';
+
+const ROOT = '/ui/';
+
+type Parameters = Readonly<Record<string, string | number | null | undefined>>;
+
+/** The address of a page: `pathTo(['jobs', id], { tab: 'attempts' })`. Empty parameters are left out. */
+export function pathTo(segments: readonly string[], parameters: Parameters = {}): string {
+  return withParameters(ROOT + segments.map(encodeURIComponent).join('/'), new URLSearchParams(), parameters);
+}
+
+/** The address of this page with some parameters changed. */
+export function pathWith(parameters: Parameters): string {
+  return withParameters(location.pathname, new URLSearchParams(location.search), parameters);
+}
+
+function withParameters(path: string, search: URLSearchParams, parameters: Parameters): string {
+  for (const [name, value] of Object.entries(parameters)) {
+    if ((value ?? '') === '') search.delete(name);
+    else search.set(name, String(value));
+  }
+  return search.size === 0 ? path : `${path}?${search.toString()}`;
+}
+
+export function navigate(path: string, how: 'push' | 'replace' = 'push'): void {
+  const before = location.pathname;
+  history[how === 'push' ? 'pushState' : 'replaceState'](null, '', path);
+  if (location.pathname !== before) scrollTo(0, 0);
+  dispatchEvent(new PopStateEvent('popstate'));
+}
+
+/** The current address. The component is drawn again when it changes. */
+export function useLocation(): URL {
+  const [, setHref] = useState(location.href);
+  useEffect(() => {
+    const update = (): void => setHref(location.href);
+    addEventListener('popstate', update);
+    update();
+    return () => removeEventListener('popstate', update);
+  }, []);
+  return new URL(location.href);
+}
+
+/** The decoded parts of the path after `/ui/`; null if it is malformed. */
+export function segmentsOf({ pathname }: URL): readonly string[] | null {
+  try {
+    return pathname.slice(ROOT.length).split('/').filter(Boolean).map(decodeURIComponent);
+  } catch {
+    return null;
+  }
+}
+
+/** Makes plain links to other pages of the console change the page without loading it again. */
+export function followLinks(): void {
+  document.addEventListener('click', (event) => {
+    const link = event.target instanceof Element ? event.target.closest('a') : null;
+    const href = link?.getAttribute('href') ?? '';
+    const isPlain = event.button === 0 && !(event.metaKey || event.ctrlKey || event.shiftKey || event.altKey);
+    if (event.defaultPrevented || !isPlain || !href.startsWith(ROOT) || link?.hasAttribute('target') === true) return;
+    event.preventDefault();
+    navigate(href);
+  });
+}

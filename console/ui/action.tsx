@@ -1,0 +1,104 @@
+import type { ComponentChildren, VNode } from 'preact';
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { refreshAll } from '../api/changes.ts';
+import { Command } from './command.tsx';
+import { Problem } from './problem.tsx';
+
+/** The text of each field of the form, by its name. A checkbox that is off has none. */
+export type Values = Readonly<Record<string, string | undefined>>;
+
+export interface ActionProps {
+  /** On the button. */
+  readonly label: string;
+  /** Of the dialog, and of the button that confirms. Default: the label. */
+  readonly title?: string;
+  readonly kind?: 'primary' | 'danger' | 'quiet';
+  /** The same for a terminal. It must not contain a secret. */
+  readonly command: string | ((values: Values) => string);
+  /** What it returns replaces the form, for results such as a new token. Otherwise the dialog closes. */
+  readonly run: (values: Values) => Promise<VNode | void>;
+  /** What will happen, and the fields. */
+  readonly children?: ComponentChildren;
+}
+
+/** A button that asks before it changes something, and shows the equivalent command. */
+export function Action(props: ActionProps): VNode {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <button type="button" class={props.kind} onClick={() => setOpen(true)}>
+        {props.label}
+      </button>
+      {isOpen && <ActionDialog {...props} onClose={() => setOpen(false)} />}
+    </>
+  );
+}
+
+function ActionDialog(props: ActionProps & { readonly onClose: () => void }): VNode {
+  const { label, title = label, kind, command, run, children, onClose } = props;
+  const dialog = useRef<HTMLDialogElement>(null);
+  const form = useRef<HTMLFormElement>(null);
+  const heading = useId();
+  const [values, setValues] = useState<Values>({});
+  const [outcome, setOutcome] = useState<{ isRunning?: true; error?: unknown; result?: VNode }>({});
+  const read = (): Values => Object.fromEntries(new FormData(form.current ?? undefined)) as Values;
+  useLayoutEffect(() => {
+    dialog.current?.showModal();
+    setValues(read());
+  }, []);
+
+  const submit = async (event: Event): Promise<void> => {
+    event.preventDefault();
+    setOutcome({ isRunning: true });
+    try {
+      const result = await run(read());
+      if (result === undefined) dialog.current?.close();
+      else setOutcome({ result });
+    } catch (error) {
+      setOutcome({ error });
+    }
+    refreshAll();
+  };
+
+  return (
+    <dialog ref={dialog} aria-labelledby={heading} onClose={onClose}>
+      <form ref={form} class="stack" onSubmit={(event) => void submit(event)} onInput={() => setValues(read())}>
+        <h2 id={heading}>{title}</h2>
+        {outcome.result ?? (
+          <>
+            {children}
+            <Command text={typeof command === 'string' ? command : command(values)} />
+          </>
+        )}
+        {outcome.error !== undefined && <Problem error={outcome.error} />}
+        <div class="actions">
+          <button type="button" onClick={() => dialog.current?.close()}>
+            Close
+          </button>
+          {outcome.result === undefined && (
+            <button type="submit" class={kind === 'danger' ? 'primary danger' : 'primary'} disabled={outcome.isRunning}>
+              {title}
+            </button>
+          )}
+        </div>
+      </form>
+    </dialog>
+  );
+}
+
+interface FieldProps {
+  readonly title: string;
+  readonly hint?: string;
+  /** An `input`, `select` or `textarea` with a `name`. */
+  readonly children: ComponentChildren;
+}
+
+export function Field({ title, hint, children }: FieldProps): VNode {
+  return (
+    <label class="field">
+      <span>{title}</span>
+      {children}
+      {hint !== undefined && <small>{hint}</small>}
+    </label>
+  );
+}

@@ -1,0 +1,33 @@
+import type { VNode } from 'preact';
+import { useRef, useState } from 'preact/hooks';
+import { quote } from '../../src/base/quote.ts';
+
+const PLAIN_WORD = /^[\w@%+=:,./-]+$/;
+
+/** `quorate` and these words, as a shell reads them. */
+export function commandLine(words: readonly string[]): string {
+  return ['quorate', ...words.map((word) => (PLAIN_WORD.test(word) ? word : quote(word)))].join(' ');
+}
+
+/** Text for a terminal, with a button that copies it. */
+export function Command({ text }: { readonly text: string }): VNode {
+  const code = useRef<HTMLElement>(null);
+  const [copied, setCopied] = useState<string | null>(null);
+  const copy = async (): Promise<void> => {
+    try {
+      await navigator.clipboard.writeText(text);
+      setCopied(text);
+    } catch {
+      // Pages without HTTPS have no clipboard.
+      if (code.current !== null) getSelection()?.selectAllChildren(code.current);
+    }
+  };
+  return (
+    <div class="command">
+      <code ref={code}>{text}</code>
+      <button type="button" class="quiet" onClick={() => void copy()}>
+        {copied === text ? 'Copied' : 'Copy'}
+      </button>
+    </div>
+  );
+}

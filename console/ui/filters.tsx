@@ -1,0 +1,41 @@
+import type { VNode } from 'preact';
+import { navigate, pathWith, useLocation } from '../routing/location.ts';
+import { inWords } from './format.ts';
+
+export interface Filter {
+  /** Its parameter in the address. */
+  readonly name: string;
+  readonly title: string;
+  /** Absent: any text. */
+  readonly choices?: readonly string[];
+}
+
+/** The filters of a list. They are kept in the address, where the page reads them. `/` moves to the first text. */
+export function Filters({ filters }: { readonly filters: readonly Filter[] }): VNode {
+  const { searchParams } = useLocation();
+  const set = (name: string, value: string): void => navigate(pathWith({ [name]: value.trim(), after: null }));
+  return (
+    <div class="filters" role="search" aria-label="Filters">
+      {filters.map(({ name, title, choices }) => {
+        const value = searchParams.get(name) ?? '';
+        return choices === undefined ? (
+          <input
+            key={`${name}=${value}`}
+            type="search"
+            aria-label={title}
+            placeholder={title}
+            defaultValue={value}
+            onChange={({ currentTarget }) => set(name, currentTarget.value)}
+          />
+        ) : (
+          <select aria-label={title} value={value} onChange={({ currentTarget }) => set(name, currentTarget.value)}>
+            <option value="">{title}: any</option>
+            {[...new Set([...choices, value])].filter(Boolean).map((choice) => (
+              <option value={choice}>{inWords(choice)}</option>
+            ))}
+          </select>
+        );
+      })}
+    </div>
+  );
+}

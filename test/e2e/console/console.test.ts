@@ -1,0 +1,123 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { SKIP_BROWSER_TESTS } from '../../support/chromium.ts';
+import { type ActOptions, type Area, type PageCase, type Role, ROLES, type Site } from '../../support/console/area.ts';
+import { faultsOf, launchBrowser, logIn, NARROW, openTab, type Tab, WIDE } from '../../support/console/browser.ts';
+import { MACHINE_FLAGS, openSite } from '../../support/console/site.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
+
+/** CONSOLE_AREA=jobs,logs runs only these areas, on one node. CONSOLE_SCREENSHOTS=FOLDER saves each view. */
+const { CONSOLE_AREA, CONSOLE_SCREENSHOTS } = process.env;
+const names =
+  CONSOLE_AREA?.split(',') ?? readdirSync(join(import.meta.dirname, 'areas')).map((file) => file.slice(0, -3));
+const areas = await Promise.all(
+  // oxlint-disable-next-line import/no-dynamic-require
+  names.map(async (name) => ({ name, area: ((await import(`./areas/${name}.ts`)) as { area: Area }).area })),
+);
+
+/** Each role is seen at both widths and in both themes, and each page in all four combinations. */
+const VIEWS = {
+  admin: [
+    [WIDE, 'light'],
+    [NARROW, 'dark'],
+  ],
+  team: [
+    [WIDE, 'dark'],
+    [NARROW, 'light'],
+  ],
+} as const;
+
+describe.skipIf(SKIP_BROWSER_TESTS)('the console', () => {
+  const cluster = useCluster({
+    size: CONSOLE_AREA === undefined ? 3 : 1,
+    flags: [...MACHINE_FLAGS, '--engine', 'local'],
+  });
+  const data = new Map<string, unknown>();
+  const tabs = {} as Record<Role, Tab>;
+  let browser: Browser;
+  let site: Site;
+
+  beforeAll(async () => {
+    [browser, site] = await Promise.all([launchBrowser(), openSite(cluster())]);
+    await Promise.all(areas.map(async ({ name, area }) => data.set(name, await area.seed(site))));
+    for (const role of ROLES) {
+      tabs[role] = await openTab(browser);
+      await logIn(tabs[role].page, site.url, site.tokens[role]);
+    }
+  });
+  afterAll(() => browser?.close());
+
+  async function lookAt({ name, path, text, isForAdmins }: PageCase, role: Role): Promise<void> {
+    const { page, errors } = tabs[role];
+    await page.setViewportSize(WIDE);
+    await page.goto(`${site.url}/ui/${path}`);
+    await page.locator('main').getByText(text).filter({ visible: true }).first().waitFor();
+    await page.locator('[aria-busy=true]').first().waitFor({ state: 'detached' });
+    for (const [size, colorScheme] of isForAdmins ? [...VIEWS.admin, ...VIEWS.team] : VIEWS[role]) {
+      const view = `${name}-${size.width}-${colorScheme}`;
+      await Promise.all([page.setViewportSize(size), page.emulateMedia({ colorScheme })]);
+      await page.evaluate('new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))');
+      if (CONSOLE_SCREENSHOTS)
+        await page.screenshot({ path: join(CONSOLE_SCREENSHOTS, `${view}.png`), fullPage: true });
+      expect.soft(await faultsOf(page), view).toEqual([]);
+    }
+    expect.soft(await page.locator('body img[src=x], body script').count(), `markup in ${name}`).toBe(0);
+    expect.soft(errors.splice(0), `errors in ${name}`).toEqual([]);
+  }
+
+  it.for(areas)('shows the pages of $name to an administrator and a team', async ({ name, area }) => {
+    for (const one of area.pages(data.get(name))) {
+      await Promise.all((one.isForAdmins ? (['admin'] as const) : ROLES).map((role) => lookAt(one, role)));
+    }
+  });
+
+  for (const { name, area } of areas) {
+    const cases = [
+      ...Object.entries(area.tests ?? {}).flatMap((test) => ROLES.map((role) => [role, ...test] as const)),
+      ...Object.entries(area.adminTests ?? {}).map((test) => ['admin', ...test] as const),
+    ];
+    for (const [role, title, run] of cases) {
+      it(`${name}, as ${role}: ${title}`, async () => {
+        const { page, errors } = tabs[role];
+        const allowed: RegExp[] = [];
+        await page.setViewportSize(WIDE);
+        errors.length = 0;
+        await run({
+          site,
+          data: data.get(name),
+          role,
+          page,
+          open: async (path) => void (await page.goto(`${site.url}/ui/${path}`)),
+          act: (button, options) => act(page, button, options),
+          allowErrors: (pattern) => void allowed.push(pattern),
+        });
+        await page.goto('about:blank');
+        expect(errors.splice(0).filter((error) => !allowed.some((pattern) => pattern.test(error)))).toEqual([]);
+      });
+    }
+  }
+});
+
+async function act(page: Page, button: string, { row, fields = {}, command, staysOpen }: ActOptions = {}) {
+  const scope = row === undefined ? page.locator('main') : page.getByRole('row').filter({ hasText: row });
+  await scope.getByRole('button', { name: button, exact: true }).first().click();
+  const dialog = page.getByRole('dialog');
+  for (const [label, value] of Object.entries(fields)) {
+    const field = dialog.getByLabel(label).first();
+    if ((await field.evaluate(({ tagName }: { tagName: string }) => tagName)) === 'SELECT')
+      await field.selectOption(value);
+    else await field.fill(value);
+  }
+  await dialog
+    .locator('.command code')
+    .getByText(command ?? /quorate /)
+    .first()
+    .waitFor();
+  expect.soft(await faultsOf(page), `the dialog of ${button}`).toEqual([]);
+  await dialog.locator('[type=submit]').click();
+  if (staysOpen) return;
+  await page.locator('dialog:not(:has([role=alert]))').waitFor({ state: 'detached' });
+  expect(await dialog.getByRole('alert').allTextContents()).toEqual([]);
+}
