@@ -3,6 +3,8 @@ import { copyFile, cp, mkdir, realpath, symlink, writeFile } from 'node:fs/promi
 import http from 'node:http';
 import { dirname, join, relative, resolve } from 'node:path';
 import { rolldown, type Plugin } from 'rolldown';
+import { CONSOLE_BUNDLE } from '../node/server/http/console/console-files.ts';
+import { bundleConsole } from './bundle-console.ts';
 
 /**
  * Bundles the program and its packages into a few files, which `scripts/quorate` starts as it starts the sources. A
@@ -48,6 +50,11 @@ export async function bundleProgram(folder: string): Promise<void> {
     chunkFileNames: '[name]-[hash].js',
   });
   await copyFiles(folder, modules);
+  const files = await bundleConsole().catch((error: unknown) => {
+    console.error(error);
+    return {};
+  });
+  await writeFile(join(modules, '..', CONSOLE_BUNDLE), JSON.stringify(files));
 }
 
 async function copyFiles(folder: string, modules: string): Promise<void> {

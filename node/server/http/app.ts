@@ -12,6 +12,8 @@ import type { Address } from '../../platform/net/address.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
 import type { Core } from '../service/core.ts';
 import type { ServedBlobs } from './routes/blobs.ts';
+import { ConsoleFiles } from './console/console-files.ts';
+import { consoleRoutes, ENTRANCE, isAtEntrance } from './console/console-routes.ts';
 import { shareWithOrigin } from './cors.ts';
 import { createGuard } from './requests/guard.ts';
 import type { Guard } from './requests/guard.ts';
@@ -107,7 +109,7 @@ export async function createApp(dependencies: HttpDependencies, options: AppOpti
       else done();
     });
   }
-  register(app, withHead(routes), serving);
+  register(app, withHead([...routes, ...consoleRoutes(new ConsoleFiles())]), serving);
   await app.ready();
   routeWebSockets(app.server, (request, response) => app.routing(request, response));
   return {
@@ -188,6 +190,10 @@ function register(app: FastifyInstance, routes: readonly Route[], serving: Servi
   }
   app.setNotFoundHandler((request, reply) => {
     reply.hijack();
+    if (isAtEntrance(request.raw)) {
+      void serving.serve(ENTRANCE, exchangeOf(request, reply));
+      return;
+    }
     const error = unknownPath(routes, request.url);
     serving.refuseUnknown(error, exchangeOf(request, reply), protocolOf(routes, request.url));
   });

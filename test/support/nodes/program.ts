@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const BUNDLES = join(ROOT, 'node_modules/.cache/quorate-bundles');
-const SOURCES = ['node', 'raft', 'src', 'scripts', 'package-lock.json'];
+const SOURCES = ['console', 'node', 'raft', 'src', 'scripts', 'package-lock.json'];
 /** Longer than any run of the tests, which may still use the bundle of older sources. */
 const UNUSED_MS = 60 * 60_000;
 

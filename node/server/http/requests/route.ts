@@ -19,7 +19,7 @@ export type Headers = Readonly<Record<string, string>>;
 export type Answer<Body = unknown> =
   | { readonly kind: 'json'; readonly status: 200 | 201 | 503; readonly body: Body; readonly headers?: Headers }
   | { readonly kind: 'text'; readonly status: 200; readonly text: string; readonly mediaType: string }
-  | { readonly kind: 'empty'; readonly status: 200 | 201 | 202 | 204 | 304; readonly headers?: Headers }
+  | { readonly kind: 'empty'; readonly status: 200 | 201 | 202 | 204 | 302 | 304; readonly headers?: Headers }
   /** The handler has used the connection itself. */
   | { readonly kind: 'webSocket' }
   /** `onError` makes the last piece of a stream that fails; without it the connection is cut. */

@@ -1,0 +1,64 @@
+import { execFile } from 'node:child_process';
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+
+/** The files of the console by their paths below `/ui/`, each compressed with gzip and encoded as Base64. */
+export type ConsoleBundle = Readonly<Record<string, string>>;
+
+type Files = ReadonlyMap<string, Buffer>;
+
+/** In a bundle of the program, it lies beside the folder of the modules. */
+export const CONSOLE_BUNDLE = 'console.json';
+export const INDEX = 'index.html';
+
+const CHECKOUT = join(import.meta.dirname, '../../../..');
+const SOURCES = ['console', 'src'];
+const BUNDLER_OPTIONS = { timeout: 120_000, maxBuffer: 64 * 2 ** 20 } as const;
+
+/** Reads nothing until the first request. A node that runs from the sources bundles them, and again after a change. */
+export class ConsoleFiles {
+  #loaded: { readonly version: string; readonly files: Promise<Files> } | null = null;
+
+  /** @returns the file, compressed with gzip @throws a system error; the error of the bundler */
+  async read(path: string): Promise<Buffer | undefined> {
+    const isCheckout = import.meta.filename.endsWith('.ts');
+    // Only a new page looks for changes: its assets must be those that it names.
+    const version = isCheckout && (path === INDEX || this.#loaded === null) ? await versionOfSources() : null;
+    if (this.#loaded === null || (version !== null && version !== this.#loaded.version)) {
+      this.#loaded = { version: version ?? '', files: (isCheckout ? runBundler() : readBundle()).then(filesOf) };
+    }
+    const loaded = this.#loaded;
+    try {
+      return (await loaded.files).get(path);
+    } catch (error) {
+      if (this.#loaded === loaded) this.#loaded = null;
+      throw error;
+    }
+  }
+}
+
+function filesOf(json: string): Files {
+  const bundle = JSON.parse(json) as ConsoleBundle;
+  return new Map(Object.entries(bundle).map(([path, text]) => [path, Buffer.from(text, 'base64')]));
+}
+
+function readBundle(): Promise<string> {
+  return readFile(join(import.meta.dirname, '..', CONSOLE_BUNDLE), 'utf8');
+}
+
+async function runBundler(): Promise<string> {
+  const bundler = join(CHECKOUT, 'scripts/bundle-console.ts');
+  return (await promisify(execFile)(process.execPath, [bundler], BUNDLER_OPTIONS)).stdout;
+}
+
+/** The time of the last change. That of a folder changes when a file is added to it or removed. */
+async function versionOfSources(): Promise<string> {
+  const times = SOURCES.map(async (source) => {
+    const names = ['.', ...(await readdir(join(CHECKOUT, source), { recursive: true }))];
+    // An editor's temporary file may be gone by now.
+    const found = await Promise.all(names.map((name) => stat(join(CHECKOUT, source, name)).catch(() => null)));
+    return Math.max(...found.map((one) => one?.ctimeMs ?? 0));
+  });
+  return (await Promise.all(times)).join();
+}

@@ -1,0 +1,86 @@
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import { extname } from 'node:path';
+import { Readable } from 'node:stream';
+import { promisify } from 'node:util';
+import { gunzip } from 'node:zlib';
+import { z } from 'zod';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { Answer, Headers, Route } from '../requests/route.ts';
+import { type ConsoleFiles, INDEX } from './console-files.ts';
+
+const ROOT = '/ui/';
+const ASSETS = 'assets/';
+const MEDIA_TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.css': 'text/css; charset=utf-8',
+  '.svg': 'image/svg+xml',
+};
+/** The name of an asset contains the hash of its contents. */
+const ASSET_HEADERS = { 'cache-control': 'public, max-age=31536000, immutable' } as const;
+
+/** The files contain nothing about the cluster, so they need no token. The pages read their own parameters. */
+const STATIC = {
+  method: 'GET',
+  scope: 'public',
+  summary: 'The web console',
+  query: z.looseObject({}),
+  responses: {},
+} as const;
+
+/** Not registered: API clients get the answer for an unknown path there. */
+export const ENTRANCE: Route = {
+  ...STATIC,
+  path: '/',
+  handle: async () => ({ kind: 'empty', status: 302, headers: { location: ROOT } }),
+};
+
+/** Whether a browser has opened the address of the node. */
+export function isAtEntrance({ method, url = '', headers }: IncomingMessage): boolean {
+  return method === 'GET' && /^\/(?:\?|$)/.test(url) && headers.accept?.includes('text/html') === true;
+}
+
+export function consoleRoutes(files: Pick<ConsoleFiles, 'read'>): readonly Route[] {
+  const serve: Route['handle'] = async ({ raw, headers }) => {
+    const [path = ''] = (raw.url ?? '').slice(ROOT.length).split('?', 1);
+    const name = path.startsWith(ASSETS) ? path : INDEX;
+    const compressed = await files.read(name);
+    if (compressed === undefined) throw new Rejection('notFound', 'the console has no such file: load the page again');
+    const own = name === INDEX ? pageHeaders() : ASSET_HEADERS;
+    return await fileAnswer(compressed, { ...own, 'content-type': MEDIA_TYPES[extname(name)] ?? '' }, headers);
+  };
+  return [
+    { ...ENTRANCE, path: '/ui' },
+    { ...STATIC, path: `${ROOT}*`, handle: serve },
+  ];
+}
+
+function pageHeaders(): Headers {
+  const policy = [
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    "img-src 'self'",
+    "connect-src 'self' http: https:",
+    "form-action 'self'",
+    "base-uri 'none'",
+    "frame-ancestors 'none'",
+  ];
+  return { 'content-security-policy': policy.join('; '), 'referrer-policy': 'same-origin' };
+}
+
+async function fileAnswer(compressed: Buffer, headers: Headers, request: IncomingHttpHeaders): Promise<Answer> {
+  const acceptsGzip = /\bgzip\b(?!\s*;\s*q=0(?:\.0*)?\s*(?:,|$))/i.test(request['accept-encoding'] ?? '');
+  const body = acceptsGzip ? compressed : await promisify(gunzip)(compressed);
+  return {
+    kind: 'stream',
+    status: 200,
+    headers: {
+      ...headers,
+      ...(acceptsGzip && { 'content-encoding': 'gzip' }),
+      'content-length': String(body.length),
+      vary: 'accept-encoding',
+    },
+    pieces: Readable.from([body]),
+  };
+}

@@ -1,0 +1,117 @@
+import { createHash } from 'node:crypto';
+import { globSync, readFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { type OutputChunk, type Plugin, rolldown } from 'rolldown';
+import type { ConsoleBundle } from '../node/server/http/console/console-files.ts';
+
+/** Bundles the web console for browsers. As a program, it prints the bundle as JSON. */
+
+const ROOT = join(import.meta.dirname, '..');
+const SOURCES = join(ROOT, 'console');
+const HASH_DIGITS = 8;
+const WORKER_FILE = /new URL\('([^']+\.ts)', import\.meta\.url\)/g;
+const PACKAGE_STYLE = /^@import '([^']+)';$/gm;
+
+export async function bundleConsole(): Promise<ConsoleBundle> {
+  const chunks = await bundleLeniently(new Set());
+  const main = chunks.find(({ name, isEntry }) => isEntry && name === 'main');
+  if (main === undefined) throw new Error('the bundle of the console has no main file');
+  const style = hashed('style', 'css', readStyles());
+  const icon = hashed('icon', 'svg', readFileSync(join(SOURCES, 'icon.svg'), 'utf8'));
+  const head = [
+    `<link rel="icon" type="image/svg+xml" href="/ui/${icon.fileName}" />`,
+    `<link rel="stylesheet" href="/ui/${style.fileName}" />`,
+    `<script type="module" src="/ui/${main.fileName}"></script>`,
+    ...[...importsOf(main, chunks)].map((name) => `<link rel="modulepreload" href="/ui/${name}" />`),
+  ];
+  const page = readFileSync(join(SOURCES, 'index.html'), 'utf8').replace('</head>', `${head.join('\n')}\n</head>`);
+  const files = [{ fileName: 'index.html', code: page }, style, icon, ...chunks];
+  return Object.fromEntries(
+    files.map(({ fileName, code }) => [fileName, gzipSync(code, { level: 9 }).toString('base64')]),
+  );
+}
+
+async function bundleLeniently(broken: Set<string>): Promise<readonly OutputChunk[]> {
+  try {
+    return await bundleScripts(broken);
+  } catch (error) {
+    const before = broken.size;
+    for (const { id } of (error as { errors?: { id?: string }[] }).errors ?? []) if (id !== undefined) broken.add(id);
+    if (broken.size === before) throw error;
+    console.error(`warning: ${String(error)}`);
+    return await bundleLeniently(broken);
+  }
+}
+
+function skipBroken(broken: ReadonlySet<string>): Plugin {
+  return {
+    name: 'skip-broken',
+    async resolveId(id, importer) {
+      if (importer?.startsWith(SOURCES) !== true || (await this.resolve(id, importer)) !== null) return null;
+      console.error(`warning: ${importer} imports ${id}, which does not exist`);
+      return `\0missing ${id}.js`;
+    },
+    load: (id) =>
+      id.startsWith('\0missing') || broken.has(id)
+        ? `console.error(${JSON.stringify(`missing or unparsable: ${id}`)}); export {};`
+        : null,
+  };
+}
+
+async function bundleScripts(broken: ReadonlySet<string>): Promise<readonly OutputChunk[]> {
+  await using bundle = await rolldown({
+    cwd: ROOT,
+    input: { main: 'console/main.tsx' },
+    platform: 'browser',
+    tsconfig: 'console/tsconfig.json',
+    shimMissingExports: true,
+    plugins: [skipBroken(broken), bundleWorkers()],
+  });
+  const { output } = await bundle.generate({
+    format: 'es',
+    minify: true,
+    comments: { legal: true, annotation: false, jsdoc: false },
+    entryFileNames: 'assets/[name]-[hash].js',
+    chunkFileNames: 'assets/[name]-[hash].js',
+  });
+  return output.filter((file) => file.type === 'chunk');
+}
+
+/** Each file that a source starts as a web worker, `new URL('./x.ts', import.meta.url)`, gets a bundle. */
+function bundleWorkers(): Plugin {
+  return {
+    name: 'web-workers',
+    transform(code, id) {
+      if (!id.startsWith(SOURCES)) return null;
+      return code.replaceAll(WORKER_FILE, (_url, path: string) => {
+        const reference = this.emitFile({ type: 'chunk', id: resolve(dirname(id), path) });
+        return `new URL(import.meta.ROLLUP_FILE_URL_${reference})`;
+      });
+    },
+  };
+}
+
+/** All that a chunk needs before it can run, so that the browser can ask for it at once. */
+function importsOf(main: OutputChunk, chunks: readonly OutputChunk[]): ReadonlySet<string> {
+  const names = new Set(main.imports);
+  for (const name of names)
+    for (const next of chunks.find((one) => one.fileName === name)?.imports ?? []) names.add(next);
+  return names;
+}
+
+/** The styles of `ui/` come first, so that the others override them. `@import 'PACKAGE/FILE';` includes that file. */
+function readStyles(): string {
+  const paths = new Set(['ui/style.css', ...globSync('**/style.css', { cwd: SOURCES }).toSorted()]);
+  return [...paths]
+    .map((path) => readFileSync(join(SOURCES, path), 'utf8'))
+    .join('\n')
+    .replaceAll(PACKAGE_STYLE, (_rule, path: string) => readFileSync(join(ROOT, 'node_modules', path), 'utf8'));
+}
+
+function hashed(name: string, extension: string, code: string): { fileName: string; code: string } {
+  const hash = createHash('sha256').update(code).digest('hex').slice(0, HASH_DIGITS);
+  return { fileName: `assets/${name}-${hash}.${extension}`, code };
+}
+
+if (import.meta.main) process.stdout.write(JSON.stringify(await bundleConsole()));
