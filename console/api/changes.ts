@@ -36,6 +36,7 @@ export async function followChanges(signal: AbortSignal): Promise<void> {
 }
 
 function mayRead(kind: EventKind): boolean {
+  if (kind === 'queue') return can('jobs:read');
   if (kind === 'member') return can('cluster:read');
   return kind === 'runner' || kind === 'pool' || kind === 'machine' ? can('runners:read') : true;
 }

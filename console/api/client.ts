@@ -1,4 +1,9 @@
 import { QuorateClient } from '../../src/client/client.ts';
+import { storedKey } from './session-key.ts';
 
-/** The browser adds the cookie of the login. */
-export const client: QuorateClient = new QuorateClient({ urls: [location.origin], onWarning: () => {} });
+/** It sends the key of the login, and the browser adds the cookie. A plain `fetch` is not logged in. */
+export const client: QuorateClient = new QuorateClient({
+  urls: [location.origin],
+  token: storedKey(),
+  onWarning: () => {},
+});

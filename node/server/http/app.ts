@@ -98,6 +98,7 @@ export async function createApp(dependencies: HttpDependencies, options: AppOpti
     metrics,
     logger,
     followers,
+    anonymous: options.anonymous,
     openApi: () => (description.text ??= describeEndpoints(ENDPOINTS, options.version)),
   });
   const routes = [...table, ...(dependencies.layerRoutes ?? [])];

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 
 /**
  * Lets pages of other origins read answers if the operator has named these origins (Fetch standard, 3.3). The guard
- * accepts their writes by the same list. The API does not use cookies, so credentials are not allowed.
+ * accepts their writes by the same list. Credentials are not allowed: the cookie of a login is only for the console.
  */
 const PREFLIGHT_HEADERS = {
   'access-control-allow-methods': 'GET, HEAD, POST, PUT, DELETE',

@@ -26,13 +26,14 @@ import { poolRoutes } from './routes/pools.ts';
 import { projectRoutes } from './routes/projects.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
 import type { HttpLogger } from './requests/serve.ts';
+import { type SessionDependencies, sessionRoutes } from './sessions/session-routes.ts';
 import { stateRoute } from './routes/state-route.ts';
 import { testRunReadRoutes } from './test-runs/read-routes.ts';
 import { StoredCases } from './test-runs/stored-cases.ts';
 import { testRunWriteRoutes } from './test-runs/write-routes.ts';
 import { tokenRoutes } from './routes/tokens.ts';
 
-export interface TableDependencies {
+export interface TableDependencies extends SessionDependencies {
   readonly core: Core;
   readonly blobs: ServedBlobs;
   readonly registry: Registry;
@@ -76,6 +77,7 @@ function handledRoutes(dependencies: TableDependencies): readonly Route[] {
     ...projectRoutes(core),
     ...clusterRoutes(core),
     ...tokenRoutes(core),
+    ...sessionRoutes(dependencies),
     ...identityTokenRoutes(core),
     ...invocationRoutes(core, dependencies.blobs),
     ...testRunReadRoutes(core, cases),

@@ -23,6 +23,7 @@ import * as queues from './queues.ts';
 import * as runners from './runners.ts';
 import * as schedules from './schedules.ts';
 import * as secrets from './secrets.ts';
+import * as sessions from './sessions.ts';
 import * as testRuns from './test-runs.ts';
 import * as tokens from './tokens.ts';
 import * as workers from './workers.ts';
@@ -46,6 +47,7 @@ const FILES = [
   workers,
   pools,
   tokens,
+  sessions,
   identityProviders,
   identityTokens,
   gitlab,

@@ -4,6 +4,7 @@ import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { anyId, lifetimeMs, pageOf } from '../fields/fields.ts';
+import { callerView } from '../views/session-view.ts';
 import {
   compareTokens,
   createdJoinToken,
@@ -130,6 +131,14 @@ export const createJoinToken = endpoint({
     }),
   ),
   responses: { 201: { description: 'The new token. Its value is returned only once.', schema: createdJoinToken } },
+});
+
+export const getOwnToken = endpoint({
+  method: 'GET',
+  path: '/v1/tokens/self',
+  scope: 'anyToken',
+  summary: "Get the name and the permissions of the caller's token",
+  responses: { 200: { description: 'The caller.', schema: callerView } },
 });
 
 export const revokeOwnToken = endpoint({

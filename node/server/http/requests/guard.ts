@@ -89,6 +89,11 @@ function hostHeaders(rawHeaders: readonly string[]): number {
   return count;
 }
 
+/** For any method, and whatever origins are allowed. @throws Rejection `forbidden` */
+export function expectOwnOrigin(headers: IncomingHttpHeaders): void {
+  checkOrigin(headers, headers.host?.toLowerCase() ?? '');
+}
+
 function checkOrigin(headers: IncomingHttpHeaders, host: string): void {
   const origin = headers.origin;
   if (origin !== undefined && originHost(origin) !== host) {

@@ -25,6 +25,7 @@ import type { HttpMetrics } from './http-metrics.ts';
 import { isInternal, problemHeaders, problemOf } from './problem.ts';
 import { refusedRequest } from './refused-request.ts';
 import type { Route, RouteInput, RouteProtocol } from './route.ts';
+import { isSessionKey, tokenOfSession } from './session-cookie.ts';
 
 /** What the HTTP edge logs to; pino's Logger is one. */
 export interface HttpLogger {
@@ -193,7 +194,8 @@ export class Serving {
   async #authenticateToken(route: Route, raw: IncomingMessage): Promise<Identity> {
     const { authorization } = raw.headers;
     const bearer = route.protocol === undefined ? bearerOf(authorization) : route.protocol.tokenOf(authorization);
-    const token = bearer ?? tokenOfWebSocket(raw);
+    const given = bearer ?? tokenOfWebSocket(raw);
+    const token = isSessionKey(given) ? tokenOfSession(given, raw.headers) : given;
     if (token === null && this.#dependencies.anonymous === 'refused') {
       throw new Rejection('unauthenticated', 'a token is needed: Authorization: Bearer TOKEN');
     }

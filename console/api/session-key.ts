@@ -1,0 +1,23 @@
+const NAME = 'quorate.key';
+
+/** The key of the login's cookie. It is of no use without that cookie, which scripts cannot read (ADR 87). */
+export function storedKey(): string | null {
+  return localStorage.getItem(NAME);
+}
+
+export function storeKey(key: string | null): void {
+  if (key === null) localStorage.removeItem(NAME);
+  else localStorage.setItem(NAME, key);
+}
+
+export function createKey(): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(32));
+  return `qkey_${Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')}`;
+}
+
+/** Calls the listener when another tab logs in or out. */
+export function onKeyChange(listener: () => void): void {
+  addEventListener('storage', ({ key }) => {
+    if (key === NAME || key === null) listener();
+  });
+}

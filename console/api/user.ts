@@ -1,0 +1,28 @@
+import type { CallerView } from '../../src/api/views/session-view.ts';
+import { client } from './client.ts';
+import { canSomewhere, setRights } from './rights.ts';
+
+let user: CallerView = { id: null, name: '', scopes: [], grants: [], defaultProject: 'default', expiresAt: null };
+
+/** Called before the first page is shown. */
+export function setUser(caller: CallerView): void {
+  user = caller;
+  setRights(caller);
+}
+
+/** Its `id` is that of its token; null where the cluster needs no login. */
+export function currentUser(): CallerView {
+  return user;
+}
+
+/** The project of requests that name none. */
+export function defaultProject(): string {
+  return user.defaultProject;
+}
+
+/** For choices: the default project, those that the token names, and the first page of those in use. Check `can`. */
+export async function knownProjects(signal?: AbortSignal): Promise<readonly string[]> {
+  const named = user.grants.flatMap(({ projects }) => projects).filter((name) => !name.endsWith('*'));
+  const used = canSomewhere('jobs:read') ? (await client.call('GET /v1/projects', { signal })).items : [];
+  return [...new Set([user.defaultProject, ...[...named, ...used.map(({ name }) => name)].toSorted()])];
+}

@@ -1,0 +1,74 @@
+import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import { TLSSocket } from 'node:tls';
+import { expectOwnOrigin } from './guard.ts';
+
+/**
+ * Browsers send a cookie to all ports of its host. So it holds the token encrypted, with a key that only pages of one
+ * origin have and send as their bearer token. Neither part is of use alone (ADR 87).
+ */
+
+const KEY_START = 'qkey_';
+const CIPHER = 'aes-256-gcm';
+const NONCE_BYTES = 12;
+const TAG_BYTES = 16;
+
+type Request = Pick<IncomingMessage, 'headers' | 'socket'>;
+
+export function isSessionKey(bearer: string | null): bearer is `${typeof KEY_START}${string}` {
+  return bearer?.startsWith(KEY_START) === true;
+}
+
+/** The token in the cookie of this key; null if there is none. @throws Rejection `forbidden` for another origin */
+export function tokenOfSession(key: string, headers: IncomingHttpHeaders): string | null {
+  expectOwnOrigin(headers);
+  const start = `${nameOf(key)}=`;
+  // A server on another port can add cookies of the same name.
+  for (const cookie of (headers.cookie ?? '').split(/; */)) {
+    const token = cookie.startsWith(start) ? decrypt(key, cookie.slice(start.length)) : null;
+    if (token !== null) return token;
+  }
+  return null;
+}
+
+/** The header that makes the browser keep the token until it is closed. */
+export function keepToken(request: Request, key: string, token: string): { readonly 'set-cookie': string } {
+  return { 'set-cookie': `${nameOf(key)}=${encrypt(key, token)}; ${attributesOf(request)}` };
+}
+
+export function forgetToken(request: Request, key: string): { readonly 'set-cookie': string } {
+  return { 'set-cookie': `${nameOf(key)}=; Max-Age=0; ${attributesOf(request)}` };
+}
+
+/** Behind a proxy, only the Origin header shows that the browser uses HTTPS. */
+function attributesOf({ headers, socket }: Request): string {
+  const isSecure = headers.origin?.startsWith('https:') ?? socket instanceof TLSSocket;
+  return `Path=/v1; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}`;
+}
+
+/** Each login has its own name, so clusters on one host do not replace each other's cookies. */
+function nameOf(key: string): string {
+  return `quorate-${derive('name', key).toString('hex', 0, 8)}`;
+}
+
+function derive(purpose: 'name' | 'cipher', key: string): Buffer {
+  return createHash('sha256').update(`${purpose} ${key}`).digest();
+}
+
+function encrypt(key: string, token: string): string {
+  const nonce = randomBytes(NONCE_BYTES);
+  const cipher = createCipheriv(CIPHER, derive('cipher', key), nonce);
+  return Buffer.concat([nonce, cipher.update(token), cipher.final(), cipher.getAuthTag()]).toString('base64url');
+}
+
+function decrypt(key: string, value: string): string | null {
+  const bytes = Buffer.from(value, 'base64url');
+  try {
+    const nonce = bytes.subarray(0, NONCE_BYTES);
+    const cipher = createDecipheriv(CIPHER, derive('cipher', key), nonce, { authTagLength: TAG_BYTES });
+    cipher.setAuthTag(bytes.subarray(-TAG_BYTES));
+    return Buffer.concat([cipher.update(bytes.subarray(NONCE_BYTES, -TAG_BYTES)), cipher.final()]).toString();
+  } catch {
+    return null;
+  }
+}
