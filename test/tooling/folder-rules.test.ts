@@ -4,12 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { crowdedFolders, folderCycles, forbiddenImports } from './folder-rules.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const RELATIVE_IMPORT = /(?:from|import|import\(|new URL\()\s*'(\.[^']*\.[jt]s)'/g;
+const RELATIVE_IMPORT = /(?:from|import|import\(|new URL\()\s*'(\.[^']*\.[jt]sx?)'/g;
 
-const files = globSync('{raft,src,node,test,scripts,docs,deploy}/**', { cwd: ROOT, withFileTypes: true })
+const files = globSync('{raft,src,node,console,test,scripts,docs,deploy}/**', { cwd: ROOT, withFileTypes: true })
   .filter((entry) => entry.isFile())
   .map((entry) => relative(ROOT, join(entry.parentPath, entry.name)));
-const sources = files.filter((file) => /^(raft|src|node)\/.*\.ts$/.test(file) && !file.includes('/gen/'));
+const sources = files.filter((file) => /^(raft|src|node|console)\/.*\.tsx?$/.test(file) && !file.includes('/gen/'));
 const imports = new Map(sources.map((file) => [file, importsOf(file)]));
 
 function importsOf(file: string): string[] {
@@ -22,6 +22,7 @@ describe('the project', () => {
     expect(imports.get('node/layers/layers.ts')).toEqual(
       expect.arrayContaining(['node/server/layer-port.ts', 'node/layers/registry/http-routes.ts']),
     );
+    expect(imports.get('console/shell/pages.ts')).toContain('console/pages/jobs/job.tsx');
   });
 
   it('has only allowed imports', () => expect(forbiddenImports(imports)).toEqual([]));
@@ -45,6 +46,9 @@ describe('the rules', () => {
     ['node/blobs/a.ts', 'node/layers/b.ts'],
     ['node/platform/a.ts', 'node/worker/b.ts'],
     ['node/layers/a.ts', 'node/cli/b.ts'],
+    ['node/server/http/a.ts', 'console/api/b.ts'],
+    ['console/api/a.ts', 'node/client/b.ts'],
+    ['console/shared/a.tsx', 'console/pages/jobs/b.tsx'],
     ['src/jobs/a.ts', 'src/state/b.ts'],
     ['src/state/a.ts', 'raft/b.ts'],
   ])('forbid %s to import %s', (file, target) => {

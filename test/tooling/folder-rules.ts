@@ -14,6 +14,7 @@ const LIBRARIES = ['node/pipelines', 'node/test-runs', 'node/client'];
 const PARTS: Readonly<Record<string, readonly string[]>> = {
   raft: [],
   src: [],
+  console: ['src'],
   'node/platform': BELOW_ALL,
   'node/blobs': BELOW_ALL,
   'node/runner': BELOW_ALL,
@@ -29,6 +30,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
 
 /** In these folders, a subfolder imports only those that come before it. */
 const ORDERS: Readonly<Record<string, readonly string[]>> = {
+  console: words('routing api ui logs pictures shared pages shell'),
   src: words(`base async testing resources access content invocations test-runs jobs pipelines projects pools matching queue schedules gitlab
     state scheduling api client`),
   'node/server': words(`observability cron secrets storage config p2p replica recovery identity cluster blobs logs

@@ -25,7 +25,15 @@ export async function unpackRelease(release: string, folder: string): Promise<st
  * of records and two endpoints that the current version does not know. @returns the command that starts it
  */
 export async function buildNextVersion(folder: string): Promise<string> {
-  await using next = await makeMutant(NEXT_CHANGES, ['raft', 'src', 'node', 'scripts', 'package.json']);
+  await using next = await makeMutant(NEXT_CHANGES, [
+    'raft',
+    'src',
+    'node',
+    'console',
+    'scripts',
+    'package.json',
+    'tsconfig.json',
+  ]);
   for (const [path, text] of Object.entries(NEW_FILES)) await writeFile(join(next.folder, path), text);
   await run(process.execPath, [join(next.folder, 'scripts/bundle-program.ts'), folder], { cwd: next.folder });
   return join(folder, 'scripts/quorate');
