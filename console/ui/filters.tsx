@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import { navigate, pathWith, useLocation } from '../routing/location.ts';
 import { inWords } from './format.ts';
 
@@ -10,13 +11,21 @@ export interface Filter {
   readonly choices?: readonly string[];
 }
 
+interface FiltersProps {
+  readonly filters: readonly Filter[];
+  /** They are shown on request, and while they are set. */
+  readonly further?: readonly Filter[];
+}
+
 /** The filters of a list. They are kept in the address, where the page reads them. `/` moves to the first text. */
-export function Filters({ filters }: { readonly filters: readonly Filter[] }): VNode {
+export function Filters({ filters, further = [] }: FiltersProps): VNode {
   const { searchParams } = useLocation();
+  const [isExpanded, setExpanded] = useState(false);
+  const added = further.filter(({ name }) => isExpanded || searchParams.has(name));
   const set = (name: string, value: string): void => navigate(pathWith({ [name]: value.trim(), after: null }));
   return (
     <div class="filters" role="search" aria-label="Filters">
-      {filters.map(({ name, title, choices }) => {
+      {[...filters, ...added].map(({ name, title, choices }) => {
         const value = searchParams.get(name) ?? '';
         return choices === undefined ? (
           <input
@@ -36,6 +45,11 @@ export function Filters({ filters }: { readonly filters: readonly Filter[] }): V
           </select>
         );
       })}
+      {further.length > 0 && (
+        <button type="button" class="quiet" aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
+          {isExpanded ? 'Fewer filters' : 'More filters'}
+        </button>
+      )}
     </div>
   );
 }

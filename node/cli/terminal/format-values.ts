@@ -2,6 +2,8 @@ import { RUNNER_LABEL } from '../../../src/resources/constraint.ts';
 import { JOB_STATES, type JobState } from '../../../src/jobs/job.ts';
 import { formatDuration } from '../../client/format.ts';
 
+export { formatShare } from '../../../src/api/wording/format.ts';
+
 export function formatLabels(labels: Readonly<Record<string, string>>): string {
   return Object.entries(labels)
     .map(([name, value]) => `${name}=${value}`)
@@ -13,10 +15,6 @@ export function formatCounts(counts: Readonly<Partial<Record<JobState, number>>>
   return JOB_STATES.filter((state) => (counts[state] ?? 0) > 0)
     .map((state) => `${counts[state]} ${state}`)
     .join(', ');
-}
-
-export function formatShare(share: number): string {
-  return `${(100 * share).toFixed(1)}%`;
 }
 
 /** The age may be slightly negative, because the clocks of two machines differ. */

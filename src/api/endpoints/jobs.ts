@@ -79,6 +79,11 @@ const jobQuery = z.strictObject({
   parent: z.string().transform(jobId).optional(),
   awaitedBy: z.string().transform(jobId).optional(),
   schedule: identifier.optional(),
+  runner: shortText.min(1).optional().describe('The id of the runner of its last attempt.'),
+  search: shortText
+    .min(1)
+    .optional()
+    .describe('Words that must all occur in its name, command or id, in upper or lower case.'),
   ...pageQuery,
   consistency,
 });

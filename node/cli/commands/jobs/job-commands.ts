@@ -58,6 +58,8 @@ export const JOBS = defineCommand({
     '--queue <NAME>': 'filter by queue',
     '--project <NAME>': 'filter by project',
     '--name <NAME>': 'filter by job name',
+    '--search <WORDS>': 'list only jobs with all these words in their name, command or ID',
+    '--runner <ID>': 'filter by the runner of the last attempt',
     '--group <ID>': 'filter by group',
     '--parent <ID>': 'list only the jobs that this job submitted',
     '--schedule <NAME>': 'list only the jobs that this schedule submitted',

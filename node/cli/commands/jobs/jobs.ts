@@ -38,9 +38,10 @@ export const jobs: Action<typeof JOBS> = async (context, _, options) => {
 };
 
 function queryOf(options: OptionsOf<typeof JOBS>, limit: number): JobQuery {
-  const { state, queue, project, name, group, parent, schedule, label } = options;
+  const { state, queue, project, name, search, runner, group, parent, schedule, label } = options;
   return {
-    ...omitUndefined({ state, queue, project, name, group, parent, schedule, labels: wantedLabelsOf(label) }),
+    ...omitUndefined({ state, queue, project, name, search, runner, group, parent, schedule }),
+    ...omitUndefined({ labels: wantedLabelsOf(label) }),
     // One job beyond the limit shows whether there are more.
     limit: Math.min(limit + 1, LIMITS.listMax),
   };

@@ -7,7 +7,7 @@ import type { Action } from '../../flags/define-command.ts';
 import { jobIdOf } from '../../flags/resolve-id.ts';
 import { formatLabels } from '../../terminal/format-values.ts';
 import { fields, table } from '../../terminal/table.ts';
-import { describeWait } from './describe-wait.ts';
+import { describeWait } from '../../../../src/api/wording/describe-wait.ts';
 import type { STATUS } from './job-commands.ts';
 
 export const status: Action<typeof STATUS> = async (context, { id }, options) => {

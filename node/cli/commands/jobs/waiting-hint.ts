@@ -1,7 +1,7 @@
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
-import { describeExplanation } from './explain.ts';
+import { describeExplanation } from '../../../../src/api/wording/describe-explanation.ts';
 
 /** When a user at a terminal is shown why the job has not started yet. */
 export const HINT_AFTER_MS = 5_000;

@@ -11,7 +11,7 @@ import { LABELS } from '../../../pipelines/run/record.ts';
 import { hasEnded } from '../../../pipelines/run/status.ts';
 import type { Output } from '../../terminal/output.ts';
 import { padEnd, widthOf } from '../../terminal/text-width.ts';
-import { describeExplanation } from '../jobs/explain.ts';
+import { describeExplanation } from '../../../../src/api/wording/describe-explanation.ts';
 import { statusOf, timeOf } from './results.ts';
 
 /** The logs of further jobs are shown when one of these has ended. */

@@ -19,7 +19,7 @@ import type { QuietOption } from '../../flags/options.ts';
 import type { Output } from '../../terminal/output.ts';
 import { Progress } from '../../terminal/progress.ts';
 import type { ActionContext } from '../../terminal/result.ts';
-import { describeExplanation } from '../jobs/explain.ts';
+import { describeExplanation } from '../../../../src/api/wording/describe-explanation.ts';
 
 /** The report page has the rest. */
 const SHOWN = { failures: 100, lines: 60, names: 500 };

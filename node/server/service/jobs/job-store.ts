@@ -132,13 +132,23 @@ async function readPage(jobsInOrder: AsyncIterable<Job> | Iterable<Job>, query: 
   const jobs: Job[] = [];
   let scanned = 0;
   let characters = 0;
+  let searched = 0;
+  const words = query.filter.search?.toLowerCase().split(/\s+/);
+  const hasWords = ({ id, spec }: Job): boolean => {
+    if (words === undefined) return true;
+    const text = `${id} ${spec.name ?? ''} ${spec.command.join(' ')}`.toLowerCase();
+    return words.every((word) => {
+      searched += text.length;
+      return text.includes(word);
+    });
+  };
   for await (const job of jobsInOrder) {
     scanned += 1;
-    if (query.sees?.(job.plan.project) !== false && matches(job, query.filter)) {
+    if (query.sees?.(job.plan.project) !== false && matches(job, query.filter) && hasWords(job)) {
       jobs.push(job);
       characters += sizeOf(job);
     }
-    const isFull = jobs.length >= query.limit || characters >= LIMITS.listCharacters;
+    const isFull = jobs.length >= query.limit || Math.max(characters, searched) >= LIMITS.listCharacters;
     if (isFull || scanned >= LIMITS.listScanMax) return { jobs, nextCursor: job.id };
   }
   return { jobs, nextCursor: null };
@@ -158,6 +168,7 @@ function matches(job: Job, filter: JobFilter): boolean {
     (filter.parent === undefined || job.plan.parent === filter.parent) &&
     (filter.awaitedBy === undefined || job.plan.awaitedBy === filter.awaitedBy) &&
     (filter.schedule === undefined || job.schedule?.name === filter.schedule) &&
+    (filter.runner === undefined || ('current' in job ? job.current : job.past.at(-1))?.runner === filter.runner) &&
     (filter.name === undefined || job.spec.name === filter.name) &&
     Object.entries(filter.label ?? {}).every(([name, value]) => job.spec.labels?.[name] === value)
   );

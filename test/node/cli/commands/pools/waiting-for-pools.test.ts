@@ -1,6 +1,6 @@
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
-import { describeExplanation } from '../../../../../node/cli/commands/jobs/explain.ts';
+import { describeExplanation } from '../../../../../src/api/wording/describe-explanation.ts';
 import { registerPoolMetrics } from '../../../../../node/server/service/cluster/pool-metrics.ts';
 import { toExplanationView } from '../../../../../src/api/views/explanation-view.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';

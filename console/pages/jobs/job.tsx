@@ -1,0 +1,98 @@
+import type { VNode } from 'preact';
+import type { JobView } from '../../../src/api/views/job-view.ts';
+import { client } from '../../api/client.ts';
+import { can } from '../../api/rights.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { LogView } from '../../logs/log-view.tsx';
+import { pathTo, useLocation } from '../../routing/location.ts';
+import { titleOf } from '../../shared/job-title.ts';
+import { WhyWaiting } from '../../shared/why-waiting.tsx';
+import { countOf } from '../../ui/format.ts';
+import { Empty, Page, Tabs } from '../../ui/page.tsx';
+import { Loaded } from '../../ui/problem.tsx';
+import { State } from '../../ui/state.tsx';
+import { Artifacts } from './artifacts.tsx';
+import { Attempts } from './attempts.tsx';
+import { JobActions } from './job-actions.tsx';
+import { JobFacts } from './job-facts.tsx';
+
+const TRAIL = [['Jobs', pathTo(['jobs'])]] as const;
+
+export function JobPage({ id }: { readonly id: string }): VNode {
+  const query = useQuery(['job', id], (signal) => client.jobs.get(id, { signal }), {
+    on: (event) => event.kind === 'job' && event.job?.id === id,
+  });
+  const { value: job } = query;
+  return (
+    <Page
+      title={job === undefined ? 'Job' : titleOf(job)}
+      trail={TRAIL}
+      status={job && <State state={job.state} />}
+      actions={job && <JobActions job={job} />}
+    >
+      <Loaded query={query}>{(loaded) => <Details job={loaded} />}</Loaded>
+    </Page>
+  );
+}
+
+function Details({ job }: { readonly job: JobView }): VNode {
+  const { id, state, reason, attempts, spec } = job;
+  const wanted = Number(useLocation().searchParams.get('attempt'));
+  const attempt = attempts.find((one) => one.attempt === wanted)?.attempt;
+  const earlier = attempt !== undefined && attempt !== attempts.at(-1)?.attempt && (
+    <p>
+      This is attempt {attempt} of {countOf(attempts.length, 'attempt')}.{' '}
+      <a href={pathTo(['jobs', id])}>Show the latest</a>
+    </p>
+  );
+  const log = (): VNode =>
+    attempts.length === 0 ? (
+      <Empty title={job.finalAt === null ? 'The log appears when the job starts' : 'The job never started'} />
+    ) : (
+      <LogView job={job} attempt={attempt} />
+    );
+  return (
+    <>
+      <JobFacts job={job} />
+      <WhyWaiting job={job} />
+      {reason !== null && state !== 'succeeded' && (
+        <p class={state === 'cancelled' ? 'notice off' : 'notice bad'}>{reason}</p>
+      )}
+      {earlier}
+      <Tabs
+        tabs={[
+          { id: 'log', title: 'Log', content: log },
+          attempts.length > 0 && {
+            id: 'attempts',
+            title: `Attempts (${attempts.length})`,
+            content: () => <Attempts job={job} />,
+          },
+          { id: 'artifacts', title: 'Artifacts', content: () => <Artifacts job={job} attempt={attempt} /> },
+          { id: 'children', title: 'Children', content: () => <Lazy load={() => children(id)} /> },
+          { id: 'definition', title: 'Definition', content: () => <pre>{JSON.stringify(spec, null, 2)}</pre> },
+          state === 'running' &&
+            can('jobs:write', job.project) && {
+              id: 'terminal',
+              title: 'Terminal',
+              content: () => <Lazy load={() => terminal(job)} />,
+            },
+        ]}
+      />
+    </>
+  );
+}
+
+/** For tabs whose code is loaded when they are opened. */
+function Lazy({ load }: { readonly load: () => Promise<VNode> }): VNode {
+  return <Loaded query={useQuery([], load)}>{(content) => content}</Loaded>;
+}
+
+async function children(id: string): Promise<VNode> {
+  const { Children } = await import('./children.tsx');
+  return <Children id={id} />;
+}
+
+async function terminal(job: JobView): Promise<VNode> {
+  const { Terminal } = await import('../../logs/terminal.tsx');
+  return <Terminal job={job} />;
+}

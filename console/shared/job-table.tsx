@@ -1,0 +1,80 @@
+import type { ComponentChildren, VNode } from 'preact';
+import type { AttemptView, JobView } from '../../src/api/views/job-view.ts';
+import { can } from '../api/rights.ts';
+import { pathTo, useLocation } from '../routing/location.ts';
+import { shortId } from '../ui/format.ts';
+import { Empty } from '../ui/page.tsx';
+import { Loaded } from '../ui/problem.tsx';
+import { State } from '../ui/state.tsx';
+import { type Column, Pager, Table } from '../ui/table.tsx';
+import { Ago, Span } from '../ui/time.tsx';
+import { titleOf } from './job-title.ts';
+import { type JobFilter, useJobs } from './use-jobs.ts';
+
+interface JobTableProps {
+  readonly jobs: readonly JobView[];
+  /** For screen readers. Two tables on one page need different ones. */
+  readonly label?: string | undefined;
+  readonly empty?: ComponentChildren;
+}
+
+const COLUMNS: readonly Column<JobView>[] = [
+  { title: 'State', cell: ({ state }) => <State state={state} /> },
+  {
+    title: 'Job',
+    kind: 'main',
+    cell: (job) => (
+      <>
+        <a href={pathTo(['jobs', job.id])}>{titleOf(job)}</a> <small class="optional">{noteOf(job)}</small>
+      </>
+    ),
+  },
+  { title: 'Project', isOptional: true, cell: ({ project }) => project },
+  { title: 'Queue', isOptional: true, cell: ({ queue }) => queue },
+  { title: 'Machine', isOptional: true, cell: ({ attempts }) => <MachineOf attempt={attempts.at(-1)} /> },
+  {
+    title: 'Duration',
+    kind: 'number',
+    isOptional: true,
+    cell: ({ attempts }) => <RunTime attempt={attempts.at(-1)} />,
+  },
+  { title: 'Submitted', kind: 'number', cell: ({ submittedAt }) => <Ago time={submittedAt} /> },
+];
+
+export function JobTable({ jobs, label = 'Jobs', empty = <Empty title="No jobs" /> }: JobTableProps): VNode {
+  return <Table label={label} rows={jobs} keyOf={({ id }) => id} columns={COLUMNS} empty={empty} />;
+}
+
+/** The jobs that match, newest first and live. Its page is `?after=`. */
+export function JobList({ filter, label, empty }: Omit<JobTableProps, 'jobs'> & { readonly filter: JobFilter }): VNode {
+  const cursor = useLocation().searchParams.get('after');
+  const query = useJobs(cursor === null ? filter : { ...filter, cursor });
+  const unfinished = <Empty title="No match so far">The next page searches older jobs.</Empty>;
+  const atEnd = cursor === null ? empty : <Empty title="No further jobs" />;
+  return (
+    <Loaded query={query}>
+      {({ items, nextCursor }) => (
+        <>
+          <JobTable jobs={items} label={label} empty={nextCursor === null ? atEnd : unfinished} />
+          <Pager next={nextCursor} />
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+export function MachineOf({ attempt }: { readonly attempt: AttemptView | undefined }): VNode | null {
+  if (attempt === undefined) return null;
+  const { runner } = attempt;
+  const name = <span title={runner}>{shortId(runner)}</span>;
+  return can('runners:read') ? <a href={pathTo(['machines', runner])}>{name}</a> : name;
+}
+
+export function RunTime({ attempt }: { readonly attempt: AttemptView | undefined }): VNode | null {
+  return attempt?.startedAt ? <Span from={attempt.startedAt} to={attempt.endedAt} /> : null;
+}
+
+function noteOf({ state, exitCode, signal, attempts }: JobView): string {
+  const end = state === 'failed' ? (signal ?? (exitCode === null ? '' : `exit code ${exitCode}`)) : '';
+  return [end, attempts.length > 1 ? `attempt ${attempts.length}` : ''].filter(Boolean).join(', ');
+}

@@ -1,0 +1,79 @@
+import type { VNode } from 'preact';
+import type { JobSpec } from '../../src/api/fields/job-spec.ts';
+import type { JobView } from '../../src/api/views/job-view.ts';
+import { fromForm, type JobForm, submitCommand, toForm, withoutTies } from '../../src/api/wording/job-form.ts';
+import { client } from '../api/client.ts';
+import { can, canSomewhere } from '../api/rights.ts';
+import { navigate, pathTo } from '../routing/location.ts';
+import { Action, Field, type Values } from '../ui/action.tsx';
+
+const BLANK = toForm({ command: [] });
+
+export function SubmitJob(): VNode | null {
+  if (!canSomewhere('jobs:write')) return null;
+  return (
+    <Action label="Submit job" kind="primary" command={commandOf} run={submit}>
+      <Fields spec={{ command: [] }} />
+    </Action>
+  );
+}
+
+export function RunAgain({ job }: { readonly job: JobView }): VNode | null {
+  if (!can('jobs:write', job.project)) return null;
+  return (
+    <Action label="Run again" command={commandOf} run={submit}>
+      <p>Submits a copy with your changes. It belongs to no group, pipeline, build or parent.</p>
+      <Fields spec={withoutTies(job.spec)} />
+    </Action>
+  );
+}
+
+async function submit(values: Values): Promise<void> {
+  const { id } = await client.jobs.submit(fromForm({ ...BLANK, ...values }));
+  navigate(pathTo(['jobs', id]));
+}
+
+function commandOf(values: Values): string {
+  try {
+    return submitCommand(fromForm({ ...BLANK, ...values }));
+  } catch (error) {
+    return `# ${(error as Error).message}`;
+  }
+}
+
+function Fields({ spec }: { readonly spec: JobSpec }): VNode {
+  const form = toForm(spec);
+  const line = (name: keyof JobForm, placeholder: string): VNode => (
+    <input name={name} defaultValue={form[name]} placeholder={placeholder} autocomplete="off" spellcheck={false} />
+  );
+  const lines = (name: keyof JobForm, placeholder: string): VNode => (
+    <textarea
+      name={name}
+      defaultValue={form[name]}
+      placeholder={placeholder}
+      rows={Math.min(10, form[name].split('\n').length + 1)}
+      spellcheck={false}
+    />
+  );
+  return (
+    <>
+      <Field title="Command" hint="Pipes, variables and several lines are run by sh.">
+        {lines('command', 'make test')}
+      </Field>
+      <div class="field-row">
+        <Field title="Name">{line('name', 'optional')}</Field>
+        <Field title="Project">{line('project', 'your default')}</Field>
+      </div>
+      <div class="field-row">
+        <Field title="CPUs">{line('cpu', '1')}</Field>
+        <Field title="Memory">{line('memory', 'e.g. 512MiB')}</Field>
+        <Field title="Image">{line('image', 'e.g. debian:12')}</Field>
+      </div>
+      <Field title="Environment">{lines('env', 'NAME=VALUE, one per line')}</Field>
+      <details class="more-fields" open={form.more !== ''}>
+        <summary>Everything else</summary>
+        <Field title="Further fields as JSON">{lines('more', '{"timeout": "10m", "outputs": ["dist"]}')}</Field>
+      </details>
+    </>
+  );
+}

@@ -1,0 +1,69 @@
+import type { VNode } from 'preact';
+import type { JobView } from '../../src/api/views/job-view.ts';
+import { describeExplanation } from '../../src/api/wording/describe-explanation.ts';
+import { type Remedy, remedyFor } from '../../src/api/wording/remedy.ts';
+import { client } from '../api/client.ts';
+import { can } from '../api/rights.ts';
+import { useQuery } from '../api/use-query.ts';
+import { pathTo } from '../routing/location.ts';
+import { Command, commandLine } from '../ui/command.tsx';
+import { Loaded } from '../ui/problem.tsx';
+
+/** Its place in the queue changes with every other job, which is too often to follow. */
+const REFRESH_MS = 3000;
+const AREAS = { job: 'jobs', queue: 'queues', project: 'projects', pool: 'pools', runner: 'machines' } as const;
+
+/** Why a job has not started, and what would help. Nothing for a job that runs or has ended. */
+export function WhyWaiting({ job }: { readonly job: Pick<JobView, 'id' | 'state'> }): VNode | null {
+  return ['waiting', 'queued', 'assigned'].includes(job.state) ? <Explanation id={job.id} /> : null;
+}
+
+function Explanation({ id }: { readonly id: string }): VNode {
+  const query = useQuery(['explain', id], (signal) => client.jobs.explain(id, { signal }), {
+    on: ({ kind, subject }) => subject === id || kind === 'queue' || kind === 'pool',
+    everyMs: REFRESH_MS,
+  });
+  return (
+    <Loaded query={query}>
+      {(explanation) => {
+        const [summary = '', ...details] = describeExplanation(explanation);
+        const remedy = remedyFor(explanation);
+        return (
+          <div class="notice waiting">
+            <p class="strong">{capitalized(summary)}</p>
+            {details.length > 0 && (
+              <ul class="reasons">
+                {details.map((line) => (
+                  <li class={line.startsWith('    ') ? 'nested' : undefined}>{capitalized(line.trim())}</li>
+                ))}
+              </ul>
+            )}
+            {remedy !== null && <Help remedy={remedy} />}
+          </div>
+        );
+      }}
+    </Loaded>
+  );
+}
+
+function Help({ remedy: { text, command, subject } }: { readonly remedy: Remedy }): VNode {
+  const target = subject?.kind === 'runner' && !can('runners:read') ? undefined : subject;
+  const page = target?.kind === 'job' || target?.kind === 'pool' ? target.name : null;
+  return (
+    <>
+      <p>
+        <span class="strong">What would help:</span> {text}.{' '}
+        {target !== undefined && (
+          <a href={pathTo([AREAS[target.kind], page ?? ''].filter(Boolean))}>
+            Open the {page === null ? AREAS[target.kind] : target.kind}
+          </a>
+        )}
+      </p>
+      {target !== undefined && command !== undefined && <Command text={commandLine(command)} />}
+    </>
+  );
+}
+
+function capitalized(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}

@@ -1,0 +1,101 @@
+import type { ExplanationView } from '../views/views.ts';
+import { unitOf } from './describe-explanation.ts';
+
+/** The one change that would do most to start a job. */
+export interface Remedy {
+  /** In the imperative, without a capital letter or a full stop. */
+  readonly text: string;
+  /** The words after `quorate` that make the change, or show what it needs. */
+  readonly command?: readonly string[];
+  /** What the change applies to. A null name: the list of that kind. */
+  readonly subject?: { readonly kind: 'job' | 'queue' | 'project' | 'pool' | 'runner'; readonly name: string | null };
+}
+
+type Queued = Extract<ExplanationView, { state: 'queued' }>;
+type Reason = Queued['reasons'][number];
+type Pool = NonNullable<Queued['pools']>[number];
+
+const RUNNERS = { command: ['runners'], subject: { kind: 'runner', name: null } } as const;
+const MEBIBYTE = 2 ** 20;
+
+/** Null: the job does not wait, or nothing has to change for it to start. */
+export function remedyFor(explanation: ExplanationView): Remedy | null {
+  if (explanation.state !== 'waiting' && explanation.state !== 'queued') return null;
+  if (explanation.deadlock !== undefined) return { text: 'cancel one of the jobs that wait for their nested jobs' };
+  if (explanation.state === 'queued') return forQueued(explanation);
+  const [name] = explanation.why === 'dependencies' ? explanation.missing : [];
+  if (name === undefined) return null;
+  return { text: 'check the job that it depends on', command: ['explain', name], subject: { kind: 'job', name } };
+}
+
+/** Pauses and limits come first, because no machine helps against them. */
+function forQueued(queued: Queued): Remedy | null {
+  const { reasons, pools = [], turn } = queued;
+  const paused = reasons.find((reason) => reason.kind === 'paused');
+  if (paused !== undefined) {
+    const { queue: name } = paused;
+    return { text: `resume queue ${name}`, command: ['queues', 'resume', name], subject: { kind: 'queue', name } };
+  }
+  const limits = reasons.filter((reason) => reason.kind === 'limit');
+  const limit = limits.find(({ wanted, most }) => wanted > most) ?? limits[0];
+  if (limit !== undefined) return raise(limit, turn.queue);
+  if (queued.fitting > 0 || queued.claim !== null || pools.some(isProviding)) return null;
+  return pools.map(forPool).find((remedy) => remedy !== null) ?? forRunners(queued);
+}
+
+function raise({ of, name, queues, limit, used, wanted }: Extract<Reason, { kind: 'limit' }>, queue: string): Remedy {
+  const needed = used + wanted;
+  const [flag, value] = {
+    running: ['max-running', String(needed)] as const,
+    cpuMilli: ['max-cpu', String(needed / 1000)] as const,
+    memoryBytes: ['max-memory', `${Math.ceil(needed / MEBIBYTE)}MiB`] as const,
+  }[limit];
+  const unit = unitOf(limit);
+  const text = `raise the limit of ${of} ${name} to ${unit.format(needed)} ${unit.name}`;
+  if (queues === 'all') {
+    return { text, command: ['project', 'set', name, `--${flag}`, value], subject: { kind: 'project', name } };
+  }
+  const [target, option] = of === 'queue' ? [name, `--${flag}`] : [queue, `--project-${flag}`];
+  return { text, command: ['queues', 'set', target, option, value], subject: { kind: 'queue', name: target } };
+}
+
+function isProviding({ outlook, starting, problem }: Pool): boolean {
+  if (outlook === 'unsuitable' || problem !== undefined) return false;
+  return outlook === 'open' || outlook === 'notNeeded' || starting !== undefined;
+}
+
+function forPool({ name, outlook, problem }: Pool): Remedy | null {
+  const remedy = (text: string, verb = 'show'): Remedy => ({
+    text,
+    command: ['pool', verb, name],
+    subject: { kind: 'pool', name },
+  });
+  if (outlook === 'unsuitable') return null;
+  if (outlook === 'paused') return remedy(`resume pool ${name}`, 'resume');
+  if (outlook === 'unmanaged') return remedy(`start a member that has the engine of pool ${name}`);
+  if (problem !== undefined) return remedy(`solve the problem of pool ${name}`);
+  return outlook === 'full' ? remedy(`raise the maximum of pool ${name}`) : null;
+}
+
+function forRunners({ runners, able, reasons }: Queued): Remedy {
+  const excludesAll = (reason: Reason): boolean => reason.runners >= runners;
+  const unmatched = reasons.filter((reason) => reason.kind === 'constraint').find(excludesAll);
+  if (unmatched !== undefined) {
+    return { text: `add a machine that matches "${unmatched.constraint}", or remove this constraint`, ...RUNNERS };
+  }
+  if (reasons.some(({ kind }) => kind === 'draining') && able > 0) {
+    return { text: 'undrain a runner that suits the job, or add a machine', ...RUNNERS };
+  }
+  if (reasons.some((reason) => reason.kind === 'lost' && excludesAll(reason))) {
+    return { text: 'start a lost runner again, or add a machine', ...RUNNERS };
+  }
+  const short = reasons.filter((reason) => reason.kind === 'resource');
+  const tooLarge = able === 0 ? short.find(({ wanted, mostTotal }) => wanted > mostTotal) : undefined;
+  if (tooLarge !== undefined) {
+    const { name, format } = unitOf(tooLarge.resource);
+    const less = tooLarge.mostTotal === 0 ? '' : `request at most ${format(tooLarge.mostTotal)} ${name}, or `;
+    return { text: `${less}add a machine with ${format(tooLarge.wanted)} ${name}`, ...RUNNERS };
+  }
+  const text = able === 0 ? 'add a machine that suits the job' : 'wait until running jobs end, or add a machine';
+  return { text, ...RUNNERS };
+}
