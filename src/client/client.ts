@@ -103,6 +103,11 @@ export class QuorateClient {
     this.jobTree = new JobTreeClient(this);
   }
 
+  /** The address of the node that answered last. */
+  get url(): string {
+    return this.#calls.transport.address.url;
+  }
+
   /**
    * Calls any endpoint that answers with JSON or with nothing, also one without a method here.
    * @param name its method and path, as `POST /v1/groups/:id/close`

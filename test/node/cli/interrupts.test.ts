@@ -224,7 +224,7 @@ describe('quorate run at a terminal', () => {
       expect(shown).toMatch(
         /not started yet, (waiting until 2030|assigned.*\n {2}waits: its image).*\n {2}next: .*quorate explain/,
       );
-    else expect(shown).toBe('');
+    else expect(shown).toBe(`quorate: in the console: ${cli.api.url}/ui/jobs/${JOB_ID}`);
   });
 
   it('says why an interactive job has not started', async () => {

@@ -1,6 +1,7 @@
 import type { GroupView } from '../../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { JOB_STATES } from '../../../../src/jobs/job.ts';
+import { printConsoleLink } from '../../terminal/console-link.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
@@ -23,6 +24,7 @@ export const group: Action<typeof GROUP> = {
     const client = connect(context, options);
     const request = omitUndefined({ name, project, labels: labelsOf(label), maxRunning, failFast });
     const created = await client.groups.create(request);
+    printConsoleLink(context, client, `groups/${created.id}`);
     return { value: created, text: created.id };
   },
   async list(context, _, { limit, ...options }) {

@@ -1,6 +1,7 @@
 import type { BatchLine, JobView, Problem } from '../../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { readLines } from '../../../../src/client/streams/event-stream.ts';
+import { printConsoleLink } from '../../terminal/console-link.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatCount } from '../../../client/format.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
@@ -56,6 +57,7 @@ class BatchSubmission {
   async run(file: string, signal: AbortSignal): Promise<number> {
     const { stderr, format } = this.#context;
     await this.#submit(file, signal);
+    if (this.#answered > this.#refused && !this.#options.quiet) printConsoleLink(this.#context, this.#client, 'jobs');
     if (this.#refused > 0) await printReport(stderr, this.#refusalReport(), format);
     if (this.#options.wait) await this.#waitForAll(signal);
     if (this.#refused > 0) return EXIT.refused;

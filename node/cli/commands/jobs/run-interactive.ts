@@ -5,6 +5,7 @@ import { ApiError } from '../../../../src/client/http/client-error.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { HOLD, holderOf, untilRunning } from '../../../client/held-job.ts';
 import { describeEnd, exitCodeOfJob } from '../../../client/job-exit.ts';
+import { printConsoleLink } from '../../terminal/console-link.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
@@ -42,6 +43,7 @@ export async function runInteractive(
 ): Promise<number> {
   const { command } = spec;
   const { id } = await client.jobs.submit(holderOf({ name: titleOf(spec), ...spec }));
+  printConsoleLink(context, client, `jobs/${id}`);
   const cancel = (): Promise<unknown> => client.jobs.cancel(id).catch(() => undefined);
   const work = async (signal: AbortSignal): Promise<number> => {
     const stopHint = scheduleWaitingHint(context, client, id, { afterMs: hintAfterMs, signal });

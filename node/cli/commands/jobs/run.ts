@@ -3,6 +3,7 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { describeEnd, exitCodeOfJob } from '../../../client/job-exit.ts';
+import { printConsoleLink } from '../../terminal/console-link.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { awaitedHere } from '../../../client/waiting-job.ts';
@@ -40,6 +41,7 @@ export async function runJob(
   }
   if (options.detach === true) {
     const job = await client.jobs.submit(spec);
+    printConsoleLink(context, client, `jobs/${job.id}`);
     return { value: job, text: job.id };
   }
   return new ForegroundJob(context, client, hintAfterMs).run(spec);
@@ -80,6 +82,7 @@ class ForegroundJob {
     const { signal } = this.#detach;
     const { id } = await this.#client.jobs.submit(spec, { signal });
     this.#id = id;
+    printConsoleLink(this.#context, this.#client, `jobs/${id}`);
     if (this.#interruptedBy !== null) void this.#cancel(id);
     if (this.#context.format === 'json') return await this.#client.jobs.wait(id, { signal });
     const cancelHint = scheduleWaitingHint(this.#context, this.#client, id, { afterMs: this.#hintAfterMs, signal });

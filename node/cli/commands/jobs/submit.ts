@@ -6,6 +6,7 @@ import { filesFromFlags, withFiles } from '../../flags/files-from-flags.ts';
 import { omitUndefined } from '../../flags/omit-undefined.ts';
 import { readSpec } from '../../flags/read-spec.ts';
 import { specFromFlags } from '../../flags/spec-from-flags.ts';
+import { printConsoleLink } from '../../terminal/console-link.ts';
 import type { SUBMIT } from './job-commands.ts';
 
 export const submit: Action<typeof SUBMIT> = async (context, { command }, options) => {
@@ -21,5 +22,6 @@ export const submit: Action<typeof SUBMIT> = async (context, { command }, option
   );
   const spec = file === undefined ? { command: [], ...flags } : { ...(await readSpec(context, file)), ...flags };
   const job = await client.jobs.submit(spec as JobSpec, omitUndefined({ idempotencyKey }));
+  printConsoleLink(context, client, `jobs/${job.id}`);
   return { value: job, text: job.id };
 };

@@ -29,6 +29,8 @@ function welcome(node: RunningNode, data: string): string {
   const prefix = node.http === 'http://127.0.0.1:8750' ? '' : `QUORATE_URL=${node.http} `;
   return `Quorate is up: a single-node cluster at ${node.http}, no token needed; ${data}.
 
+Open the console: ${node.http}/ui/
+
 Try it in another terminal:
   curl -d '{"command":["echo","hi"]}' ${node.http}/v1/jobs
   ${prefix}${COMMAND} run -- echo hi

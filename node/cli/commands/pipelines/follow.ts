@@ -1,3 +1,4 @@
+import { printConsoleLink } from '../../terminal/console-link.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { retryRequest } from '../../../client/retry-request.ts';
@@ -61,6 +62,7 @@ export function follow(context: ActionContext, pipeline: Continued, options: Res
     if (options.artifacts !== undefined) await saveArtifacts(run.client, state, options.artifacts);
     return problem === null && hasPassed(pipeline, state, required) ? EXIT.done : EXIT.failed;
   };
+  printConsoleLink(context, run.client, `pipelines/${id}`);
   if (options.detach && driver === 'cluster') return detach().catch(explain);
   return untilInterrupted(context, work, async (exitCode) => exitCode);
 }

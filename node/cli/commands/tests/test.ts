@@ -1,6 +1,8 @@
+import { printConsoleLink } from '../../terminal/console-link.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
 import type { RunReport } from '../../../test-runs/results/run-report.ts';
 import type { Settings } from '../../../test-runs/settings/settings.ts';
+import type { TestRunEvent } from '../../../test-runs/results/test-run-event.ts';
 import { allowsEmpty, openTestRun, RunCancelled, runTests } from '../../../test-runs/test-run.ts';
 import { StepFailed, WorkerLost } from '../../../test-runs/workers/workspace.ts';
 import { connect } from '../../flags/connect.ts';
@@ -23,7 +25,12 @@ export const test: Action<typeof TEST> = async (context, { command }, options) =
   if (!options.local && lacksAccess(context, options)) terminal.show({ kind: 'notice', text: WITHOUT_ACCESS });
   const { env } = context;
   const recordsWith = client ?? (env['QUORATE_ACCESS'] === 'project' ? connect(context, options) : null);
-  await using run = await openTestRun({ client, recordsWith, env, onEvent: (event) => terminal.show(event) }, settings);
+  const onEvent = (event: TestRunEvent): void => {
+    terminal.show(event);
+    if (event.kind === 'recording' && recordsWith !== null)
+      printConsoleLink(context, recordsWith, `tests/${event.run}`);
+  };
+  await using run = await openTestRun({ client, recordsWith, env, onEvent }, settings);
   const fail = (what: string, code: string, exitCode: number, next: string | null = null): Promise<number> =>
     printReport(context.stderr, { what: terminal.withNotices(what), code, exitCode, next }, context.format);
   const work = async (signal: AbortSignal): Promise<number> => {
