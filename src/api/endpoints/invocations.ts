@@ -2,14 +2,23 @@ import { z } from 'zod';
 import { jobOfPrincipal } from '../../access/auth.ts';
 import { jobReference, shortText } from '../../base/fields.ts';
 import { hash32 } from '../../base/hash.ts';
+import { BUILD_RESULT_KINDS, BUILD_RESULT_STATES } from '../../invocations/build-result.ts';
 import { harmlessPattern } from '../../invocations/harmless-text.ts';
 import { INVOCATION_ID, type Invocation } from '../../invocations/invocation.ts';
 import { nameAtLevel } from '../../state/tables/project-table.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { projectOfName } from '../fields/project-field.ts';
 import { endpoint } from './endpoint.ts';
-import { consistency, pageOf, pageQuery, readQuery } from '../fields/fields.ts';
-import { type InvocationView, invocationView, startOf, toInvocationView } from '../views/invocation-view.ts';
+import { consistency, pageOf, pageQuery, readQuery, several } from '../fields/fields.ts';
+import {
+  buildResultView,
+  INVOCATION_STATES,
+  type InvocationView,
+  invocationView,
+  startOf,
+  stateOf,
+  toInvocationView,
+} from '../views/invocation-view.ts';
 
 /** Builds, as reported by the tools that run them. */
 
@@ -29,12 +38,15 @@ export const listInvocations = endpoint({
     ...pageQuery,
     cursor,
     project: shortText.optional(),
+    id: shortText.optional().describe('Only builds with this invocation id: at most one in each project.'),
+    state: z.enum(INVOCATION_STATES).optional(),
     job: jobReference.optional().describe('Only builds that this job has reported.'),
     consistency,
   }),
   responses: { 200: { description: 'One page of the list.', schema: pageOf(invocationView) } },
   answer(state, { query }, { sees, isAdmin }) {
-    const places = [...state.invocations.values()]
+    const places = (query.id === undefined ? [...state.invocations.values()] : state.invocations.named(query.id))
+      .filter((invocation) => query.state === undefined || stateOf(invocation) === query.state)
       .filter(({ owner }) => query.job === undefined || jobOfPrincipal(owner) === query.job)
       .filter(({ project }) => sees(project) && (query.project === undefined || project === query.project))
       .map((invocation) => ({ place: cursorOf(state, invocation), invocation }))
@@ -71,6 +83,32 @@ export const readBuildEvents = endpoint({
     200: {
       description: 'Length-delimited `BuildEvent` messages, as Bazel writes them with --build_event_binary_file.',
       mediaType: 'application/octet-stream',
+    },
+  },
+});
+
+export const listBuildResults = endpoint({
+  method: 'GET',
+  path: '/v1/invocations/:id/results',
+  scope: 'jobs:read',
+  own: 'project',
+  summary: 'List the targets, tests, failed actions and output of a build, in the order of its events',
+  params,
+  query: buildQuery.extend({
+    kind: several(z.enum(BUILD_RESULT_KINDS)).optional().describe('May be repeated.'),
+    state: several(z.enum(BUILD_RESULT_STATES)).optional().describe('May be repeated.'),
+    search: shortText.optional().describe('Only those whose label contains this text.'),
+    limit: pageQuery.limit,
+    cursor: z
+      .string()
+      .regex(/^\d{1,10}$/, 'must be the `nextCursor` of the previous page')
+      .optional()
+      .describe('The `nextCursor` of the previous page.'),
+  }),
+  responses: {
+    200: {
+      description: 'One page, which may be short or empty although more follow.',
+      schema: pageOf(buildResultView),
     },
   },
 });

@@ -143,6 +143,13 @@ export const listTestCases = endpoint({
   query: z.strictObject({
     verdict: several(z.enum(VERDICTS)).optional().describe('May be repeated.'),
     search: note.optional().describe('Only cases whose `SUITE#NAME` contains this text.'),
+    case: note.optional().describe('Only cases with exactly this `SUITE#NAME`.'),
+    select: z
+      .enum(['all', 'slowest'])
+      .default('all')
+      .describe(
+        '`slowest`: each page has only the `limit` slowest cases of its part of the run, by their longest attempt.',
+      ),
     output: z.enum(['include', 'omit']).default('include'),
     limit: pageQuery.limit,
     cursor: z

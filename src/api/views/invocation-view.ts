@@ -1,9 +1,12 @@
 import { z } from 'zod';
 import { jobOfPrincipal } from '../../access/auth.ts';
 import { parseName } from '../../content/cas/digest.ts';
+import { BUILD_RESULT_KINDS, BUILD_RESULT_STATES } from '../../invocations/build-result.ts';
 import type { Invocation } from '../../invocations/invocation.ts';
 import { time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
+
+export const INVOCATION_STATES = ['running', 'succeeded', 'failed', 'ended'] as const;
 
 export const invocationView = z
   .object({
@@ -11,13 +14,12 @@ export const invocationView = z
     project: z.string(),
     owner: z.string(),
     job: z.string().nullable().describe('The job whose token has reported it.'),
-    state: z
-      .enum(['running', 'succeeded', 'failed', 'ended'])
-      .describe('`ended`: the tool exited without reporting a result.'),
+    state: z.enum(INVOCATION_STATES).describe('`ended`: the tool exited without reporting a result.'),
     command: z.string().nullable(),
     user: z.string().nullable(),
     tool: z.string().nullable(),
     startedAt: time,
+    changedAt: time.describe('When its last event arrived.'),
     finishedAt: time.nullable(),
     durationMs: z.number().nullable(),
     exitCode: z.int().nullable(),
@@ -33,6 +35,25 @@ export const invocationView = z
 /** A build, or another run of a build tool. What the tool has not reported is null. */
 export type InvocationView = Wire<typeof invocationView>;
 
+export const buildResultView = z
+  .object({
+    kind: z
+      .enum(BUILD_RESULT_KINDS)
+      .describe('Bazel usually reports an `action` only if it fails. `output` is what Bazel printed.'),
+    label: z.string().optional().describe('Of the target, or a target pattern. Absent for `output`.'),
+    state: z.enum(BUILD_RESULT_STATES).optional().describe('Absent for `output`.'),
+    text: z
+      .string()
+      .optional()
+      .describe('The reason for its state, or those lines of the output that cannot contain credentials.'),
+    durationMs: z.number().optional().describe('Of all runs of a test.'),
+    runs: z.int().optional().describe('Of a test, with its shards and attempts.'),
+    cachedRuns: z.int().optional(),
+  })
+  .meta({ id: 'BuildResult' });
+/** What one event of a build says about a target, a test or an action. */
+export type BuildResultView = Wire<typeof buildResultView>;
+
 export function toInvocationView(invocation: Invocation): InvocationView {
   const { id, project, owner, command, user, tool, finishedAt, exitCode, actions, cacheHits, events } = invocation;
   const startedAt = startOf(invocation);
@@ -46,6 +67,7 @@ export function toInvocationView(invocation: Invocation): InvocationView {
     user: user ?? null,
     tool: tool ?? null,
     startedAt: new Date(startedAt).toISOString(),
+    changedAt: new Date(invocation.changedAt).toISOString(),
     finishedAt: finishedAt === undefined ? null : new Date(finishedAt).toISOString(),
     durationMs: finishedAt === undefined ? null : Math.max(0, finishedAt - startedAt),
     exitCode: exitCode ?? null,
@@ -64,7 +86,7 @@ export function startOf({ startedAt, createdAt }: Invocation): number {
   return startedAt ?? createdAt;
 }
 
-function stateOf({ finishedAt, exitCode }: Invocation): InvocationView['state'] {
+export function stateOf({ finishedAt, exitCode }: Invocation): InvocationView['state'] {
   if (exitCode !== undefined) return exitCode === 0 ? 'succeeded' : 'failed';
   return finishedAt === undefined ? 'running' : 'ended';
 }

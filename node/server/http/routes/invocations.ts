@@ -1,7 +1,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BinaryWriter, sizeDelimitedPeek } from '@bufbuild/protobuf/wire';
 import { allows, type Identity } from '../../../../src/access/auth.ts';
-import { getInvocation, readBuildEvents, viewFor } from '../../../../src/api/endpoints/invocations.ts';
+import {
+  getInvocation,
+  listBuildResults,
+  readBuildEvents,
+  viewFor,
+} from '../../../../src/api/endpoints/invocations.ts';
 import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
@@ -9,6 +14,7 @@ import { harmlessEvent } from '../../../../src/invocations/harmless-event.ts';
 import type { Invocation } from '../../../../src/invocations/invocation.ts';
 import { findNamed } from '../../../../src/state/access/find-named.ts';
 import type { Core } from '../../service/core.ts';
+import { resultsPage } from '../builds/results-page.ts';
 import type { ServedBlobs } from './blobs.ts';
 import { handle, type Headers, json, type Route } from '../requests/route.ts';
 import { throwGone } from './throw-gone.ts';
@@ -34,6 +40,9 @@ export function invocationRoutes(core: Core, blobs: Pick<ServedBlobs, 'open'>): 
   return [
     handle(getInvocation, async ({ params: { id }, query, identity }) =>
       json(viewFor({ isAdmin: allows(identity.scopes, 'admin') }, await find(identity, id, query))),
+    ),
+    handle(listBuildResults, async ({ params: { id }, query, identity }) =>
+      json(await resultsPage(blobs, await find(identity, id, query), query)),
     ),
     handle(readBuildEvents, async ({ params: { id }, query, identity }) => {
       const { events, filtered } = await find(identity, id, query);

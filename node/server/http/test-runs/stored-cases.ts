@@ -7,6 +7,7 @@ import { type Digest, parseName } from '../../../../src/content/cas/digest.ts';
 import { type Directory, EMPTY_DIRECTORY, type FileNode } from '../../../../src/content/cas/directory.ts';
 import { TreeFolders } from '../../../../src/content/cas/tree.ts';
 import { findInIndex, INDEX_BYTES_MAX, RESULTS_TREE } from '../../../../src/test-runs/results-tree.ts';
+import { slowestCases } from '../../../../src/test-runs/slowest-cases.ts';
 import { VERDICTS } from '../../../../src/test-runs/test-run.ts';
 import type { Verdict } from '../../../../src/testing/report.ts';
 import { qualifiedName } from '../../../../src/testing/test.ts';
@@ -18,6 +19,8 @@ import { throwGone } from '../routes/throw-gone.ts';
 export interface CaseQuery {
   readonly verdict?: readonly Verdict[] | undefined;
   readonly search?: string | undefined;
+  readonly case?: string | undefined;
+  readonly select: 'all' | 'slowest';
   readonly output: 'include' | 'omit';
   readonly limit: number;
   /** The name of a chunk, a dot, and the number of its lines to skip. */
@@ -52,7 +55,8 @@ export class StoredCases {
     return folder;
   }
 
-  async page(root: string, { verdict, search, output, limit, cursor }: CaseQuery): Promise<Page<TestCaseView>> {
+  async page(root: string, query: CaseQuery): Promise<Page<TestCaseView>> {
+    const { verdict, search, select, output, limit, cursor } = query;
     const { files } = await this.folder(root, [RESULTS_TREE.cases]);
     const [from = '', skipped = '0'] = cursor?.split('.') ?? [];
     const firstVerdict = VERDICTS.findIndex((one) => from.startsWith(`${one}-`));
@@ -60,14 +64,16 @@ export class StoredCases {
       if (at < firstVerdict || verdict?.includes(one) === false) return [];
       return files.filter(({ name }) => name.startsWith(`${one}-`) && (at > firstVerdict || name >= from));
     });
-    const items: TestCaseView[] = [];
+    let items: TestCaseView[] = [];
     for (const [number, chunk] of chunks.entries()) {
       if (number === CHUNKS_PER_PAGE) return { items, nextCursor: `${chunk.name}.0` };
       for await (const [line, one] of this.#casesIn(chunk, chunk.name === from ? Number(skipped) : 0)) {
         if (search !== undefined && !qualifiedName(one).includes(search)) continue;
-        if (items.length === limit) return { items, nextCursor: `${chunk.name}.${line}` };
+        if (query.case !== undefined && qualifiedName(one) !== query.case) continue;
+        if (select === 'all' && items.length === limit) return { items, nextCursor: `${chunk.name}.${line}` };
         items.push(output === 'omit' ? withoutOutput(one) : one);
       }
+      if (select === 'slowest') items = slowestCases(items, limit);
     }
     return { items, nextCursor: null };
   }

@@ -16,6 +16,7 @@ const BUILD: InvocationView = {
   user: 'ada',
   tool: 'bazel 4.2.3',
   startedAt: at(0),
+  changedAt: at(0),
   finishedAt: at(50),
   durationMs: 50_000,
   exitCode: 0,
