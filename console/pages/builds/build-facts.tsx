@@ -1,0 +1,40 @@
+import type { VNode } from 'preact';
+import type { InvocationView } from '../../../src/api/views/invocation-view.ts';
+import { Command } from '../../ui/command.tsx';
+import { countOf, formatCount, formatSpan } from '../../ui/format.ts';
+import { Meter } from '../../ui/page.tsx';
+import { State } from '../../ui/state.tsx';
+import { Span } from '../../ui/time.tsx';
+
+export interface BuildProps {
+  readonly build: InvocationView;
+}
+
+/** The event stream of the cluster does not report changes of builds. */
+export const POLL_MS = 2000;
+
+export function titleOf({ command, id }: InvocationView): string {
+  return command === null ? `Build ${id}` : `bazel ${command}`;
+}
+
+export function BuildState({ build: { state } }: BuildProps): VNode {
+  return state === 'ended' ? <State state="no result" tone="warn" /> : <State state={state} />;
+}
+
+export function BuildDuration({ build: { durationMs, startedAt } }: BuildProps): VNode {
+  return durationMs === null ? <Span from={startedAt} to={null} /> : <>{formatSpan(durationMs)}</>;
+}
+
+export function CacheHits({ build: { actions, cacheHits } }: BuildProps): VNode | null {
+  if (actions === null || cacheHits === null) return null;
+  return <Meter used={cacheHits} total={actions} text={`${formatCount(cacheHits)} of ${countOf(actions, 'action')}`} />;
+}
+
+export function BazelCommand(): VNode {
+  return (
+    <>
+      <p>Bazel reports its builds with these flags. ADDRESS is the gRPC address of a node.</p>
+      <Command text={`bazel test //... --bes_backend=grpc://ADDRESS --bes_results_url=${location.origin}/ui/builds/`} />
+    </>
+  );
+}

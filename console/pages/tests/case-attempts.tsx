@@ -1,0 +1,93 @@
+import type { ComponentChildren, VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { TestCaseView } from '../../../src/api/views/test-run-view.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { qualifiedName } from '../../../src/testing/test.ts';
+import { pathTo } from '../../routing/location.ts';
+import { countOf, formatSpan } from '../../ui/format.ts';
+import { State } from '../../ui/state.tsx';
+import { FileLink } from './files.tsx';
+import type { RunProps } from './verdicts.tsx';
+
+interface CaseProps extends RunProps {
+  readonly one: TestCaseView;
+}
+
+// oxlint-disable-next-line no-control-regex -- Terminal codes begin with the escape character.
+const TERMINAL_CODES = /\u001B\[[\d;]*[A-Za-z]/g;
+
+export function CaseLink({ run, one }: CaseProps): VNode {
+  const name = qualifiedName(one);
+  // The API finds no case by a longer name.
+  if (name.length > LIMITS.testRunTextLength) return <>{name}</>;
+  return (
+    <a href={pathTo(['tests', run.id], { case: name })} title={name}>
+      {one.name} <span class="muted">{one.suite}</span>
+    </a>
+  );
+}
+
+/** A case with the message and the output of each attempt. The first attempt that failed is open. */
+export function CaseAttempts({ run, one, title }: CaseProps & { readonly title: ComponentChildren }): VNode {
+  const { verdict, pool, attempts, omittedAttempts } = one;
+  const open = Math.max(
+    0,
+    attempts.findIndex(({ status }) => status === 'failed'),
+  );
+  return (
+    <article class="panel section test-case">
+      <div class="row">
+        <State state={verdict} />
+        <h2>{title}</h2>
+        {pool !== '' && <span class="tag">{pool}</span>}
+      </div>
+      {attempts.map((attempt, at) => (
+        <Attempt key={at} run={run} attempt={attempt} number={at + 1} startsOpen={at === open} />
+      ))}
+      {attempts.length === 0 && <p class="muted">No attempt of this case has ended.</p>}
+      {omittedAttempts !== undefined && (
+        <p class="muted">Not recorded: {countOf(omittedAttempts, 'further attempt')}.</p>
+      )}
+    </article>
+  );
+}
+
+interface AttemptProps extends RunProps {
+  readonly attempt: TestCaseView['attempts'][number];
+  readonly number: number;
+  readonly startsOpen: boolean;
+}
+
+function Attempt({ run, attempt, number, startsOpen }: AttemptProps): VNode {
+  const { status, ms, machine, message = '', output = '', attachments = [] } = attempt;
+  const [isOpen, setOpen] = useState(startsOpen);
+  return (
+    <details open={isOpen} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+      <summary>
+        Attempt {number} <State state={status} />{' '}
+        <span class="muted">
+          after {formatSpan(ms)}
+          {machine !== undefined && ` on ${machine}`}
+        </span>
+      </summary>
+      {isOpen && (
+        <div class="section">
+          {message !== '' && <Text text={message} tone={status === 'failed' ? 'notice bad' : undefined} />}
+          {output !== '' && <Text text={output} />}
+          {message + output === '' && <p class="muted">It recorded no output.</p>}
+          {attachments.map(({ name, path }) =>
+            run.state === 'running' ? <span>{name}</span> : <FileLink run={run} path={path} name={name} />,
+          )}
+        </div>
+      )}
+    </details>
+  );
+}
+
+function Text({ text, tone }: { readonly text: string; readonly tone?: string | undefined }): VNode {
+  return (
+    <pre class={tone} tabIndex={0}>
+      {text.replaceAll(TERMINAL_CODES, '').trimEnd()}
+    </pre>
+  );
+}

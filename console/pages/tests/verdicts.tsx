@@ -1,0 +1,80 @@
+import type { VNode } from 'preact';
+import type { TestRunView } from '../../../src/api/views/test-run-view.ts';
+import type { Verdict } from '../../../src/testing/report.ts';
+import { pathTo } from '../../routing/location.ts';
+import { formatCount, formatSpan, inWords } from '../../ui/format.ts';
+import { State, type Tone, toneOf } from '../../ui/state.tsx';
+import { Span } from '../../ui/time.tsx';
+
+export interface RunProps {
+  readonly run: TestRunView;
+}
+
+/** Those that need attention. */
+export const PROBLEMS: readonly Verdict[] = ['failed', 'notRun', 'flaky', 'quarantined'];
+export const VERDICTS: readonly Verdict[] = [...PROBLEMS, 'passed', 'skipped'];
+
+/** Whether it ended without a verdict. Its passed cases then say nothing about the suite. */
+export function isCutShort({ state }: TestRunView): boolean {
+  return state !== 'running' && state !== 'passed' && state !== 'failed';
+}
+
+interface Share {
+  /** Null: the tests that have none. */
+  readonly verdict: Verdict | null;
+  readonly count: number;
+  readonly text: string;
+  readonly tone: Tone;
+}
+
+function sharesOf(run: TestRunView): readonly Share[] {
+  const share = (verdict: Verdict | null, count: number, words: string, tone: Tone): Share[] =>
+    count === 0 ? [] : [{ verdict, count, text: `${formatCount(count)} ${words}`, tone }];
+  const toneFor = (verdict: Verdict): Tone => (verdict === 'passed' && isCutShort(run) ? 'off' : toneOf(verdict));
+  return [
+    ...VERDICTS.flatMap((verdict) => share(verdict, run.counts[verdict], inWords(verdict), toneFor(verdict))),
+    ...share(null, run.openTests ?? 0, run.state === 'running' ? 'to go' : 'without a result', 'waiting'),
+  ];
+}
+
+export function countsInWords(run: TestRunView): string {
+  return sharesOf(run)
+    .map(({ text }) => text)
+    .join(', ');
+}
+
+/** It repeats the counts beside it, so screen readers skip it. */
+export function VerdictBar({ run }: RunProps): VNode {
+  return (
+    <span class="verdict-bar" aria-hidden="true">
+      {sharesOf(run).map(({ verdict, count, tone }) => (
+        <span key={verdict} class={verdict === null ? undefined : tone} style={{ flexGrow: count }} />
+      ))}
+    </span>
+  );
+}
+
+export function VerdictCounts({ run }: RunProps): VNode {
+  const shares = sharesOf(run);
+  return (
+    <div class="panel section">
+      <div class="verdict-counts">
+        {shares.map(({ verdict, text, tone }) =>
+          verdict === null ? (
+            <State state={text} tone={tone} />
+          ) : (
+            <a href={pathTo(['tests', run.id], { tab: 'cases', verdict })}>
+              <State state={text} tone={tone} />
+            </a>
+          ),
+        )}
+        {shares.length === 0 && (run.state === 'running' ? 'The tests are being listed.' : 'No case was recorded.')}
+      </div>
+      <VerdictBar run={run} />
+    </div>
+  );
+}
+
+export function RunDuration({ run: { durationMs, startedAt } }: RunProps): VNode {
+  return durationMs === null ? <Span from={startedAt} to={null} /> : <>{formatSpan(durationMs)}</>;
+}
