@@ -21,6 +21,7 @@ import {
   readQuery,
   waitQuery,
 } from '../fields/fields.ts';
+import { jobTimesView } from '../views/job-times-view.ts';
 import { jobView } from '../views/job-view.ts';
 import { batchLine } from '../views/problem.ts';
 
@@ -100,6 +101,17 @@ export const listJobs = endpoint({
   summary: 'List jobs, newest first',
   query: jobQuery,
   responses: { 200: { description: 'One page of the list.', schema: pageOf(jobView) } },
+});
+
+export const listJobTimes = endpoint({
+  method: 'GET',
+  path: '/v1/job-times',
+  scope: 'jobs:read',
+  own: 'handler',
+  project: 'each',
+  summary: 'List the times and dependencies of jobs without their specs, newest first',
+  query: jobQuery,
+  responses: { 200: { description: 'One page of the list.', schema: pageOf(jobTimesView) } },
 });
 
 export const getJob = endpoint({

@@ -1,3 +1,4 @@
+import type { z } from 'zod';
 import type { Identity } from '../../../../src/access/auth.ts';
 import {
   cancelJob,
@@ -6,11 +7,14 @@ import {
   getJob,
   type JobFilter,
   listJobs,
+  listJobTimes,
   measureCapacity,
   retryJob,
   submitJob,
   waitForJob,
 } from '../../../../src/api/endpoints/jobs.ts';
+import { toJobTimesView } from '../../../../src/api/views/job-times-view.ts';
+import type { Page } from '../../../../src/api/views/views.ts';
 import type { JobView } from '../../../../src/api/views/job-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
@@ -29,13 +33,10 @@ import { type Answer, handle, json, type Route, type RouteInput } from '../reque
 export function jobRoutes(core: Core): readonly Route[] {
   return [
     handle(submitJob, async ({ body, query, ...request }) => await submitOne(core, body, request, query.keyScope)),
-    handle(listJobs, async ({ query: { limit, cursor = null, consistency, ...given }, identity: caller }) => {
-      const filter = withinOwn(caller, given);
-      await core.jobTokenAccess.check(caller, ownPart(filter));
-      const identity = await core.jobTokenAccess.identityFor(caller, ownPart(filter));
-      const project = filter.project ?? onlyProject(identity, 'jobs:read');
-      const wanted = { filter: project === undefined ? filter : { ...filter, project }, limit, cursor };
-      return json(await core.jobs.list({ ...wanted, ...projectFilter(identity, 'jobs:read') }, consistency));
+    handle(listJobs, async ({ query, identity }) => json(await listFor(core, identity, query))),
+    handle(listJobTimes, async ({ query, identity }) => {
+      const page = await listFor(core, identity, query);
+      return json({ ...page, items: page.items.map(toJobTimesView) });
     }),
     handle(measureCapacity, async ({ body, identity }) => {
       const platforms = await core.state.read('linearizable', (state) => {
@@ -117,4 +118,17 @@ function withinOwn({ principal: { job }, access }: Identity, filter: JobFilter):
 function ownPart({ parent, group }: JobFilter): Named | null {
   if (parent !== undefined) return { kind: 'job', id: parent };
   return group === undefined ? null : { kind: 'jobsOfGroup', id: group };
+}
+
+async function listFor(
+  core: Core,
+  caller: Identity,
+  { limit, cursor = null, consistency, ...given }: z.output<typeof listJobs.query>,
+): Promise<Page<JobView>> {
+  const filter = withinOwn(caller, given);
+  await core.jobTokenAccess.check(caller, ownPart(filter));
+  const identity = await core.jobTokenAccess.identityFor(caller, ownPart(filter));
+  const project = filter.project ?? onlyProject(identity, 'jobs:read');
+  const wanted = { filter: project === undefined ? filter : { ...filter, project }, limit, cursor };
+  return await core.jobs.list({ ...wanted, ...projectFilter(identity, 'jobs:read') }, consistency);
 }

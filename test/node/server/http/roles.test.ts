@@ -49,6 +49,7 @@ interface Request extends Given {
 
 /** The inputs of routes that need some. */
 const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
+  'GET /v1/job-times': (project) => ({ query: `parent=${jobIn(project)}` }),
   'GET /v1/jobs': (project) => ({ query: `parent=${jobIn(project)}` }),
   'GET /v1/events': (project) => ({ query: `parent=${jobIn(project)}` }),
   'POST /v1/jobs': (project) => ({ json: { command: ['true'], project } }),
@@ -103,7 +104,7 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
 };
 
 /** Those that take a project, and have nothing for callers who may not see it. */
-const LISTS = ['GET /v1/jobs', 'GET /v1/events', 'GET /v1/names', 'GET /v1/test-runs/history'];
+const LISTS = ['GET /v1/jobs', 'GET /v1/job-times', 'GET /v1/events', 'GET /v1/names', 'GET /v1/test-runs/history'];
 
 async function ask(served: Served, route: Route, project: Project, role: string): Promise<Reply> {
   core.prepareFor(role);
@@ -144,7 +145,7 @@ function isAllowed(route: Route, role: string, project: Project): boolean {
   // A job cancels only its own test runs.
   if (role === 'projectJob' && nameOf(route) === 'POST /v1/test-runs/:id/cancel') return false;
   // It names the job whose children it wants.
-  if (role === 'projectJob' && nameOf(route) === 'GET /v1/jobs') return project === 'own';
+  if (role === 'projectJob' && ['GET /v1/jobs', 'GET /v1/job-times'].includes(nameOf(route))) return project === 'own';
   if (hasScope(role, scope, 'cluster')) return true;
   if (rule === undefined && own === undefined) return false;
   return hasScope(role, scope, isForAnyProject(route) ? 'own' : project);

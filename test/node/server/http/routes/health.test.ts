@@ -105,6 +105,7 @@ describe('the description of the API', () => {
       'GET /v1/invocations/{id}',
       'GET /v1/invocations/{id}/events',
       'GET /v1/invocations/{id}/results',
+      'GET /v1/job-times',
       'GET /v1/jobs',
       'GET /v1/jobs/{id}',
       'GET /v1/jobs/{id}/exec',
