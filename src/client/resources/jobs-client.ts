@@ -1,4 +1,5 @@
 import type { BatchJobSpec, JobSpec } from '../../api/fields/job-spec.ts';
+import type { LogLinesView, LogMatchesView, LogOutlineView } from '../../api/views/log-view.ts';
 import type { BatchLine, ExplanationView, JobView, OutputItem, OutputsView, Page } from '../../api/views/views.ts';
 import { isFinalView } from '../../api/views/views.ts';
 import {
@@ -16,6 +17,9 @@ import { randomKey } from '../http/portable.ts';
 import { readJson } from '../http/read-body.ts';
 import { type RanJob, runJob, type RunOptions } from './run-job.ts';
 import { type BatchOptions, submitLines } from './submit-batch.ts';
+
+/** The default `limit` of a search in a log. */
+const LOG_MATCHES = 1000;
 
 export interface SubmitOptions extends CallOptions {
   /**
@@ -184,6 +188,46 @@ export class JobsClient {
     const request = toRequest('GET /v1/jobs/:id', { params: { id }, signal: options.signal });
     const job = () => transport.send({ ...request, unreachableMs: reconnectMs }, readJson<JobView>);
     return followLogs({ transport, job, reconnectMs, silentMs: this.#silentMs }, id, options);
+  }
+
+  /** Lines of the output by their numbers. A negative `from` counts from the end. */
+  logLines(
+    id: string,
+    query: QueryOf<'GET /v1/jobs/:id/logs/lines'> = {},
+    { signal }: CallOptions = {},
+  ): Promise<LogLinesView> {
+    return this.#calls.call('GET /v1/jobs/:id/logs/lines', { params: { id }, query, signal });
+  }
+
+  /** The number of lines, the sections and the first error of the output. */
+  logOutline(
+    id: string,
+    query: QueryOf<'GET /v1/jobs/:id/logs/outline'> = {},
+    { signal }: CallOptions = {},
+  ): Promise<LogOutlineView> {
+    return this.#calls.call('GET /v1/jobs/:id/logs/outline', { params: { id }, query, signal });
+  }
+
+  /** The numbers of the lines that contain a text. Searches until it has `limit` lines or the log ends. */
+  async searchLog(
+    id: string,
+    query: QueryOf<'GET /v1/jobs/:id/logs/search'>,
+    { signal }: CallOptions = {},
+  ): Promise<LogMatchesView> {
+    const search = (part: typeof query): Promise<LogMatchesView> =>
+      this.#calls.call('GET /v1/jobs/:id/logs/search', { params: { id }, query: part, signal });
+    const limit = Number(query.limit ?? LOG_MATCHES);
+    let found = await search({ ...query, limit });
+    while (found.next !== null && found.lines.length < limit) {
+      const more = await search({
+        ...query,
+        attempt: found.attempt,
+        from: found.next,
+        limit: limit - found.lines.length,
+      });
+      found = { ...more, lines: [...found.lines, ...more.lines] };
+    }
+    return found;
   }
 }
 

@@ -1,20 +1,24 @@
 import { holderOf } from '../../../../src/access/holder.ts';
-import { readLogs } from '../../../../src/api/endpoints/logs.ts';
+import { readLogLines, readLogOutline, readLogs, searchLog } from '../../../../src/api/endpoints/logs.ts';
 import type { LogEvent } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import type { JobId } from '../../../../src/base/ids.ts';
 import type { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Core } from '../../service/core.ts';
+import type { AttemptLog } from '../../service/logs/lines/attempt-log.ts';
+import { LogLines } from '../../service/logs/lines/log-lines.ts';
 import type { LogQuery } from '../../service/logs/log-service.ts';
 import { serverSentEvents } from './event-stream.ts';
 import { eventStream } from './log-events.ts';
 import type { LogEncoding } from './log-events.ts';
-import { handle } from '../requests/route.ts';
-import type { Headers, Route, RouteInput } from '../requests/route.ts';
+import { handle, json } from '../requests/route.ts';
+import type { Answer, Headers, Route, RouteInput } from '../requests/route.ts';
 
 const TEXT_HEADERS: Headers = { 'content-type': 'text/plain; charset=utf-8' };
 
 export function logRoutes(core: Core, followers: SharedLimit): readonly Route[] {
   return [
+    ...lineRoutes(core, followers),
     handle(readLogs, async (input) => {
       const { stream, follow, tail, attempt } = input.query;
       const { id } = input.params;
@@ -33,6 +37,28 @@ export function logRoutes(core: Core, followers: SharedLimit): readonly Route[] 
       if (encoding !== null) return serverSentEvents(eventStream(events, signal, { encoding }), requestId);
       return { kind: 'stream', status: 200, headers: TEXT_HEADERS, pieces: octets(events, signal) };
     }),
+  ];
+}
+
+function lineRoutes(core: Core, followers: SharedLimit): readonly Route[] {
+  const lines = new LogLines();
+  /** Such a request may read a whole log, so it counts as one that follows a log. */
+  async function answer<View>(
+    input: RouteInput<{ readonly id: JobId }, { readonly attempt?: number | undefined }, unknown>,
+    read: (log: AttemptLog, signal: AbortSignal) => Promise<View>,
+  ): Promise<Answer<View>> {
+    const [holder, signal] = [holderOf(input.identity), input.signal()];
+    followers.take(holder);
+    try {
+      return json(await read(await core.logs.find(input.params.id, input.query.attempt ?? null, signal), signal));
+    } finally {
+      followers.release(holder);
+    }
+  }
+  return [
+    handle(readLogOutline, (input) => answer(input, (log, signal) => lines.outline(log, signal))),
+    handle(readLogLines, (input) => answer(input, (log, signal) => lines.range(log, input.query, signal))),
+    handle(searchLog, (input) => answer(input, (log, signal) => lines.search(log, input.query, signal))),
   ];
 }
 

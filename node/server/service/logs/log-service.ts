@@ -1,6 +1,6 @@
 import { isWorkerId } from '../../../../src/access/worker-credential.ts';
 import type { LogEvent, LogPosition } from '../../../../src/api/views/views.ts';
-import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { assert, Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import { type EndedAttempt, isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
 import type { BlobStore } from '../../../blobs/api/blob-store.ts';
@@ -10,6 +10,7 @@ import type { PeerNetwork } from '../../p2p/network.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { JobStore } from '../jobs/job-store.ts';
 import type { JobWatch } from '../jobs/job-watch.ts';
+import type { AttemptLog } from './lines/attempt-log.ts';
 import { LogSources } from './log-sources.ts';
 import { type LogName, SharedLogs } from './shared-logs.ts';
 
@@ -77,6 +78,32 @@ export class LogService {
     return begin(this.#readOnce(job.id, attempt, query, signal));
   }
 
+  /** The log of an attempt as it is now, for reading parts of it. @param number null for the last attempt */
+  async find(id: JobId, number: number | null, signal: AbortSignal): Promise<AttemptLog> {
+    await this.#parts.replica.barrier();
+    const job = await this.#parts.jobs.get(id);
+    const wanted = number ?? (lastAttempt(job)?.attempt || 1);
+    const attempt = findAttempt(job, wanted);
+    if (attempt === null && number !== null) {
+      throw new Rejection('notFound', `the job has no attempt ${number}`, { field: 'attempt' });
+    }
+    return {
+      job: job.id,
+      attempt: wanted,
+      hasEnded: attempt === null ? isFinal(job) : attempt.state === 'ended',
+      hasOutput: attempt !== null && hasOutput(attempt),
+      truncated: attempt?.state === 'ended' ? (attempt.cut ?? []) : [],
+      read: (stream, range) => {
+        assert(attempt !== null, 'only a log with output is read');
+        return this.#sources.open(
+          { ...placeOf(attempt), job: id, attempt: wanted, stream, follow: false },
+          range,
+          signal,
+        );
+      },
+    };
+  }
+
   async *#readOnce(id: JobId, attempt: Attempt, query: LogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
     yield* this.#open(id, attempt, query, signal);
     yield* cutsOf(attempt, query);
@@ -123,9 +150,7 @@ export class LogService {
 
   async *#open(id: JobId, attempt: Attempt, query: LogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
     const { stream, follow, tail, from: position } = query;
-    const place =
-      attempt.via === undefined ? { runner: attempt.runner } : ({ runner: attempt.via, canMove: true } as const);
-    const name: LogName = { ...place, job: id, attempt: attempt.attempt, stream, follow };
+    const name: LogName = { ...placeOf(attempt), job: id, attempt: attempt.attempt, stream, follow };
     const isResumed = position?.attempt === attempt.attempt;
     const last = tail === null || isResumed ? BEGINNING : await this.#sources.tail(name, tail, signal);
     const from = isResumed ? position : last;
@@ -136,6 +161,10 @@ export class LogService {
 }
 
 const BEGINNING: LogOffsets = { stdout: 0, stderr: 0 };
+
+function placeOf({ runner, via }: Attempt): Pick<LogName, 'runner' | 'canMove'> {
+  return via === undefined ? { runner } : { runner: via, canMove: true };
+}
 
 function lastAttempt(job: Job): Attempt | undefined {
   return 'current' in job ? job.current : job.past.at(-1);

@@ -1,0 +1,45 @@
+/** A longer line continues in the next one, so that the work for each line is bounded and nothing is left out. */
+export const LINE_BYTES = 8192;
+
+const NEWLINE = 0x0a;
+const UTF8_CONTINUATIONS_MAX = 3;
+
+/* oxlint-disable no-control-regex */
+/** Control sequences, commands for the terminal such as titles, other escapes, and controls except tab and line ends. */
+const INVISIBLE =
+  /\x1b(?:\[[0-?]{0,64}[ -/]{0,4}[@-~]|\][^\x07\x1b\n]{0,2048}(?:\x07|\x1b\\)|[ -/]{0,4}[0-~])|[\0-\x08\v\f\x0e-\x1f\x7f]/g;
+const COLOUR = /^\x1b\[[\d;:]*m$/;
+/* oxlint-enable no-control-regex */
+/** With its kind, Unix time, name and options. */
+export const SECTION_MARKER = /section_(start|end):(\d{1,12}):([\w.-]{1,200})(\[[^\]\r]{0,200}\])?(?:\r|$)/g;
+
+/** Where each finished line ends, after its line feed. The bytes must begin with a line. */
+export function lineEnds(bytes: Uint8Array): number[] {
+  const ends: number[] = [];
+  let start = 0;
+  for (let at = 0; at < bytes.length; at += 1) {
+    if (bytes[at] === NEWLINE) {
+      ends.push((start = at + 1));
+    } else if (at - start === LINE_BYTES) {
+      start = at;
+      while (at - start < UTF8_CONTINUATIONS_MAX && ((bytes[start] ?? 0) & 0xc0) === 0x80) start -= 1;
+      ends.push(start);
+    }
+  }
+  return ends;
+}
+
+export function withoutEscapes(text: string): string {
+  return text.replaceAll(INVISIBLE, '');
+}
+
+/** What a line shows in the end, with its colours: the last text after a carriage return, without section markers. */
+export function shownText(line: string): string {
+  const states = line.replace('\n', '').replaceAll(SECTION_MARKER, '\r').split('\r');
+  const last = states.findLast((state) => withoutEscapes(state) !== '') ?? '';
+  return last.replaceAll(INVISIBLE, (sequence) => (COLOUR.test(sequence) ? sequence : ''));
+}
+
+export function plainText(line: string): string {
+  return withoutEscapes(shownText(line));
+}
