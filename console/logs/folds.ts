@@ -1,0 +1,29 @@
+import type { LogSection } from '../../src/api/views/log-view.ts';
+
+/** Converts between the lines of a log, from 1, and the rows that remain when some sections are folded, from 0. */
+export class Folds {
+  readonly rowCount: number;
+  /** The first and last line of each hidden range, in order. */
+  readonly #hidden: (readonly [number, number])[] = [];
+
+  constructor(lineCount: number, folded: readonly Pick<LogSection, 'firstLine' | 'lastLine'>[]) {
+    for (const { firstLine, lastLine } of folded) {
+      if (firstLine > (this.#hidden.at(-1)?.[1] ?? 0)) this.#hidden.push([firstLine + 1, lastLine ?? lineCount]);
+    }
+    this.rowCount = this.#hidden.reduce((rows, [first, last]) => rows - (last - first + 1), lineCount);
+  }
+
+  lineAt(row: number): number {
+    let line = row + 1;
+    for (const [first, last] of this.#hidden) {
+      if (line < first) break;
+      line += last - first + 1;
+    }
+    return line;
+  }
+
+  /** For a hidden line, the row of its section's title. */
+  rowOf(line: number): number {
+    return this.#hidden.reduce((row, [first, last]) => row - Math.max(0, Math.min(line, last) - first + 1), line - 1);
+  }
+}

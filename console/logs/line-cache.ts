@@ -1,0 +1,90 @@
+import type { LogLine, LogLinesView, LogOutlineView } from '../../src/api/views/log-view.ts';
+
+const CHUNK_LINES = 200;
+/** More are kept only while they are on the screen. */
+const CHUNKS_MAX = 40;
+/** A browser has six connections to a host for all its tabs. */
+const READS_MAX = 2;
+const RETRY_MS = 2000;
+/** The last line of each stream may be unfinished. */
+const UNSETTLED_LINES = 2;
+
+type LogState = Pick<LogOutlineView, 'numbering' | 'bytes'>;
+
+interface Chunk extends LogState {
+  readonly items: readonly LogLine[];
+  /** More output does not change it. */
+  readonly isSettled: boolean;
+}
+
+interface LineCacheDependencies {
+  readonly read: (range: { readonly from: number; readonly limit: number }) => Promise<LogLinesView>;
+  readonly onChange: () => void;
+}
+
+/** The lines around those on the screen. An outdated line is shown until its replacement has arrived. */
+export class LineCache {
+  /** Of the last read. */
+  error: unknown = null;
+  readonly #parts: LineCacheDependencies;
+  /** The least recently wanted come first. */
+  readonly #chunks = new Map<number, Chunk>();
+  readonly #reading = new Set<number>();
+  #wanted: readonly number[] = [];
+  #state: LogState = { numbering: '', bytes: 0 };
+
+  constructor(dependencies: LineCacheDependencies) {
+    this.#parts = dependencies;
+  }
+
+  get(line: number): LogLine | undefined {
+    return this.#chunks.get(chunkOf(line))?.items[(line - 1) % CHUNK_LINES];
+  }
+
+  /** Replaces the lines that are wanted, so that those which were scrolled past are never read. */
+  want(lines: readonly number[], { numbering, bytes }: LogState = this.#state): void {
+    this.#wanted = [...new Set(lines.map(chunkOf))];
+    this.#state = { numbering, bytes };
+    for (const number of this.#wanted) {
+      const chunk = this.#chunks.get(number);
+      if (chunk !== undefined && this.#chunks.delete(number)) this.#chunks.set(number, chunk);
+    }
+    this.#readWanted();
+  }
+
+  #readWanted(): void {
+    for (const number of this.#wanted) {
+      if (this.#reading.size < READS_MAX && !this.#reading.has(number) && !this.#isCurrent(number))
+        void this.#read(number);
+    }
+  }
+
+  #isCurrent(number: number): boolean {
+    const chunk = this.#chunks.get(number);
+    return chunk?.numbering === this.#state.numbering && (chunk.isSettled || chunk.bytes === this.#state.bytes);
+  }
+
+  async #read(number: number): Promise<void> {
+    const state = this.#state;
+    this.#reading.add(number);
+    try {
+      const { items, lineCount } = await this.#parts.read({ from: number * CHUNK_LINES + 1, limit: CHUNK_LINES });
+      const isSettled = (number + 1) * CHUNK_LINES <= lineCount - UNSETTLED_LINES;
+      this.#chunks.set(number, { ...state, items, isSettled });
+      for (const old of this.#chunks.keys()) {
+        if (this.#chunks.size > CHUNKS_MAX && !this.#wanted.includes(old)) this.#chunks.delete(old);
+      }
+      this.error = null;
+    } catch (error) {
+      this.error = error;
+    }
+    this.#parts.onChange();
+    if (this.error !== null) await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    this.#reading.delete(number);
+    this.#readWanted();
+  }
+}
+
+function chunkOf(line: number): number {
+  return Math.floor((line - 1) / CHUNK_LINES);
+}

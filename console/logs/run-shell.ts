@@ -1,0 +1,63 @@
+import { FitAddon } from '@xterm/addon-fit';
+import { Terminal } from '@xterm/xterm';
+import type { ExecEnd, ExecSession } from '../../src/client/streams/exec-in-job.ts';
+import { client } from '../api/client.ts';
+import { redirectStyles } from './strict-styles.ts';
+
+/** As `quorate exec` without a command. */
+const SHELL_COMMAND = ['sh', '-c', 'if command -v bash >/dev/null; then exec bash; else exec sh; fi'];
+/** WCAG's level AA. */
+const CONTRAST_MIN = 4.5;
+
+/** Runs a shell in a job and shows it in an element. The screen stays after its end, until the signal aborts. */
+export async function runShell(job: string, element: HTMLElement, signal: AbortSignal): Promise<ExecEnd> {
+  signal.throwIfAborted();
+  const terminal = openTerminal(element, signal);
+  const size = (): { columns: number; rows: number } => ({ columns: terminal.cols, rows: terminal.rows });
+  const session = await client.jobs.exec(job, {
+    command: SHELL_COMMAND,
+    terminal: { ...size(), type: 'xterm-256color' },
+    signal,
+  });
+  terminal.onResize(() => session.resize(size()));
+  terminal.onData((text) => void session.write(new TextEncoder().encode(text)));
+  terminal.onBinary((text) => void session.write(Uint8Array.from(text, (byte) => byte.charCodeAt(0))));
+  session.resize(size());
+  terminal.focus();
+  return await showOutput(session, terminal);
+}
+
+function openTerminal(element: HTMLElement, signal: AbortSignal): Terminal {
+  const restoreStyles = redirectStyles();
+  const { color, backgroundColor, fontFamily, fontSize } = getComputedStyle(element);
+  const terminal = new Terminal({
+    fontFamily,
+    fontSize: Number.parseFloat(fontSize),
+    lineHeight: 1.2,
+    minimumContrastRatio: CONTRAST_MIN,
+    theme: { foreground: color, cursor: color, background: backgroundColor, cursorAccent: backgroundColor },
+  });
+  const fit = new FitAddon();
+  terminal.loadAddon(fit);
+  // The shell gets Tab, so this is the way out for the keyboard.
+  terminal.attachCustomKeyEventHandler(({ key, shiftKey }) => !(key === 'Tab' && shiftKey));
+  terminal.open(element);
+  fit.fit();
+  const sizes = new ResizeObserver(() => fit.fit());
+  sizes.observe(element);
+  signal.addEventListener('abort', () => {
+    sizes.disconnect();
+    terminal.dispose();
+    restoreStyles();
+  });
+  return terminal;
+}
+
+/** Waits for the terminal after each piece, so that a fast command is slowed down instead of filling the memory. */
+async function showOutput({ output }: ExecSession, terminal: Terminal): Promise<ExecEnd> {
+  for (;;) {
+    const next = await output.next();
+    if (next.done === true) return next.value;
+    await new Promise<void>((resolve) => terminal.write(next.value.data, resolve));
+  }
+}
