@@ -1,6 +1,5 @@
 import { z } from 'zod';
 import { AUDIT_CHAINS, type AuditEntry, ofEachChain } from '../../access/audit/entry.ts';
-import type { TokenId } from '../../base/ids.ts';
 import { count, time } from '../fields/fields.ts';
 import { toTime } from './job-view.ts';
 import type { Wire } from '../fields/wire.ts';
@@ -45,8 +44,4 @@ export type AuditPageView = Wire<typeof auditPage>;
 export function toAuditView(entry: AuditEntry): AuditEntryView {
   const { chain, number, at, index, ...rest } = entry;
   return { chain, number, at: toTime(at), index, ...rest, objects: [...entry.objects] };
-}
-
-export function fromAuditView(view: AuditEntryView): AuditEntry {
-  return { ...view, at: Date.parse(view.at), token: view.token as TokenId | null };
 }

@@ -8,7 +8,7 @@ import { openStateStore } from '../../../node/server/storage/state-store.ts';
 import { type AuditChain, NO_AUDIT } from '../../../src/access/audit/entry.ts';
 import { AuditCheck } from '../../../src/access/audit/verify.ts';
 import type { Principal } from '../../../src/access/auth.ts';
-import { fromAuditView } from '../../../src/api/views/audit-view.ts';
+import { fromAuditView } from '../../../src/client/resources/verify-audit.ts';
 import type { TokenId } from '../../../src/base/ids.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { tempFolder } from '../../node/server/storage/temp-folder.ts';

@@ -1,9 +1,7 @@
-import { AUDIT_CHAINS, type AuditEntry, ofEachChain } from '../../../../src/access/audit/entry.ts';
-import { AuditCheck } from '../../../../src/access/audit/verify.ts';
-import { type AuditEntryView, type AuditPageView, fromAuditView } from '../../../../src/api/views/audit-view.ts';
+import { AUDIT_CHAINS, type AuditEntry } from '../../../../src/access/audit/entry.ts';
+import type { AuditEntryView } from '../../../../src/api/views/audit-view.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import type { QuorateClient } from '../../../../src/client/client.ts';
-import type { AuditQuery } from '../../../../src/client/resources/audit-client.ts';
+import { auditPages, verifyAudit } from '../../../../src/client/resources/verify-audit.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { UsageError } from '../../../client/usage-error.ts';
@@ -43,7 +41,11 @@ export const audit: Action<typeof AUDIT> = {
     }
     const found: AuditEntryView[] = [];
     // Pages may have fewer entries than requested, or none, if few match.
-    for await (const { items } of pages(client, { ...filter, ...times, limit: Math.min(limit + 1, LIMITS.listMax) })) {
+    for await (const { items } of auditPages(client.audit, {
+      ...filter,
+      ...times,
+      limit: Math.min(limit + 1, LIMITS.listMax),
+    })) {
       found.push(...items);
       if (found.length > limit) break;
     }
@@ -51,7 +53,7 @@ export const audit: Action<typeof AUDIT> = {
     return pageResult(page, { heading: HEADING, rowOf, optional: OPTIONAL });
   },
   async verify(context, _, options) {
-    const { checked, faults } = await checkHashes(connect(context, options));
+    const { checked, faults } = await verifyAudit(connect(context, options).audit);
     const lines = AUDIT_CHAINS.map((chain) => {
       const fault = faults.find((one) => one.chain === chain);
       const verdict = fault === undefined ? 'unaltered' : `entry ${fault.number} is ${fault.fault}`;
@@ -64,27 +66,6 @@ export const audit: Action<typeof AUDIT> = {
     };
   },
 };
-
-async function checkHashes(client: QuorateClient) {
-  let started: AuditCheck | null = null;
-  for await (const { items, ends } of pages(client, { limit: LIMITS.listMax })) {
-    started ??= new AuditCheck(ends);
-    for (const entry of items) started.add(fromAuditView(entry));
-  }
-  const { ends } = await client.audit.list({ limit: 1 });
-  const check = started ?? new AuditCheck(ends);
-  const faults = check.faults(ends);
-  return { checked: ofEachChain((chain) => check.checked(chain)), faults };
-}
-
-async function* pages(client: QuorateClient, query: AuditQuery): AsyncGenerator<AuditPageView, void> {
-  for (let cursor: string | undefined; ;) {
-    const page = await client.audit.list({ ...query, ...(cursor !== undefined && { cursor }) });
-    yield page;
-    if (page.nextCursor === null) return;
-    cursor = page.nextCursor;
-  }
-}
 
 function lineOf(entry: AuditEntryView): string {
   const cells = rowOf(entry).filter((cell) => cell !== '');

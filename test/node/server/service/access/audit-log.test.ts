@@ -4,7 +4,7 @@ import type { Replica } from '../../../../../node/server/replica/replica.ts';
 import type { StateStore } from '../../../../../node/server/storage/ports.ts';
 import { createSnapshotInbox } from '../../../../../node/server/storage/snapshot-inbox.ts';
 import { openStateStore } from '../../../../../node/server/storage/state-store.ts';
-import { fromAuditView } from '../../../../../src/api/views/audit-view.ts';
+import { fromAuditView } from '../../../../../src/client/resources/verify-audit.ts';
 import type { AuditEntry } from '../../../../../src/access/audit/entry.ts';
 import type { AuditFilter } from '../../../../../src/access/audit/filter.ts';
 import { parseAuditPosition } from '../../../../../src/access/audit/position.ts';
