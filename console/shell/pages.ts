@@ -12,6 +12,8 @@ export interface Area {
   readonly heading: 'Work' | 'Capacity' | 'Settings';
   /** Without it in any project, the area is not shown. */
   readonly scope: Scope;
+  /** The scope is needed in the whole cluster. */
+  readonly isOfCluster?: true;
   readonly list: LoadPage;
   readonly detail?: LoadPage;
 }
@@ -71,6 +73,7 @@ export const AREAS: readonly Area[] = [
     heading: 'Work',
     scope: 'jobs:read',
     list: async () => (await import('../pages/settings/schedules.tsx')).SchedulesPage,
+    detail: async () => (await import('../pages/settings/schedule.tsx')).SchedulePage,
   },
   {
     path: 'machines',
@@ -93,7 +96,9 @@ export const AREAS: readonly Area[] = [
     title: 'Queues',
     heading: 'Capacity',
     scope: 'jobs:read',
+    isOfCluster: true,
     list: async () => (await import('../pages/settings/queues.tsx')).QueuesPage,
+    detail: async () => (await import('../pages/settings/queues.tsx')).QueuePage,
   },
   {
     path: 'members',
@@ -108,6 +113,7 @@ export const AREAS: readonly Area[] = [
     heading: 'Settings',
     scope: 'jobs:read',
     list: async () => (await import('../pages/settings/projects.tsx')).ProjectsPage,
+    detail: async () => (await import('../pages/settings/projects.tsx')).ProjectPage,
   },
   {
     path: 'secrets',

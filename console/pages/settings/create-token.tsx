@@ -1,0 +1,182 @@
+import type { VNode } from 'preact';
+import type { Scope } from '../../../src/access/auth.ts';
+import { CLUSTER_ROLES, ROLES } from '../../../src/access/grants.ts';
+import type { CreatedToken } from '../../../src/api/views/token-view.ts';
+import { parseDuration } from '../../../src/base/units.ts';
+import type { BodyOf } from '../../../src/client/http/calls.ts';
+import { client } from '../../api/client.ts';
+import { can } from '../../api/rights.ts';
+import { Command, commandLine } from '../../ui/command.tsx';
+import { FormAction } from './form-action.tsx';
+import { defined, type Given, listOf, numberOf, type Setting } from './setting.ts';
+
+type TokenRequest = BodyOf<'POST /v1/tokens'>;
+
+const NAME: Setting = { flag: 'name', title: 'Name', isRequired: true };
+const TTL: Setting = { flag: 'ttl', title: 'Valid for', placeholder: 'no expiry', hint: 'For example 12h or 90d.' };
+const heading = 'Limits for its jobs in these projects';
+
+const FOR_CLIENTS: readonly Setting[] = [
+  NAME,
+  TTL,
+  {
+    flag: 'role',
+    title: 'Role',
+    value: 'submitter',
+    choices: [...Object.keys({ ...ROLES, ...CLUSTER_ROLES }), ''],
+    placeholder: 'only the scopes below',
+    hint: 'operator and admin are for the whole cluster.',
+  },
+  {
+    flag: 'project',
+    title: 'Projects',
+    kind: 'list',
+    placeholder: 'the whole cluster',
+    hint: 'For example shop, team/*.',
+  },
+  { flag: 'scope', title: 'Further scopes', kind: 'list', hint: 'For example secrets:write.' },
+  { flag: 'queue', title: 'Queues', kind: 'list', placeholder: 'all', heading },
+  { flag: 'pool', title: 'Pools', kind: 'list', placeholder: 'all', heading },
+  { flag: 'image', title: 'Images', kind: 'list', placeholder: 'all', heading },
+  { flag: 'secret', title: 'Secrets', kind: 'list', placeholder: 'all', heading },
+  { flag: 'isolation', title: 'Isolation', kind: 'list', placeholder: 'sandbox, image', heading },
+  { flag: 'max-priority', title: 'Highest priority', heading },
+  { flag: 'access', title: 'Access of jobs', choices: ['', 'own'], placeholder: 'own or project', heading },
+];
+
+const FOR_WORKERS: readonly Setting[] = [
+  NAME,
+  TTL,
+  { flag: 'pool', title: 'Pool', isRequired: true },
+  { flag: 'uses', title: 'Number of workers', placeholder: 'any' },
+  {
+    flag: 'project',
+    title: 'Projects',
+    kind: 'list',
+    placeholder: 'all',
+    hint: 'The workers get their jobs and secrets.',
+  },
+];
+
+const FOR_GITLAB: readonly Setting[] = [
+  NAME,
+  TTL,
+  { flag: 'tag', title: 'Labels', kind: 'list', hint: 'For example linux, pool=office.' },
+  { flag: 'max-jobs', title: 'Concurrent jobs of each runner' },
+  { flag: 'wait', title: 'Wait for a job', placeholder: '2s' },
+];
+
+export function CreateTokens(): VNode {
+  return (
+    <>
+      {can('cluster:write') && (
+        <FormAction
+          label="Join token"
+          title="Create join token"
+          settings={[
+            { flag: 'uses', title: 'Number of nodes', placeholder: '1' },
+            { ...TTL, placeholder: '1h', hint: 'At most 30d.' },
+          ]}
+          words={(flags) => ['token', 'create', '--join', ...flags]}
+          run={async ({ uses, ttl }) => {
+            const { token } = await client.tokens.createForJoining(defined({ uses: numberOf(uses), ttl }));
+            return <ShownOnce token={token} command={commandLine(['up', '--join', token])} />;
+          }}
+        >
+          <p>With it, machines become members of the cluster and get a copy of its state.</p>
+        </FormAction>
+      )}
+      <FormAction
+        label="GitLab runner token"
+        title="Create runner token"
+        settings={FOR_GITLAB}
+        words={(flags) => ['token', 'create', '--gitlab-runner', ...flags]}
+        run={(given) => create(given, runnerTermsOf(given))}
+      >
+        <p>With it, gitlab-runner requests jobs from this cluster.</p>
+      </FormAction>
+      <FormAction
+        label="Worker token"
+        title="Create worker token"
+        settings={FOR_WORKERS}
+        words={(flags) => ['token', 'create', '--worker', ...flags]}
+        run={(given) => {
+          const { pool = '', project, uses } = given;
+          return create(given, { workers: { pool, ...defined({ projects: listOf(project), uses: numberOf(uses) }) } });
+        }}
+      >
+        <p>With it, machines register as workers, which only run jobs.</p>
+      </FormAction>
+      <FormAction
+        label="Create token"
+        kind="primary"
+        settings={FOR_CLIENTS}
+        words={(flags) => ['token', 'create', ...flags]}
+        run={(given) => create(given, permissionsOf(given))}
+      />
+    </>
+  );
+}
+
+async function create({ name = '', ttl }: Given, rights: Omit<TokenRequest, 'name'>): Promise<VNode> {
+  return <NewToken created={await client.tokens.create({ name, ...rights, ...defined({ ttl }) })} />;
+}
+
+export function NewToken({ created: { token, workers, runners } }: { readonly created: CreatedToken }): VNode {
+  const where = ['--url', location.origin, '--token', token];
+  if (workers !== undefined) return <ShownOnce token={token} command={commandLine(['worker', ...where])} />;
+  if (runners !== undefined) return <ShownOnce token={token} command={`gitlab-runner register ${where.join(' ')}`} />;
+  return <ShownOnce token={token} />;
+}
+
+function ShownOnce({ token, command }: { readonly token: string; readonly command?: string }): VNode {
+  return (
+    <>
+      <p class="strong" role="status">
+        Copy the token now. It cannot be shown again.
+      </p>
+      <Command text={token} />
+      {command !== undefined && (
+        <>
+          <p>On the new machine, which must be able to reach this cluster at its address:</p>
+          <Command text={command} />
+        </>
+      )}
+    </>
+  );
+}
+
+/** The node checks the names of scopes and limits. */
+function permissionsOf(given: Given): Omit<TokenRequest, 'name'> {
+  const { role, access } = given;
+  const projects = listOf(given['project']);
+  const roles: Readonly<Record<string, readonly Scope[]>> = projects === undefined ? CLUSTER_ROLES : ROLES;
+  const ofRole = role === undefined ? [] : roles[role];
+  if (ofRole === undefined) {
+    const next = projects === undefined ? 'projects. Name at least one' : 'the whole cluster. Leave the projects empty';
+    throw new Error(`The role ${role ?? ''} is for ${next}.`);
+  }
+  const scopes = [...new Set([...ofRole, ...(listOf<Scope>(given['scope']) ?? [])])];
+  if (scopes.length === 0) throw new Error('A token needs a role or at least one scope.');
+  const limits = defined({
+    queues: listOf(given['queue']),
+    pools: listOf(given['pool']),
+    images: listOf(given['image']),
+    secrets: listOf(given['secret']),
+    isolation: listOf(given['isolation']),
+    priority: numberOf(given['max-priority']),
+    access,
+  });
+  if (projects !== undefined) return { grants: [{ projects, scopes, ...limits }] } as Pick<TokenRequest, 'grants'>;
+  if (Object.keys(limits).length > 0) throw new Error('Limits for jobs apply only in projects. Name at least one.');
+  return { scopes };
+}
+
+function runnerTermsOf({ tag, wait, 'max-jobs': maxJobs }: Given): Pick<TokenRequest, 'runners'> {
+  const labels = (listOf(tag) ?? []).map((text) => {
+    const [name = '', ...value] = text.split('=');
+    return [name, value.length === 0 ? 'yes' : value.join('=')] as const;
+  });
+  const terms = defined({ maxJobs: numberOf(maxJobs), waitMs: wait === undefined ? undefined : parseDuration(wait) });
+  return { runners: { protocol: 'gitlab', labels: Object.fromEntries(labels), ...terms } };
+}

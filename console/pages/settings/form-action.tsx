@@ -1,0 +1,102 @@
+import type { ComponentChildren, VNode } from 'preact';
+import { useRef, useState } from 'preact/hooks';
+import { quote } from '../../../src/base/quote.ts';
+import { Action, type ActionProps, Field, type Values } from '../../ui/action.tsx';
+import { commandLine } from '../../ui/command.tsx';
+import { flagsOf, type Given, type Setting } from './setting.ts';
+
+interface FormActionProps extends Pick<ActionProps, 'label' | 'title' | 'kind' | 'children'> {
+  readonly settings: readonly Setting[];
+  /** The words after `quorate`. */
+  readonly words: (flags: readonly string[], given: Given) => readonly string[];
+  /** The flag of the setting that the command reads from its standard input. */
+  readonly input?: string;
+  /** For editing: reads the settings again. Only the fields that the user changed are then given. */
+  readonly current?: () => Promise<readonly Setting[]>;
+  readonly run: (given: Given) => Promise<VNode | void>;
+}
+
+/** An action whose fields and command both follow from a list of settings. */
+export function FormAction({ settings, words, input, current, run, children, ...button }: FormActionProps): VNode {
+  // The page keeps reading while the dialog is open. Changes are relative to what the user saw.
+  const seen = useRef(settings);
+  const givenIn = (values: Values): Given =>
+    Object.fromEntries(
+      seen.current.flatMap(({ flag, value = '', whenEmpty = '' }) => {
+        const text = values[flag]?.trim() ?? value;
+        return text === (current === undefined ? '' : value) ? [] : [[flag, text || whenEmpty]];
+      }),
+    );
+  const command = (values: Values): string => {
+    const given = givenIn(values);
+    const piped = input === undefined ? undefined : given[input];
+    const line = commandLine(words(flagsOf(settings, given), given));
+    return piped === undefined ? line : `printf %s ${quote(piped.replaceAll(/\n\s*/g, ' '))} | ${line}`;
+  };
+  const submit = async (values: Values): Promise<VNode | void> => {
+    const given = givenIn(values);
+    if (current === undefined) return run(given);
+    if (Object.keys(given).length === 0) return undefined;
+    refuseConflict(seen.current, await current(), given);
+    return run(given);
+  };
+  return (
+    <Action {...button} command={command} run={submit}>
+      {children}
+      <Fields open={() => (seen.current = settings)} />
+    </Action>
+  );
+}
+
+/** The API has no preconditions for settings, so this misses a change in the moment before the request. */
+function refuseConflict(seen: readonly Setting[], now: readonly Setting[], given: Given): void {
+  const other = now.find(({ flag, value }, at) => flag in given && value !== seen[at]?.value && value !== given[flag]);
+  if (other === undefined) return;
+  throw new Error(`Someone else has changed "${other.title}". Nothing was saved. Close this dialog and open it again.`);
+}
+
+function Fields({ open }: { readonly open: () => readonly Setting[] }): VNode {
+  const [settings] = useState(open);
+  const groups = [...Map.groupBy(settings, ({ heading }) => heading)];
+  return (
+    <>
+      {groups.map(([heading, ofHeading]) => {
+        const fields = <div class="setting-fields">{ofHeading.map(fieldOf)}</div>;
+        return folded(heading, ofHeading, fields);
+      })}
+    </>
+  );
+}
+
+function folded(heading: string | undefined, settings: readonly Setting[], fields: VNode): ComponentChildren {
+  if (heading === undefined) return fields;
+  return (
+    <details class="setting-group" open={settings.some(({ value = '' }) => value !== '')}>
+      <summary>{heading}</summary>
+      {fields}
+    </details>
+  );
+}
+
+function fieldOf({ flag, title, hint, value = '', placeholder, choices, isRequired, kind }: Setting): VNode {
+  const text = { name: flag, defaultValue: value, placeholder, required: isRequired, spellcheck: false };
+  return (
+    <Field title={title} {...(hint !== undefined && { hint })}>
+      {choices === undefined ? (
+        kind === 'long' ? (
+          <textarea {...text} rows={Math.min(12, value.split('\n').length + 1)} />
+        ) : (
+          <input {...text} autocomplete="off" />
+        )
+      ) : (
+        <select name={flag}>
+          {choices.map((choice) => (
+            <option value={choice} selected={choice === value}>
+              {choice || placeholder}
+            </option>
+          ))}
+        </select>
+      )}
+    </Field>
+  );
+}

@@ -1,0 +1,46 @@
+import type { QueueLimitsView } from '../../../src/api/views/queue-view.ts';
+import { expandSizeUnit } from '../../../src/base/units.ts';
+import type { QueueLimitsRequest } from '../../../src/client/resources/queues-client.ts';
+import { defined, type Given, numberOf, type Setting } from './setting.ts';
+
+/** The limits of queues and projects, in forms and in requests. */
+
+const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+
+export const NO_LIMITS: QueueLimitsView = { running: null, cpu: null, memory: null };
+
+export function limitSettings(prefix: string, { running, cpu, memory }: QueueLimitsView): Setting[] {
+  return [
+    limitSetting(`${prefix}max-running`, 'Maximum running jobs', running),
+    limitSetting(`${prefix}max-cpu`, 'Maximum CPUs', cpu),
+    limitSetting(`${prefix}max-memory`, 'Maximum memory', exactSize(memory)),
+  ];
+}
+
+export function limitsIn(prefix: string, given: Given): QueueLimitsRequest {
+  return defined({
+    running: numberLimitOf(given[`${prefix}max-running`]),
+    cpu: numberLimitOf(given[`${prefix}max-cpu`]),
+    memory: sizeLimitOf(given[`${prefix}max-memory`]),
+  });
+}
+
+export function numberLimitOf(text: string | undefined): number | null | undefined {
+  return text === 'none' ? null : numberOf(text);
+}
+
+export function sizeLimitOf(text: string | undefined): string | null | undefined {
+  if (text === undefined) return undefined;
+  return text === 'none' ? null : expandSizeUnit(text);
+}
+
+export function limitSetting(flag: string, title: string, value: number | string | null): Setting {
+  return { flag, title, value: String(value ?? ''), placeholder: 'no limit', whenEmpty: 'none' };
+}
+
+/** In the largest unit that needs no rounding. */
+export function exactSize(bytes: number | null): string | null {
+  if (bytes === null) return null;
+  const power = bytes === 0 ? 0 : SIZE_UNITS.findLastIndex((_, at) => bytes % 1024 ** at === 0);
+  return `${bytes / 1024 ** power}${SIZE_UNITS[power] ?? ''}`;
+}

@@ -1,0 +1,152 @@
+import type { VNode } from 'preact';
+import type { ClusterView, MemberView } from '../../../src/api/views/cluster-view.ts';
+import { client } from '../../api/client.ts';
+import { can } from '../../api/rights.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { Command } from '../../ui/command.tsx';
+import { countOf } from '../../ui/format.ts';
+import { Facts, Page, Section } from '../../ui/page.tsx';
+import { Loaded } from '../../ui/problem.tsx';
+import { State } from '../../ui/state.tsx';
+import { Pager, Table } from '../../ui/table.tsx';
+import { Ago } from '../../ui/time.tsx';
+import { ClusterActions, MemberActions, RaiseLevel } from './member-actions.tsx';
+import { pageOf, POLL, usePageQuery } from './paging.ts';
+
+const WISHES = { voter: 'pinned as voter', learner: 'pinned as learner', leave: 'leaving' };
+const GRAVE = new Set(['quorumLost', 'stateDiffers']);
+
+export function MembersPage(): VNode {
+  const query = useQuery([], readCluster, { ...POLL, on: ({ kind }) => kind === 'member' });
+  const { value } = query;
+  return (
+    <Page title="Members" actions={value && can('cluster:write') && <ClusterActions cluster={value} />}>
+      <Loaded query={query}>{(cluster) => <Cluster cluster={cluster} />}</Loaded>
+    </Page>
+  );
+}
+
+/** The page matters most when there is no leader, and then only the node's own view can be read. */
+async function readCluster(signal: AbortSignal): Promise<ClusterView> {
+  const own = await client.cluster.get({ consistency: 'stale', signal });
+  return own.leader === null ? own : client.cluster.get({ signal }).catch(() => own);
+}
+
+function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
+  const { members, leader, settings, faultTolerance, warnings, nodeWarnings = [], advice = [] } = cluster;
+  const { items, nextCursor } = pageOf(members, ({ id }) => id, usePageQuery().cursor);
+  const notes = [...warnings, ...nodeWarnings, ...advice];
+  return (
+    <>
+      {warnings.map(({ code, detail }) => (
+        <p class={GRAVE.has(code) ? 'notice bad' : 'notice warn'}>{detail}</p>
+      ))}
+      <Upgrade cluster={cluster} />
+      <Facts
+        facts={{
+          'Fault tolerance':
+            leader === null ? (
+              <State state="no leader" tone="bad" />
+            ) : (
+              <State
+                state={
+                  faultTolerance > 0 ? `survives the loss of ${countOf(faultTolerance, 'voter')}` : 'no voter may fail'
+                }
+                tone={faultTolerance > 0 ? 'good' : 'warn'}
+              />
+            ),
+          Voters: `${members.filter(({ role }) => role === 'voter').length} of ${settings.voters} desired`,
+          Level: cluster.level,
+          Term: cluster.term,
+          'Committed entries': cluster.commitIndex.toLocaleString('en'),
+          Cluster: <code>{cluster.clusterId}</code>,
+        }}
+      />
+      <Table
+        label="Members"
+        rows={items}
+        keyOf={({ id }) => id}
+        columns={[
+          { title: 'Member', cell: ({ id }) => <code title={id}>{id}</code> },
+          { title: 'Health', cell: ({ health }) => <State state={health} /> },
+          { title: 'Role', kind: 'main', cell: (member) => roleOf(member, cluster) },
+          {
+            title: 'Address',
+            isOptional: true,
+            cell: ({ http, addresses }) => <span title={addresses.join('\n')}>{http}</span>,
+          },
+          {
+            title: 'Lag',
+            kind: 'number',
+            cell: ({ lag }) => (lag === null ? 'unknown' : countOf(lag, 'entry', 'entries')),
+          },
+          {
+            title: 'Seen',
+            isOptional: true,
+            cell: ({ lastSeen }) => (lastSeen === null ? 'unknown' : <Ago time={lastSeen} />),
+          },
+          { title: 'Version', cell: ({ version }) => version },
+          can('cluster:write') && {
+            title: 'Actions',
+            kind: 'actions',
+            cell: (member) => <MemberActions member={member} cluster={cluster} />,
+          },
+        ]}
+      />
+      <Pager next={nextCursor} />
+      {notes.length > warnings.length && (
+        <Section title="Advice">
+          <div class="panel stack wrapped">
+            {[...Map.groupBy(notes.slice(warnings.length), ({ detail }) => detail)].map(([detail, same]) => (
+              <p>
+                {detail} <small>{same.flatMap(({ member }) => (member === null ? [] : member)).join(', ')}</small>
+              </p>
+            ))}
+          </div>
+        </Section>
+      )}
+      {can('admin') && (
+        <Section title="Backup">
+          <p class="muted">
+            This writes the state of the cluster to a file and verifies it. Logs and files of jobs are not included.
+          </p>
+          <Command text="quorate backup quorate.backup" />
+        </Section>
+      )}
+    </>
+  );
+}
+
+function Upgrade({ cluster: { upgrade = null } }: { readonly cluster: ClusterView }): VNode | null {
+  if (upgrade === null) return null;
+  const { level, tooOld, at } = upgrade;
+  if (tooOld.length > 0)
+    return (
+      <p class="notice warn">
+        Level {level} needs a newer version on {tooOld.join(', ')}.
+      </p>
+    );
+  return (
+    <div class="notice active">
+      <p>
+        All members support level {level}.{' '}
+        {at !== null && (
+          <>
+            It is enabled automatically <Ago time={at} />.
+          </>
+        )}
+      </p>
+      <div>{can('cluster:write') && <RaiseLevel level={level} />}</div>
+    </div>
+  );
+}
+
+function roleOf({ id, role, wish }: MemberView, { leader, node }: ClusterView): VNode {
+  return (
+    <>
+      {id === leader ? <span class="strong">leader</span> : role}{' '}
+      {wish !== null && <span class="tag">{WISHES[wish]}</span>}{' '}
+      {id === node && <span class="tag">serves this page</span>}
+    </>
+  );
+}

@@ -1,0 +1,145 @@
+import type { VNode } from 'preact';
+import type { ProjectView } from '../../../src/api/views/project-view.ts';
+import { client } from '../../api/client.ts';
+import { can } from '../../api/rights.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { pathTo } from '../../routing/location.ts';
+import { Action } from '../../ui/action.tsx';
+import { Command, commandLine } from '../../ui/command.tsx';
+import { formatBytes } from '../../ui/format.ts';
+import { Empty, Facts, Page, Section } from '../../ui/page.tsx';
+import { Loaded } from '../../ui/problem.tsx';
+import { Pager } from '../../ui/table.tsx';
+import { FormAction } from './form-action.tsx';
+import { exactSize, limitSetting, limitSettings, limitsIn, NO_LIMITS, numberLimitOf, sizeLimitOf } from './limits.ts';
+import { POLL, usePageQuery } from './paging.ts';
+import { defined, type Given, numberOf, type Setting } from './setting.ts';
+import { formatShare, Use } from './use.tsx';
+
+const DEFAULTS = { weight: 1, limits: { ...NO_LIMITS, queued: null, storage: null, logs: null, requests: null } };
+
+export function ProjectsPage(): VNode {
+  const page = usePageQuery();
+  const query = useQuery([page], (signal) => client.projects.list(page, { signal }), POLL);
+  const configure = (
+    <FormAction
+      label="Configure a project"
+      kind="primary"
+      settings={[{ flag: 'name', title: 'Name', isRequired: true, isOperand: true }, ...settingsOf(DEFAULTS)]}
+      words={(flags, { name = 'NAME' }) => ['project', 'set', name, ...flags]}
+      run={(given) => save(given['name'] ?? '', given)}
+    />
+  );
+  return (
+    <Page title="Projects" actions={can('cluster:write') && configure}>
+      <Loaded query={query}>
+        {({ items, nextCursor }) => (
+          <>
+            {items.map((project) => (
+              <Project key={project.name} project={project} />
+            ))}
+            {items.length === 0 && (
+              <Empty title="No project has settings or unfinished jobs.">
+                <p>A project exists as soon as a job names it.</p>
+                <Command text="quorate submit --project NAME -- make" />
+              </Empty>
+            )}
+            <Pager next={nextCursor} />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+export function ProjectPage({ id }: { readonly id: string }): VNode {
+  const query = useQuery([id], (signal) => client.projects.get(id, { signal }), POLL);
+  return (
+    <Page title="Project" trail={[['Projects', pathTo(['projects'])]]}>
+      <Loaded query={query}>{(project) => <Project project={project} />}</Loaded>
+    </Page>
+  );
+}
+
+function Project({ project }: { readonly project: ProjectView }): VNode {
+  const { name, limits, used, stored } = project;
+  return (
+    <Section
+      title={name}
+      actions={
+        <>
+          <a class="button" href={pathTo(['jobs'], { project: name })}>
+            Jobs
+          </a>
+          {can('cluster:write') && <ProjectActions project={project} />}
+        </>
+      }
+    >
+      <div class="quotas">
+        <Facts
+          facts={{
+            'Running jobs': <Use used={project.running} limit={limits.running} />,
+            'Waiting jobs': <Use used={project.queued} limit={limits.queued} />,
+            CPUs: <Use used={used.cpu} limit={limits.cpu} />,
+            Memory: <Use used={used.memory} limit={limits.memory} format={formatBytes} />,
+            Files: <Use used={stored.files} limit={limits.storage} format={formatBytes} />,
+            Logs: <Use used={stored.logs} limit={limits.logs} format={formatBytes} />,
+            'Share of cluster': `${formatShare(project.share)}, weight ${project.weight}`,
+            'Requests per second':
+              limits.requests === null ? <span class="muted">no limit</span> : `at most ${limits.requests}`,
+          }}
+        />
+      </div>
+    </Section>
+  );
+}
+
+function ProjectActions({ project }: { readonly project: ProjectView }): VNode {
+  const { name } = project;
+  return (
+    <>
+      <FormAction
+        label="Edit"
+        title="Save project"
+        settings={settingsOf(project)}
+        current={async () => settingsOf(await client.projects.get(name))}
+        words={(flags) => ['project', 'set', name, ...flags]}
+        run={(given) => save(name, given)}
+      >
+        <p>The limits apply to {name} and the projects below it together, in all queues.</p>
+      </FormAction>
+      {project.index !== null && (
+        <Action
+          label="Delete settings"
+          kind="danger"
+          command={commandLine(['project', 'delete', name])}
+          run={async () => void (await client.projects.delete(name))}
+        >
+          <p>The project {name} loses its weight and limits. Its jobs are kept.</p>
+        </Action>
+      )}
+    </>
+  );
+}
+
+function settingsOf({ weight, limits }: Pick<ProjectView, 'weight' | 'limits'>): Setting[] {
+  return [
+    { flag: 'weight', title: 'Weight', value: String(weight), isRequired: true },
+    limitSetting('max-queued', 'Maximum waiting jobs', limits.queued),
+    ...limitSettings('', limits),
+    limitSetting('max-storage', 'Maximum size of files', exactSize(limits.storage)),
+    limitSetting('max-logs', 'Maximum size of logs', exactSize(limits.logs)),
+    limitSetting('max-requests', 'Maximum requests per second', limits.requests),
+  ];
+}
+
+async function save(name: string, given: Given): Promise<void> {
+  const limits = defined({
+    ...limitsIn('', given),
+    queued: numberLimitOf(given['max-queued']),
+    storage: sizeLimitOf(given['max-storage']),
+    logs: sizeLimitOf(given['max-logs']),
+    requests: numberLimitOf(given['max-requests']),
+  });
+  await client.projects.set(name, defined({ weight: numberOf(given['weight']), limits }));
+}

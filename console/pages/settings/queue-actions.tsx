@@ -1,0 +1,118 @@
+import type { VNode } from 'preact';
+import type { QueueView } from '../../../src/api/views/queue-view.ts';
+import type { QueueRequest } from '../../../src/client/resources/queues-client.ts';
+import { client } from '../../api/client.ts';
+import { Action } from '../../ui/action.tsx';
+import { commandLine } from '../../ui/command.tsx';
+import { FormAction } from './form-action.tsx';
+import { limitSettings, limitsIn, NO_LIMITS } from './limits.ts';
+import { defined, type Given, listOf, numberOf, type Setting } from './setting.ts';
+
+export function QueueActions({ queue }: { readonly queue: QueueView }): VNode {
+  const { name, paused } = queue;
+  const verb = paused ? 'Resume' : 'Pause';
+  return (
+    <>
+      <Action
+        label={verb}
+        title={`${verb} queue`}
+        command={commandLine(['queues', verb.toLowerCase(), name])}
+        run={async () => void (await client.queues.set(name, { paused: !paused }))}
+      >
+        <p>{paused ? `The jobs of ${name} start again.` : `No job of ${name} starts. Running jobs continue.`}</p>
+      </Action>
+      <FormAction
+        label="Edit"
+        title="Save queue"
+        settings={settingsOf(queue)}
+        current={async () => settingsOf(await client.queues.get(name))}
+        words={(flags) => ['queues', 'set', name, ...flags]}
+        run={async (given) => void (await client.queues.set(name, requestOf(given)))}
+      />
+      {queue.index !== null && (
+        <Action
+          label="Reset"
+          title="Reset queue"
+          kind="danger"
+          command={commandLine(['queues', 'reset', name])}
+          run={async () => void (await client.queues.reset(name))}
+        >
+          <p>The queue {name} gets the default settings: it is open and has no limits. Its jobs are kept.</p>
+        </Action>
+      )}
+    </>
+  );
+}
+
+export function ConfigureQueue(): VNode {
+  return (
+    <FormAction
+      label="Configure a queue"
+      kind="primary"
+      settings={[
+        { flag: 'name', title: 'Name', isRequired: true, isOperand: true },
+        { flag: 'weight', title: 'Weight', value: '1', isRequired: true },
+        ...limitSettings('', NO_LIMITS),
+      ]}
+      words={(flags, { name = 'NAME' }) => ['queues', 'set', name, ...flags]}
+      run={async (given) => void (await client.queues.set(given['name'] ?? '', requestOf(given)))}
+    />
+  );
+}
+
+function settingsOf({ weight, strategy, preemption, memory, isolation, limits, projectLimits }: QueueView): Setting[] {
+  return [
+    {
+      flag: 'weight',
+      title: 'Weight',
+      value: String(weight),
+      isRequired: true,
+      hint: 'Its share relative to other queues.',
+    },
+    {
+      flag: 'strategy',
+      title: 'Strategy',
+      value: strategy,
+      choices: ['spread', 'pack'],
+      hint: 'Prefer the least or the most loaded machines.',
+    },
+    {
+      flag: 'preemption',
+      title: 'Preemption',
+      value: preemption,
+      choices: ['off', 'requeue'],
+      hint: 'Whether its jobs yield to higher priorities.',
+    },
+    {
+      flag: 'memory',
+      title: 'Memory requests',
+      value: memory,
+      choices: ['enforce', 'reserve'],
+      hint: 'Whether a request is also a limit.',
+    },
+    {
+      flag: 'isolation',
+      title: 'Isolation',
+      value: isolation?.join(', ') ?? '',
+      kind: 'list',
+      placeholder: 'any',
+      whenEmpty: 'any',
+      hint: 'process, sandbox, image; the first is the default.',
+    },
+    ...limitSettings('', limits),
+    ...limitSettings('project-', projectLimits).map((setting) => ({ ...setting, heading: 'Limits for each project' })),
+  ];
+}
+
+function requestOf(given: Given): QueueRequest {
+  const { weight, strategy, preemption, memory, isolation } = given;
+  return defined({
+    weight: numberOf(weight),
+    strategy,
+    preemption,
+    memory,
+    isolation: isolation === 'any' ? null : listOf(isolation),
+    limits: limitsIn('', given),
+    projectLimits: limitsIn('project-', given),
+  }) as QueueRequest;
+}

@@ -1,0 +1,53 @@
+/** A field of a form, and the flag of the command line that means the same. */
+export interface Setting {
+  /** Without its dashes. */
+  readonly flag: string;
+  readonly title: string;
+  readonly hint?: string;
+  /** What the field contains at first. */
+  readonly value?: string;
+  readonly placeholder?: string;
+  readonly choices?: readonly string[];
+  readonly isRequired?: boolean;
+  /** `list`: the flag is repeated for each word. `long`: several lines. */
+  readonly kind?: 'list' | 'long';
+  /** The command has it as an operand or on its standard input. */
+  readonly isOperand?: true;
+  /** The value of the flag that removes the setting. */
+  readonly whenEmpty?: string;
+  /** Settings with the same heading are folded below it. */
+  readonly heading?: string;
+}
+
+/** The texts of settings by their flags. Those that are not given are absent. */
+export type Given = Readonly<Record<string, string | undefined>>;
+
+export function flagsOf(settings: readonly Setting[], given: Given): string[] {
+  return settings.flatMap(({ flag, kind, isOperand }) => {
+    const text = given[flag];
+    if (text === undefined || isOperand) return [];
+    return (kind === 'list' ? wordsOf(text) : [text]).flatMap((word) => [`--${flag}`, word]);
+  });
+}
+
+function wordsOf(text: string): string[] {
+  return text.split(/[\s,]+/).filter(Boolean);
+}
+
+export function listOf<Word extends string = string>(text: string | undefined): Word[] | undefined {
+  return text === undefined ? undefined : (wordsOf(text) as Word[]);
+}
+
+/** @throws Error for other text, because JSON would send NaN as null, which removes a limit */
+export function numberOf(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  if (!/^\d{1,15}(\.\d+)?$/.test(text)) throw new Error(`"${text}" is not a number such as 4 or 0.5.`);
+  return Number(text);
+}
+
+/** The object without the fields that are undefined. */
+export function defined<Fields extends object>(
+  fields: Fields,
+): { [Name in keyof Fields]?: Exclude<Fields[Name], undefined> } {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never;
+}

@@ -1,0 +1,161 @@
+import type { VNode } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { CLUSTER_ROLES, ROLES } from '../../../src/access/grants.ts';
+import type { CreatedToken, TokenView } from '../../../src/api/views/token-view.ts';
+import { client } from '../../api/client.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { currentUser } from '../../api/user.ts';
+import { useParameters } from '../../shared/use-parameters.ts';
+import { Command } from '../../ui/command.tsx';
+import { Filters } from '../../ui/filters.tsx';
+import { countOf } from '../../ui/format.ts';
+import { Empty, Page } from '../../ui/page.tsx';
+import { Loaded } from '../../ui/problem.tsx';
+import { State } from '../../ui/state.tsx';
+import { Pager, Table } from '../../ui/table.tsx';
+import { Ago } from '../../ui/time.tsx';
+import { CreateTokens, NewToken } from './create-token.tsx';
+import { FormAction } from './form-action.tsx';
+import { pageOf, POLL, usePageQuery } from './paging.ts';
+import { RevokeToken } from './revoke-token.tsx';
+import { defined } from './setting.ts';
+
+export function TokensPage(): VNode {
+  const search = useParameters()['search']?.toLowerCase() ?? '';
+  const { cursor } = usePageQuery();
+  const query = useQuery([], (signal) => client.tokens.list({ signal }), POLL);
+  const own = currentUser().id;
+  // The row of a rotated token disappears, and its dialog with it.
+  const [rotated, setRotated] = useState<readonly CreatedToken[]>([]);
+  const matches = (token: TokenView): boolean => `${keyOf(token)} ${rightsOf(token)}`.toLowerCase().includes(search);
+  return (
+    <Page title="Tokens" actions={<CreateTokens />}>
+      {rotated.map((created) => (
+        <Rotated
+          key={created.id}
+          created={created}
+          onDone={() => setRotated(rotated.filter((one) => one !== created))}
+        />
+      ))}
+      <Filters filters={[{ name: 'search', title: 'Name, ID or rights' }]} />
+      <Loaded query={query}>
+        {(tokens) => {
+          const { items, nextCursor } = pageOf(tokens.filter(matches), keyOf, cursor);
+          return (
+            <>
+              <Table
+                label="Tokens"
+                rows={items}
+                keyOf={keyOf}
+                columns={[
+                  {
+                    title: 'Name',
+                    cell: ({ id, name }) => (
+                      <>
+                        <span title={name}>{name}</span> {id === own && <span class="tag">yours</span>}
+                      </>
+                    ),
+                  },
+                  { title: 'Rights', kind: 'main', cell: (token) => <span class="wrapped">{rightsOf(token)}</span> },
+                  { title: 'ID', isOptional: true, cell: ({ id }) => <code>{id}</code> },
+                  { title: 'Expires', cell: expiryOf },
+                  {
+                    title: 'Actions',
+                    kind: 'actions',
+                    cell: (token) => (
+                      <>
+                        <RotateToken
+                          token={token}
+                          isOwn={token.id === own}
+                          onRotated={(created) => setRotated((before) => [...before, created])}
+                        />
+                        <RevokeToken token={token} isOwn={token.id === own} />
+                      </>
+                    ),
+                  },
+                ]}
+                empty={
+                  <Empty title="No tokens here.">
+                    <Command text="quorate token create --name ci --project NAME --role submitter" />
+                  </Empty>
+                }
+              />
+              <Pager next={nextCursor} />
+            </>
+          );
+        }}
+      </Loaded>
+    </Page>
+  );
+}
+
+interface RotateProps {
+  readonly token: TokenView;
+  readonly isOwn: boolean;
+  readonly onRotated: (created: CreatedToken) => void;
+}
+
+function RotateToken({ token: { id, name }, isOwn, onRotated }: RotateProps): VNode {
+  // Without a grace period the login would end before the user has seen the new token.
+  const grace = isOwn
+    ? { value: '1h', isRequired: true, hint: 'Your login ends after this time.' }
+    : { placeholder: 'revoked at once' };
+  return (
+    <FormAction
+      label="Rotate"
+      title="Rotate token"
+      settings={[
+        { flag: 'ttl', title: 'New token is valid for', placeholder: 'as long as the old one' },
+        { flag: 'grace', title: 'Old token stays valid for', ...grace },
+      ]}
+      words={(flags) => ['token', 'rotate', id, ...flags]}
+      run={async ({ ttl, grace: period }) => onRotated(await client.tokens.rotate(id, defined({ ttl, grace: period })))}
+    >
+      <p>A new token with the same rights replaces {name}. Its schedules, connections and machines continue.</p>
+    </FormAction>
+  );
+}
+
+function Rotated({ created, onDone }: { readonly created: CreatedToken; readonly onDone: () => void }): VNode {
+  const notice = useRef<HTMLDivElement>(null);
+  useEffect(() => notice.current?.focus(), []);
+  return (
+    <div ref={notice} class="notice good" tabIndex={-1}>
+      <h2>New token for {created.name}</h2>
+      <NewToken created={created} />
+      <div class="actions">
+        <button type="button" onClick={onDone}>
+          Done
+        </button>
+      </div>
+    </div>
+  );
+}
+
+function keyOf({ name, id }: TokenView): string {
+  return `${name} ${id}`;
+}
+
+function expiryOf({ expiresAt }: TokenView): VNode {
+  if (expiresAt === null) return <span class="muted">never</span>;
+  return Date.parse(expiresAt) <= Date.now() ? <State state="expired" /> : <Ago time={expiresAt} />;
+}
+
+function rightsOf({ scopes, grants = [], runners, workers }: TokenView): string {
+  if (runners !== undefined) return 'gitlab-runner';
+  if (workers !== undefined) {
+    const left = workers.uses === undefined ? '' : `, ${countOf(workers.uses - workers.used, 'use')} left`;
+    return `workers of pool ${workers.pool} for ${workers.projects?.join(', ') ?? 'all projects'} (${workers.present} now${left})`;
+  }
+  const inProjects = grants.map(({ projects, scopes: granted, ...limits }) => {
+    const limited = Object.entries(limits).map(([name, limit]) => `${name}: ${[limit].flat().join(', ')}`);
+    return `${roleOf(granted, ROLES)} in ${projects.join(', ')}${limited.length === 0 ? '' : ` (${limited.join('; ')})`}`;
+  });
+  return [...(scopes.length === 0 ? [] : [roleOf(scopes, CLUSTER_ROLES)]), ...inProjects].join('; ');
+}
+
+/** The role that has exactly these scopes, or else the scopes. */
+function roleOf(scopes: readonly string[], roles: Readonly<Record<string, readonly string[]>>): string {
+  const text = scopes.toSorted().join(' ');
+  return Object.entries(roles).find(([, own]) => own.toSorted().join(' ') === text)?.[0] ?? text;
+}
