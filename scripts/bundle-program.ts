@@ -21,6 +21,15 @@ const TEXT_FILE = /readFileSync\(\s*new URL\('([^']+)', import\.meta\.url\),\s*'
 
 /** @param folder must not exist or be empty */
 export async function bundleProgram(folder: string): Promise<void> {
+  await bundleModules(folder);
+  const files = await bundleConsole().catch((error: unknown) => {
+    console.error(error);
+    return {};
+  });
+  await writeFile(join(folder, MODULES, '..', CONSOLE_BUNDLE), JSON.stringify(files));
+}
+
+async function bundleModules(folder: string): Promise<void> {
   const modules = join(folder, MODULES);
   await using bundle = await rolldown({
     cwd: ROOT,
@@ -50,11 +59,6 @@ export async function bundleProgram(folder: string): Promise<void> {
     chunkFileNames: '[name]-[hash].js',
   });
   await copyFiles(folder, modules);
-  const files = await bundleConsole().catch((error: unknown) => {
-    console.error(error);
-    return {};
-  });
-  await writeFile(join(modules, '..', CONSOLE_BUNDLE), JSON.stringify(files));
 }
 
 async function copyFiles(folder: string, modules: string): Promise<void> {
@@ -125,9 +129,11 @@ export const { ${names.join(', ')} } = http;`;
 }
 
 if (import.meta.main) {
-  const [, , folder] = process.argv;
-  if (folder === undefined) throw new Error('usage: bundle-program.ts FOLDER');
-  await bundleProgram(resolve(folder));
+  const [, , folder, flag] = process.argv;
+  if (folder === undefined || (flag !== undefined && flag !== '--no-console')) {
+    throw new Error('usage: bundle-program.ts FOLDER [--no-console]');
+  }
+  await (flag === undefined ? bundleProgram : bundleModules)(resolve(folder));
   // The program is started with the Node of this checkout.
   await symlink(await realpath(join(ROOT, 'node_modules')), join(folder, 'node_modules'));
 }

@@ -13,6 +13,8 @@ const BUILDS = 'quorate';
 const BUILD_DIGITS = 16;
 const BUNDLE_TIMEOUT_MS = 120_000;
 const [READABLE, EXECUTABLE] = [0o644, 0o755];
+/** Jobs need no console. In a bundle, `node_modules` has only Node's cache of compiled code. */
+const LEFT_OUT: ReadonlySet<string> = new Set(['console.json', 'node_modules']);
 const WITH_CONTENTS = { recursive: true, force: true } as const;
 
 /**
@@ -42,8 +44,7 @@ export async function installCommandLine(folder: string): Promise<void> {
 /** @returns the name of its folder, which depends only on the contents */
 async function installProgram(builds: string, staging: string): Promise<string> {
   const copy = join(staging, 'program');
-  // In a bundle, `node_modules` has only Node's cache of compiled code.
-  const filter = (path: string): boolean => basename(path) !== 'node_modules';
+  const filter = (path: string): boolean => !LEFT_OUT.has(basename(path));
   await cp(await bundledProgram(staging), join(copy, 'lib'), { recursive: true, dereference: true, filter });
   const hash = createHash('sha256');
   for (const name of ['.', ...(await readdir(copy, { recursive: true }))].toSorted()) {
@@ -65,7 +66,7 @@ async function bundledProgram(staging: string): Promise<string> {
   if (!import.meta.filename.endsWith('.ts')) return dirname(import.meta.dirname);
   const bundler = join(import.meta.dirname, '../../../scripts/bundle-program.ts');
   const bundle = join(staging, 'bundle');
-  await run(process.execPath, [bundler, bundle], { timeout: BUNDLE_TIMEOUT_MS });
+  await run(process.execPath, [bundler, bundle, '--no-console'], { timeout: BUNDLE_TIMEOUT_MS });
   return join(bundle, 'lib');
 }
 

@@ -50,7 +50,7 @@ async function makeProject(folder: string): Promise<void> {
   await writeFile(join(folder, 'package.json'), JSON.stringify({ private: true, type: 'module', dependencies }));
 }
 
-/** Starts a node with it that runs a job. */
+/** Starts a node with it that runs a job and serves the console. */
 async function expectRunsJob(program: string): Promise<void> {
   const { version } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8')) as { version: string };
   expect((await run(program, ['version'], { env })).stdout).toContain(`quorate ${version} `);
@@ -61,6 +61,9 @@ async function expectRunsJob(program: string): Promise<void> {
     const { http } = await node.requireFile();
     const jobEnv = { ...env, QUORATE_URL: `http://${http}` };
     expect((await run(program, ['run', '--', 'echo', 'hi'], { env: jobEnv })).stdout).toBe('hi\n');
+    const page = await (await fetch(`http://${http}/ui/`)).text();
+    const script = await fetch(`http://${http}${/src="(.*?)"/.exec(page)?.[1]}`);
+    expect([script.status, await script.text()]).toEqual([200, expect.stringContaining('/v1/')]);
     const inJob = ['run', '--command-line', '--env', 'PATH=/none', '--', 'quorate', 'version'];
     expect((await run(program, inJob, { env: jobEnv })).stdout).toContain(`quorate ${version} `);
   } finally {

@@ -27,5 +27,6 @@ done
 QUORATE_TOKEN=$(cat data/admin.token)
 export QUORATE_TOKEN
 chroot --userspec="$user" . quorate run -- id -u
+chroot --userspec="$user" . node -e 'fetch("http://127.0.0.1:8750/ui/").then((page) => process.exit(page.ok ? 0 : 1))'
 kill $node
 wait $node

@@ -73,6 +73,7 @@ QUORATE_URL=http://$(sed -n 's/.*"http": *"\([^"]*\)".*/\1/p' $data/node.json)
 QUORATE_TOKEN=$(cat $data/admin.token)
 export QUORATE_URL QUORATE_TOKEN
 quorate run -- id --user --name
+"$(dirname "$(readlink -f "$(command -v quorate)")")/../bin/node" -e 'fetch(`${process.env.QUORATE_URL}/ui/`).then((page) => process.exit(page.ok ? 0 : 1))'
 
 echo '== worker'
 (umask 077 && quorate token create --worker --pool test >/etc/quorate/worker.token 2>/dev/null)

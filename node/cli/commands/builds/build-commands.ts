@@ -9,6 +9,7 @@ export const BUILDS = defineCommand({
     '--project <NAME>': 'filter by project; needed for an ID that several projects use',
     '--limit <N>': { help: 'maximum number of builds, or of jobs of one build', parse: atLeastOne, default: 20 },
   },
-  epilog: `Bazel reports its builds, and prints their links in the console, with:
+  epilog: `
+Bazel reports its builds, and prints their links in the console, with:
   --bes_backend=grpc://127.0.0.1:8752 --bes_results_url=http://127.0.0.1:8750/ui/builds/`,
 });
