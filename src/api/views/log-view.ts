@@ -13,7 +13,7 @@ const logState = {
     .describe('Line numbers of two responses are comparable if this is equal. It changes when the attempt ends.'),
 };
 
-const logLine = z.object({
+export const logLine = z.object({
   line: z.int().describe('Its number, from 1.'),
   stream,
   at: time,
@@ -24,7 +24,7 @@ export type LogLine = Wire<typeof logLine>;
 export const logLinesView = z.object({ ...logState, items: z.array(logLine) });
 export type LogLinesView = Wire<typeof logLinesView>;
 
-const logSection = z.object({
+export const logSection = z.object({
   title: z.string(),
   firstLine: z.int().describe('The line with its title.'),
   lastLine: z.int().nullable().describe('Null if it has not been closed.'),
