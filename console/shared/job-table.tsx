@@ -24,9 +24,10 @@ const COLUMNS: readonly Column<JobView>[] = [
     title: 'Job',
     kind: 'main',
     cell: (job) => (
-      <>
-        <a href={pathTo(['jobs', job.id])}>{titleOf(job)}</a> <small class="optional">{noteOf(job)}</small>
-      </>
+      <div class="job-cell">
+        <a href={pathTo(['jobs', job.id])}>{titleOf(job)}</a>
+        <small class="optional">{noteOf(job)}</small>
+      </div>
     ),
   },
   { title: 'Project', isOptional: true, cell: ({ project }) => project },

@@ -4,6 +4,7 @@ import type { JobView } from '../../src/api/views/job-view.ts';
 import { fromForm, type JobForm, submitCommand, toForm, withoutTies } from '../../src/api/wording/job-form.ts';
 import { client } from '../api/client.ts';
 import { can, canSomewhere } from '../api/rights.ts';
+import { currentUser, defaultProject } from '../api/user.ts';
 import { navigate, pathTo } from '../routing/location.ts';
 import { Action, Field, type Values } from '../ui/action.tsx';
 
@@ -13,7 +14,7 @@ export function SubmitJob(): VNode | null {
   if (!canSomewhere('jobs:write')) return null;
   return (
     <Action label="Submit job" kind="primary" command={commandOf} run={submit}>
-      <Fields spec={{ command: [] }} />
+      <Fields spec={{ command: [], ...projectToOffer() }} />
     </Action>
   );
 }
@@ -23,9 +24,16 @@ export function RunAgain({ job }: { readonly job: JobView }): VNode | null {
   return (
     <Action label="Run again" command={commandOf} run={submit}>
       <p>Submits a copy with your changes. It belongs to no group, pipeline, build or parent.</p>
-      <Fields spec={withoutTies(job.spec)} />
+      <Fields spec={{ ...withoutTies(job.spec), project: job.project }} />
     </Action>
   );
+}
+
+/** For a user who may not submit to the default project. */
+function projectToOffer(): { readonly project?: string } {
+  const named = currentUser().grants.flatMap(({ projects }) => projects);
+  const project = named.find((name) => !name.endsWith('*') && can('jobs:write', name));
+  return project === undefined || can('jobs:write', defaultProject()) ? {} : { project };
 }
 
 async function submit(values: Values): Promise<void> {
@@ -62,7 +70,7 @@ function Fields({ spec }: { readonly spec: JobSpec }): VNode {
       </Field>
       <div class="field-row">
         <Field title="Name">{line('name', 'optional')}</Field>
-        <Field title="Project">{line('project', 'your default')}</Field>
+        <Field title="Project">{line('project', defaultProject())}</Field>
       </div>
       <div class="field-row">
         <Field title="CPUs">{line('cpu', '1')}</Field>

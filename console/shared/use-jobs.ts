@@ -1,65 +1,77 @@
-import { useMemo } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import type { EventView } from '../../src/api/views/event-view.ts';
 import type { JobView, Page } from '../../src/api/views/views.ts';
 import type { QueryOf } from '../../src/client/http/calls.ts';
+import { onChange } from '../api/changes.ts';
 import { client } from '../api/client.ts';
 import { type Query, useQuery } from '../api/use-query.ts';
+import { fillPage } from './fill-page.ts';
 
 export type JobFilter = QueryOf<'GET /v1/jobs'>;
 
 const PAGE_SIZE = 50;
-/** A request examines a limited number of jobs, so a page of rare ones needs several. */
-const REQUESTS_PER_PAGE = 8;
+/** It sorts after all ids. */
+const AFTER_IDS = 'g';
 
-/** One page of jobs, kept current. It may be short although there are further pages. */
+/** What the last read found. */
+interface Known {
+  shown?: Page<JobView>;
+  /** Where its first request ended. */
+  border: string;
+  isCurrentBelowBorder: boolean;
+}
+
+/**
+ * One page of jobs, kept current. A page of rare jobs needs several requests, of which only the first is repeated for
+ * new jobs.
+ */
 export function useJobs(filter: JobFilter): Query<Page<JobView>> {
   const limit = Number(filter.limit ?? PAGE_SIZE);
-  // `older` is what the further requests found. They are repeated only when one of the jobs below `border` changes.
-  const known = useMemo<{ shown?: Page<JobView>; older?: Page<JobView> | undefined; border?: string }>(
-    () => ({}),
-    [JSON.stringify(filter)],
-  );
+  const known = useMemo<Known>(() => ({ border: AFTER_IDS, isCurrentBelowBorder: false }), [JSON.stringify(filter)]);
 
   const read = async (signal: AbortSignal): Promise<Page<JobView>> => {
-    const list = (more: JobFilter): Promise<Page<JobView>> =>
-      client.call('GET /v1/jobs', { query: { ...filter, limit, ...more }, signal });
-    let page = await list({});
-    const { older } = known;
-    const border = page.nextCursor ?? '';
-    const isShort = page.items.length < limit && border !== '';
+    const list = (part: JobFilter): Promise<Page<JobView>> =>
+      client.call('GET /v1/jobs', { query: { ...filter, ...part }, signal });
+    const before = known.isCurrentBelowBorder ? known.shown : undefined;
+    Object.assign(known, { shown: undefined, isCurrentBelowBorder: true });
+    const first = await list({ limit });
+    const border = first.nextCursor ?? '';
+    const room = limit - first.items.length;
     known.border = border;
-    if (isShort && older !== undefined && border > (older.nextCursor ?? '')) {
-      const items = [...page.items, ...older.items.filter(({ id }) => id < border)];
-      page = { items: items.slice(0, limit), nextCursor: items[limit] ? items[limit - 1]!.id : older.nextCursor };
-    } else {
-      for (let made = 1; made < REQUESTS_PER_PAGE && page.items.length < limit && page.nextCursor !== null; made++) {
-        const next = await list({ cursor: page.nextCursor, limit: limit - page.items.length });
-        page = { items: [...page.items, ...next.items], nextCursor: next.nextCursor };
-      }
-    }
-    known.older = isShort ? page : undefined;
-    known.shown = page;
-    return page;
+    if (room === 0 || border === '') return (known.shown = first);
+    const rest = below(before, border, room) ?? (await fillPage(border, room, list));
+    return (known.shown = { ...rest, items: [...first.items, ...rest.items] });
   };
 
   const on = (event: EventView): boolean => {
     if (event.kind !== 'job') return false;
     const { subject } = event;
-    const isShown = known.shown?.items.some(({ id }) => id === subject) ?? false;
-    const isInRange = subject >= (known.shown?.nextCursor ?? '') && subject < (filter.cursor ?? 'g');
+    const isShown = known.shown?.items.some(({ id }) => id === subject) ?? event.job === null;
+    const isInRange = subject >= (known.shown?.nextCursor ?? '') && subject < (filter.cursor ?? AFTER_IDS);
     const matters = isShown || (isInRange && mayMatch(event, filter));
-    if (matters && subject < (known.border ?? '')) known.older = undefined;
+    if (matters && subject < known.border) known.isCurrentBelowBorder = false;
     return matters;
   };
+  // After a gap in the events, any job may have changed.
+  useEffect(() => onChange((event) => void (known.isCurrentBelowBorder &&= event !== null)), [known]);
   return useQuery(['jobs', filter], read, { on });
+}
+
+/** The part of a page below an id; null if the page ends before it. */
+function below(page: Page<JobView> | undefined, border: string, limit: number): Page<JobView> | null {
+  if (page === undefined || border <= (page.nextCursor ?? '')) return null;
+  const older = page.items.filter(({ id }) => id < border);
+  const items = older.slice(0, limit);
+  return { items, nextCursor: older.length > limit ? (items.at(-1)?.id ?? null) : page.nextCursor };
 }
 
 /** Events have neither the command nor the schedule of a job. */
 function mayMatch({ job }: Extract<EventView, { kind: 'job' }>, filter: JobFilter): boolean {
   if (job === null) return false;
-  const fields = ['state', 'project', 'queue', 'name', 'group', 'parent', 'runner'] as const;
+  const fields = ['project', 'queue', 'name', 'group', 'parent', 'runner'] as const;
   const labels = new Set(Object.entries(job.labels).map(([name, value]) => `${name}=${value}`));
   return (
+    (filter.state === undefined || filter.state === job.state || filter.state === job.before) &&
     fields.every((field) => filter[field] === undefined || filter[field] === job[field]) &&
     [filter.label ?? []].flat().every((label) => labels.has(label))
   );

@@ -12,9 +12,7 @@ export function Children({ id }: { readonly id: string }): VNode {
       <JobTree id={id} />
       <Loaded query={useJobs({ parent: id, limit: 1 })}>
         {({ items }) =>
-          items.length === 0 ? (
-            <p class="muted">Jobs, test runs and builds that this job starts appear below it.</p>
-          ) : (
+          items.length > 0 && (
             <Section title="Timeline" actions={<a href={pathTo(['jobs'], { parent: id })}>List its children</a>}>
               <JobsTimeline filter={{ parent: id }} />
             </Section>

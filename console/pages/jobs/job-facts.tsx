@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import type { JobView } from '../../../src/api/views/job-view.ts';
+import { withoutTies } from '../../../src/api/wording/job-form.ts';
 import { pathTo } from '../../routing/location.ts';
 import { MachineOf, RunTime } from '../../shared/job-table.tsx';
 import { countOf, formatBytes, shortId } from '../../ui/format.ts';
@@ -13,7 +14,7 @@ export function JobFacts({ job }: { readonly job: JobView }): VNode {
   const { labels = {}, dependsOn = [], image } = spec;
   const { invocation, 'pipeline.job': inPipeline } = labels;
   const last = attempts.at(-1);
-  const tags = Object.entries(labels).filter(([name]) => !/^(pipeline\.|invocation$|action$)/.test(name));
+  const tags = Object.entries(withoutTies(spec).labels ?? {});
   const link = (area: string, id: string): VNode => <a href={pathTo([area, id])}>{shortId(id)}</a>;
   return (
     <Facts

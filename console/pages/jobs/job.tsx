@@ -1,5 +1,7 @@
 import type { VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
 import type { JobView } from '../../../src/api/views/job-view.ts';
+import { onChange } from '../../api/changes.ts';
 import { client } from '../../api/client.ts';
 import { can } from '../../api/rights.ts';
 import { useQuery } from '../../api/use-query.ts';
@@ -7,7 +9,6 @@ import { LogView } from '../../logs/log-view.tsx';
 import { pathTo, useLocation } from '../../routing/location.ts';
 import { titleOf } from '../../shared/job-title.ts';
 import { WhyWaiting } from '../../shared/why-waiting.tsx';
-import { countOf } from '../../ui/format.ts';
 import { Empty, Page, Tabs } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -23,6 +24,21 @@ export function JobPage({ id }: { readonly id: string }): VNode {
     on: (event) => event.kind === 'job' && event.job?.id === id,
   });
   const { value: job } = query;
+  const [isDeleted, setDeleted] = useState(false);
+  useEffect(
+    () =>
+      onChange((event) => {
+        if (event?.kind === 'job' && event.subject === id && event.job === null) setDeleted(true);
+      }),
+    [id],
+  );
+  if (isDeleted) {
+    return (
+      <Page title="Job" trail={TRAIL}>
+        <Empty title="This job was deleted" />
+      </Page>
+    );
+  }
   return (
     <Page
       title={job === undefined ? 'Job' : titleOf(job)}
@@ -41,16 +57,9 @@ function Details({ job }: { readonly job: JobView }): VNode {
   const attempt = attempts.find((one) => one.attempt === wanted)?.attempt;
   const earlier = attempt !== undefined && attempt !== attempts.at(-1)?.attempt && (
     <p>
-      This is attempt {attempt} of {countOf(attempts.length, 'attempt')}.{' '}
-      <a href={pathTo(['jobs', id])}>Show the latest</a>
+      This is attempt {attempt} of {attempts.length}. <a href={pathTo(['jobs', id])}>Show the latest</a>
     </p>
   );
-  const log = (): VNode =>
-    attempts.length === 0 ? (
-      <Empty title={job.finalAt === null ? 'The log appears when the job starts' : 'The job never started'} />
-    ) : (
-      <LogView job={job} attempt={attempt} />
-    );
   return (
     <>
       <JobFacts job={job} />
@@ -61,7 +70,7 @@ function Details({ job }: { readonly job: JobView }): VNode {
       {earlier}
       <Tabs
         tabs={[
-          { id: 'log', title: 'Log', content: log },
+          { id: 'log', title: 'Log', content: () => <LogView job={job} attempt={attempt} /> },
           attempts.length > 0 && {
             id: 'attempts',
             title: `Attempts (${attempts.length})`,

@@ -14,7 +14,7 @@ const FILTERS: readonly Filter[] = [
   { name: 'state', title: 'State', choices: JOB_STATES },
   { name: 'project', title: 'Project' },
   { name: 'queue', title: 'Queue' },
-  { name: 'label', title: 'Label: name=value' },
+  { name: 'label', title: 'Label, as a=b' },
 ];
 
 /** Links of other pages usually set these. */

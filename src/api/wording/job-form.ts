@@ -13,11 +13,11 @@ const WORD = /(?:[\w@%+=:,./-]|'[^']*'|\\')+/g;
 const NEEDS_SHELL = /^(\w+=|(\.|:|cd|eval|exec|exit|export|set|source|type|ulimit|umask)( |$))/;
 const TIES = new Set(['group', 'parent', 'awaitedBy', 'detach']);
 /** The labels by which pipelines and builds find their jobs. */
-const TYING_LABEL = /^(pipeline\.|gitlab\.job$|invocation$|action$)/;
+const TYING_LABEL = /^(pipeline\.|gitlab\.job=|invocation=|action=sha256:)/;
 
 /** The same job outside its group, pipeline, build and parent. */
 export function withoutTies({ labels = {}, ...spec }: JobSpec): JobSpec {
-  const kept = Object.entries(labels).filter(([name]) => !TYING_LABEL.test(name));
+  const kept = Object.entries(labels).filter(([name, value]) => !TYING_LABEL.test(`${name}=${value}`));
   const fields = Object.entries(spec).filter(([name]) => !TIES.has(name));
   return Object.fromEntries(kept.length === 0 ? fields : [...fields, ['labels', Object.fromEntries(kept)]]) as JobSpec;
 }

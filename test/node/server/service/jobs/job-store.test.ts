@@ -143,6 +143,40 @@ describe('JobStore', () => {
     expect(read).toHaveBeenCalledTimes(3);
   });
 
+  it.each([
+    ['CHECKOUT', [2]],
+    [' test  unit ', [1]],
+    ['test', [2, 1]],
+    ['test deploy', []],
+    ['t.st', []],
+    [jobId(2), [2]],
+  ])('finds the jobs with the words %j', async (search, found) => {
+    const store = storeOf([
+      { ...jobWith(2, ''), spec: { name: 'Checkout tests', command: ['true'] } },
+      { ...jobWith(1, ''), spec: { command: ['npm', 'test', 'unit'] } },
+    ]);
+    expect((await store.list({ ...ALL, filter: { search } })).jobs.map(({ id }) => id)).toEqual(found.map(jobId));
+  });
+
+  it('ends a search through long commands early', async () => {
+    const command = ['x'.repeat(LIMITS.listCharacters / 2)];
+    const store = storeOf([3, 2, 1].map((n) => ({ ...jobWith(n, ''), spec: { command } })));
+    expect(await store.list({ ...ALL, filter: { search: 'y' } })).toEqual({ jobs: [], nextCursor: jobId(2) });
+  });
+
+  it('filters by the runner of the last attempt', async () => {
+    const on = (n: number, attempts: object) => ({ ...jobWith(n, ''), ...attempts });
+    const [here, there] = [{ runner: 'here' }, { runner: 'there' }];
+    const store = storeOf([
+      on(4, { past: [there], current: here }),
+      on(3, { past: [here], current: there }),
+      on(2, { past: [there, here] }),
+      on(1, {}),
+    ]);
+    const { jobs } = await store.list({ ...ALL, filter: { runner: 'here' } });
+    expect(jobs.map(({ id }) => id)).toEqual([4, 2].map(jobId));
+  });
+
   it('ends a page of small jobs at its limit', async () => {
     const jobs = Array.from({ length: 20 }, (_, position) => jobWith(20 - position, ''));
     expect(await pagesOf(storeOf(jobs), 8)).toEqual([8, 8, 4]);
