@@ -1,18 +1,38 @@
-import { render } from 'preact';
-import { followChanges } from './api/changes.ts';
-import { client } from './api/client.ts';
+import { render, type VNode } from 'preact';
+import { checkSession } from './api/connection.ts';
+import { acceptHandover } from './api/failover.ts';
+import { finishSingleSignOn, isBackFromProvider } from './api/login.ts';
+import { isMissingCode, reloadForNewCode } from './api/missing-code.ts';
+import { onKeyChange } from './api/session-key.ts';
 import { setUser } from './api/user.ts';
 import { followLinks } from './routing/location.ts';
 import { App } from './shell/app.tsx';
-import { LoginPage } from './shell/login.tsx';
+import { LoginPage, WaitingPage } from './shell/login.tsx';
+import { applyTheme } from './shell/theme.tsx';
 
-async function start(): Promise<void> {
-  const { session } = await client.call('GET /v1/session');
-  if (session === null) return render(<LoginPage />, document.body);
-  setUser(session.caller);
-  followLinks();
-  void followChanges(new AbortController().signal);
-  render(<App />, document.body);
+const RETRY_MS = 2000;
+
+function show(page: VNode): void {
+  render(page, document.body);
 }
 
+async function start(): Promise<void> {
+  if (isBackFromProvider()) return finishSingleSignOn().catch((error: unknown) => show(<LoginPage error={error} />));
+  if (await acceptHandover()) return location.reload();
+  const check = await checkSession();
+  if (check === 'loggedOut') return show(<LoginPage error={null} />);
+  if (check === 'unreachable') {
+    setTimeout(() => void start(), RETRY_MS);
+    return show(<WaitingPage />);
+  }
+  setUser(check.caller);
+  show(<App session={check} />);
+}
+
+applyTheme();
+followLinks();
+onKeyChange(() => location.reload());
+addEventListener('unhandledrejection', ({ reason }) => {
+  if (isMissingCode(reason)) void reloadForNewCode();
+});
 void start();

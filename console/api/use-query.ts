@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { EventView } from '../../src/api/views/event-view.ts';
 import { onChange } from './changes.ts';
+import { redraw } from './redraw.ts';
 
 /** The shortest pause between two reads. It grows with the time that a read takes, so pages cannot overload a node. */
 const PAUSE_MS = 500;
@@ -36,8 +37,15 @@ export function useQuery<Value>(
     const { signal } = ending;
     let isBusy = false;
     let isStale = false;
+    let isFirst = true;
     let timer: ReturnType<typeof setTimeout> | undefined;
 
+    const show: typeof setState = (next) => {
+      const update = (): void => (signal.aborted ? undefined : setState(next));
+      if (isFirst) update();
+      else redraw(ending, update);
+      isFirst = false;
+    };
     const request = (): void => {
       isStale = true;
       if (!isBusy && !document.hidden && !signal.aborted) void load();
@@ -48,10 +56,9 @@ export function useQuery<Value>(
       const began = performance.now();
       let nextMs = latest.current.refresh.everyMs;
       try {
-        const value = await latest.current.read(signal);
-        if (!signal.aborted) setState({ id, value, error: null });
+        show({ id, value: await latest.current.read(signal), error: null });
       } catch (error) {
-        if (!signal.aborted) setState((before) => ({ id, value: before.id === id ? before.value : undefined, error }));
+        show((before) => ({ id, value: before.id === id ? before.value : undefined, error }));
         if (isTemporary(error)) nextMs = RETRY_MS;
       }
       if (signal.aborted) return;
@@ -68,7 +75,6 @@ export function useQuery<Value>(
     const stopListening = onChange((event) => {
       if (event === null || latest.current.refresh.on?.(event) === true) request();
     });
-    document.addEventListener('visibilitychange', request, { signal });
     void load();
     return () => {
       ending.abort();

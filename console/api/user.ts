@@ -1,4 +1,4 @@
-import type { CallerView } from '../../src/api/views/session-view.ts';
+import type { CallerView } from '../../src/api/views/token-view.ts';
 import { client } from './client.ts';
 import { canSomewhere, setRights } from './rights.ts';
 

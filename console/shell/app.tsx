@@ -1,51 +1,83 @@
 import type { VNode } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { SessionView } from '../../src/api/endpoints/sessions.ts';
 import { canSomewhere } from '../api/rights.ts';
-import { pathTo, segmentsOf, useLocation } from '../routing/location.ts';
+import { segmentsOf, useLocation } from '../routing/location.ts';
 import { Empty, Page } from '../ui/page.tsx';
 import { Problem } from '../ui/problem.tsx';
+import { ConnectionNotice } from './connection-notice.tsx';
+import { JumpDialog, KeysDialog } from './dialogs.tsx';
+import { DownloadNotice } from './download-notice.tsx';
+import { followKeys } from './keys.ts';
 import { AREAS, type LoadPage, type PageComponent } from './pages.ts';
+import { Sidebar } from './sidebar.tsx';
 
-export function App(): VNode {
-  const [path = '', id = '', ...rest] = segmentsOf(useLocation()) ?? ['?'];
+export function App({ session }: { readonly session: SessionView }): VNode {
+  const url = useLocation();
+  const [path = '', id = '', ...rest] = segmentsOf(url) ?? ['?'];
   const areas = AREAS.filter(({ scope }) => canSomewhere(scope));
   const area = areas.find((one) => one.path === path);
   const load = rest.length > 0 ? undefined : id === '' ? area?.list : area?.detail;
+  const [dialog, setDialog] = useState<'jump' | 'keys' | null>(null);
+  useLayoutEffect(() => followKeys(areas, setDialog), []);
+
+  // After a change of the page, the keyboard and screen readers continue at its start.
+  const main = useRef<HTMLElement>(null);
+  const focused = useRef(url.pathname);
+  useLayoutEffect(() => {
+    if (focused.current !== url.pathname) main.current?.focus({ preventScroll: true });
+    focused.current = url.pathname;
+  }, [url.pathname]);
+  const skip = (event: Event): void => {
+    event.preventDefault();
+    main.current?.focus();
+  };
+
   return (
     <div class="shell">
-      <nav class="sidebar" aria-label="Main">
-        {[...Map.groupBy(areas, ({ heading }) => heading)].map(([heading, ofHeading]) => (
-          <div key={heading}>
-            <small>{heading}</small>
-            {ofHeading.map((one) => (
-              <a href={pathTo([one.path])} aria-current={one === area ? 'page' : undefined}>
-                {one.title}
-              </a>
-            ))}
-          </div>
-        ))}
-      </nav>
-      <main>{load === undefined ? <NoPage /> : <LazyPage key={`${path}/${id}`} load={load} id={id} />}</main>
+      <a class="skip button" href="#content" onClick={skip}>
+        Skip to the content
+      </a>
+      <Sidebar areas={areas} current={area} onOpen={setDialog} />
+      <main ref={main} id="content" tabIndex={-1}>
+        <ConnectionNotice session={session} />
+        <DownloadNotice />
+        {load === undefined ? <NoPage /> : <LazyPage key={`${path}/${id}`} load={load} id={id} />}
+      </main>
+      {dialog === 'jump' && <JumpDialog areas={areas} onClose={() => setDialog(null)} />}
+      {dialog === 'keys' && <KeysDialog areas={areas} onClose={() => setDialog(null)} />}
     </div>
   );
 }
 
 function LazyPage({ load, id }: { readonly load: LoadPage; readonly id: string }): VNode | null {
   const [{ Loaded, error }, setResult] = useState<{ Loaded?: PageComponent; error?: unknown }>({});
-  useEffect(() => {
+  const [thrown] = useErrorBoundary((cause: unknown) => reportError(cause)) as [unknown, unknown];
+  useLayoutEffect(() => {
     load().then(
       (page) => setResult({ Loaded: page }),
       (cause: unknown) => setResult({ error: cause }),
     );
   }, [load]);
-  if (error !== undefined) return <Problem error={error} />;
-  return Loaded === undefined ? null : <Loaded id={id} />;
+  if ((error ?? thrown) === undefined) return Loaded === undefined ? null : <Loaded id={id} />;
+  return (
+    <Page title="This page has failed">
+      <Problem error={error ?? thrown} />
+      <div class="row">
+        <button type="button" onClick={() => location.reload()}>
+          Load it again
+        </button>
+      </div>
+    </Page>
+  );
 }
 
 function NoPage(): VNode {
   return (
     <Page title="No such page">
-      <Empty title="This address has no page, or your token does not allow it." />
+      <Empty title="This address has no page, or your token does not allow it.">
+        <p>Choose a page in the navigation, or log in with another token.</p>
+      </Empty>
     </Page>
   );
 }

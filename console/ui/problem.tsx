@@ -1,13 +1,44 @@
 import type { ComponentChildren, VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { ErrorGuide } from '../../src/base/error-guide.ts';
+import { ApiError, UnreachableError } from '../../src/client/http/client-error.ts';
+import { isMissingCode, reloadForNewCode } from '../api/missing-code.ts';
 import type { Query } from '../api/use-query.ts';
+
+/** In place of those remedies of the guide that are only for the command line. */
+const REMEDIES: Readonly<Record<string, string | null>> = {
+  unauthenticated: 'log in with a valid token; an administrator can create one: quorate token create',
+  tokenExpired: 'log in with a new token; an administrator can create one: quorate token create',
+  forbidden: 'if you need this, ask an administrator of the cluster',
+  gone: null,
+  noNodeReachable: 'check your network and whether the node is running, and try again',
+  outcomeUnknown: 'check whether it took effect before you try again',
+};
 
 /** What went wrong, and what to do next. */
 export function Problem({ error }: { readonly error: unknown }): VNode {
+  const remedy = useRemedy(error);
+  const message = error instanceof Error ? error.message : String(error);
   return (
     <div class="notice bad" role="alert">
-      <p>{error instanceof Error ? error.message : String(error)}</p>
+      <p>{isMissingCode(error) ? 'a part of the console could not be loaded' : message}</p>
+      {remedy !== null && <p class="muted remedy">{remedy}</p>}
     </div>
   );
+}
+
+function useRemedy(error: unknown): string | null {
+  const code = String((error as { readonly code?: unknown } | null)?.code);
+  const [guide, setGuide] = useState<Readonly<Record<string, ErrorGuide>>>({});
+  const isOwn = Object.hasOwn(REMEDIES, code);
+  useEffect(() => {
+    if (isMissingCode(error)) void reloadForNewCode();
+    if (isOwn || !(error instanceof ApiError)) return;
+    // The message is still shown if the guide cannot be loaded.
+    import('../../src/base/error-guide.ts').then(({ ERROR_GUIDE }) => setGuide(ERROR_GUIDE)).catch(() => undefined);
+  }, [error]);
+  if (isMissingCode(error)) return 'if the page does not come back by itself, load it again';
+  return (isOwn ? REMEDIES[code] : guide[code]?.remedy) ?? null;
 }
 
 interface LoadedProps<Value> {
@@ -17,9 +48,11 @@ interface LoadedProps<Value> {
 
 /** Shows the value of a query once it is there. */
 export function Loaded<Value>({ query: { value, error }, children }: LoadedProps<Value>): VNode {
+  // The shell reports once for the whole page that its values are old.
+  const isReported = value !== undefined && error instanceof UnreachableError;
   return (
     <>
-      {error !== null && <Problem error={error} />}
+      {error !== null && !isReported && <Problem error={error} />}
       {value !== undefined && children(value)}
       {value === undefined && error === null && (
         <p class="loading" aria-busy="true">

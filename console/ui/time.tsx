@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { redraw } from '../api/redraw.ts';
 import { formatSpan } from './format.ts';
 
 const TICK_MS = 1000;
@@ -12,7 +13,7 @@ const UNITS = [
 
 const clocks = new Set<(now: number) => void>();
 setInterval(() => {
-  if (!document.hidden) for (const set of clocks) set(Date.now());
+  if (!document.hidden) for (const set of clocks) redraw(set, () => set(Date.now()));
 }, TICK_MS);
 
 /** The component is drawn again each second, together with all others that show the time. */

@@ -1,7 +1,8 @@
 import { z } from 'zod';
-import { text } from '../../base/fields.ts';
+import { identifier, text } from '../../base/fields.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
-import { callerView, sessionView } from '../views/session-view.ts';
+import type { Wire } from '../fields/wire.ts';
+import { callerView } from '../views/token-view.ts';
 
 /** Logins of browsers (ADR 87). */
 
@@ -9,6 +10,21 @@ const key = z
   .string()
   .regex(/^qkey_[0-9a-f]{64}$/, 'must be "qkey_" and 64 hexadecimal digits')
   .describe('A random key that encrypts the cookie. Later requests send it as their bearer token, with the cookie.');
+
+const sessionView = z.object({
+  session: z
+    .object({
+      caller: callerView,
+      leader: z.string().nullable().describe('The id of the leader, as far as this node knows.'),
+      index: z.int().describe('The log index that this node has applied, for `after` of `GET /v1/events`.'),
+      others: z
+        .array(z.object({ url: z.string(), isAlive: z.boolean() }))
+        .describe('The other members, which accept the same login.'),
+    })
+    .nullable()
+    .describe('Null: the request has no valid token.'),
+});
+export type SessionView = NonNullable<Wire<typeof sessionView>['session']>;
 
 export const getSession = endpoint({
   method: 'GET',
@@ -24,6 +40,26 @@ export const createSession = endpoint({
   scope: 'public',
   summary: 'Log a browser in: keep a token in a cookie that scripts cannot read',
   body: jsonBody(z.strictObject({ key, token: text }), { limit: 'publicBodyBytes' }),
+  responses: { 200: { description: 'The cookie is set.', schema: callerView } },
+});
+
+export const startSingleSignOn = endpoint({
+  method: 'POST',
+  path: '/v1/session/sso',
+  scope: 'public',
+  summary: 'Start the login of a browser at an identity provider, which sends it back to `/ui/login`',
+  body: jsonBody(z.strictObject({ key, provider: identifier }), { limit: 'publicBodyBytes' }),
+  responses: { 200: { description: 'Where the browser has to go.', schema: z.object({ url: z.string() }) } },
+});
+
+export const finishSingleSignOn = endpoint({
+  method: 'POST',
+  path: '/v1/session/sso/finish',
+  scope: 'public',
+  summary: 'Log in a browser that is back from an identity provider',
+  body: jsonBody(z.strictObject({ key, query: text.describe("The query of the provider's redirect.") }), {
+    limit: 'publicBodyBytes',
+  }),
   responses: { 200: { description: 'The cookie is set.', schema: callerView } },
 });
 

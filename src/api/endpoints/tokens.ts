@@ -4,8 +4,8 @@ import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { anyId, lifetimeMs, pageOf } from '../fields/fields.ts';
-import { callerView } from '../views/session-view.ts';
 import {
+  callerView,
   compareTokens,
   createdJoinToken,
   createdToken,

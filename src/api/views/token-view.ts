@@ -122,6 +122,18 @@ export const tokenView = z
   .meta({ id: 'Token' });
 export type TokenView = Wire<typeof tokenView>;
 
+export const callerView = z
+  .object({
+    id: z.string().nullable().describe('The id of its token. Null: it is a job, or the cluster needs no token.'),
+    name: z.string(),
+    scopes: z.array(scope).describe('Its permissions in the whole cluster.'),
+    grants: z.array(grant).describe('Its permissions in specific projects.'),
+    defaultProject: z.string().describe('The project of its requests that name none.'),
+    expiresAt: time.nullable(),
+  })
+  .meta({ id: 'Caller' });
+export type CallerView = Wire<typeof callerView>;
+
 const secret = z.string().describe('The value of the token. It is returned only once.');
 
 export const createdToken = z.object({ ...tokenView.shape, token: secret }).meta({ id: 'CreatedToken' });

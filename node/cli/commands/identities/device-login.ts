@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { Fault } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { createProofKey, type Form, type OAuthClient, type Prompt } from './oauth-client.ts';
-import { isRefusal, loginFailed, loginTimedOut, ProviderRefusal } from './provider-request.ts';
+import { createProofKey, type Form, type OAuthClient, type Prompt } from '../../../platform/oauth/oauth-client.ts';
+import { isRefusal, loginFailed, loginTimedOut, ProviderRefusal } from '../../../platform/oauth/provider-request.ts';
 
 const GRANT_TYPE = 'urn:ietf:params:oauth:grant-type:device_code';
 /** The default interval, and what `slow_down` adds to it (RFC 8628, 3.5). */

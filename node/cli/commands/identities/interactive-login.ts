@@ -7,7 +7,7 @@ import { plain } from '../../terminal/plain-text.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import { logInWithBrowser } from './browser-login.ts';
 import { logInWithDevice } from './device-login.ts';
-import { OAuthClient, type Prompt } from './oauth-client.ts';
+import { OAuthClient, type Prompt } from '../../../platform/oauth/oauth-client.ts';
 
 /**
  * Lets the user log in at the provider. The device flow is the default, because it also works over SSH.

@@ -17,7 +17,7 @@ import { plain } from '../../terminal/plain-text.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import type { LOGIN, LOGOUT } from './identity-commands.ts';
 import { logInInteractively } from './interactive-login.ts';
-import { requestProvider } from './provider-request.ts';
+import { requestProvider } from '../../../platform/oauth/provider-request.ts';
 
 const LOGOUT_MS = 5000;
 

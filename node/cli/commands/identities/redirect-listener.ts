@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { Form } from './oauth-client.ts';
+import type { Form } from '../../../platform/oauth/oauth-client.ts';
 
 const HEADERS = { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store', connection: 'close' };
 

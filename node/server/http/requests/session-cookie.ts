@@ -1,6 +1,7 @@
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto';
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { expectOwnOrigin } from './guard.ts';
 
 /**
@@ -9,11 +10,14 @@ import { expectOwnOrigin } from './guard.ts';
  */
 
 const KEY_START = 'qkey_';
+/** A pending login has a cookie and a key of its own, so that neither can pass for a token. */
+const PENDING = 'pending';
 const CIPHER = 'aes-256-gcm';
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
 type Request = Pick<IncomingMessage, 'headers' | 'socket'>;
+type SetCookie = { readonly 'set-cookie': string };
 
 export function isSessionKey(bearer: string | null): bearer is `${typeof KEY_START}${string}` {
   return bearer?.startsWith(KEY_START) === true;
@@ -21,22 +25,37 @@ export function isSessionKey(bearer: string | null): bearer is `${typeof KEY_STA
 
 /** The token in the cookie of this key; null if there is none. @throws Rejection `forbidden` for another origin */
 export function tokenOfSession(key: string, headers: IncomingHttpHeaders): string | null {
+  return readCookie(key, headers);
+}
+
+/** What `keepPendingLogin` has kept; null if there is nothing. @throws as `tokenOfSession` */
+export function pendingLoginOf(key: string, headers: IncomingHttpHeaders): string | null {
+  return readCookie(`${PENDING} ${key}`, headers);
+}
+
+/** For the time in which the browser is at an identity provider. */
+export function keepPendingLogin(request: Request, key: string, text: string): SetCookie {
+  const { 'set-cookie': cookie } = keepToken(request, `${PENDING} ${key}`, text);
+  return { 'set-cookie': `${cookie}; Max-Age=${LIMITS.loginWaitMs / 1000}` };
+}
+
+function readCookie(key: string, headers: IncomingHttpHeaders): string | null {
   expectOwnOrigin(headers);
   const start = `${nameOf(key)}=`;
   // A server on another port can add cookies of the same name.
   for (const cookie of (headers.cookie ?? '').split(/; */)) {
-    const token = cookie.startsWith(start) ? decrypt(key, cookie.slice(start.length)) : null;
-    if (token !== null) return token;
+    const text = cookie.startsWith(start) ? decrypt(key, cookie.slice(start.length)) : null;
+    if (text !== null) return text;
   }
   return null;
 }
 
 /** The header that makes the browser keep the token until it is closed. */
-export function keepToken(request: Request, key: string, token: string): { readonly 'set-cookie': string } {
+export function keepToken(request: Request, key: string, token: string): SetCookie {
   return { 'set-cookie': `${nameOf(key)}=${encrypt(key, token)}; ${attributesOf(request)}` };
 }
 
-export function forgetToken(request: Request, key: string): { readonly 'set-cookie': string } {
+export function forgetToken(request: Request, key: string): SetCookie {
   return { 'set-cookie': `${nameOf(key)}=; Max-Age=0; ${attributesOf(request)}` };
 }
 

@@ -1,18 +1,35 @@
 import type { IncomingMessage } from 'node:http';
 import type { Identity } from '../../../../src/access/auth.ts';
-import { createSession, deleteSession, getSession } from '../../../../src/api/endpoints/sessions.ts';
+import {
+  createSession,
+  deleteSession,
+  finishSingleSignOn,
+  getSession,
+  type SessionView,
+  startSingleSignOn,
+} from '../../../../src/api/endpoints/sessions.ts';
 import { getOwnToken } from '../../../../src/api/endpoints/tokens.ts';
 import { toTime } from '../../../../src/api/views/job-view.ts';
-import type { CallerView, SessionView } from '../../../../src/api/views/session-view.ts';
+import type { CallerView } from '../../../../src/api/views/token-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { defaultProject } from '../../../../src/projects/default-project.ts';
 import type { Core } from '../../service/core.ts';
 import { bearerOf } from '../requests/bearer.ts';
+import { expectOwnOrigin } from '../requests/guard.ts';
 import { type Answer, handle, json, type Route } from '../requests/route.ts';
-import { forgetToken, isSessionKey, keepToken, tokenOfSession } from '../requests/session-cookie.ts';
+import type { HttpLogger } from '../requests/serve.ts';
+import {
+  forgetToken,
+  isSessionKey,
+  keepPendingLogin,
+  keepToken,
+  pendingLoginOf,
+  tokenOfSession,
+} from '../requests/session-cookie.ts';
 
 export interface SessionDependencies {
   readonly core: Core;
+  readonly logger: HttpLogger;
   /** How requests without a token are treated. */
   readonly anonymous: 'asConfigured' | 'refused';
 }
@@ -22,6 +39,8 @@ const PROBE_HEADERS = { 'cross-origin-resource-policy': 'same-site' } as const;
 
 export function sessionRoutes(dependencies: SessionDependencies): readonly Route[] {
   const { core } = dependencies;
+  // Most nodes never need it, so they start without it.
+  const singleSignOn = async () => new (await import('./single-sign-on.ts')).SingleSignOn(dependencies);
   return [
     handle(getOwnToken, async ({ identity }) => json(await callerOf(core, identity))),
     handle(getSession, async ({ raw }) => {
@@ -30,6 +49,16 @@ export function sessionRoutes(dependencies: SessionDependencies): readonly Route
       return { kind: 'json', status: 200, body: { session }, headers: PROBE_HEADERS };
     }),
     handle(createSession, ({ body: { key, token }, raw }) => logIn(core, raw, { key, token })),
+    handle(startSingleSignOn, async ({ body: { key, provider }, raw }) => {
+      expectOwnOrigin(raw.headers);
+      const { url, pending } = await (await singleSignOn()).start(provider, raw.headers.origin);
+      return { kind: 'json', status: 200, body: { url }, headers: keepPendingLogin(raw, key, pending) };
+    }),
+    handle(finishSingleSignOn, async ({ body: { key, query }, identity, raw }) => {
+      const identityToken = await (await singleSignOn()).finish(pendingLoginOf(key, raw.headers), query);
+      const { token } = await core.tokenExchanges.exchange(identity, identityToken);
+      return await logIn(core, raw, { key, token });
+    }),
     handle(deleteSession, async ({ raw }) => {
       const key = bearerOf(raw.headers.authorization);
       return { kind: 'empty', status: 204, headers: isSessionKey(key) ? forgetToken(raw, key) : {} };
@@ -43,6 +72,7 @@ async function logIn(
   raw: IncomingMessage,
   { key, token }: { readonly key: string; readonly token: string },
 ): Promise<Answer<CallerView>> {
+  expectOwnOrigin(raw.headers);
   const identity = await core.tokens.authenticate(token);
   if (identity.principal.kind !== 'token') throw new Rejection('forbidden', 'the token of a job cannot log in');
   return { kind: 'json', status: 200, body: await callerOf(core, identity), headers: keepToken(raw, key, token) };
@@ -63,9 +93,11 @@ async function identityOf({ core, anonymous }: SessionDependencies, raw: Incomin
 }
 
 async function sessionOf(core: Core, identity: Identity): Promise<SessionView> {
-  const { node, leader, members } = await core.cluster.view('stale');
-  const others = members.flatMap(({ id, http }) => (id === node || http === null ? [] : [http]));
-  return { caller: await callerOf(core, identity), leader, others };
+  const { node, leader, appliedIndex: index, members } = await core.cluster.view('stale');
+  const others = members.flatMap(({ id, http, health }) =>
+    id === node || http === null ? [] : [{ url: http, isAlive: health === 'alive' }],
+  );
+  return { caller: await callerOf(core, identity), leader, index, others };
 }
 
 async function callerOf(core: Core, identity: Identity): Promise<CallerView> {

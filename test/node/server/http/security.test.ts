@@ -25,12 +25,22 @@ const PUBLIC: Readonly<Record<string, number>> = {
   '/v1/tokens/exchange': 415,
   '/v1/tokens/recover': 415,
   '/v1/login': 200,
+  'GET /v1/session': 200,
+  'POST /v1/session': 415,
+  'DELETE /v1/session': 204,
+  '/v1/session/sso': 415,
+  '/v1/session/sso/finish': 415,
   // Its handler requires the token of a pool: worker-credentials.test.ts.
   '/v1/workers': 415,
   '/.well-known/jwks.json': 200,
   // The cluster has no issuer URL.
   '/.well-known/openid-configuration': 404,
 };
+
+/** The method is named only where a path has several. */
+function keyOf({ method, path }: Route): string {
+  return path === '/v1/session' ? `${method} ${path}` : path;
+}
 
 describe('authentication', async () => {
   const routes = await routesOfApp();
@@ -40,7 +50,7 @@ describe('authentication', async () => {
     async (_name, route) => {
       const { ask, core } = await serveClosed();
       const answer = await ask(route.method, pathOf(route));
-      const open = PUBLIC[route.path];
+      const open = PUBLIC[keyOf(route)];
       expect(answer.status).toBe(open ?? 401);
       if (open !== undefined) return;
       expect(answer.headers['www-authenticate']).toContain('Bearer');
@@ -50,7 +60,7 @@ describe('authentication', async () => {
   );
 
   it('has no other public routes', () => {
-    const open = routes.filter((route) => route.scope === 'public').map((route) => route.path);
+    const open = routes.filter((route) => route.scope === 'public').map(keyOf);
     expect(open.toSorted()).toEqual(Object.keys(PUBLIC).toSorted());
   });
 

@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { logInWithBrowser } from '../../../../../node/cli/commands/identities/browser-login.ts';
 import { logInWithDevice } from '../../../../../node/cli/commands/identities/device-login.ts';
 import { logInInteractively } from '../../../../../node/cli/commands/identities/interactive-login.ts';
-import { type Form, OAuthClient, type Prompt } from '../../../../../node/cli/commands/identities/oauth-client.ts';
+import { type Form, OAuthClient, type Prompt } from '../../../../../node/platform/oauth/oauth-client.ts';
 import type { LoginProvider } from '../../../../../src/api/endpoints/identity-providers.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import { FakeApi } from '../../../../support/command-line/fake-api.ts';

@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { Fault, Rejection } from '../../../../src/base/errors.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
-import { failureOf } from '../../../../src/client/http/network-failure.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { failureOf } from '../../../src/client/http/network-failure.ts';
 
 /** Entra's descriptions have several sentences, and end with the ids that its support asks for. */
 const REASON_LENGTH = 1000;
@@ -60,6 +60,15 @@ export function errorIn(provider: string, fields: unknown): ProviderRefusal | Fa
   return new ProviderRefusal(error, `the login at ${provider} was refused: ${reason}`);
 }
 
+/** Sends a GET, or with a body a POST, and follows no redirects: they would take codes and secrets to another address. */
+export type SendToProvider = (
+  url: string,
+  request: { readonly headers: Readonly<Record<string, string>>; readonly body?: string; readonly signal: AbortSignal },
+) => Promise<{ readonly status: number; readonly body: AsyncIterable<Uint8Array> | null }>;
+
+const sendWithFetch: SendToProvider = (url, request) =>
+  fetch(url, { ...request, method: request.body === undefined ? 'GET' : 'POST', redirect: 'manual' });
+
 interface ProviderRequest<Body> {
   /** The name of the provider, for messages. */
   readonly provider: string;
@@ -68,6 +77,8 @@ interface ProviderRequest<Body> {
   /** Sent with POST. Absent: the method is GET. */
   readonly form?: Readonly<Record<string, string>>;
   readonly expected: z.ZodType<Body>;
+  /** Default: `fetch`. */
+  readonly via?: SendToProvider | undefined;
 }
 
 /**
@@ -99,19 +110,19 @@ export async function requestProvider<Body>(request: ProviderRequest<Body>): Pro
   );
 }
 
-/** Redirects are not followed: they would take codes and secrets to another address. */
-async function send({ url, headers, form }: ProviderRequest<unknown>): Promise<{ status: number; body: unknown }> {
-  const response = await fetch(url, {
-    ...(form && { method: 'POST', body: new URLSearchParams(form) }),
-    headers: { accept: 'application/json', 'user-agent': 'quorate', ...headers },
-    redirect: 'manual',
+async function send(request: ProviderRequest<unknown>): Promise<{ status: number; body: unknown }> {
+  const { url, headers, form, via = sendWithFetch } = request;
+  const type = form && { 'content-type': 'application/x-www-form-urlencoded' };
+  const response = await via(url, {
+    ...(form && { body: new URLSearchParams(form).toString() }),
+    headers: { accept: 'application/json', 'user-agent': 'quorate', ...type, ...headers },
     signal: AbortSignal.timeout(LIMITS.loginRequestMs),
   });
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of response.body ?? []) {
-    chunks.push(chunk as Uint8Array);
-    bytes += (chunk as Uint8Array).length;
+    chunks.push(chunk);
+    bytes += chunk.length;
     if (bytes > LIMITS.loginResponseBytes) throw new Error(`its response exceeds ${LIMITS.loginResponseBytes} bytes`);
   }
   try {

@@ -1,8 +1,8 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { z } from 'zod';
-import type { LoginProvider } from '../../../../src/api/endpoints/identity-providers.ts';
-import { isSecureUrl } from '../../../../src/api/views/identity-provider-view.ts';
-import { loginFailed, requestProvider } from './provider-request.ts';
+import type { LoginProvider } from '../../../src/api/endpoints/identity-providers.ts';
+import { isSecureUrl } from '../../../src/api/views/identity-provider-view.ts';
+import { loginFailed, requestProvider, type SendToProvider } from './provider-request.ts';
 
 const RANDOM_BYTES = 32;
 
@@ -39,18 +39,20 @@ export interface Prompt {
 export class OAuthClient {
   readonly provider: LoginProvider;
   readonly metadata: Metadata;
+  readonly #via: SendToProvider | undefined;
 
-  private constructor(provider: LoginProvider, discovered: Metadata) {
+  private constructor(provider: LoginProvider, discovered: Metadata, via: SendToProvider | undefined) {
+    this.#via = via;
     this.provider = provider;
     this.metadata = discovered;
   }
 
   /** OpenID Connect Discovery. @throws ProviderRefusal; Fault `providerUnreachable` */
-  static async discover(provider: LoginProvider): Promise<OAuthClient> {
+  static async discover(provider: LoginProvider, via?: SendToProvider): Promise<OAuthClient> {
     const { name, issuer } = provider;
     const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
-    const found = await requestProvider({ provider: name, url, expected: metadata });
-    if (found.issuer === issuer) return new OAuthClient(provider, found);
+    const found = await requestProvider({ provider: name, url, expected: metadata, via });
+    if (found.issuer === issuer) return new OAuthClient(provider, found, via);
     // Entra's addresses for all tenants report a template.
     const advice = found.issuer.includes('{tenantid}') ? 'that with the id of one tenant' : 'exactly that';
     throw loginFailed(name, `it reports the issuer ${found.issuer}, and the cluster has ${issuer}: it needs ${advice}`);
@@ -72,7 +74,7 @@ export class OAuthClient {
   /** Sends a form with the credentials of the client. @throws ProviderRefusal; Fault `providerUnreachable` */
   post<Body>(url: string, fields: Form, expected: z.ZodType<Body>): Promise<Body> {
     const { name: provider, clientId, clientSecret } = this.provider;
-    const request = { provider, url, form: { ...fields, client_id: clientId }, expected };
+    const request = { provider, url, form: { ...fields, client_id: clientId }, expected, via: this.#via };
     if (clientSecret === undefined) return requestProvider(request);
     // The form is preferred, because the device endpoint of Dex ignores the header.
     if (this.metadata.token_endpoint_auth_methods_supported?.includes('client_secret_post') !== false) {

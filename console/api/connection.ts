@@ -1,0 +1,63 @@
+import type { SessionView } from '../../src/api/endpoints/sessions.ts';
+import { followChanges, refreshAll } from './changes.ts';
+import { client } from './client.ts';
+import { canSomewhere } from './rights.ts';
+
+const CHECK_MS = 2000;
+const CHECK_TIMEOUT_MS = 8000;
+
+/** The node's answer. `loggedOut`: the token was revoked or has expired, or there is none. */
+export type Check = SessionView | 'loggedOut' | 'unreachable';
+
+export async function checkSession(): Promise<Check> {
+  try {
+    const { session } = await client.call('GET /v1/session', { signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) });
+    return session ?? 'loggedOut';
+  } catch {
+    return 'unreachable';
+  }
+}
+
+/**
+ * Keeps the one event stream of this tab open while the tab is visible, and asks the node now and then how it is.
+ * A stream starts at an index from before the reads of the pages, so they miss no change.
+ * @param first from before the first page was shown
+ */
+export async function stayConnected(first: SessionView, report: (check: Check) => void): Promise<never> {
+  let stream = openStream(first);
+  document.addEventListener('visibilitychange', () => {
+    if (document.hidden) stream.abort();
+  });
+  for (;;) {
+    await untilNextCheck();
+    const check = await checkSession();
+    report(check);
+    if (typeof check === 'string') stream.abort();
+    else if (stream.signal.aborted) {
+      stream = openStream(check);
+      refreshAll();
+    }
+  }
+}
+
+/** Its signal is aborted once it has ended. */
+function openStream({ index }: SessionView): AbortController {
+  const stream = new AbortController();
+  if (document.hidden) stream.abort();
+  else if (canSomewhere('jobs:read')) followChanges(index, stream.signal).catch(() => stream.abort());
+  return stream;
+}
+
+/** At once when the tab becomes visible, and never while it is hidden. */
+function untilNextCheck(): Promise<void> {
+  return new Promise((resolve) => {
+    const finish = (): void => {
+      if (document.hidden) return;
+      clearTimeout(timer);
+      document.removeEventListener('visibilitychange', finish);
+      resolve();
+    };
+    const timer = setTimeout(finish, CHECK_MS);
+    document.addEventListener('visibilitychange', finish);
+  });
+}

@@ -1,0 +1,26 @@
+import { ApiError } from '../../src/client/http/client-error.ts';
+import type { Problem } from '../../src/api/views/views.ts';
+import { storedKey } from './session-key.ts';
+
+/** The browser has begun to save the file by then. */
+const KEEP_MS = 60_000;
+
+/** Saves what a link to the API leads to. The browser would follow the link without the key of the login. */
+export async function download(link: HTMLAnchorElement): Promise<void> {
+  const response = await fetch(link.href, { headers: { authorization: `Bearer ${storedKey() ?? ''}` } });
+  if (!response.ok) throw new ApiError((await response.json()) as Problem, location.origin);
+  // With another type, the file could run as a page of this origin.
+  const href = URL.createObjectURL(new Blob([await response.blob()], { type: 'application/octet-stream' }));
+  Object.assign(document.createElement('a'), { href, download: fileNameOf(link) }).click();
+  setTimeout(() => URL.revokeObjectURL(href), KEEP_MS);
+}
+
+/** Null: the browser can follow it by itself. */
+export function linkToApi({ target }: Event): HTMLAnchorElement | null {
+  const link = target instanceof Element ? target.closest('a') : null;
+  return link?.origin === location.origin && link.pathname.startsWith('/v1/') && storedKey() !== null ? link : null;
+}
+
+export function fileNameOf({ download: name, pathname }: HTMLAnchorElement): string {
+  return name === '' ? decodeURIComponent(pathname.slice(pathname.lastIndexOf('/') + 1)) : name;
+}

@@ -1,0 +1,84 @@
+import type { VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { SessionView } from '../../src/api/endpoints/sessions.ts';
+import { refreshAll } from '../api/changes.ts';
+import { type Check, stayConnected } from '../api/connection.ts';
+import { addressAt, moveToOther, takeMovedFrom } from '../api/failover.ts';
+
+const OFFERED_MEMBERS = 5;
+
+type Connection =
+  /** `news`: what has happened, until the user dismisses it. */
+  | { readonly state: 'connected'; readonly news: string | null }
+  | { readonly state: 'noLeader' }
+  | { readonly state: 'unreachable'; readonly others: SessionView['others'] };
+
+/** Keeps the tab connected, and says what happens to its node and to the leader. */
+export function ConnectionNotice({ session }: { readonly session: SessionView }): VNode {
+  const [connection, setConnection] = useState<Connection>({ state: 'connected', news: null });
+  useEffect(() => {
+    const from = takeMovedFrom();
+    const moved = from === null ? null : `${from} stopped answering. This page continues at ${location.host}.`;
+    setConnection({ state: 'connected', news: moved });
+    void stayConnected(session, watcherFor(session, setConnection));
+  }, []);
+  return (
+    <div class="shell-notice" role="status">
+      {noticeOf(connection, () => setConnection({ state: 'connected', news: null }))}
+    </div>
+  );
+}
+
+function watcherFor(first: SessionView, show: (next: Connection) => void): (check: Check) => void {
+  let [last, leader, wasUnreachable] = [first, first.leader, false];
+  return (check) => {
+    if (check === 'loggedOut') return location.reload();
+    if (check === 'unreachable') {
+      wasUnreachable = true;
+      void moveToOther(last);
+      return show({ state: 'unreachable', others: last.others });
+    }
+    if (check.leader === null) show({ state: 'noLeader' });
+    else if (check.leader !== leader || last.leader === null || wasUnreachable) {
+      const change = check.leader === leader ? 'The connection is back' : 'The cluster has a new leader';
+      show({ state: 'connected', news: `${change}. This page continues at ${location.host}.` });
+      refreshAll();
+    }
+    [last, leader, wasUnreachable] = [check, check.leader ?? leader, false];
+  };
+}
+
+function noticeOf(connection: Connection, dismiss: () => void): VNode | null {
+  switch (connection.state) {
+    case 'connected':
+      return connection.news === null ? null : (
+        <p class="notice good">
+          {connection.news}
+          <button type="button" class="quiet" onClick={dismiss}>
+            Dismiss
+          </button>
+        </p>
+      );
+    case 'noLeader':
+      return (
+        <p class="notice warn">
+          The cluster has no leader at the moment, so this page may be out of date. It continues once a majority of the
+          members has elected one.
+        </p>
+      );
+    case 'unreachable': {
+      const others = connection.others.filter(({ url, isAlive }) => isAlive && /^https?:\/\//.test(url));
+      return (
+        <p class="notice bad">
+          {location.host} does not answer, so this page is out of date. It continues when the node is back.
+          {others.length > 0 && <span>Or log in at another member:</span>}
+          {others.slice(0, OFFERED_MEMBERS).map(({ url }) => (
+            <a key={url} href={addressAt(url)}>
+              {new URL(url).host}
+            </a>
+          ))}
+        </p>
+      );
+    }
+  }
+}
