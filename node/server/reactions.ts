@@ -20,6 +20,7 @@ import type { AuditLog } from './service/access/audit-log.ts';
 import type { CapacityView } from './service/cluster/capacity.ts';
 import type { EventFeed } from './service/jobs/event-feed.ts';
 import type { JobWatch } from './service/jobs/job-watch.ts';
+import type { LoadHistory } from './service/load/load-history.ts';
 import type { DataFolder } from './storage/data-folder.ts';
 import type { JobMetrics } from './service/jobs/job-metrics.ts';
 import type { Gateway } from './workers/gateway.ts';
@@ -35,6 +36,7 @@ export interface ReactingParts {
   readonly hostedLogs: Pick<HostedLogs, 'changed'>;
   readonly watch: JobWatch;
   readonly metrics: JobMetrics;
+  readonly load: Pick<LoadHistory, 'changed'>;
   readonly capacity: CapacityView;
   readonly membership: Membership;
   readonly removal: RemovalWatch;
@@ -116,6 +118,7 @@ export class Reactions implements ReplicaListener {
     // Archive the logs of their attempts that ended.
     this.#parts.hostedLogs.changed(changes);
     metrics.changed(changes);
+    this.#parts.load.changed(changes);
     // Forget the load of members that left.
     capacity.changed(changes);
     // Connect to members at their new addresses.

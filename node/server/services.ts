@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import type { Identity } from '../../src/access/auth.ts';
 import type { Readiness } from '../../src/api/views/views.ts';
 import type { JobId, NodeId } from '../../src/base/ids.ts';
@@ -49,6 +50,8 @@ import { HeapRoom } from './service/cluster/heap-room.ts';
 import { JobService } from './service/jobs/job-service.ts';
 import { JobStore } from './service/jobs/job-store.ts';
 import { JobWatch } from './service/jobs/job-watch.ts';
+import { LoadFiles } from './service/load/load-files.ts';
+import { LoadHistory } from './service/load/load-history.ts';
 import { LogService } from './service/logs/log-service.ts';
 import { MemberInquiry } from './cluster/member-inquiry.ts';
 import { MEMBER_SERVICE_TIMES, MemberService } from './service/cluster/member-service.ts';
@@ -191,6 +194,7 @@ export async function createServices(
   const upgrade = (identity: Identity) => upgrades.upgrade(identity, duties.upgrader);
   const administration = { members, backups, upgrade, access, warnings };
   const pools = openPools(foundation, replica, sealer);
+  const load = new LoadHistory({ replica, files: new LoadFiles(join(config.dataDir, 'load')), logger, now: Date.now });
   const core: Core = {
     jobTokenAccess: new JobTokenAccess({ replica, jobs }),
     projectAccess: new ProjectAccess({ replica, jobs }),
@@ -203,6 +207,7 @@ export async function createServices(
     logs: new LogService({ self, replica, jobs, watch, network, reader, blobs }),
     exec: new ExecService({ self, replica, jobs, network, here: execHere, workers: workerAttempts, access }),
     pools: pools.checks,
+    load,
     pipelines: running.pipelines,
     events: feed,
     cluster: new ClusterService({ self, replica, network, inquiry, rootJobs: hasRootJobs(config), ...administration }),
@@ -220,7 +225,7 @@ export async function createServices(
   };
   const { removal, quorum } = watchMembers(foundation, replica, { membership, duties }, removed.resolve);
   const hostedArchive = archiveHostedLogs(foundation, replica, { blobs, jobs }, hostedLogs);
-  const reporting = { hosted, hostedLogs, feed, audit, watch, metrics, capacity, folder };
+  const reporting = { hosted, hostedLogs, feed, audit, watch, metrics, load, capacity, folder };
   reactions.connect({ replica, logger, duties, membership, removal, ...reporting, ...blobFeeds });
   const trimmer = trimCaches(foundation, replica, { core, blobs });
   const timed = [
@@ -238,6 +243,7 @@ export async function createServices(
     for (const part of [...timed, membership, duties, feed, audit]) part.stop();
   });
   shutdown.defer(() => access.stop());
+  shutdown.adopt(load, () => load.stop()).start();
   const settling = { removed: removed.promise, wrong: wrong.promise };
   const others = { execHere, reader, membership, duties, renewals, locator, upgrades, waits, comparison, pools };
   return { core, jobs, jobTokens, tokens, sealer, blobs, mirror, workerAttempts, workerLogs, ...others, ...settling };

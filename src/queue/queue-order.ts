@@ -111,11 +111,12 @@ export class JobQueue {
   }
 
   /** The oldest job among the first `candidates` ones examined; null when nothing is queued. */
-  oldest(candidates: number): QueuedJob | null {
+  oldest(candidates: number, sees: (project: string) => boolean = () => true): QueuedJob | null {
     let oldest: QueuedJob | null = null;
     let left = candidates;
     for (const lane of this.#lanes.values()) {
       for (const job of lane.oldest()) {
+        if (!sees(job.plan.project)) break;
         if (oldest === null || job.sequence < oldest.sequence) oldest = job;
         left -= 1;
         if (left === 0) return oldest;

@@ -17,6 +17,7 @@ import type { HttpMetrics } from './requests/http-metrics.ts';
 import { identityTokenRoutes } from './routes/identity-tokens.ts';
 import { invocationRoutes } from './routes/invocations.ts';
 import { jobRoutes } from './routes/jobs.ts';
+import { loadRoutes } from './load/load-routes.ts';
 import { logRoutes } from './routes/logs.ts';
 import { nameRoutes } from './routes/names.ts';
 import { outputRoutes } from './routes/outputs.ts';
@@ -74,6 +75,7 @@ function handledRoutes(dependencies: TableDependencies): readonly Route[] {
     ...auditRoutes(core, followers.audit),
     ...scheduleRoutes(core),
     ...poolRoutes(core),
+    ...loadRoutes(core),
     ...projectRoutes(core),
     ...clusterRoutes(core),
     ...tokenRoutes(core),

@@ -21,6 +21,7 @@ import type { GroupService } from './jobs/group-service.ts';
 import type { JobService } from './jobs/job-service.ts';
 import type { PipelineEvaluation } from './jobs/pipeline-evaluation.ts';
 import type { ScheduleService } from './jobs/schedule-service.ts';
+import type { LoadHistory } from './load/load-history.ts';
 import type { LogService } from './logs/log-service.ts';
 
 /** The public methods of a class, which a test can implement. */
@@ -36,6 +37,7 @@ export interface Core {
   readonly groups: Methods<GroupService>;
   readonly schedules: Methods<ScheduleService>;
   readonly pools: Pick<PoolChecks, 'check'>;
+  readonly load: Pick<LoadHistory, 'read'>;
   /** A layer provides it once the node has started. */
   readonly pipelines: () => PipelineEvaluation;
   readonly logs: Pick<LogService, 'read'>;

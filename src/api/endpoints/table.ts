@@ -12,6 +12,7 @@ import * as identityProviders from './identity-providers.ts';
 import * as identityTokens from './identity-tokens.ts';
 import * as invocations from './invocations.ts';
 import * as jobs from './jobs.ts';
+import * as load from './load.ts';
 import * as logs from './logs.ts';
 import * as names from './names.ts';
 import * as outputs from './outputs.ts';
@@ -46,6 +47,7 @@ const FILES = [
   runners,
   workers,
   pools,
+  load,
   tokens,
   sessions,
   identityProviders,

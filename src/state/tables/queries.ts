@@ -16,8 +16,8 @@ export function countsByState(state: ClusterState): Readonly<Record<HeapState, n
 const OLDEST_CANDIDATES = 10_000;
 
 /** The queued job that was submitted first, or nearly the first where there are more groups than are compared. */
-export function oldestQueued(state: ClusterState): QueuedJob | null {
-  return state.queue.oldest(OLDEST_CANDIDATES);
+export function oldestQueued(state: ClusterState, sees?: (project: string) => boolean): QueuedJob | null {
+  return state.queue.oldest(OLDEST_CANDIDATES, sees);
 }
 
 export function jobTotals(state: ClusterState): JobTotals {

@@ -4,6 +4,7 @@ import { JobIdentities } from '../../../../node/server/identity/job-identities.t
 import type { StateView } from '../../../../node/server/replica/state-access.ts';
 import type { Named } from '../../../../node/server/service/access/job-token-access.ts';
 import type { InProject } from '../../../../node/server/service/access/project-access.ts';
+import { toLoadSeries } from '../../../../node/server/service/load/load-series.ts';
 import type { Core } from '../../../../node/server/service/core.ts';
 import type { AuditQuery } from '../../../../node/server/service/access/audit-log.ts';
 import type { SubmitItem, SubmitResult } from '../../../../node/server/service/jobs/job-service.ts';
@@ -210,6 +211,10 @@ export class FakeCore implements Core {
 
   readonly pools: Mutable<Core['pools']> = {
     check: async () => ({ member: 'node-1', message: 'The engine accepts the machine.' }),
+  };
+
+  readonly load: Core['load'] = {
+    read: async (rights, query) => toLoadSeries([], { ...query, rights, pools: new Set(), now: 0 }),
   };
 
   readonly schedules: Mutable<Core['schedules']> = {

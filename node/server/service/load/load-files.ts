@@ -1,0 +1,52 @@
+import { appendFile, mkdir, readdir, readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { DAY_MS, loadMinute, type LoadMinute, MINUTE_MS } from './load-minute.ts';
+
+const HOUR_MS = 60 * MINUTE_MS;
+const FILE_NAME = /^(\d+)\.jsonl$/;
+
+/** One file for each hour. They are not synced: what a crash loses or damages is a gap. */
+export class LoadFiles {
+  readonly #folder: string;
+
+  constructor(folder: string) {
+    this.#folder = folder;
+  }
+
+  async read(now: number): Promise<LoadMinute[]> {
+    const minutes: LoadMinute[] = [];
+    for (const name of await this.#removeOld(now)) {
+      const lines = (await readFile(join(this.#folder, name), 'utf8')).split('\n');
+      minutes.push(...lines.flatMap((line) => minuteOf(line) ?? []));
+    }
+    return minutes;
+  }
+
+  async append(minute: LoadMinute): Promise<void> {
+    await this.#removeOld(minute.at);
+    const path = join(this.#folder, `${Math.floor(minute.at / HOUR_MS)}.jsonl`);
+    // The line break comes first, so that it ends a line that a crash has cut.
+    await appendFile(path, `\n${JSON.stringify(minute)}`, { mode: 0o600 });
+  }
+
+  /** Also removes what a wrong clock has put far into the future. @returns the names of the others */
+  async #removeOld(now: number): Promise<string[]> {
+    await mkdir(this.#folder, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EEXIST') throw error;
+    });
+    const kept: string[] = [];
+    for (const name of (await readdir(this.#folder)).filter((one) => FILE_NAME.test(one)).sort()) {
+      if (Math.abs(now - Number.parseInt(name, 10) * HOUR_MS) < DAY_MS + HOUR_MS) kept.push(name);
+      else await rm(join(this.#folder, name), { force: true });
+    }
+    return kept;
+  }
+}
+
+function minuteOf(line: string): LoadMinute | null {
+  try {
+    return line === '' ? null : loadMinute.parse(JSON.parse(line));
+  } catch {
+    return null;
+  }
+}

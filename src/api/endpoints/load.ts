@@ -1,0 +1,50 @@
+import { z } from 'zod';
+import { identifier } from '../../base/fields.ts';
+import { poolName } from '../../pools/settings.ts';
+import { anyId, pageOf, pageQuery, readQuery } from '../fields/fields.ts';
+import { loadHistoryView, loadView, toLoadView } from '../load/load-view.ts';
+import { runnerSummary, toRunnerSummary } from '../load/runner-summary.ts';
+import { endpoint } from './endpoint.ts';
+
+export const getLoad = endpoint({
+  method: 'GET',
+  path: '/v1/load',
+  scope: 'jobs:read',
+  project: 'each',
+  summary: 'Get how much runs and waits in the projects of the caller',
+  query: readQuery,
+  responses: { 200: { description: 'The present load.', schema: loadView } },
+  answer: (state, _input, { rights = { scopes: [] } }) => toLoadView(state, rights),
+});
+
+export const getLoadHistory = endpoint({
+  method: 'GET',
+  path: '/v1/load/history',
+  scope: 'jobs:read',
+  project: 'each',
+  summary: 'Get the load of the projects and the sizes of the pools of the caller, as this node has recorded them',
+  query: z.strictObject({
+    period: z.enum(['hour', 'day']).default('hour').describe('The last hour by minute, or the last day by 10 minutes.'),
+    project: identifier.optional().describe('Only the jobs of this project.'),
+    pool: poolName.optional().describe('Only this pool in `pools`.'),
+  }),
+  responses: { 200: { description: 'Series of equal length.', schema: loadHistoryView } },
+});
+
+export const listRunnerLoads = endpoint({
+  method: 'GET',
+  path: '/v1/load/runners',
+  scope: 'runners:read',
+  summary: 'List the runners by id, with only their condition and load',
+  query: z.strictObject({
+    ...readQuery.shape,
+    limit: pageQuery.limit.unwrap().optional().describe('The size of the page. Default: all runners.'),
+    cursor: anyId.optional().describe('The `nextCursor` of the previous page.'),
+  }),
+  responses: { 200: { description: 'The runners.', schema: pageOf(runnerSummary) } },
+  answer(state, { query: { limit = Infinity, cursor = '' } }) {
+    const rest = [...state.runners.values()].filter(({ id }) => id > cursor).sort((a, b) => (a.id < b.id ? -1 : 1));
+    const items = rest.slice(0, limit).map((runner) => toRunnerSummary(state, runner));
+    return { items, nextCursor: rest.length > limit ? (items.at(-1)?.id ?? null) : null };
+  },
+});

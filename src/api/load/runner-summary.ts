@@ -1,0 +1,47 @@
+import { z } from 'zod';
+import { POOL_LABEL } from '../../matching/worker.ts';
+import { freeOf, jobsOnRunner } from '../../state/tables/queries.ts';
+import type { RunnerRecord } from '../../state/tables/records.ts';
+import type { ClusterState } from '../../state/tables/state.ts';
+import { count } from '../fields/fields.ts';
+import type { Wire } from '../fields/wire.ts';
+
+export const CONDITIONS = ['busy', 'idle', 'draining', 'stopped', 'paused', 'lost'] as const;
+export type Condition = (typeof CONDITIONS)[number];
+
+export const runnerSummary = z.object({
+  id: z.string(),
+  name: z.string().nullable().describe('Null for the runner of a member.'),
+  pool: z.string().nullable().describe('Its label `pool`.'),
+  condition: z.enum(CONDITIONS).describe('The last of these that applies. Only the first two get jobs.'),
+  jobs: count,
+  cpu: z.number(),
+  cpuUsed: z.number().describe('What its jobs have requested.'),
+  memory: z.number().describe('Bytes.'),
+  memoryUsed: z.number(),
+});
+export type RunnerSummary = Wire<typeof runnerSummary>;
+
+export function toRunnerSummary(state: ClusterState, runner: RunnerRecord): RunnerSummary {
+  const { id, total, labels, worker, hosted } = runner;
+  const jobs = jobsOnRunner(state, id).size;
+  const free = jobs === 0 || hosted?.resources === 'uncounted' ? total : freeOf(state, id);
+  return {
+    id,
+    name: worker?.name ?? hosted?.name ?? null,
+    pool: labels[POOL_LABEL] ?? null,
+    condition: obstacleOf(runner) ?? (jobs === 0 ? 'idle' : 'busy'),
+    jobs,
+    cpu: total.cpuMilli / 1000,
+    cpuUsed: (total.cpuMilli - free.cpuMilli) / 1000,
+    memory: total.memoryBytes,
+    memoryUsed: total.memoryBytes - free.memoryBytes,
+  };
+}
+
+function obstacleOf({ state, paused, stopped }: RunnerRecord): Condition | null {
+  if (state === 'lost') return 'lost';
+  if (paused !== undefined) return 'paused';
+  if (stopped !== undefined) return 'stopped';
+  return state === 'draining' ? 'draining' : null;
+}
