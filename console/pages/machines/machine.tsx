@@ -1,0 +1,140 @@
+import type { VNode } from 'preact';
+import type { Condition } from '../../../src/api/load/runner-summary.ts';
+import type { RunnerView } from '../../../src/api/views/runner-view.ts';
+import { client } from '../../api/client.ts';
+import { can } from '../../api/rights.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { pathTo } from '../../routing/location.ts';
+import { CONDITION_TONES, machineName } from '../../shared/machine-table.tsx';
+import { Action } from '../../ui/action.tsx';
+import { commandLine } from '../../ui/command.tsx';
+import { formatBytes, formatCount } from '../../ui/format.ts';
+import { Empty, Facts, Meter, Page, Section } from '../../ui/page.tsx';
+import { Loaded } from '../../ui/problem.tsx';
+import { State } from '../../ui/state.tsx';
+import { Ago } from '../../ui/time.tsx';
+import { MachineJobs } from './machine-jobs.tsx';
+
+const REFRESH_MS = 5000;
+
+export function MachinePage({ id }: { readonly id: string }): VNode {
+  const query = useQuery(
+    [id],
+    async (signal) => (await client.call('GET /v1/runners', { query: { id }, signal })).items[0] ?? null,
+    { on: (event) => event.subject === id || (event.kind === 'job' && event.job?.runner === id), everyMs: REFRESH_MS },
+  );
+  const runner = query.value;
+  const condition = runner && conditionOf(runner);
+  return (
+    <Page
+      title={runner ? machineName({ id, name: runner.worker?.name ?? runner.hosted?.name ?? null }) : 'Machine'}
+      trail={[['Machines', pathTo(['machines'])]]}
+      status={condition && <State state={condition} tone={CONDITION_TONES[condition]} />}
+      actions={runner && runner.state !== 'lost' && can('runners:write') && <Drain {...runner} />}
+    >
+      <Loaded query={query}>
+        {(found) =>
+          found === null ? (
+            <Empty title="The cluster has no machine with this id">
+              <p>A worker that has left is forgotten, and gets a new id when it starts again.</p>
+            </Empty>
+          ) : (
+            <Machine {...found} />
+          )
+        }
+      </Loaded>
+    </Page>
+  );
+}
+
+function conditionOf({ state, paused, stopped, running }: RunnerView): Condition {
+  if (state === 'lost') return 'lost';
+  if (paused !== undefined) return 'paused';
+  if (stopped !== undefined) return 'stopped';
+  if (state === 'draining') return 'draining';
+  return running.length === 0 ? 'idle' : 'busy';
+}
+
+function Drain({ id, state }: RunnerView): VNode {
+  const verb = state === 'draining' ? 'undrain' : 'drain';
+  return (
+    <Action
+      key={verb}
+      label={verb === 'drain' ? 'Drain' : 'Undrain'}
+      command={commandLine([verb, id])}
+      run={async () => void (await client.call(`POST /v1/runners/:id/${verb}`, { params: { id } }))}
+    >
+      <p>{verb === 'drain' ? 'The machine finishes its jobs and gets no new ones.' : 'The machine gets jobs again.'}</p>
+    </Action>
+  );
+}
+
+function Machine(runner: RunnerView): VNode {
+  const { id, state, paused, worker, hosted, load, labels, running } = runner;
+  return (
+    <>
+      {state === 'lost' && (
+        <p class="notice bad">
+          The cluster has lost contact with this machine. Check its network and its Quorate process.
+        </p>
+      )}
+      {paused && <p class="notice warn">It gets no jobs until its self-test succeeds: {paused.reason}</p>}
+      <Facts
+        facts={{
+          Kind: worker ? 'worker' : hosted ? 'hosted runner' : 'member',
+          Pool: worker && (
+            <a
+              href={
+                worker.machine === undefined
+                  ? pathTo(['machines'], { pool: worker.pool })
+                  : pathTo(['pools', worker.pool])
+              }
+            >
+              {worker.pool}
+            </a>
+          ),
+          Projects: worker?.projects?.join(', '),
+          'Load average': load && formatCount(load.load1),
+          'Free memory': load && formatBytes(load.memoryFree),
+          'Free disk space': load && formatBytes(load.diskFree),
+          'Jobs left': worker?.jobsLeft,
+          Ends: worker?.endsAt && <Ago time={worker.endsAt} />,
+          Id: <code>{id}</code>,
+        }}
+      />
+      {hosted?.resources !== 'uncounted' && (
+        <Section title="Resources that jobs have requested">
+          <Facts facts={metersOf(runner)} />
+        </Section>
+      )}
+      {can('jobs:read') && (
+        <Section title="Jobs">
+          <MachineJobs runner={id} ids={running} />
+        </Section>
+      )}
+      <Section title="Labels">
+        <div class="panel row">
+          {Object.entries(labels).map(([name, value]) => (
+            <span key={name} class="tag">
+              {name}={value}
+            </span>
+          ))}
+        </div>
+      </Section>
+    </>
+  );
+}
+
+function metersOf({ total, free }: RunnerView): Readonly<Record<string, VNode | false>> {
+  const meter = (all: number, left: number, format = formatCount): VNode | false =>
+    all > 0 && <Meter used={all - left} total={all} text={`${format(all - left)} of ${format(all)}`} />;
+  return {
+    Processors: meter(total.cpu, free.cpu),
+    Memory: meter(total.memory, free.memory, formatBytes),
+    GPUs: meter(total.gpu, free.gpu),
+    Disk: meter(total.disk, free.disk, formatBytes),
+    ...Object.fromEntries(
+      Object.entries(total.custom).map(([name, all]) => [name, meter(all, free.custom[name] ?? 0)]),
+    ),
+  };
+}

@@ -1,0 +1,117 @@
+import type { VNode } from 'preact';
+import { can } from '../../api/rights.ts';
+import { pathTo } from '../../routing/location.ts';
+import { countOf, formatSpan, shortId } from '../../ui/format.ts';
+import { Section } from '../../ui/page.tsx';
+import { State } from '../../ui/state.tsx';
+import type { Situation } from './use-situation.ts';
+
+const LONG_WAIT_MS = 5 * 60_000;
+const RECENT_MS = 24 * 60 * 60_000;
+const SHOWN = 8;
+
+interface Concern {
+  readonly tone: 'bad' | 'warn';
+  readonly subject: string;
+  readonly text: string;
+  readonly href: string;
+  /** It makes the cluster count as degraded. */
+  readonly isOfCluster?: boolean;
+}
+
+/** The worst first. */
+export function concernsOf(situation: Situation, now: number): readonly Concern[] {
+  const all = [...ofMembers(situation), ...ofMachines(situation), ...ofWork(situation, now)];
+  return all.toSorted((a, b) => Number(b.tone === 'bad') - Number(a.tone === 'bad'));
+}
+
+function* ofMembers({ cluster }: Situation): Generator<Concern> {
+  if (cluster === null) return;
+  const href = pathTo(['members']);
+  const subjectOf = (member: string | null): string => (member === null ? 'Cluster' : `Member ${shortId(member)}`);
+  if (cluster.leader === null)
+    yield { tone: 'bad', subject: 'Cluster', text: 'has no leader', href, isOfCluster: true };
+  for (const { code, member, detail } of cluster.warnings) {
+    const tone = code === 'quorumLost' || code === 'stateDiffers' || code === 'voterUnreachable' ? 'bad' : 'warn';
+    if (code !== 'runnerPaused') yield { tone, subject: subjectOf(member), text: detail, href, isOfCluster: true };
+  }
+  for (const { id, health } of cluster.members) {
+    const isNamed = cluster.warnings.some(({ code, member }) => code === 'voterUnreachable' && member === id);
+    if (health !== 'unreachable' || isNamed) continue;
+    yield { tone: 'bad', subject: subjectOf(id), text: 'is unreachable', href, isOfCluster: true };
+  }
+  for (const [text, alike] of Map.groupBy(cluster.nodeWarnings ?? [], ({ detail }) => detail)) {
+    const subject = alike.length === 1 ? subjectOf(alike[0]?.member ?? null) : countOf(alike.length, 'member');
+    yield { tone: 'warn', subject, text, href };
+  }
+}
+
+function* ofMachines({ load: { runners }, pools }: Situation): Generator<Concern> {
+  const texts = { lost: 'lost: no contact with the cluster', paused: 'paused: cannot start jobs or store their files' };
+  for (const state of ['lost', 'paused'] as const) {
+    const count = runners?.counts[state] ?? 0;
+    const href = pathTo(['machines'], { state });
+    if (count > 0)
+      yield {
+        tone: state === 'lost' ? 'bad' : 'warn',
+        subject: countOf(count, 'machine'),
+        text: texts[state],
+        href,
+        isOfCluster: true,
+      };
+  }
+  for (const { name, problem, mismatch } of pools) {
+    const text = problem?.message ?? mismatch;
+    if (text !== null)
+      yield { tone: 'bad', subject: `Pool ${name}`, text, href: pathTo(['pools', name]), isOfCluster: true };
+  }
+}
+
+function* ofWork({ load: { pausedQueues, oldestQueued }, pipelines }: Situation, now: number): Generator<Concern> {
+  for (const { name, queued } of pausedQueues) {
+    const href = can('jobs:read') ? pathTo(['queues']) : pathTo(['jobs'], { queue: name, state: 'queued' });
+    yield { tone: 'warn', subject: `Queue ${name}`, text: `is paused and holds ${countOf(queued, 'job')}`, href };
+  }
+  const waitMs = oldestQueued === null ? 0 : now - Date.parse(oldestQueued.submittedAt);
+  if (oldestQueued !== null && waitMs > LONG_WAIT_MS) {
+    const { id, name } = oldestQueued;
+    const text = `is queued, ${formatSpan(waitMs)} after it was submitted`;
+    yield { tone: 'warn', subject: `Job ${name ?? shortId(id)}`, text, href: pathTo(['jobs', id]) };
+  }
+  // A newer pipeline of the same ref replaces a failure.
+  for (const [newest] of Map.groupBy(pipelines, ({ project, name, ref }) =>
+    JSON.stringify([project, name, ref]),
+  ).values()) {
+    if (newest === undefined || now - Date.parse(newest.createdAt) > RECENT_MS) continue;
+    const { id, name, ref, status, problem } = newest;
+    const text = problem ?? (status === 'failed' ? `failed${ref === null ? '' : ` on ${ref}`}` : null);
+    if (text !== null)
+      yield { tone: 'bad', subject: `Pipeline ${name ?? shortId(id)}`, text, href: pathTo(['pipelines', id]) };
+  }
+}
+
+export function Attention({ concerns }: { readonly concerns: readonly Concern[] }): VNode | null {
+  if (concerns.length === 0) return null;
+  const list = (some: readonly Concern[]): VNode[] =>
+    some.map(({ tone, subject, text, href }) => (
+      <p class="concern">
+        <State state={tone === 'bad' ? 'problem' : 'warning'} tone={tone} isCompact />
+        <span>
+          <a href={href}>{subject}</a> {text}
+        </span>
+      </p>
+    ));
+  return (
+    <Section title="Needs attention">
+      <div class="panel">
+        {list(concerns.slice(0, SHOWN))}
+        {concerns.length > SHOWN && (
+          <details>
+            <summary>{concerns.length - SHOWN} more</summary>
+            {list(concerns.slice(SHOWN))}
+          </details>
+        )}
+      </div>
+    </Section>
+  );
+}

@@ -1,0 +1,65 @@
+import type { LoadView } from '../../../src/api/load/load-view.ts';
+import type { ClusterView } from '../../../src/api/views/cluster-view.ts';
+import type { PipelineView } from '../../../src/api/views/pipeline-view.ts';
+import type { PoolView } from '../../../src/api/views/pool-view.ts';
+import { client } from '../../api/client.ts';
+import { can } from '../../api/rights.ts';
+import { type Query, useQuery } from '../../api/use-query.ts';
+
+const PIPELINES = 8;
+/** As many as a cluster can have. */
+const POOLS = 256;
+const REFRESH_MS = 10_000;
+/** The page must load while the cluster has no quorum. */
+const consistency = 'stale';
+
+export interface Situation {
+  readonly load: LoadView;
+  readonly lastHour: { readonly finished: number; readonly failed: number };
+  /** Null: the token may not read it, or it has not arrived yet. */
+  readonly cluster: ClusterView | null;
+  readonly pools: readonly PoolView[];
+  readonly pipelines: readonly PipelineView[];
+  readonly hasJobs: boolean;
+}
+
+/** Only the two small answers about load are read again when jobs change. */
+export function useSituation(): Query<Situation> {
+  const jobs = useQuery([], readJobs, { on: ({ kind }) => kind !== 'group', everyMs: REFRESH_MS });
+  const cluster = useQuery(
+    [],
+    async (signal) => (can('cluster:read') ? await client.call('GET /v1/cluster', { signal }) : null),
+    { on: ({ kind }) => kind === 'member', everyMs: REFRESH_MS },
+  );
+  const pools = useQuery(
+    [],
+    (signal) => client.call('GET /v1/pools', { query: { limit: POOLS, consistency }, signal }),
+    {
+      on: ({ kind }) => kind === 'pool',
+    },
+  );
+  const pipelines = useQuery(
+    [],
+    (signal) => client.call('GET /v1/pipelines', { query: { limit: PIPELINES, consistency }, signal }),
+    { on: ({ kind }) => kind === 'pipeline' },
+  );
+  const error = jobs.error ?? cluster.error ?? pools.error ?? pipelines.error;
+  if (!jobs.value || !pools.value || !pipelines.value) return { value: undefined, error };
+  const lists = { pools: pools.value.items, pipelines: pipelines.value.items };
+  return { value: { ...jobs.value, ...lists, cluster: cluster.value ?? null }, error };
+}
+
+async function readJobs(signal: AbortSignal): Promise<Pick<Situation, 'load' | 'lastHour' | 'hasJobs'>> {
+  const [load, history] = await Promise.all([
+    client.call('GET /v1/load', { query: { consistency }, signal }),
+    client.call('GET /v1/load/history', { signal }),
+  ]);
+  const lastHour = { finished: sumOf(history.finished), failed: sumOf(history.failed) };
+  if (load.running + load.queued + lastHour.finished > 0) return { load, lastHour, hasJobs: true };
+  const { items, nextCursor } = await client.call('GET /v1/jobs', { query: { limit: 1, consistency }, signal });
+  return { load, lastHour, hasJobs: items.length > 0 || nextCursor !== null };
+}
+
+function sumOf(values: readonly (number | null)[]): number {
+  return values.reduce<number>((sum, value) => sum + (value ?? 0), 0);
+}

@@ -1,0 +1,142 @@
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { PoolView } from '../../../src/api/views/pool-view.ts';
+import type { PoolRequest } from '../../../src/client/resources/pools-client.ts';
+import { client } from '../../api/client.ts';
+import { can } from '../../api/rights.ts';
+import { navigate, pathTo } from '../../routing/location.ts';
+import { Action, Field, type Values } from '../../ui/action.tsx';
+import { commandLine } from '../../ui/command.tsx';
+import { Problem } from '../../ui/problem.tsx';
+
+/** As many as a cluster can have. */
+const POOLS = 256;
+const EXAMPLE = { driver: { kind: 'local' }, machine: { cpu: 2, memory: '4GiB' }, max: 4, idleTime: '5m' };
+
+export function PoolActions({ pool }: { readonly pool: PoolView }): VNode | null {
+  const { name, state, problem } = pool;
+  const change = (verb: 'pause' | 'resume', label: string, text: string): VNode => (
+    <Action
+      label={label}
+      command={commandLine(['pool', verb, name])}
+      run={async () => void (await client.pools[verb](name))}
+    >
+      <p>{text}</p>
+    </Action>
+  );
+  const mayPause = can('runners:write') && state !== 'deleting';
+  return (
+    <>
+      {mayPause &&
+        state === 'active' &&
+        change('pause', 'Pause', 'The pool starts no more machines. Jobs that need one wait.')}
+      {mayPause &&
+        (state === 'paused' || problem !== null) &&
+        change('resume', 'Resume', 'The pool may start machines again at once.')}
+      {can('admin') && state !== 'deleting' && <SetPool pool={pool} />}
+      {can('admin') && <DeletePool name={name} />}
+    </>
+  );
+}
+
+/** Without a pool, it creates one. */
+export function SetPool({ pool }: { readonly pool?: PoolView }): VNode {
+  const nameOf = ({ name = '' }: Values): string => pool?.name ?? name;
+  const run = async (values: Values): Promise<void> => {
+    const name = nameOf(values);
+    if (pool === undefined && (await client.pools.list({ limit: POOLS })).items.some((one) => one.name === name)) {
+      throw new Error(`The pool ${name} exists already. Choose another name, or edit that pool on its page.`);
+    }
+    await client.pools.set(name, settingsOf(values));
+    if (pool === undefined) navigate(pathTo(['pools', name]));
+  };
+  return (
+    <Action
+      label={pool === undefined ? 'Create pool' : 'Edit'}
+      title={pool === undefined ? 'Create pool' : 'Save settings'}
+      {...(pool === undefined && { kind: 'primary' })}
+      command={(values) => commandLine(['pool', 'set', nameOf(values) || 'NAME', 'settings.json'])}
+      run={run}
+    >
+      {pool === undefined && (
+        <Field title="Name" hint="Lower-case letters, digits and hyphens.">
+          <input name="name" required />
+        </Field>
+      )}
+      <SettingsField settings={pool?.settings ?? EXAMPLE} />
+      <DryRun nameOf={nameOf} />
+    </Action>
+  );
+}
+
+/** Its text is that of the moment when the dialog opened. */
+function SettingsField({ settings }: { readonly settings: unknown }): VNode {
+  const [text] = useState(() => JSON.stringify(settings, null, 2));
+  return (
+    <Field title="Settings" hint="JSON. The command below reads the same text from settings.json.">
+      <textarea name="settings" rows={14} required spellcheck={false} defaultValue={text} />
+    </Field>
+  );
+}
+
+function DryRun({ nameOf }: { readonly nameOf: (values: Values) => string }): VNode {
+  const [outcome, setOutcome] = useState<VNode | null>(null);
+  const check = async (form: HTMLFormElement | null): Promise<void> => {
+    if (form?.reportValidity() !== true) return;
+    const values = Object.fromEntries(new FormData(form)) as Values;
+    setOutcome(<p class="loading">Asking the engine…</p>);
+    try {
+      const { message } = await client.pools.check(nameOf(values), settingsOf(values));
+      setOutcome(
+        <p class="notice good" role="status">
+          Nothing was changed. The engine reports: {message}
+        </p>,
+      );
+    } catch (error) {
+      setOutcome(<Problem error={error} />);
+    }
+  };
+  return (
+    <>
+      <div class="row">
+        <button type="button" onClick={({ currentTarget }) => void check(currentTarget.form)}>
+          Dry run
+        </button>
+        <small>Asks the engine whether it would accept a machine, as --dry-run does.</small>
+      </div>
+      {outcome}
+    </>
+  );
+}
+
+/** The server checks the fields. */
+function settingsOf({ settings = '' }: Values): PoolRequest {
+  try {
+    return JSON.parse(settings) as PoolRequest;
+  } catch (cause) {
+    throw new Error(`The settings are not valid JSON: ${(cause as Error).message}`, { cause });
+  }
+}
+
+function DeletePool({ name }: { readonly name: string }): VNode {
+  return (
+    <Action
+      label="Delete"
+      title="Delete pool"
+      kind="danger"
+      command={({ force }) => commandLine(['pool', 'delete', name, ...(force === undefined ? [] : ['--force'])])}
+      run={async ({ force }) => {
+        await client.pools.delete(name, { force: force !== undefined });
+        navigate(pathTo(['pools']));
+      }}
+    >
+      <p>Its machines finish their jobs and are removed, and then the pool is.</p>
+      <Field
+        title="Force"
+        hint="Only if its engine is gone: the machines are forgotten without being stopped, and their attempts are lost."
+      >
+        <input type="checkbox" name="force" />
+      </Field>
+    </Action>
+  );
+}

@@ -1,0 +1,77 @@
+import type { ComponentChildren, VNode } from 'preact';
+import type { Condition, RunnerSummary } from '../../src/api/load/runner-summary.ts';
+import { pathTo } from '../routing/location.ts';
+import { Command } from '../ui/command.tsx';
+import { formatBytes, formatCount, shortId } from '../ui/format.ts';
+import { Meter } from '../ui/page.tsx';
+import { State, type Tone } from '../ui/state.tsx';
+import { Table } from '../ui/table.tsx';
+
+export const CONDITION_TONES: Readonly<Record<Condition, Tone>> = {
+  busy: 'active',
+  idle: 'good',
+  draining: 'warn',
+  stopped: 'off',
+  paused: 'warn',
+  lost: 'bad',
+};
+
+export function machineName({ id, name }: Pick<RunnerSummary, 'id' | 'name'>): string {
+  return name ?? `member ${shortId(id)}`;
+}
+
+interface MachineTableProps {
+  readonly machines: readonly RunnerSummary[];
+  /** For half the width of a page. */
+  readonly isShort?: boolean;
+  readonly empty?: ComponentChildren;
+}
+
+export function MachineTable({ machines, isShort = false, empty }: MachineTableProps): VNode {
+  return (
+    <Table
+      label="Machines"
+      rows={machines}
+      keyOf={({ id }) => id}
+      empty={empty}
+      columns={[
+        {
+          title: 'Machine',
+          kind: 'main',
+          cell: (one) => <a href={pathTo(['machines', one.id])}>{machineName(one)}</a>,
+        },
+        { title: 'State', cell: ({ condition }) => <State state={condition} tone={CONDITION_TONES[condition]} /> },
+        !isShort && { title: 'Pool', isOptional: true, cell: ({ pool }) => pool },
+        { title: 'Jobs', kind: 'number', cell: ({ jobs }) => formatCount(jobs) },
+        {
+          title: 'Processors',
+          isOptional: true,
+          cell: ({ cpu, cpuUsed }) => (
+            <Meter used={cpuUsed} total={cpu} text={`${formatCount(cpuUsed)} of ${formatCount(cpu)}`} />
+          ),
+        },
+        !isShort && {
+          title: 'Memory',
+          isOptional: true,
+          cell: ({ memory, memoryUsed: used }) => (
+            <Meter used={used} total={memory} text={`${formatBytes(used)} of ${formatBytes(memory)}`} />
+          ),
+        },
+      ]}
+    />
+  );
+}
+
+export function HowToAddMachine(): VNode {
+  return (
+    <>
+      <p>With an administrator's token, create a credential for workers:</p>
+      <Command text="quorate token create --worker --pool linux" />
+      <p>Then run this on each new machine, with an address of the cluster that it can reach:</p>
+      <Command text={`quorate worker --url ${location.origin} --token TOKEN`} />
+      <p>
+        A <a href={pathTo(['pools'])}>pool</a> starts and removes machines by itself.
+      </p>
+    </>
+  );
+}
