@@ -53,10 +53,22 @@ export function VirtualRows({ label, count, target, staysAtEnd, onScroll, childr
     setPlace((latest.current = { top, scrollTop }));
     if (isAtEnd || step < 0) onScroll(isAtEnd ? 'end' : 'up');
   };
+  /** After steps, the scroll bar is ahead of the rows. */
+  const realign = (): void => {
+    const { top, scrollTop } = latest.current;
+    if (Math.abs(top / scale() - scrollTop) > 1) moveTo(top);
+  };
+  /** The browser would animate these through all rows, towards an end that may move. */
+  const jump = (event: KeyboardEvent): void => {
+    if (event.key !== 'Home' && event.key !== 'End') return;
+    event.preventDefault();
+    moveTo(event.key === 'End' ? Infinity : 0);
+    onScroll(event.key === 'End' ? 'end' : 'up');
+  };
 
   useLayoutEffect(() => {
     if (staysAtEnd) moveTo(Infinity);
-    else if (isScaled || latest.current.top !== latest.current.scrollTop) moveTo(latest.current.top);
+    else realign();
   }, [count, staysAtEnd]);
   useLayoutEffect(() => {
     if (target !== null) moveTo((target.row - Math.floor(screenPx() / ROW_PX / 3)) * ROW_PX);
@@ -72,7 +84,8 @@ export function VirtualRows({ label, count, target, staysAtEnd, onScroll, childr
       aria-label={label}
       tabIndex={0}
       onScroll={scrolled}
-      onScrollEnd={() => isScaled && moveTo(latest.current.top)}
+      onScrollEnd={realign}
+      onKeyDown={jump}
     >
       <div style={{ height: `${height}px` }}>
         <div style={{ top: `${first * ROW_PX - place.top + place.scrollTop}px` }}>
