@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import { useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { SessionView } from '../../src/api/endpoints/sessions.ts';
-import { canSomewhere } from '../api/rights.ts';
+import { can, canSomewhere } from '../api/rights.ts';
 import { segmentsOf, useLocation } from '../routing/location.ts';
 import { Empty, Page } from '../ui/page.tsx';
 import { Problem } from '../ui/problem.tsx';
@@ -15,7 +15,7 @@ import { Sidebar } from './sidebar.tsx';
 export function App({ session }: { readonly session: SessionView }): VNode {
   const url = useLocation();
   const [path = '', id = '', ...rest] = segmentsOf(url) ?? ['?'];
-  const areas = AREAS.filter(({ scope }) => canSomewhere(scope));
+  const areas = AREAS.filter(({ scope, isOfCluster }) => (isOfCluster ? can(scope) : canSomewhere(scope)));
   const area = areas.find((one) => one.path === path);
   const load = rest.length > 0 ? undefined : id === '' ? area?.list : area?.detail;
   const [dialog, setDialog] = useState<'jump' | 'keys' | null>(null);
