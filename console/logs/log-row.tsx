@@ -25,7 +25,7 @@ interface LogRowProps {
 export function LogRow(props: LogRowProps): VNode {
   const { line, content, section, isFolded, isSelected, isError, hasTime, searched, onFold, onLink } = props;
   const at = section?.startedAt ?? content?.at;
-  const source = section?.title ?? content?.text ?? '';
+  const source = section?.title ?? content?.text.replace(/^::endgroup::/, '') ?? '';
   const text = useMemo(
     () => spansOf(source).map((span) => <span class={span.classes}>{withMarks(span.text, searched)}</span>),
     [source, searched],
