@@ -12,7 +12,7 @@ const shared = { isolate: false, setupFiles: ['test/support/setup.ts'], env };
 
 const unit = {
   ...shared,
-  include: ['test/{raft,src,node,parsers,tooling,sim,support,releases,differential}/**/*.test.ts'],
+  include: ['test/{raft,src,node,parsers,tooling,sim,support,releases,differential,console}/**/*.test.ts'],
   maxWorkers: '100%',
   testTimeout: 30_000,
   hookTimeout: 30_000,

@@ -1,7 +1,188 @@
 import type { VNode } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import { formatCount, formatSpan, inWords } from '../ui/format.ts';
+import { Empty } from '../ui/page.tsx';
+import { State, toneOf } from '../ui/state.tsx';
+import { useNow } from '../ui/time.tsx';
 import type { Bar } from './bar.ts';
+import { criticalPath, endOf, startOf, sumUp, timesOf } from './critical-path.ts';
+import { ticksOf } from './time-axis.ts';
+
+/** As in style.css. */
+const ROW_PX = 28;
+const VISIBLE_ROWS = 20;
+/** Above and below the visible ones, so that the Tab key always finds a next link. */
+const SPARE_ROWS = 10;
+/** The label of a later tick would not fit. */
+const LAST_TICK = 0.9;
+
+interface Axis {
+  readonly from: number;
+  readonly length: number;
+  readonly now: number;
+}
 
 /** Any number of bars on one time axis, in the order of their start, with the critical path. */
 export function Timeline({ bars }: { readonly bars: readonly Bar[] }): VNode {
-  return <p>{bars.length}</p>;
+  const { rows, path, critical, from, to } = useMemo(() => arrange(bars), [bars]);
+  const [isPathOnly, setPathOnly] = useState(false);
+  const now = useNow(to === Infinity);
+  if (path.length === 0) return <Empty title="Nothing has started yet" />;
+  const axis = { from, length: Math.max(1, (to === Infinity ? now : to) - from), now };
+  return (
+    <div class="timeline">
+      <header>
+        <Summary path={path} count={bars.length} now={now} />
+        <div class="timeline-legend">
+          <span>
+            <i class="timeline-waiting" /> waiting
+          </span>
+          <span>
+            <i class="off" /> running
+          </span>
+          <span>
+            <i class="off critical" /> critical path
+          </span>
+          {bars.length > VISIBLE_ROWS && (
+            <button type="button" class="quiet" onClick={() => setPathOnly(!isPathOnly)}>
+              {isPathOnly ? 'Show all' : 'Show only the path'}
+            </button>
+          )}
+        </div>
+      </header>
+      <Rows key={isPathOnly} rows={isPathOnly ? path : rows} critical={critical} axis={axis} />
+    </div>
+  );
+}
+
+interface Arrangement {
+  readonly rows: readonly Bar[];
+  readonly path: readonly Bar[];
+  readonly critical: ReadonlySet<Bar>;
+  readonly from: number;
+  readonly to: number;
+}
+
+function arrange(bars: readonly Bar[]): Arrangement {
+  const path = criticalPath(bars);
+  // What has not run yet comes last.
+  const starts = bars.map((bar) => ({
+    bar,
+    start: bar.spans.some(({ kind }) => kind === 'running') ? startOf(bar) : Infinity,
+  }));
+  return {
+    rows: starts.toSorted((a, b) => a.start - b.start || 0).map(({ bar }) => bar),
+    path,
+    critical: new Set(path),
+    from: bars.reduce((first, { spans }) => Math.min(first, spans[0]?.from ?? first), Infinity),
+    to: bars.reduce((last, bar) => Math.max(last, endOf(bar)), -Infinity),
+  };
+}
+
+function Summary({
+  path,
+  count,
+  now,
+}: {
+  readonly path: readonly Bar[];
+  readonly count: number;
+  readonly now: number;
+}): VNode {
+  const { waiting, running, longest } = sumUp(path, now);
+  const name = longest !== undefined && <Label bar={longest} />;
+  const times = `ran for ${formatSpan(running)} and waited for ${formatSpan(waiting)}`;
+  return path.length === 1 ? (
+    <p>
+      The critical path is {name} alone, which {times}.
+    </p>
+  ) : (
+    <p>
+      The critical path, {formatCount(path.length)} of {formatCount(count)} steps, {times}. Its longest step is {name}.
+    </p>
+  );
+}
+
+function Label({ bar: { href, label } }: { readonly bar: Bar }): VNode {
+  return href === undefined ? (
+    <span title={label}>{label}</span>
+  ) : (
+    <a href={href} title={label}>
+      {label}
+    </a>
+  );
+}
+
+function Rows({ rows, critical, axis }: Pick<Arrangement, 'rows' | 'critical'> & { readonly axis: Axis }): VNode {
+  const [top, setTop] = useState(0);
+  const first = Math.max(0, top - SPARE_ROWS);
+  const ticks = ticksOf(axis.length).filter(({ ms }) => ms < LAST_TICK * axis.length);
+  return (
+    <div
+      class="timeline-scroll"
+      role="region"
+      aria-label="Timeline"
+      tabIndex={0}
+      style={{ maxHeight: `${(VISIBLE_ROWS + 1) * ROW_PX}px` }}
+      onScroll={({ currentTarget }) => setTop(Math.floor(currentTarget.scrollTop / ROW_PX))}
+    >
+      <div class="timeline-row timeline-axis" aria-hidden="true">
+        <span />
+        <span class="timeline-track">
+          {ticks.map(({ ms, text }) => (
+            <span style={{ left: percent(ms, axis) }}>{text}</span>
+          ))}
+        </span>
+        <span class="optional">Waited</span>
+        <span>Ran</span>
+      </div>
+      <ol style={{ height: `${rows.length * ROW_PX}px`, paddingTop: `${first * ROW_PX}px` }}>
+        {rows.slice(first, top + VISIBLE_ROWS + SPARE_ROWS).map((bar, at) => (
+          <li
+            key={bar.id}
+            class={critical.has(bar) ? 'timeline-row critical' : 'timeline-row'}
+            aria-posinset={first + at + 1}
+            aria-setsize={rows.length}
+          >
+            <Cells bar={bar} axis={axis} stepMs={ticks[1]?.ms ?? axis.length} />
+            {critical.has(bar) && <span class="visually-hidden">on the critical path</span>}
+          </li>
+        ))}
+      </ol>
+    </div>
+  );
+}
+
+function Cells({ bar, axis, stepMs }: { readonly bar: Bar; readonly axis: Axis; readonly stepMs: number }): VNode {
+  const { waiting, running } = timesOf(bar, bar.spans.at(-1)?.to ?? axis.now);
+  const attempts = bar.spans.filter(({ kind }) => kind === 'running').length;
+  return (
+    <>
+      <span class="timeline-label">
+        <State state={bar.state} isCompact />
+        <Label bar={bar} />
+        {attempts > 1 && <small class="optional">{attempts} attempts</small>}
+      </span>
+      <span class="timeline-track" aria-hidden="true" style={{ backgroundSize: percent(stepMs, axis) }}>
+        {bar.spans.map(({ kind, from, to, state = bar.state }) => (
+          <i
+            class={kind === 'waiting' ? 'timeline-waiting' : toneOf(state)}
+            title={`${kind === 'waiting' ? 'waiting' : inWords(state)}, ${formatSpan((to ?? axis.now) - from)}`}
+            style={{ left: percent(from - axis.from, axis), width: percent((to ?? axis.now) - from, axis) }}
+          />
+        ))}
+      </span>
+      <small class="optional">
+        {waiting > 0 && <span class="visually-hidden">waited </span>}
+        {waiting > 0 && formatSpan(waiting)}
+      </small>
+      <small>
+        {attempts > 0 && <span class="visually-hidden">ran </span>}
+        {attempts > 0 && formatSpan(running)}
+      </small>
+    </>
+  );
+}
+
+function percent(ms: number, { length }: Axis): string {
+  return `${(100 * Math.max(0, ms)) / length}%`;
 }

@@ -1,6 +1,117 @@
 import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import {
+  groupNode,
+  jobNode,
+  pipelineNode,
+  type TreeLevel,
+  type TreeNode,
+} from '../../src/client/job-tree/tree-node.ts';
+import { client } from '../api/client.ts';
+import { useQuery } from '../api/use-query.ts';
+import { pathTo } from '../routing/location.ts';
+import { formatCount, inWords, shortId } from '../ui/format.ts';
+import { Loaded } from '../ui/problem.tsx';
+import { State } from '../ui/state.tsx';
+import { Span } from '../ui/time.tsx';
+
+/** No event says what a job has started, so open levels are read again until their node has ended. */
+const REFRESH_MS = 3000;
+const AREAS: Partial<Record<TreeNode['kind'], string>> = {
+  pipeline: 'pipelines',
+  job: 'jobs',
+  group: 'groups',
+  testRun: 'tests',
+  build: 'builds',
+};
+
+/** `jobTree.find` would try each kind, and the browser reports each answer 404 as an error. */
+const ROOTS = {
+  job: async (id: string, signal: AbortSignal) => jobNode(await client.jobs.get(id, { signal })),
+  group: async (id: string, signal: AbortSignal) => groupNode(await client.groups.get(id, { signal })),
+  pipeline: async (id: string, signal: AbortSignal) => pipelineNode(await client.pipelines.get(id, { signal })),
+};
 
 /** What a job, group or pipeline has started. Each level is loaded when it is opened. */
-export function JobTree({ id }: { readonly id: string }): VNode {
-  return <p>{id}</p>;
+export function JobTree({ id, kind = 'job' }: { readonly id: string; readonly kind?: keyof typeof ROOTS }): VNode {
+  const root = useQuery([id, kind], (signal) => ROOTS[kind](id, signal), { on: ({ subject }) => subject === id });
+  return (
+    <Loaded query={root}>
+      {(node) => (
+        <ul class="tree panel" aria-label="Job tree">
+          <Branch node={node} isRoot />
+        </ul>
+      )}
+    </Loaded>
+  );
+}
+
+function Branch({ node, isRoot = false }: { readonly node: TreeNode; readonly isRoot?: boolean }): VNode {
+  const { kind, id, project, state, detail, counts, startedAt, finishedAt, children } = node;
+  const [isOpen, setOpen] = useState(isRoot || children !== null);
+  const name = node.name ?? shortId(id ?? '');
+  const area = AREAS[kind];
+  const isLeaf = children?.nodes.length === 0;
+  return (
+    <li>
+      <div class="tree-row">
+        {isLeaf ? (
+          <span class="tree-toggle" />
+        ) : (
+          <button
+            type="button"
+            class="tree-toggle quiet"
+            aria-label={`Below ${name}`}
+            aria-expanded={isOpen}
+            onClick={() => setOpen(!isOpen)}
+          />
+        )}
+        <State state={state} isCompact />
+        {id === null || area === undefined ? (
+          <span class="tree-name">{name}</span>
+        ) : (
+          <a class="tree-name" href={pathTo([area, id], kind === 'build' ? { project } : {})}>
+            {name}
+          </a>
+        )}
+        {kind !== 'job' && <span class="tag optional">{inWords(kind)}</span>}
+        <small class="tree-name optional">{[detail, describe(counts)].filter(Boolean).join(', ')}</small>
+        <small class="actions">{startedAt !== null && <Span from={startedAt} to={finishedAt} />}</small>
+      </div>
+      {isOpen && !isLeaf && (children === null ? <LoadedLevel node={node} /> : <Level level={children} />)}
+    </li>
+  );
+}
+
+function LoadedLevel({ node }: { readonly node: TreeNode }): VNode {
+  const isLive = node.finishedAt === null;
+  const level = useQuery(
+    [node.id, isLive],
+    (signal) => client.jobTree.children(node, { signal }),
+    isLive ? { everyMs: REFRESH_MS } : {},
+  );
+  return <Loaded query={level}>{(value) => <Level level={value} />}</Loaded>;
+}
+
+function Level({ level: { nodes, folded } }: { readonly level: TreeLevel }): VNode {
+  return (
+    <ul>
+      {nodes.map((node) => (
+        <Branch key={`${node.kind} ${node.id ?? node.name}`} node={node} />
+      ))}
+      {folded !== null && (
+        <li class="tree-note">
+          Not shown:{' '}
+          {[describe(folded.counts), folded.more && 'more that were not counted'].filter(Boolean).join(', and ')}
+        </li>
+      )}
+      {nodes.length === 0 && folded === null && <li class="tree-note">It has started nothing.</li>}
+    </ul>
+  );
+}
+
+function describe(counts: TreeNode['counts']): string {
+  return Object.entries(counts)
+    .map(([name, count]) => `${formatCount(count)} ${inWords(name)}`)
+    .join(', ');
 }

@@ -1,6 +1,24 @@
 import type { VNode } from 'preact';
+import { Timeline } from '../pictures/timeline.tsx';
+import { formatCount } from '../ui/format.ts';
+import { Loaded } from '../ui/problem.tsx';
+import { type BarFilter, MOST_JOBS, useJobBars } from './use-job-bars.ts';
 
-/** @param filter the query of `GET /v1/jobs` */
-export function JobsTimeline({ filter }: { readonly filter: Readonly<Record<string, unknown>> }): VNode {
-  return <p>{Object.keys(filter).length}</p>;
+interface JobsTimelineProps {
+  readonly filter: BarFilter;
+  /** Another picture of the same bars, such as `Graph`. */
+  readonly picture?: typeof Timeline;
+}
+
+export function JobsTimeline({ filter, picture: Picture = Timeline }: JobsTimelineProps): VNode {
+  return (
+    <Loaded query={useJobBars(filter)}>
+      {(bars) => (
+        <>
+          {bars.length >= MOST_JOBS && <p class="muted">Only the newest {formatCount(bars.length)} jobs are shown.</p>}
+          <Picture bars={bars} />
+        </>
+      )}
+    </Loaded>
+  );
 }

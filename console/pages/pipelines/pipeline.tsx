@@ -1,5 +1,151 @@
 import type { VNode } from 'preact';
+import type { EventView } from '../../../src/api/views/event-view.ts';
+import type { PipelineView } from '../../../src/api/views/pipeline-view.ts';
+import { client } from '../../api/client.ts';
+import { can } from '../../api/rights.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { Graph } from '../../pictures/graph.tsx';
+import { Timeline } from '../../pictures/timeline.tsx';
+import { pathTo } from '../../routing/location.ts';
+import { JobTree } from '../../shared/job-tree.tsx';
+import { JobsTimeline } from '../../shared/jobs-timeline.tsx';
+import { formatCount, shortId } from '../../ui/format.ts';
+import { Facts, Page, Section, Tabs } from '../../ui/page.tsx';
+import { Loaded } from '../../ui/problem.tsx';
+import { State } from '../../ui/state.tsx';
+import { Ago, Span } from '../../ui/time.tsx';
+import { PipelineActions } from './pipeline-actions.tsx';
+import { PipelinePicture } from './pipeline-picture.tsx';
+import { Commit, PipelineCounts, PipelineState, titleOf } from './pipeline-state.tsx';
+import { PipelineTests } from './pipeline-tests.tsx';
+import { type Plan, shownStatus } from './plan.ts';
+import { Stages } from './stages.tsx';
 
-export function PipelinePage(): VNode {
-  return <p />;
+const PAGE_JOBS = 1000;
+const NAMED_FAILURES = 3;
+
+interface Props {
+  readonly pipeline: PipelineView;
+}
+
+export function PipelinePage({ id }: { readonly id: string }): VNode {
+  const query = useQuery([id], (signal) => client.pipelines.get(id, { signal }), {
+    on: ({ subject }) => subject === id,
+  });
+  const pipeline = query.value;
+  return (
+    <Page
+      title={pipeline === undefined ? 'Pipeline' : titleOf(pipeline)}
+      trail={[['Pipelines', pathTo(['pipelines'])]]}
+      status={pipeline && <PipelineState pipeline={pipeline} />}
+      actions={pipeline && <PipelineActions pipeline={pipeline} />}
+    >
+      <Loaded query={query}>
+        {(value) => (
+          <>
+            <PipelineFacts pipeline={value} />
+            {value.problem !== null && <p class="notice warn">The pipeline cannot advance: {value.problem}</p>}
+            {can('blobs:read', value.project) ? (
+              <Views pipeline={value} />
+            ) : (
+              <>
+                <p class="muted">Its stages are shown only to tokens with the scope blobs:read.</p>
+                <JobsTimeline filter={{ group: id }} />
+              </>
+            )}
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function PipelineFacts({ pipeline }: Props): VNode {
+  const { id, project, ref, commit, source, job, createdAt, finishedAt } = pipeline;
+  return (
+    <Facts
+      facts={{
+        Jobs: <PipelineCounts pipeline={pipeline} />,
+        Project: project,
+        Ref: ref !== null && <a href={pathTo(['pipelines'], { project, ref })}>{ref}</a>,
+        Commit: commit !== null && <Commit commit={commit} />,
+        Source: source,
+        Started: <Ago time={createdAt} />,
+        Duration: <Span from={createdAt} to={finishedAt} />,
+        'Started by job': job !== null && <a href={pathTo(['jobs', job])}>{shortId(job)}</a>,
+        Group: <a href={pathTo(['groups', id])}>{shortId(id)}</a>,
+      }}
+    />
+  );
+}
+
+function Views({ pipeline }: Props): VNode {
+  const { id } = pipeline;
+  const concerns = (event: EventView): boolean =>
+    event.subject === id || (event.kind === 'job' && event.job?.group === id);
+  return (
+    <Loaded query={useQuery([id], (signal) => readPlan(id, signal), { on: concerns })}>
+      {(plan) => (
+        <>
+          <Failures plan={plan} />
+          <Tabs
+            tabs={[
+              { id: 'stages', title: 'Stages', content: () => <Overview pipeline={pipeline} plan={plan} /> },
+              { id: 'graph', title: 'Graph', content: () => <PipelinePicture id={id} plan={plan} picture={Graph} /> },
+              { id: 'tree', title: 'Tree', content: () => <JobTree id={id} kind="pipeline" /> },
+            ]}
+          />
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+async function readPlan(id: string, signal: AbortSignal): Promise<Plan> {
+  let page = await client.pipelines.jobs(id, { limit: PAGE_JOBS }, { signal });
+  const items = [...page.items];
+  while (page.nextCursor !== null) {
+    page = await client.pipelines.jobs(id, { limit: PAGE_JOBS, cursor: page.nextCursor }, { signal });
+    items.push(...page.items);
+  }
+  return { stages: page.stages, items };
+}
+
+function Failures({ plan }: { readonly plan: Plan }): VNode | null {
+  const failed = plan.items.filter(({ status, allowFailure }) => status === 'failed' && !allowFailure);
+  if (failed.length === 0) return null;
+  return (
+    <div class="notice bad">
+      {failed.slice(0, NAMED_FAILURES).map(({ name, job, exitCode }) => (
+        <p key={name}>
+          <span class="strong">{name}</span> failed
+          {exitCode !== null && exitCode !== 0 && ` with exit code ${exitCode}`}.{' '}
+          {job !== null && <a href={pathTo(['jobs', job])}>Open its log</a>}
+        </p>
+      ))}
+      {failed.length > NAMED_FAILURES && <p>{formatCount(failed.length - NAMED_FAILURES)} more failed.</p>}
+    </div>
+  );
+}
+
+function Overview({ pipeline, plan }: Props & { readonly plan: Plan }): VNode {
+  return (
+    <>
+      <Stages pipeline={pipeline} plan={plan} />
+      {plan.items.map(
+        (trigger) =>
+          trigger.child !== null && (
+            <Section
+              key={trigger.name}
+              title={`Child pipeline of ${trigger.name}`}
+              actions={<State state={shownStatus(trigger.child.status)} />}
+            >
+              <Stages pipeline={pipeline} plan={plan} trigger={trigger} />
+            </Section>
+          ),
+      )}
+      <PipelinePicture id={pipeline.id} plan={plan} picture={Timeline} />
+      <PipelineTests id={pipeline.id} />
+    </>
+  );
 }

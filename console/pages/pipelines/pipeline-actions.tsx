@@ -1,0 +1,98 @@
+import type { VNode } from 'preact';
+import type { PipelineJobView, PipelineView } from '../../../src/api/views/pipeline-view.ts';
+import { client } from '../../api/client.ts';
+import { can } from '../../api/rights.ts';
+import { Action, Field, type Values } from '../../ui/action.tsx';
+import { commandLine } from '../../ui/command.tsx';
+
+export function PipelineActions({ pipeline }: { readonly pipeline: PipelineView }): VNode | null {
+  const { id, project, status, problem, counts } = pipeline;
+  if (!can('jobs:write', project)) return null;
+  const isLive = status === 'running' || status === 'manual';
+  return (
+    <>
+      {isLive && problem !== null && (
+        <Action
+          label="Resume"
+          title="Resume pipeline"
+          kind="primary"
+          command={commandLine(['pipeline', 'resume', id, '--detach'])}
+          run={async () => void (await client.pipelines.resume(id))}
+        >
+          <p>The pipeline continues with your rights.</p>
+        </Action>
+      )}
+      {counts.failed + counts.canceled > 0 && (
+        <Action
+          label="Retry failed jobs"
+          command={commandLine(['pipeline', 'retry', id, '--detach'])}
+          run={async () => void (await client.pipelines.retry(id))}
+        >
+          <p>All jobs that failed or were cancelled run again, and then the later stages.</p>
+        </Action>
+      )}
+      {isLive && (
+        <Action
+          label="Cancel"
+          title="Cancel pipeline"
+          kind="danger"
+          command={commandLine(['pipeline', 'cancel', id])}
+          run={async () => void (await client.pipelines.cancel(id))}
+        >
+          <p>Its running jobs are stopped, and no others start.</p>
+        </Action>
+      )}
+    </>
+  );
+}
+
+export function JobAction({
+  pipeline: { id, project },
+  job: { name, status },
+}: {
+  readonly pipeline: PipelineView;
+  readonly job: PipelineJobView;
+}): VNode | null {
+  if (!can('jobs:write', project)) return null;
+  if (status === 'failed' || status === 'canceled') {
+    return (
+      <Action
+        label="Retry"
+        title="Retry job"
+        kind="quiet"
+        command={commandLine(['pipeline', 'retry', name, id, '--detach'])}
+        run={async () => void (await client.pipelines.retry(id, { jobs: [name] }))}
+      >
+        <p>
+          <span class="strong">{name}</span> runs again, and then the later stages.
+        </p>
+      </Action>
+    );
+  }
+  if (status !== 'manual') return null;
+  const command = (values: Values): string =>
+    commandLine(['pipeline', 'play', name, id, '--detach', ...linesOf(values).flatMap((line) => ['--variable', line])]);
+  const play = async (values: Values): Promise<void> => {
+    await client.pipelines.play(id, { job: name, variables: Object.fromEntries(linesOf(values).map(variableOf)) });
+  };
+  return (
+    <Action label="Play" title="Play job" kind="quiet" command={command} run={play}>
+      <p>
+        <span class="strong">{name}</span> starts, and the pipeline continues with your rights.
+      </p>
+      <Field title="Variables" hint="Optional. One NAME=value on each line.">
+        <textarea name="variables" rows={3} />
+      </Field>
+    </Action>
+  );
+}
+
+function linesOf({ variables = '' }: Values): readonly string[] {
+  return variables.split(/\r?\n/).filter((line) => line.trim() !== '');
+}
+
+function variableOf(line: string): [string, string] {
+  const at = line.indexOf('=');
+  if (at < 1) throw new Error(`Write the variable "${line}" as NAME=value.`);
+  return [line.slice(0, at), line.slice(at + 1)];
+}

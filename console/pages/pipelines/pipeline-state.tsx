@@ -1,0 +1,32 @@
+import type { VNode } from 'preact';
+import type { PipelineView } from '../../../src/api/views/pipeline-view.ts';
+import { StateCounts } from '../../shared/state-counts.tsx';
+import { shortId } from '../../ui/format.ts';
+import { State } from '../../ui/state.tsx';
+
+const COMMIT_LENGTH = 8;
+
+interface Props {
+  readonly pipeline: PipelineView;
+}
+
+export function titleOf({ id, name, ref }: PipelineView): string {
+  return name ?? ref ?? `Pipeline ${shortId(id)}`;
+}
+
+export function PipelineState({ pipeline: { status, problem, finishedAt } }: Props): VNode {
+  return problem !== null && finishedAt === null ? <State state="stuck" tone="warn" /> : <State state={status} />;
+}
+
+export function PipelineCounts({ pipeline: { counts } }: Props): VNode {
+  const { success, failed, running, manual, blocked, ready, canceled, skipped } = counts;
+  return (
+    <StateCounts
+      counts={{ succeeded: success, failed, running, manual, waiting: blocked + ready, canceled, skipped }}
+    />
+  );
+}
+
+export function Commit({ commit }: { readonly commit: string }): VNode {
+  return <code title={commit}>{commit.slice(0, COMMIT_LENGTH)}</code>;
+}

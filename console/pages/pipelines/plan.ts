@@ -1,0 +1,46 @@
+import type { PipelineJobsView, PipelineJobView } from '../../../src/api/views/pipeline-view.ts';
+
+export type Plan = Pick<PipelineJobsView, 'stages' | 'items'>;
+
+/** The state that the console shows. Only jobs that have started count as running. */
+export function stateOf({ status, kind, startedAt }: PipelineJobView): string {
+  if (status === 'running' && kind === 'script' && startedAt === null) return 'queued';
+  return shownStatus(status);
+}
+
+export function shownStatus(status: string): string {
+  return status === 'blocked' ? 'waiting' : status === 'ready' ? 'pending' : status;
+}
+
+/** The jobs of the pipeline itself, or of the child of a trigger job, by stage. Stages without jobs are left out. */
+export function stagesOf(
+  { stages, items }: Plan,
+  trigger?: PipelineJobView,
+): readonly (readonly [string, readonly PipelineJobView[]])[] {
+  const above = JSON.stringify(trigger?.path ?? []);
+  const own = items.filter(({ path }) => JSON.stringify(path.slice(0, -1)) === above);
+  const byStage = Map.groupBy(own, ({ stage }) => stage);
+  const names = trigger === undefined ? stages.map(({ name }) => name) : (trigger.child?.stages ?? []);
+  return names.filter((name) => byStage.has(name)).map((name) => [name, byStage.get(name) ?? []]);
+}
+
+/**
+ * The full names of the jobs that each job waits for. Of earlier stages these are only the jobs that no other of them
+ * waits for, which keeps the graph readable. The first jobs of a child pipeline wait for their trigger job.
+ */
+export function needsOf(plan: Plan): ReadonlyMap<string, readonly string[]> {
+  const needs = new Map<string, readonly string[]>();
+  for (const trigger of [undefined, ...plan.items.filter(({ child }) => child !== null)]) {
+    const first = trigger === undefined ? [] : [trigger.name];
+    let last: readonly string[] = first;
+    for (const [, jobs] of stagesOf(plan, trigger)) {
+      for (const job of jobs) {
+        const named = job.needs?.map((name) => [...first, name].join(' > '));
+        needs.set(job.name, named === undefined ? last : named.length === 0 ? first : named);
+      }
+      const needed = new Set([...new Set(jobs.map(({ name }) => needs.get(name) ?? []))].flat());
+      last = [...last, ...jobs.map(({ name }) => name)].filter((name) => !needed.has(name));
+    }
+  }
+  return needs;
+}

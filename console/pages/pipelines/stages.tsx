@@ -1,0 +1,84 @@
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { PipelineJobView, PipelineView } from '../../../src/api/views/pipeline-view.ts';
+import { pathTo } from '../../routing/location.ts';
+import { countOf, formatCount } from '../../ui/format.ts';
+import { State, toneOf } from '../../ui/state.tsx';
+import { Span } from '../../ui/time.tsx';
+import { JobAction } from './pipeline-actions.tsx';
+import { type Plan, shownStatus, stagesOf, stateOf } from './plan.ts';
+
+const FIRST_JOBS = 12;
+const MORE_JOBS = 100;
+const URGENT = new Set(['failed', 'manual', 'running']);
+
+interface StagesProps {
+  readonly pipeline: PipelineView;
+  readonly plan: Plan;
+  /** Shows the child pipeline of this job. */
+  readonly trigger?: PipelineJobView;
+}
+
+export function Stages({ pipeline, plan, trigger }: StagesProps): VNode {
+  return (
+    <ol class="stages">
+      {stagesOf(plan, trigger).map(([name, jobs]) => {
+        const status = trigger === undefined ? plan.stages.find((stage) => stage.name === name)?.status : undefined;
+        return (
+          <li key={name}>
+            <header>
+              {status !== undefined && <State state={shownStatus(status)} isCompact />}
+              <span class="card-name strong">{name}</span>
+              <small>{countOf(jobs.length, 'job')}</small>
+            </header>
+            <Jobs pipeline={pipeline} jobs={jobs} />
+          </li>
+        );
+      })}
+    </ol>
+  );
+}
+
+function Jobs({
+  pipeline,
+  jobs,
+}: {
+  readonly pipeline: PipelineView;
+  readonly jobs: readonly PipelineJobView[];
+}): VNode {
+  const [most, setMost] = useState(FIRST_JOBS);
+  const isUrgent = (job: PipelineJobView): number => Number(URGENT.has(stateOf(job)));
+  const shown = new Set(jobs.toSorted((a, b) => isUrgent(b) - isUrgent(a)).slice(0, most));
+  return (
+    <>
+      {jobs
+        .filter((job) => shown.has(job))
+        .map((job) => (
+          <Card key={job.name} pipeline={pipeline} job={job} />
+        ))}
+      {jobs.length > most && (
+        <button type="button" class="quiet" onClick={() => setMost(most + MORE_JOBS)}>
+          Show {formatCount(Math.min(MORE_JOBS, jobs.length - most))} more
+        </button>
+      )}
+    </>
+  );
+}
+
+function Card({ pipeline, job }: { readonly pipeline: PipelineView; readonly job: PipelineJobView }): VNode {
+  const { path, kind, status, allowFailure, attempts, startedAt, finishedAt } = job;
+  const isAllowed = status === 'failed' && allowFailure;
+  const tone = isAllowed ? 'warn' : toneOf(stateOf(job));
+  const note = isAllowed ? 'allowed to fail' : attempts > 1 ? `attempt ${attempts}` : kind === 'trigger' && 'trigger';
+  const name = { class: 'card-name', title: job.name, children: path.at(-1) };
+  const hasTime = startedAt !== null && (finishedAt !== null || status === 'running');
+  return (
+    <div class={`card ${tone}`}>
+      <State state={stateOf(job)} tone={tone} isCompact />
+      {job.job === null ? <span {...name} /> : <a {...name} href={pathTo(['jobs', job.job])} />}
+      {note !== false && <span class="tag">{note}</span>}
+      <JobAction pipeline={pipeline} job={job} />
+      {status !== 'manual' && <small>{hasTime ? <Span from={startedAt} to={finishedAt} /> : stateOf(job)}</small>}
+    </div>
+  );
+}

@@ -1,0 +1,88 @@
+import type { VNode } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import { formatCount, formatSpan } from '../ui/format.ts';
+import { Empty } from '../ui/page.tsx';
+import { State, type Tone, toneOf } from '../ui/state.tsx';
+import type { Bar } from './bar.ts';
+import { collapse, type GraphNode } from './collapse.ts';
+import { endOf, timesOf } from './critical-path.ts';
+import { layOut, NODE } from './graph-layout.ts';
+
+/** A node of several bars shows the state of one with the first of these tones, and leads to it. */
+const URGENCY: readonly Tone[] = ['bad', 'active', 'warn', 'waiting', 'good', 'off'];
+const SPOKEN_NEEDS = 5;
+
+/** What waits for what, from left to right. The edges of the node under the pointer or with the focus stand out. */
+export function Graph({ bars }: { readonly bars: readonly Bar[] }): VNode {
+  const { width, height, nodes } = useMemo(() => layOut(collapse(bars)), [bars]);
+  const [chosen, setChosen] = useState<string>();
+  const allEdges = useMemo(() => nodes.flatMap(({ edges }) => [...edges.values()]).join(''), [nodes]);
+  const items = useMemo(
+    () =>
+      nodes.map(({ node, x, y }) => (
+        <li
+          key={keyOf(node)}
+          style={{ left: `${x}px`, top: `${y}px`, width: `${NODE.width}px`, height: `${NODE.height}px` }}
+          onPointerEnter={() => setChosen(keyOf(node))}
+          onPointerLeave={() => setChosen(undefined)}
+          onFocusIn={() => setChosen(keyOf(node))}
+        >
+          <Card node={node} />
+        </li>
+      )),
+    [nodes],
+  );
+  if (nodes.length === 0) return <Empty title="No jobs yet" />;
+  const chosenEdges = nodes.flatMap(({ node, edges }) =>
+    [...edges].flatMap(([need, path]) => (keyOf(node) === chosen || keyOf(need) === chosen ? path : [])),
+  );
+  return (
+    <>
+      {nodes.length < bars.length && (
+        <p class="muted">Similar jobs are shown as one, which leads to a failed or running one if there is any.</p>
+      )}
+      <div class="graph panel" role="region" aria-label="Dependency graph" tabIndex={0}>
+        <div style={{ width: `${width}px`, height: `${height}px` }}>
+          <svg width={width} height={height} aria-hidden="true">
+            <path d={allEdges} />
+            <path class="chosen" d={chosenEdges.join('')} />
+          </svg>
+          <ol>{items}</ol>
+        </div>
+      </div>
+    </>
+  );
+}
+
+function keyOf({ bars }: GraphNode): string | undefined {
+  return bars[0]?.id;
+}
+
+function Card({ node: { label, bars, needs } }: { readonly node: GraphNode }): VNode {
+  const urgency = ({ state }: Bar): number => URGENCY.indexOf(toneOf(state));
+  const bar = bars.reduce((first, one) => (urgency(one) < urgency(first) ? one : first));
+  const alike = bars.filter(({ state }) => state === bar.state).length;
+  const ran = endOf(bar) === Infinity ? 0 : timesOf(bar, Infinity).running;
+  const count = `${alike < bars.length ? `${formatCount(alike)} of ` : '× '}${formatCount(bars.length)}`;
+  const spoken = [...needs].slice(0, SPOKEN_NEEDS).map((need) => need.label);
+  const content = (
+    <>
+      <State state={bar.state} isCompact />
+      <span class="card-name">{label}</span>
+      <small>{bars.length > 1 ? count : ran > 0 && formatSpan(ran)}</small>
+      {needs.size > 0 && (
+        <span class="visually-hidden">
+          needs {spoken.join(', ')} {needs.size > SPOKEN_NEEDS && 'and others'}
+        </span>
+      )}
+    </>
+  );
+  const look = { class: `card ${toneOf(bar.state)}`, title: label };
+  return bar.href === undefined ? (
+    <span {...look}>{content}</span>
+  ) : (
+    <a {...look} href={bar.href}>
+      {content}
+    </a>
+  );
+}

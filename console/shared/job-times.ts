@@ -1,0 +1,38 @@
+import type { JobEventView } from '../../src/api/views/event-view.ts';
+import type { JobTimesView } from '../../src/api/views/job-times-view.ts';
+import { isFinalState } from '../../src/jobs/job.ts';
+import type { BarSpan } from '../pictures/bar.ts';
+
+/** The job after an event. An event does not say how an attempt ended if the job continues: it counts as failed. */
+export function afterEvent(
+  job: JobTimesView,
+  { state, attempt }: Pick<JobEventView, 'state' | 'attempt'>,
+  at: string,
+): JobTimesView {
+  const isLive = state === 'assigned' || state === 'running';
+  const attempts = Array.from({ length: attempt }, (_, index): JobTimesView['attempts'][number] => {
+    const known = job.attempts[index] ?? { state: 'assigned', startedAt: null, endedAt: null };
+    if (known.endedAt !== null) return known;
+    const isLast = index === attempt - 1;
+    if (isLast && isLive) return { ...known, state, startedAt: known.startedAt ?? (state === 'running' ? at : null) };
+    return { ...known, state: isLast && isFinalState(state) && state !== 'expired' ? state : 'failed', endedAt: at };
+  });
+  return { ...job, state, attempts, finalAt: isFinalState(state) ? (job.finalAt ?? at) : null };
+}
+
+/** @param readyAt when its dependencies ended; Infinity while one has not */
+export function spansOf({ submittedAt, finalAt, attempts }: JobTimesView, readyAt = 0): readonly BarSpan[] {
+  const spans: BarSpan[] = [];
+  let from = Math.max(Date.parse(submittedAt), readyAt);
+  for (const { state, startedAt, endedAt } of attempts) {
+    if (startedAt === null) continue;
+    const [start, to] = [Date.parse(startedAt), endedAt === null ? null : Date.parse(endedAt)];
+    if (from < start) spans.push({ kind: 'waiting', from, to: start });
+    spans.push({ kind: 'running', from: start, to, state });
+    from = to ?? Infinity;
+  }
+  const to = finalAt === null ? null : Date.parse(finalAt);
+  const hasEndedRunning = to !== null && (attempts.at(-1)?.startedAt ?? null) !== null;
+  if (!hasEndedRunning && from < (to ?? Infinity)) spans.push({ kind: 'waiting', from, to });
+  return spans;
+}

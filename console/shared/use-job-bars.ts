@@ -1,0 +1,117 @@
+import { useEffect, useMemo } from 'preact/hooks';
+import type { EventView, JobEventView } from '../../src/api/views/event-view.ts';
+import type { JobTimesView } from '../../src/api/views/job-times-view.ts';
+import type { JobQuery } from '../../src/client/resources/jobs-client.ts';
+import { onChange } from '../api/changes.ts';
+import { client } from '../api/client.ts';
+import { type Query, useQuery } from '../api/use-query.ts';
+import type { Bar } from '../pictures/bar.ts';
+import { pathTo } from '../routing/location.ts';
+import { afterEvent, spansOf } from './job-times.ts';
+
+const PAGE_JOBS = 1000;
+export const MOST_JOBS = 50_000;
+/** With more events between two reads, as in a hidden page, all is read again instead. */
+const MOST_EVENTS = 20_000;
+
+/** The query of `GET /v1/jobs`. Labels are given as `label`, like there, or as `labels`. */
+export type BarFilter = Omit<JobQuery, 'limit' | 'cursor'> & { readonly label?: string | readonly string[] };
+
+type JobEvent = Extract<EventView, { kind: 'job' }>;
+
+/** The newest `MOST_JOBS` jobs that match, oldest first. They are read once, and then follow the events. */
+export function useJobBars(filter: BarFilter): Query<readonly Bar[]> {
+  const key = JSON.stringify(filter);
+  const jobs = useMemo(() => new FollowedJobs(filter), [key]);
+  useEffect(() => onChange((event) => event === null && jobs.forget()), [jobs]);
+  return useQuery([key], (signal) => jobs.read(signal), { on: (event) => event.kind === 'job' && jobs.note(event) });
+}
+
+class FollowedJobs {
+  readonly #filter: Omit<BarFilter, 'labels' | 'label'> & { readonly label: string[] };
+  readonly #bars = new WeakMap<JobTimesView, Bar>();
+  #jobs = new Map<string, JobTimesView>();
+  /** Null: all has to be read. */
+  #events: JobEvent[] | null = null;
+
+  constructor({ labels = {}, label = [], ...filter }: BarFilter) {
+    this.#filter = { ...filter, label: [label, Object.entries(labels).map((pair) => pair.join('='))].flat() };
+  }
+
+  forget(): void {
+    this.#events = null;
+  }
+
+  /** @returns whether it may concern these jobs */
+  note(event: JobEvent): boolean {
+    if (!this.#jobs.has(event.subject) && (event.job === null || !this.#mayMatch(event.job))) return false;
+    if ((this.#events?.push(event) ?? 0) > MOST_EVENTS) this.forget();
+    return true;
+  }
+
+  async read(signal: AbortSignal): Promise<readonly Bar[]> {
+    const events = this.#events;
+    this.#events = [];
+    try {
+      if (events === null) this.#jobs = await this.#list('', signal);
+      else await this.#apply(events, signal);
+    } catch (error) {
+      this.forget();
+      throw error;
+    }
+    return Array.from(this.#jobs.values(), (job) => this.#barOf(job));
+  }
+
+  #mayMatch(job: JobEventView): boolean {
+    const { label, ...filter } = this.#filter;
+    const labels = Object.entries(job.labels).map((pair) => pair.join('='));
+    const fields = ['group', 'parent', 'project', 'queue', 'state'] as const;
+    return (
+      fields.every((field) => (filter[field] ?? job[field]) === job[field]) &&
+      label.every((one) => labels.includes(one))
+    );
+  }
+
+  async #apply(events: readonly JobEvent[], signal: AbortSignal): Promise<void> {
+    // Events lack the dependencies of a new job.
+    const [oldestNew] = events.flatMap(({ subject }) => (this.#jobs.has(subject) ? [] : subject)).toSorted();
+    if (oldestNew !== undefined) for (const [id, job] of await this.#list(oldestNew, signal)) this.#jobs.set(id, job);
+    for (const { id, at, subject, job } of events) {
+      const known = this.#jobs.get(subject);
+      if (known === undefined || Number(id.split('.')[0]) <= known.index) continue;
+      if (job === null || !this.#mayMatch(job)) this.#jobs.delete(subject);
+      else this.#jobs.set(subject, afterEvent(known, job, at));
+    }
+    for (const id of this.#jobs.keys()) {
+      if (this.#jobs.size <= MOST_JOBS) break;
+      this.#jobs.delete(id);
+    }
+  }
+
+  /** The pages from the newest job to the one with this id. */
+  async #list(oldest: string, signal: AbortSignal): Promise<Map<string, JobTimesView>> {
+    const jobs: JobTimesView[] = [];
+    let cursor: string | undefined;
+    do {
+      const query = { ...this.#filter, limit: PAGE_JOBS, cursor };
+      const page = await client.call('GET /v1/job-times', { query, signal });
+      jobs.push(...page.items);
+      cursor = page.nextCursor ?? undefined;
+    } while (cursor !== undefined && cursor > oldest && jobs.length < MOST_JOBS);
+    return new Map(jobs.toReversed().map((job) => [job.id, job]));
+  }
+
+  #barOf(job: JobTimesView): Bar {
+    const known = this.#bars.get(job);
+    if (known !== undefined) return known;
+    const { id, title, state, dependsOn } = job;
+    const ends = dependsOn.map((need) => this.#jobs.get(need)?.finalAt);
+    const readyAt = Math.max(
+      0,
+      ...ends.map((end) => (end === null ? Infinity : end === undefined ? 0 : Date.parse(end))),
+    );
+    const bar = { id, label: title, href: pathTo(['jobs', id]), state, needs: dependsOn, spans: spansOf(job, readyAt) };
+    if (readyAt < Infinity) this.#bars.set(job, bar);
+    return bar;
+  }
+}

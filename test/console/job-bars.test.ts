@@ -1,0 +1,73 @@
+import { describe, expect, it } from 'vitest';
+import { needsOf } from '../../console/pages/pipelines/plan.ts';
+import { afterEvent, spansOf } from '../../console/shared/job-times.ts';
+import type { JobTimesView } from '../../src/api/views/job-times-view.ts';
+import type { PipelineJobView } from '../../src/api/views/pipeline-view.ts';
+import type { JobState } from '../../src/jobs/job.ts';
+
+const at = (ms: number) => new Date(ms).toISOString();
+const NEW: JobTimesView = {
+  id: 'a',
+  title: 'a',
+  state: 'queued',
+  dependsOn: [],
+  submittedAt: at(10),
+  finalAt: null,
+  attempts: [],
+  index: 1,
+};
+
+function after(...events: readonly (readonly [JobState, attempt: number, ms: number])[]): JobTimesView {
+  return events.reduce((job, [state, attempt, ms]) => afterEvent(job, { state, attempt }, at(ms)), NEW);
+}
+
+describe('the spans of a job', () => {
+  it('follow its events through two attempts', () => {
+    const job = after(
+      ['assigned', 1, 11],
+      ['running', 1, 12],
+      ['waiting', 1, 15],
+      ['running', 2, 20],
+      ['succeeded', 2, 30],
+    );
+    expect(spansOf(job)).toEqual([
+      { kind: 'waiting', from: 10, to: 12 },
+      { kind: 'running', from: 12, to: 15, state: 'failed' },
+      { kind: 'waiting', from: 15, to: 20 },
+      { kind: 'running', from: 20, to: 30, state: 'succeeded' },
+    ]);
+  });
+
+  it('begin when its dependencies have ended', () => {
+    expect(spansOf(NEW, Infinity)).toEqual([]);
+    expect(spansOf(NEW, 14)).toEqual([{ kind: 'waiting', from: 14, to: null }]);
+  });
+
+  it('end when it is cancelled in the queue', () => {
+    expect(spansOf(after(['cancelled', 0, 13]))).toEqual([{ kind: 'waiting', from: 10, to: 13 }]);
+  });
+});
+
+it('makes a job of a pipeline wait for the last jobs of earlier stages, unless it has needs', () => {
+  const job = (name: string, stage: string, needs: string[] | null = null, child: unknown = null) =>
+    ({ name, path: name.split(' > '), stage, needs, child }) as PipelineJobView;
+  const items = [
+    job('api', 'build'),
+    job('docs', 'build'),
+    job('unit', 'test', ['api']),
+    job('search', 'test', [], { stages: ['test'] }),
+    job('search > index', 'test'),
+    job('search > query', 'test', ['index']),
+    job('staging', 'deploy'),
+  ];
+  const stages = ['build', 'empty', 'test', 'deploy'].map((name) => ({ name, status: 'success' as const }));
+  expect(Object.fromEntries(needsOf({ stages, items }))).toEqual({
+    api: [],
+    docs: [],
+    unit: ['api'],
+    search: [],
+    'search > index': ['search'],
+    'search > query': ['search > index'],
+    staging: ['docs', 'unit', 'search'],
+  });
+});
