@@ -80,11 +80,10 @@ function ofTest(summary: Message): Omit<BuildResult, 'kind'> {
   return { ...outcome, durationMs, runs: summary.number(1), cachedRuns: summary.number(6) };
 }
 
+/** Without its exit code: Bazel reports 1 there whatever the program returned. */
 function ofAction(action: Message): Outcome {
-  const mnemonic = action.text(8) || 'the action';
-  if (action.number(1) === 1) return { state: 'succeeded', text: mnemonic };
-  const code = action.number(2);
-  return { state: 'failed', text: code === 0 ? `${mnemonic} failed` : `${mnemonic} exited with code ${code}` };
+  const state = action.number(1) === 1 ? 'succeeded' : 'failed';
+  return { state, text: `${action.text(8) || 'an'} action ${state}` };
 }
 
 /** The last value of each field of a protobuf message. A field that is absent has its default value. */

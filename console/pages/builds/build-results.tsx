@@ -87,7 +87,7 @@ function ResultTable({ results, label, none }: ResultTableProps): VNode {
             keyOf={(one) => String(items.indexOf(one))}
             empty={<Empty title={nextCursor === null ? none : 'None in this part of the build.'} />}
             columns={[
-              { title: 'Result', cell: ({ state = '' }) => <State state={state} /> },
+              { title: 'Result', cell: (one) => <ResultState result={one} /> },
               label === 'Failures' && { title: 'Kind', isOptional: true, cell: ({ kind }) => kind },
               {
                 title: 'Label',
@@ -111,6 +111,11 @@ function ResultTable({ results, label, none }: ResultTableProps): VNode {
       )}
     </Loaded>
   );
+}
+
+/** The target of a test that fails has still been built. */
+function ResultState({ result: { kind, state = '' } }: { readonly result: BuildResultView }): VNode {
+  return kind === 'target' && state === 'succeeded' ? <State state="built" tone="good" /> : <State state={state} />;
 }
 
 function detailsOf({ text, runs = 0, cachedRuns = 0 }: BuildResultView): string {

@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { sizeDelimitedPeek } from '@bufbuild/protobuf/wire';
 import type { Page } from '../../../../src/api/views/views.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -47,6 +48,8 @@ export async function resultsPage(
     for await (const [offset, event] of eventsIn(await concat(stream), from - start)) {
       const result = resultOf(event && harmless(event));
       if (result === null || !matches(result, query)) continue;
+      // Bazel reports a target that fails by itself twice: as the failure and as its cause.
+      if (result.state === 'failed' && isDeepStrictEqual(result, items.at(-1))) continue;
       const isFull = items.length === query.limit || characters >= LIMITS.listCharacters;
       if (isFull) return { items, nextCursor: String(start + offset) };
       items.push(result);

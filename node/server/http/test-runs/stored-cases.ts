@@ -57,7 +57,8 @@ export class StoredCases {
 
   async page(root: string, query: CaseQuery): Promise<Page<TestCaseView>> {
     const { verdict, search, select, output, limit, cursor } = query;
-    const { files } = await this.folder(root, [RESULTS_TREE.cases]);
+    const indexed = query.case === undefined ? null : await this.#chunksWith(root, query.case);
+    const files = indexed ?? (await this.folder(root, [RESULTS_TREE.cases])).files;
     const [from = '', skipped = '0'] = cursor?.split('.') ?? [];
     const firstVerdict = VERDICTS.findIndex((one) => from.startsWith(`${one}-`));
     const chunks = VERDICTS.flatMap((one, at) => {
@@ -80,17 +81,21 @@ export class StoredCases {
 
   /** The cases with this qualified name, without their output. None if the tree has no index. */
   async named(root: string, name: string): Promise<readonly TestCaseView[]> {
-    const index = (await this.folder(root, [])).files.find((file) => file.name === RESULTS_TREE.index);
-    if (index === undefined) return [];
-    const wanted = findInIndex(await this.#read(index, INDEX_BYTES_MAX), name, CHUNKS_PER_NAME);
     const found: TestCaseView[] = [];
-    for (const chunk of (await this.folder(root, [RESULTS_TREE.cases])).files) {
-      if (!wanted.has(chunk.name)) continue;
+    for (const chunk of (await this.#chunksWith(root, name)) ?? []) {
       for await (const [, one] of this.#casesIn(chunk, 0)) {
         if (qualifiedName(one) === name && found.length < CHUNKS_PER_NAME) found.push(withoutOutput(one));
       }
     }
     return found;
+  }
+
+  /** The chunks that may contain a case with this qualified name. Null: the tree has no index. */
+  async #chunksWith(root: string, name: string): Promise<readonly FileNode[] | null> {
+    const index = (await this.folder(root, [])).files.find((file) => file.name === RESULTS_TREE.index);
+    if (index === undefined) return null;
+    const wanted = findInIndex(await this.#read(index, INDEX_BYTES_MAX), name, CHUNKS_PER_NAME);
+    return (await this.folder(root, [RESULTS_TREE.cases])).files.filter((chunk) => wanted.has(chunk.name));
   }
 
   async *#casesIn(chunk: FileNode, first: number): AsyncGenerator<readonly [line: number, TestCaseView], void> {

@@ -43,7 +43,7 @@ describe('the results of a build', () => {
     ],
     [testEvent('//a', 0), { state: 'incomplete' }],
     [testEvent('//a', 99), { state: 'incomplete' }],
-    [failedActionEvent('//a', 'Javac'), { kind: 'action', state: 'failed', text: 'Javac exited with code 1' }],
+    [failedActionEvent('//a', 'Javac'), { kind: 'action', state: 'failed', text: 'Javac action failed' }],
     [abortedEvent(16, '//a', 6), { kind: 'target', state: 'failed', text: 'analysis failed' }],
     [abortedEvent(7, '//a', 99), { kind: 'test', state: 'incomplete' }],
   ] as const)('include %$: an event with its label', async ([event, result]) => {
@@ -61,6 +61,10 @@ describe('the results of a build', () => {
     const second = await read([packOf(...events)], { ...query, cursor: first.nextCursor! });
     expect(second).toMatchObject({ items: [{ label: '//c' }], nextCursor: null });
     expect((await read([packOf(...events)], { search: 'b' })).items).toHaveLength(1);
+  });
+
+  it('name a target once if Bazel reports it as a failure and as its cause', async () => {
+    expect((await read([packOf(abortedEvent(21, '//a', 6), abortedEvent(16, '//a', 6))])).items).toHaveLength(1);
   });
 
   it('are searched in parts of a limited size', async () => {
