@@ -2,6 +2,8 @@ import type { VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { quote } from '../../src/base/quote.ts';
 
+/** A longer command scrolls, so that it does not push the buttons of a dialog out of sight. */
+const LONG_LENGTH = 400;
 const PLAIN_WORD = /^[\w@%+=:,./-]+$/;
 
 /** `quorate` and these words, as a shell reads them. */
@@ -24,7 +26,9 @@ export function Command({ text }: { readonly text: string }): VNode {
   };
   return (
     <div class="command">
-      <code ref={code}>{text}</code>
+      <code ref={code} {...(text.length > LONG_LENGTH && { class: 'long', tabIndex: 0 })}>
+        {text}
+      </code>
       <button type="button" class="quiet" onClick={() => void copy()}>
         {copied === text ? 'Copied' : 'Copy'}
       </button>
