@@ -8,6 +8,9 @@ import { currentUser, defaultProject } from '../api/user.ts';
 import { navigate, pathTo } from '../routing/location.ts';
 import { Action, Field, type Values } from '../ui/action.tsx';
 
+const ROWS_MAX = 8;
+/** About as much as fits into one row of a text area. */
+const ROW = /.{1,70}/g;
 const BLANK = toForm({ command: [] });
 
 export function SubmitJob(): VNode | null {
@@ -51,6 +54,7 @@ function commandOf(values: Values): string {
 
 function Fields({ spec }: { readonly spec: JobSpec }): VNode {
   const form = toForm(spec);
+  const further = form.more === '' ? [] : Object.keys(JSON.parse(form.more) as object);
   const line = (name: keyof JobForm, placeholder: string): VNode => (
     <input name={name} defaultValue={form[name]} placeholder={placeholder} autocomplete="off" spellcheck={false} />
   );
@@ -59,7 +63,7 @@ function Fields({ spec }: { readonly spec: JobSpec }): VNode {
       name={name}
       defaultValue={form[name]}
       placeholder={placeholder}
-      rows={Math.min(10, form[name].split('\n').length + 1)}
+      rows={Math.min(ROWS_MAX, (form[name].match(ROW)?.length ?? 1) + 1)}
       spellcheck={false}
     />
   );
@@ -78,8 +82,8 @@ function Fields({ spec }: { readonly spec: JobSpec }): VNode {
         <Field title="Image">{line('image', 'e.g. debian:12')}</Field>
       </div>
       <Field title="Environment">{lines('env', 'NAME=VALUE, one per line')}</Field>
-      <details class="more-fields" open={form.more !== ''}>
-        <summary>Everything else</summary>
+      <details class="more-fields">
+        <summary>Everything else{further.length > 0 && `: ${further.join(', ')}`}</summary>
         <Field title="Further fields as JSON">{lines('more', '{"timeout": "10m", "outputs": ["dist"]}')}</Field>
       </details>
     </>

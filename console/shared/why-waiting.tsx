@@ -47,21 +47,22 @@ function Explanation({ id }: { readonly id: string }): VNode {
 }
 
 function Help({ remedy: { text, command, subject } }: { readonly remedy: Remedy }): VNode {
-  const target = subject?.kind === 'runner' && !can('runners:read') ? undefined : subject;
-  const page = target?.kind === 'job' || target?.kind === 'pool' ? target.name : null;
+  const isUseful = subject?.kind !== 'runner' || can('runners:read');
   return (
     <>
       <p>
-        <span class="strong">What would help:</span> {text}.{' '}
-        {target !== undefined && (
-          <a href={pathTo([AREAS[target.kind], page ?? ''].filter(Boolean))}>
-            Open the {page === null ? AREAS[target.kind] : target.kind}
-          </a>
-        )}
+        <span class="strong">What would help:</span> {text}. {subject !== undefined && <LinkTo {...subject} />}
       </p>
-      {target !== undefined && command !== undefined && <Command text={commandLine(command)} />}
+      {isUseful && command !== undefined && <Command text={commandLine(command)} />}
     </>
   );
+}
+
+/** Nothing if the user may not see that page. */
+function LinkTo({ kind, name }: NonNullable<Remedy['subject']>): VNode | null {
+  if (name === null) return can('runners:read') ? <a href={pathTo([AREAS[kind]])}>Open the {AREAS[kind]}</a> : null;
+  if ((kind === 'queue' && !can('jobs:read')) || (kind === 'project' && !can('jobs:read', name))) return null;
+  return <a href={pathTo([AREAS[kind], name])}>Open the {kind}</a>;
 }
 
 function capitalized(text: string): string {

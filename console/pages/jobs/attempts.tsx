@@ -7,8 +7,18 @@ import { State } from '../../ui/state.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { Ago } from '../../ui/time.tsx';
 
+type Usage = NonNullable<AttemptView['usage']>;
+
 export function Attempts({ job: { id, attempts } }: { readonly job: JobView }): VNode {
-  const columns: readonly Column<AttemptView>[] = [
+  // Not every machine can measure these.
+  const bytesColumn = (title: string, of: (usage: Usage) => number | null | undefined): Column<AttemptView> | false => {
+    const cell = ({ usage }: AttemptView): string => {
+      const bytes = usage && of(usage);
+      return typeof bytes === 'number' ? formatBytes(bytes) : '';
+    };
+    return attempts.some((attempt) => cell(attempt) !== '') && { title, kind: 'number', cell };
+  };
+  const columns: readonly (Column<AttemptView> | false)[] = [
     {
       title: 'Attempt',
       cell: ({ attempt }) => <a href={pathTo(['jobs', id], { attempt })}>Log of attempt {attempt}</a>,
@@ -23,9 +33,9 @@ export function Attempts({ job: { id, attempts } }: { readonly job: JobView }): 
       kind: 'number',
       cell: ({ usage }) => usage && formatSpan(usage.cpuUserMs + usage.cpuSystemMs),
     },
-    { title: 'Peak memory', kind: 'number', cell: ({ usage }) => size(usage?.memoryPeakBytes ?? usage?.maxRssBytes) },
-    { title: 'Read', kind: 'number', isOptional: true, cell: ({ usage }) => size(usage?.readBytes) },
-    { title: 'Written', kind: 'number', isOptional: true, cell: ({ usage }) => size(usage?.writtenBytes) },
+    bytesColumn('Peak memory', (usage) => usage.memoryPeakBytes ?? usage.maxRssBytes),
+    bytesColumn('Read', (usage) => usage.readBytes),
+    bytesColumn('Written', (usage) => usage.writtenBytes),
     {
       title: 'Artifacts',
       cell: ({ attempt, outputs }) =>
@@ -43,8 +53,4 @@ export function Attempts({ job: { id, attempts } }: { readonly job: JobView }): 
 
 function reasonOf({ reason, signal, exitCode }: AttemptView): string {
   return reason ?? signal ?? (exitCode === null ? '' : `exit code ${exitCode}`);
-}
-
-function size(bytes: number | null | undefined): string {
-  return typeof bytes === 'number' ? formatBytes(bytes) : '';
 }

@@ -1,6 +1,9 @@
 import type { VNode } from 'preact';
-import type { JobView } from '../../../src/api/views/job-view.ts';
+import type { AttemptView, JobView } from '../../../src/api/views/job-view.ts';
 import { withoutTies } from '../../../src/api/wording/job-form.ts';
+import { client } from '../../api/client.ts';
+import { can } from '../../api/rights.ts';
+import { useQuery } from '../../api/use-query.ts';
 import { pathTo } from '../../routing/location.ts';
 import { MachineOf, RunTime } from '../../shared/job-table.tsx';
 import { countOf, formatBytes, shortId } from '../../ui/format.ts';
@@ -23,11 +26,12 @@ export function JobFacts({ job }: { readonly job: JobView }): VNode {
         'Exit code': job.signal ?? job.exitCode,
         Submitted: (
           <>
-            <Ago time={job.submittedAt} /> by {job.submittedBy.startsWith('job:') ? 'a job' : job.submittedBy}
+            <Ago time={job.submittedAt} /> by{' '}
+            {job.submittedBy.startsWith('job:') ? 'a job' : job.submittedBy.replace(/^token:/, '')}
           </>
         ),
         Waited: <Span from={job.submittedAt} to={attempts[0]?.assignedAt ?? job.finalAt} />,
-        Machine: last && <MachineOf attempt={last} />,
+        Machine: last && <NamedMachine attempt={last} />,
         Project: <a href={pathTo(['jobs'], { project })}>{project}</a>,
         Queue: <a href={pathTo(['jobs'], { queue })}>{queue}</a>,
         Requests: requestsOf(job),
@@ -36,7 +40,7 @@ export function JobFacts({ job }: { readonly job: JobView }): VNode {
         Group: group !== null && inPipeline === undefined && link('groups', group),
         Parent: parent && link('jobs', parent),
         Build: invocation && <a href={pathTo(['builds', invocation], { project })}>{shortId(invocation)}</a>,
-        Schedule: schedule && <a href={pathTo(['schedules'])}>{schedule.name}</a>,
+        Schedule: schedule && <a href={pathTo(['schedules', schedule.name], { project })}>{schedule.name}</a>,
         'Depends on': dependsOn.length > 0 && (
           <span class="row">
             {dependsOn.slice(0, DEPENDENCIES_SHOWN).map((one) => link('jobs', one.job))}
@@ -52,10 +56,18 @@ export function JobFacts({ job }: { readonly job: JobView }): VNode {
             ))}
           </span>
         ),
-        ID: <code>{job.id}</code>,
       }}
     />
   );
+}
+
+function NamedMachine({ attempt }: { readonly attempt: AttemptView }): VNode {
+  const { runner: id } = attempt;
+  const { value } = useQuery([id], async (signal) =>
+    can('runners:read') ? (await client.call('GET /v1/runners', { query: { id }, signal })).items[0] : undefined,
+  );
+  const name = value?.worker?.name ?? value?.hosted?.name;
+  return name === undefined ? <MachineOf attempt={attempt} /> : <a href={pathTo(['machines', id])}>{name}</a>;
 }
 
 function requestsOf({ spec: { resources = {} } }: JobView): string {

@@ -1,14 +1,16 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { JobView } from '../../../src/api/views/job-view.ts';
+import { formatCommand } from '../../../src/api/wording/format.ts';
 import { onChange } from '../../api/changes.ts';
 import { client } from '../../api/client.ts';
 import { can } from '../../api/rights.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { LogView } from '../../logs/log-view.tsx';
 import { pathTo, useLocation } from '../../routing/location.ts';
-import { titleOf } from '../../shared/job-title.ts';
+import { scriptOf, titleOf } from '../../shared/job-title.ts';
 import { WhyWaiting } from '../../shared/why-waiting.tsx';
+import { Command, commandLine } from '../../ui/command.tsx';
 import { Empty, Page, Tabs } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -52,7 +54,7 @@ export function JobPage({ id }: { readonly id: string }): VNode {
 }
 
 function Details({ job }: { readonly job: JobView }): VNode {
-  const { id, state, reason, attempts, spec } = job;
+  const { id, state, reason, attempts } = job;
   const wanted = Number(useLocation().searchParams.get('attempt'));
   const attempt = attempts.find((one) => one.attempt === wanted)?.attempt;
   const earlier = attempt !== undefined && attempt !== attempts.at(-1)?.attempt && (
@@ -78,7 +80,7 @@ function Details({ job }: { readonly job: JobView }): VNode {
           },
           { id: 'artifacts', title: 'Artifacts', content: () => <Artifacts job={job} attempt={attempt} /> },
           { id: 'children', title: 'Children', content: () => <Lazy load={() => children(id)} /> },
-          { id: 'definition', title: 'Definition', content: () => <pre>{JSON.stringify(spec, null, 2)}</pre> },
+          { id: 'definition', title: 'Definition', content: () => <Definition job={job} /> },
           state === 'running' &&
             can('jobs:write', job.project) && {
               id: 'terminal',
@@ -87,6 +89,17 @@ function Details({ job }: { readonly job: JobView }): VNode {
             },
         ]}
       />
+    </>
+  );
+}
+
+function Definition({ job: { id, spec } }: { readonly job: JobView }): VNode {
+  const { command } = spec;
+  return (
+    <>
+      {command.length > 0 && <pre>{scriptOf(command) ?? formatCommand(command)}</pre>}
+      <pre>{JSON.stringify(spec, null, 2)}</pre>
+      <Command text={commandLine(['status', id, '--json'])} />
     </>
   );
 }

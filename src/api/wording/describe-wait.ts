@@ -1,11 +1,15 @@
 import type { WaitView } from '../views/views.ts';
 import { unreachable } from '../../base/errors.ts';
 
+const JOBS_NAMED = 10;
+
 /** Continues the word "waiting". */
 export function describeWait(wait: WaitView): string {
   switch (wait.why) {
-    case 'dependencies':
-      return `for ${wait.missing.join(', ')} to end`;
+    case 'dependencies': {
+      const more = wait.missing.length > JOBS_NAMED ? ` and ${wait.missing.length - JOBS_NAMED} more` : '';
+      return `for ${wait.missing.slice(0, JOBS_NAMED).join(', ')}${more} to end`;
+    }
     case 'notBefore':
       return `until ${wait.until}, its earliest start time`;
     case 'backoff':

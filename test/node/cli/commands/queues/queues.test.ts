@@ -125,6 +125,7 @@ describe('quorate explain', () => {
     cli.api.handler = (_request, response) => answerJson(response, explanation);
     const { stdout } = await cli.quorate(['explain', JOB_ID]);
     expect(stdout).toMatch(/queue nightly is paused/);
+    expect(stdout).toMatch(/next: resume queue nightly: quorate queues resume nightly\n$/);
     expect(stdout).toMatch(/project web has 1\.5 of at most 2 CPUs in use, and the job requests 1/);
     expect(stdout).toMatch(/project team-a has 5 of at most 5 jobs in use in all queues, and the job requests 1/);
     expect(stdout).toMatch(/the limit of queue nightly is below what the job requests: 1 of 2 CPUs/);
