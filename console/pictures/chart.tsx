@@ -6,7 +6,7 @@ import type { Tone } from '../ui/state.tsx';
 export interface Series {
   readonly name: string;
   readonly tone: Tone;
-  /** One for each step. Null is unknown, and leaves a gap. */
+  /** One for each step. Null is unknown, and leaves a shaded gap. */
   readonly values: readonly (number | null)[];
 }
 
@@ -24,12 +24,13 @@ const DASHES = [undefined, '5 4', '1 4', '10 4 1 4'];
 const CLOCK = new Intl.DateTimeFormat('en', { timeStyle: 'short', hourCycle: 'h23' });
 const SHORT = new Intl.NumberFormat('en', { notation: 'compact' });
 
-/** Values over time. The legend has those of the last step, or of the one that the pointer or the arrow keys select. */
+/** Values over time. The legend has those of the step that the pointer or the arrow keys select. */
 export function Chart({ title, start, stepMs, series }: ChartProps): VNode {
   const [selected, select] = useState<number | null>(null);
   const last = (series[0]?.values.length ?? 1) - 1;
   const step = Math.min(last, selected ?? last);
   const top = roundUp(Math.max(...series.map(highestOf)));
+  const gaps = series[0]?.values.map((value) => (value === null ? 1 : null)) ?? [];
   const timeOf = (at: number): string => CLOCK.format(Date.parse(start) + Math.round(at) * stepMs);
   const textOf = ({ values }: Series): string => (values[step] === null ? 'no data' : formatCount(values[step] ?? 0));
   const point = ({ clientX, currentTarget }: PointerEvent & { readonly currentTarget: Element }): void => {
@@ -46,7 +47,7 @@ export function Chart({ title, start, stepMs, series }: ChartProps): VNode {
             <svg viewBox="0 0 16 4" aria-hidden="true">
               <path d="M1 2h14" stroke-dasharray={DASHES[at % DASHES.length]} />
             </svg>
-            {one.name} <b>{textOf(one)}</b>
+            {one.name} {selected !== null && <b>{textOf(one)}</b>}
           </small>
         ))}
       </figcaption>
@@ -62,6 +63,7 @@ export function Chart({ title, start, stepMs, series }: ChartProps): VNode {
           role="img"
           aria-label={`Since ${timeOf(0)}: ${series.map((one) => `${one.name} at most ${formatCount(highestOf(one))}`).join(', ')}`}
         >
+          <path class="chart-gaps" d={runsOf(gaps, 1).map(areaOf).join('')} />
           <path class="chart-grid" d={`M0 0H${last}M0 ${HEIGHT / 2}H${last}M0 ${HEIGHT}H${last}`} />
           {series.map(({ name, tone, values }, at) => {
             const runs = runsOf(values, top);

@@ -17,7 +17,7 @@ export const CONDITION_TONES: Readonly<Record<Condition, Tone>> = {
 };
 
 export function machineName({ id, name }: Pick<RunnerSummary, 'id' | 'name'>): string {
-  return name ?? `member ${shortId(id)}`;
+  return name ?? shortId(id);
 }
 
 interface MachineTableProps {
@@ -41,6 +41,7 @@ export function MachineTable({ machines, isShort = false, empty }: MachineTableP
           cell: (one) => <a href={pathTo(['machines', one.id])}>{machineName(one)}</a>,
         },
         { title: 'State', cell: ({ condition }) => <State state={condition} tone={CONDITION_TONES[condition]} /> },
+        !isShort && { title: 'Id', isOptional: true, cell: ({ id }) => <code>{shortId(id)}</code> },
         !isShort && { title: 'Pool', isOptional: true, cell: ({ pool }) => pool },
         { title: 'Jobs', kind: 'number', cell: ({ jobs }) => formatCount(jobs) },
         {

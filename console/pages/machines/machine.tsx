@@ -27,7 +27,11 @@ export function MachinePage({ id }: { readonly id: string }): VNode {
   const condition = runner && conditionOf(runner);
   return (
     <Page
-      title={runner ? machineName({ id, name: runner.worker?.name ?? runner.hosted?.name ?? null }) : 'Machine'}
+      title={
+        runner
+          ? machineName({ id, name: runner.worker?.name ?? runner.hosted?.name ?? runner.labels['host'] ?? null })
+          : 'Machine'
+      }
       trail={[['Machines', pathTo(['machines'])]]}
       status={condition && <State state={condition} tone={CONDITION_TONES[condition]} />}
       actions={runner && runner.state !== 'lost' && can('runners:write') && <Drain {...runner} />}

@@ -67,7 +67,7 @@ function Figures({ load: { running, queued, cpu, oldestQueued, runners }, lastHo
       )}
       {cluster && (
         <Figure title="Members alive" value={alive} href={pathTo(['members'])}>
-          of {cluster.members.length}; {cluster.faultTolerance} may fail
+          of {cluster.members.length}; {cluster.faultTolerance || 'none'} may fail
         </Figure>
       )}
     </div>

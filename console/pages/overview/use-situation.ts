@@ -26,11 +26,7 @@ export interface Situation {
 /** Only the two small answers about load are read again when jobs change. */
 export function useSituation(): Query<Situation> {
   const jobs = useQuery([], readJobs, { on: ({ kind }) => kind !== 'group', everyMs: REFRESH_MS });
-  const cluster = useQuery(
-    [],
-    async (signal) => (can('cluster:read') ? await client.call('GET /v1/cluster', { signal }) : null),
-    { on: ({ kind }) => kind === 'member', everyMs: REFRESH_MS },
-  );
+  const cluster = useQuery([], readCluster, { on: ({ kind }) => kind === 'member', everyMs: REFRESH_MS });
   const pools = useQuery(
     [],
     (signal) => client.call('GET /v1/pools', { query: { limit: POOLS, consistency }, signal }),
@@ -58,6 +54,14 @@ async function readJobs(signal: AbortSignal): Promise<Pick<Situation, 'load' | '
   if (load.running + load.queued + lastHour.finished > 0) return { load, lastHour, hasJobs: true };
   const { items, nextCursor } = await client.call('GET /v1/jobs', { query: { limit: 1, consistency }, signal });
   return { load, lastHour, hasJobs: items.length > 0 || nextCursor !== null };
+}
+
+/** Only the current view has the warnings of other members, but it needs a quorum. */
+async function readCluster(signal: AbortSignal): Promise<ClusterView | null> {
+  if (!can('cluster:read')) return null;
+  const local = await client.call('GET /v1/cluster', { query: { consistency }, signal });
+  if (local.leader === null || local.warnings.some(({ code }) => code === 'quorumLost')) return local;
+  return await client.call('GET /v1/cluster', { signal });
 }
 
 function sumOf(values: readonly (number | null)[]): number {

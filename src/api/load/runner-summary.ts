@@ -11,7 +11,7 @@ export type Condition = (typeof CONDITIONS)[number];
 
 export const runnerSummary = z.object({
   id: z.string(),
-  name: z.string().nullable().describe('Null for the runner of a member.'),
+  name: z.string().nullable().describe('For the runner of a member, its label `host`.'),
   pool: z.string().nullable().describe('Its label `pool`.'),
   condition: z.enum(CONDITIONS).describe('The last of these that applies. Only the first two get jobs.'),
   jobs: count,
@@ -28,7 +28,7 @@ export function toRunnerSummary(state: ClusterState, runner: RunnerRecord): Runn
   const free = jobs === 0 || hosted?.resources === 'uncounted' ? total : freeOf(state, id);
   return {
     id,
-    name: worker?.name ?? hosted?.name ?? null,
+    name: worker?.name ?? hosted?.name ?? labels['host'] ?? null,
     pool: labels[POOL_LABEL] ?? null,
     condition: obstacleOf(runner) ?? (jobs === 0 ? 'idle' : 'busy'),
     jobs,
