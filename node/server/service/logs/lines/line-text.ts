@@ -16,17 +16,20 @@ export const SECTION_MARKER = /section_(start|end):(\d{1,12}):([\w.-]{1,200})(\[
 /** Where each finished line ends, after its line feed. The bytes must begin with a line. */
 export function lineEnds(bytes: Uint8Array): number[] {
   const ends: number[] = [];
-  let start = 0;
-  for (let at = 0; at < bytes.length; at += 1) {
-    if (bytes[at] === NEWLINE) {
-      ends.push((start = at + 1));
-    } else if (at - start === LINE_BYTES) {
-      start = at;
-      while (at - start < UTF8_CONTINUATIONS_MAX && ((bytes[start] ?? 0) & 0xc0) === 0x80) start -= 1;
-      ends.push(start);
+  for (let start = 0; ;) {
+    const newline = bytes.indexOf(NEWLINE, start);
+    while ((newline === -1 ? bytes.length : newline) - start > LINE_BYTES) {
+      ends.push((start = characterStart(bytes, start + LINE_BYTES)));
     }
+    if (newline === -1) return ends;
+    ends.push((start = newline + 1));
   }
-  return ends;
+}
+
+function characterStart(bytes: Uint8Array, at: number): number {
+  let start = at;
+  while (at - start < UTF8_CONTINUATIONS_MAX && ((bytes[start] ?? 0) & 0xc0) === 0x80) start -= 1;
+  return start;
 }
 
 export function withoutEscapes(text: string): string {
