@@ -22,7 +22,7 @@ export function Sidebar({ areas, current, onOpen }: SidebarProps): VNode {
       <div class="sidebar-top">
         <Brand />
         <button type="button" class="sidebar-jump" onClick={() => onOpen('jump')}>
-          Go to…<kbd aria-hidden="true">/</kbd>
+          Go to…<kbd aria-hidden="true">Ctrl K</kbd>
         </button>
         <button type="button" class="sidebar-menu" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
           Menu

@@ -34,8 +34,8 @@ export interface SessionDependencies {
   readonly anonymous: 'asConfigured' | 'refused';
 }
 
-/** Pages of members on other ports of this host can see that this node answers, but not what. */
-const PROBE_HEADERS = { 'cross-origin-resource-policy': 'same-site' } as const;
+/** Pages of other members can see that this node answers, but not what. Chromium's `same-site` excludes IP addresses. */
+const PROBE_HEADERS = { 'cross-origin-resource-policy': 'cross-origin' } as const;
 
 export function sessionRoutes(dependencies: SessionDependencies): readonly Route[] {
   const { core } = dependencies;
@@ -46,7 +46,8 @@ export function sessionRoutes(dependencies: SessionDependencies): readonly Route
     handle(getSession, async ({ raw }) => {
       const identity = await identityOf(dependencies, raw);
       const session = identity && (await sessionOf(core, identity));
-      return { kind: 'json', status: 200, body: { session }, headers: PROBE_HEADERS };
+      const headers = raw.headers.authorization === undefined ? PROBE_HEADERS : {};
+      return { kind: 'json', status: 200, body: { session }, headers };
     }),
     handle(createSession, ({ body: { key, token }, raw }) => logIn(core, raw, { key, token })),
     handle(startSingleSignOn, async ({ body: { key, provider }, raw }) => {
@@ -74,7 +75,7 @@ async function logIn(
 ): Promise<Answer<CallerView>> {
   expectOwnOrigin(raw.headers);
   const identity = await core.tokens.authenticate(token);
-  if (identity.principal.kind !== 'token') throw new Rejection('forbidden', 'the token of a job cannot log in');
+  if (identity.principal.kind === 'job') throw new Rejection('forbidden', 'the token of a job cannot log in');
   return { kind: 'json', status: 200, body: await callerOf(core, identity), headers: keepToken(raw, key, token) };
 }
 
