@@ -15,7 +15,7 @@ import { groupRoutes } from './routes/groups.ts';
 import { healthRoutes } from './routes/health.ts';
 import type { HttpMetrics } from './requests/http-metrics.ts';
 import { identityTokenRoutes } from './routes/identity-tokens.ts';
-import { invocationRoutes } from './routes/invocations.ts';
+import { invocationRoutes } from './builds/invocation-routes.ts';
 import { jobRoutes } from './routes/jobs.ts';
 import { loadRoutes } from './load/load-routes.ts';
 import { logRoutes } from './routes/logs.ts';
