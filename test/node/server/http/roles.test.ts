@@ -51,6 +51,7 @@ interface Request extends Given {
 const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
   'GET /v1/job-times': (project) => ({ query: `parent=${jobIn(project)}` }),
   'GET /v1/jobs': (project) => ({ query: `parent=${jobIn(project)}` }),
+  'GET /v1/jobs/:id/logs/search': () => ({ query: 'text=x' }),
   'GET /v1/events': (project) => ({ query: `parent=${jobIn(project)}` }),
   'POST /v1/jobs': (project) => ({ json: { command: ['true'], project } }),
   'POST /v1/jobs/batch': (project) => ({
