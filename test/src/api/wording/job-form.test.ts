@@ -9,7 +9,7 @@ describe('the form of a job', () => {
   it('keeps a spec that is not edited', () => {
     const word = fc.oneof(
       fc.constantFrom('sh', '-c', 'exit', 'A=1', 'make test'),
-      fc.string({ unit: fc.constantFrom(...'a1 \'"\\$=|\n\r\t') }),
+      fc.string({ unit: fc.constantFrom(...'a1 \'"\\$=|\n\r\t'.split('')) }),
     );
     const filled = word.filter((text) => text !== '');
     const specs = fc.record(
@@ -26,7 +26,11 @@ describe('the form of a job', () => {
       },
       { requiredKeys: ['command'] },
     );
-    fc.assert(fc.property(specs, (spec) => void expect(fromForm(toForm(spec))).toEqual(spec)));
+    fc.assert(
+      fc.property(specs, (spec) => {
+        expect(fromForm(toForm(spec))).toEqual(spec);
+      }),
+    );
   });
 
   it.each([
