@@ -4,7 +4,7 @@ import { client } from '../../api/client.ts';
 import { can } from '../../api/rights.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { Command } from '../../ui/command.tsx';
-import { countOf } from '../../ui/format.ts';
+import { countOf, formatCount, shortId } from '../../ui/format.ts';
 import { Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -58,7 +58,7 @@ function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
           Voters: `${members.filter(({ role }) => role === 'voter').length} of ${settings.voters} desired`,
           Level: cluster.level,
           Term: cluster.term,
-          'Committed entries': cluster.commitIndex.toLocaleString('en'),
+          'Committed entries': formatCount(cluster.commitIndex),
           Cluster: <code>{cluster.clusterId}</code>,
         }}
       />
@@ -67,7 +67,7 @@ function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
         rows={items}
         keyOf={({ id }) => id}
         columns={[
-          { title: 'Member', cell: ({ id }) => <code title={id}>{id}</code> },
+          { title: 'Member', cell: ({ id }) => <code title={id}>{shortId(id)}</code> },
           { title: 'Health', cell: ({ health }) => <State state={health} /> },
           { title: 'Role', kind: 'main', cell: (member) => roleOf(member, cluster) },
           {
@@ -95,11 +95,12 @@ function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
       />
       <Pager next={nextCursor} />
       {notes.length > warnings.length && (
-        <Section title="Advice">
+        <Section title="Configuration warnings">
           <div class="panel stack wrapped">
             {[...Map.groupBy(notes.slice(warnings.length), ({ detail }) => detail)].map(([detail, same]) => (
               <p>
-                {detail} <small>{same.flatMap(({ member }) => (member === null ? [] : member)).join(', ')}</small>
+                {detail}{' '}
+                <small>{same.flatMap(({ member }) => (member === null ? [] : shortId(member))).join(', ')}</small>
               </p>
             ))}
           </div>
@@ -123,7 +124,7 @@ function Upgrade({ cluster: { upgrade = null } }: { readonly cluster: ClusterVie
   if (tooOld.length > 0)
     return (
       <p class="notice warn">
-        Level {level} needs a newer version on {tooOld.join(', ')}.
+        Level {level} needs a newer version on {tooOld.map(shortId).join(', ')}.
       </p>
     );
   return (

@@ -38,7 +38,6 @@ export function QueuesPage(): VNode {
                 can('cluster:write') && {
                   title: 'Actions',
                   kind: 'actions',
-                  isOptional: true,
                   cell: (queue) => <QueueActions queue={queue} />,
                 },
               ]}

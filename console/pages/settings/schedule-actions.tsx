@@ -88,11 +88,13 @@ export function ScheduleActions({ schedule }: { readonly schedule: ScheduleView 
   };
   return (
     <>
-      <Action label="Run now" command={commandLine(wordsOf('trigger'))} run={trigger}>
-        <p>
-          The schedule {name} fires once. If its previous job has not ended: {OVERLAP_TEXTS[schedule.overlap]}.
-        </p>
-      </Action>
+      {!paused && (
+        <Action label="Run now" command={commandLine(wordsOf('trigger'))} run={trigger}>
+          <p>
+            The schedule {name} fires once. If its previous job has not ended: {OVERLAP_TEXTS[schedule.overlap]}.
+          </p>
+        </Action>
+      )}
       <Action
         label={verb}
         title={`${verb} schedule`}

@@ -47,7 +47,6 @@ export function SchedulesPage(): VNode {
                 {
                   title: 'Actions',
                   kind: 'actions',
-                  isOptional: true,
                   cell: (one) => can('jobs:write', one.project) && <ScheduleActions schedule={one} />,
                 },
               ]}
