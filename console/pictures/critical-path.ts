@@ -40,14 +40,23 @@ export function timesOf({ spans }: Bar, until: number): Times {
   return times;
 }
 
+interface PathTimes extends Times {
+  /** From the end of each bar to the beginning of the next. */
+  readonly between: number;
+  readonly longest: Bar | undefined;
+}
+
 /** Where the time of a path went. A bar counts until the next one begins, so that no time counts twice. */
-export function sumUp(path: readonly Bar[], now: number): Times & { readonly longest: Bar | undefined } {
-  const sum = { waiting: 0, running: 0, longest: path[0] };
+export function sumUp(path: readonly Bar[], now: number): PathTimes {
+  const sum = { waiting: 0, running: 0, between: 0, longest: path[0] };
   let most = 0;
   for (const [at, bar] of path.entries()) {
-    const { waiting, running } = timesOf(bar, path[at + 1]?.spans[0]?.from ?? bar.spans.at(-1)?.to ?? now);
+    const end = bar.spans.at(-1)?.to ?? now;
+    const next = path[at + 1]?.spans[0]?.from ?? end;
+    const { waiting, running } = timesOf(bar, next);
     sum.waiting += waiting;
     sum.running += running;
+    sum.between += Math.max(0, next - end);
     if (running > most) [most, sum.longest] = [running, bar];
   }
   return sum;

@@ -1,8 +1,8 @@
 import type { GraphNode } from './collapse.ts';
 
 /** In pixels. */
-export const NODE = { width: 200, height: 34 } as const;
-const LAYER_GAP = 64;
+export const NODE = { width: 232, height: 34 } as const;
+const LAYER_GAP = 52;
 const GAP = 10;
 
 /** A node, or the lane in which its edges pass a layer. `y` is its middle. */

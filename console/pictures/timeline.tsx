@@ -15,6 +15,8 @@ const VISIBLE_ROWS = 20;
 const SPARE_ROWS = 10;
 /** The label of a later tick would not fit. */
 const LAST_TICK = 0.9;
+/** A smaller share of the critical path between its steps is not mentioned. */
+const NOTABLE_GAPS = 0.05;
 
 interface Axis {
   readonly from: number;
@@ -88,16 +90,18 @@ function Summary({
   readonly count: number;
   readonly now: number;
 }): VNode {
-  const { waiting, running, longest } = sumUp(path, now);
+  const { waiting, running, between, longest } = sumUp(path, now);
   const name = longest !== undefined && <Label bar={longest} />;
   const times = `ran for ${formatSpan(running)} and waited for ${formatSpan(waiting)}`;
+  const gaps = between > NOTABLE_GAPS * (waiting + running) && `, with ${formatSpan(between)} between steps`;
   return path.length === 1 ? (
     <p>
       The critical path is {name} alone, which {times}.
     </p>
   ) : (
     <p>
-      The critical path, {formatCount(path.length)} of {formatCount(count)} steps, {times}. Its longest step is {name}.
+      The critical path, {formatCount(path.length)} of {formatCount(count)} steps, {times}
+      {gaps}. Its longest step is {name}.
     </p>
   );
 }

@@ -21,18 +21,20 @@ export function afterEvent(
 }
 
 /** @param readyAt when its dependencies ended; Infinity while one has not */
-export function spansOf({ submittedAt, finalAt, attempts }: JobTimesView, readyAt = 0): readonly BarSpan[] {
+export function spansOf(job: JobTimesView, readyAt = 0): readonly BarSpan[] {
+  const { submittedAt, finalAt, attempts } = job;
   const spans: BarSpan[] = [];
   let from = Math.max(Date.parse(submittedAt), readyAt);
-  for (const { state, startedAt, endedAt } of attempts) {
+  for (const [at, { state, startedAt, endedAt }] of attempts.entries()) {
     if (startedAt === null) continue;
-    const [start, to] = [Date.parse(startedAt), endedAt === null ? null : Date.parse(endedAt)];
+    // The attempt that ends the job includes the time in which its files are stored.
+    const end = at === attempts.length - 1 && state === job.state ? finalAt : endedAt;
+    const [start, to] = [Date.parse(startedAt), end === null ? null : Date.parse(end)];
     if (from < start) spans.push({ kind: 'waiting', from, to: start });
     spans.push({ kind: 'running', from: start, to, state });
     from = to ?? Infinity;
   }
   const to = finalAt === null ? null : Date.parse(finalAt);
-  const hasEndedRunning = to !== null && (attempts.at(-1)?.startedAt ?? null) !== null;
-  if (!hasEndedRunning && from < (to ?? Infinity)) spans.push({ kind: 'waiting', from, to });
+  if (from < (to ?? Infinity)) spans.push({ kind: 'waiting', from, to });
   return spans;
 }

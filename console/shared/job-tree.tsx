@@ -14,6 +14,7 @@ import { formatCount, inWords, shortId } from '../ui/format.ts';
 import { Loaded } from '../ui/problem.tsx';
 import { State } from '../ui/state.tsx';
 import { Span } from '../ui/time.tsx';
+import { outcomeOf } from './state-counts.tsx';
 
 /** No event says what a job has started, so open levels are read again until their node has ended. */
 const REFRESH_MS = 3000;
@@ -66,7 +67,7 @@ function Branch({ node, isRoot = false }: { readonly node: TreeNode; readonly is
             onClick={() => setOpen(!isOpen)}
           />
         )}
-        <State state={state} isCompact />
+        <State state={state === 'finished' && kind === 'group' ? outcomeOf(counts) : state} isCompact />
         {id === null || area === undefined ? (
           <span class="tree-name">{name}</span>
         ) : (

@@ -16,3 +16,13 @@ export function StateCounts({ counts }: { readonly counts: Readonly<Record<strin
     </span>
   );
 }
+
+/** How jobs that have all ended did as a whole. */
+export function outcomeOf(counts: Readonly<Record<string, number>>): string {
+  const states = Object.keys(counts).filter((state) => counts[state] !== 0);
+  return states.some((state) => toneOf(state) === 'bad')
+    ? 'failed'
+    : states.includes('cancelled')
+      ? 'cancelled'
+      : 'succeeded';
+}

@@ -23,9 +23,9 @@ describe('the critical path', () => {
   const builds = [bar('api', [], [0, 1, 9]), bar('web', [], [0, 2, 4])];
 
   it('follows the needs that ended last, and sums up their times', () => {
-    const path = criticalPath([bar('e2e', ['web', 'api', 'gone'], [9, 12, 14]), ...builds, bar('deploy', ['e2e'])]);
+    const path = criticalPath([bar('e2e', ['web', 'api', 'gone'], [10, 13, 15]), ...builds, bar('deploy', ['e2e'])]);
     expect(idsOf(path)).toEqual(['api', 'e2e']);
-    expect(sumUp(path, 100)).toMatchObject({ waiting: 4, running: 10, longest: { id: 'api' } });
+    expect(sumUp(path, 100)).toMatchObject({ waiting: 4, running: 10, between: 1, longest: { id: 'api' } });
   });
 
   it('ends at what still runs', () => {

@@ -57,6 +57,7 @@ export function JobAction({
   if (status === 'failed' || status === 'canceled') {
     return (
       <Action
+        key="retry"
         label="Retry"
         title="Retry job"
         kind="quiet"
@@ -76,7 +77,7 @@ export function JobAction({
     await client.pipelines.play(id, { job: name, variables: Object.fromEntries(linesOf(values).map(variableOf)) });
   };
   return (
-    <Action label="Play" title="Play job" kind="quiet" command={command} run={play}>
+    <Action key="play" label="Play" title="Play job" kind="quiet" command={command} run={play}>
       <p>
         <span class="strong">{name}</span> starts, and the pipeline continues with your rights.
       </p>

@@ -78,7 +78,7 @@ function Card({ pipeline, job }: { readonly pipeline: PipelineView; readonly job
       {job.job === null ? <span {...name} /> : <a {...name} href={pathTo(['jobs', job.job])} />}
       {note !== false && <span class="tag">{note}</span>}
       <JobAction pipeline={pipeline} job={job} />
-      {status !== 'manual' && <small>{hasTime ? <Span from={startedAt} to={finishedAt} /> : stateOf(job)}</small>}
+      <small>{hasTime ? <Span from={startedAt} to={finishedAt} /> : stateOf(job)}</small>
     </div>
   );
 }
