@@ -59,6 +59,7 @@ function Figures({ load: { running, queued, cpu, oldestQueued, runners }, lastHo
       </Figure>
       <Figure title="Failed in the last hour" value={lastHour.failed} href={pathTo(['jobs'], { state: 'failed' })}>
         of {countOf(lastHour.finished, 'finished job')}
+        {lastHour.unknownMinutes > 0 && `; ${lastHour.unknownMinutes} min not recorded`}
       </Figure>
       {runners && (
         <Figure title="Machines that take jobs" value={working ?? 0} href={pathTo(['machines'])}>

@@ -15,7 +15,7 @@ const consistency = 'stale';
 
 export interface Situation {
   readonly load: LoadView;
-  readonly lastHour: { readonly finished: number; readonly failed: number };
+  readonly lastHour: { readonly finished: number; readonly failed: number; readonly unknownMinutes: number };
   /** Null: the token may not read it, or it has not arrived yet. */
   readonly cluster: ClusterView | null;
   readonly pools: readonly PoolView[];
@@ -50,7 +50,8 @@ async function readJobs(signal: AbortSignal): Promise<Pick<Situation, 'load' | '
     client.call('GET /v1/load', { query: { consistency }, signal }),
     client.call('GET /v1/load/history', { signal }),
   ]);
-  const lastHour = { finished: sumOf(history.finished), failed: sumOf(history.failed) };
+  const unknownMinutes = history.finished.filter((count) => count === null).length;
+  const lastHour = { finished: sumOf(history.finished), failed: sumOf(history.failed), unknownMinutes };
   if (load.running + load.queued + lastHour.finished > 0) return { load, lastHour, hasJobs: true };
   const { items, nextCursor } = await client.call('GET /v1/jobs', { query: { limit: 1, consistency }, signal });
   return { load, lastHour, hasJobs: items.length > 0 || nextCursor !== null };

@@ -71,8 +71,10 @@ function figuresFor({ rights, project }: SeriesRequest): (minute: LoadMinute) =>
   const named = new Set(project === undefined ? readable.flatMap(({ projects }) => projects) : [project]);
   const wanted = new Map<string, boolean>();
   const isWanted = (name: string): boolean => {
-    if (!wanted.has(name)) wanted.set(name, (project ?? name) === name && allowsIn(rights, 'jobs:read', name));
-    return wanted.get(name) === true;
+    if (project !== undefined && name !== project) return false;
+    let isAllowed = wanted.get(name);
+    if (isAllowed === undefined) wanted.set(name, (isAllowed = allowsIn(rights, 'jobs:read', name)));
+    return isAllowed;
   };
   return ({ projects, isCut }) => {
     const own = projects.filter(([name]) => isWanted(name));

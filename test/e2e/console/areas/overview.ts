@@ -14,10 +14,7 @@ export const area: Area<void> = {
     ]);
     await team.jobs.wait(failing.id);
   },
-  pages: () => [
-    { name: 'overview', path: '', text: 'Jobs ended per minute' },
-    { name: 'overview-day', path: '?period=day', text: 'Jobs ended per 10 minutes' },
-  ],
+  pages: () => [{ name: 'overview', path: '', text: 'Jobs ended per minute' }],
   tests: {
     async 'counts only the jobs that the token may see, and reads a chart with the keyboard'({ page, open, role }) {
       await open('');
@@ -27,6 +24,8 @@ export const area: Area<void> = {
       expect(await time.getAttribute('aria-valuetext')).toMatch(/running [\d.]+, queued [\d.]+$/);
       await time.press('Home');
       await page.getByText('running no data').waitFor();
+      await page.getByRole('link', { name: 'Show the last day' }).click();
+      await page.getByText('Jobs ended per 10 minutes').waitFor();
     },
   },
 };
