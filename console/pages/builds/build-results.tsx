@@ -114,7 +114,7 @@ function ResultTable({ results, label, none }: ResultTableProps): VNode {
 }
 
 /** The target of a test that fails has still been built. */
-function ResultState({ result: { kind, state = '' } }: { readonly result: BuildResultView }): VNode {
+function ResultState({ result: { kind, state = 'incomplete' } }: { readonly result: BuildResultView }): VNode {
   return kind === 'target' && state === 'succeeded' ? <State state="built" tone="good" /> : <State state={state} />;
 }
 

@@ -10,7 +10,7 @@ import { State } from '../../ui/state.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
 import { CaseAttempts, CaseLink } from './case-attempts.tsx';
 import { useCases, useSlowestCases } from './use-cases.ts';
-import { PROBLEMS, type RunProps, VERDICTS } from './verdicts.tsx';
+import { PROBLEMS, type RunProps, toneIn, VERDICTS } from './verdicts.tsx';
 
 const PAGE_SIZE = 50;
 /** These are shown with their output. */
@@ -89,7 +89,7 @@ function CaseTable({
       keyOf={(one) => String(cases.indexOf(one))}
       empty={<Empty title={none} />}
       columns={[
-        { title: 'Verdict', cell: ({ verdict }) => <State state={verdict} /> },
+        { title: 'Verdict', cell: ({ verdict }) => <State state={verdict} tone={toneIn(run, verdict)} /> },
         { title: 'Case', kind: 'main', cell: (one) => <CaseLink run={run} one={one} /> },
         cases.some(({ pool }) => pool !== '') && { title: 'Pool', isOptional: true, cell: ({ pool }) => pool },
         { title: 'Machine', isOptional: true, cell: ({ attempts }) => attempts.at(-1)?.machine },

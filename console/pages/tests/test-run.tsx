@@ -71,7 +71,7 @@ function Run({ run }: RunProps): VNode {
       {(isCutShort(run) || problem !== null) && (
         <div class={`notice ${toneOf(state) === 'bad' ? 'bad' : 'warn'}`}>
           {isCutShort(run) && <p class="strong">{WITHOUT_VERDICT[state]}</p>}
-          {problem !== null && <p>{problem}</p>}
+          {problem !== null && <p>Reason: {problem}</p>}
         </div>
       )}
       <VerdictCounts run={run} />

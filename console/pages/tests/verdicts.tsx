@@ -19,6 +19,10 @@ export function isCutShort({ state }: TestRunView): boolean {
   return state !== 'running' && state !== 'passed' && state !== 'failed';
 }
 
+export function toneIn(run: TestRunView, verdict: Verdict): Tone {
+  return verdict === 'passed' && isCutShort(run) ? 'off' : toneOf(verdict);
+}
+
 interface Share {
   /** Null: the tests that have none. */
   readonly verdict: Verdict | null;
@@ -30,9 +34,8 @@ interface Share {
 function sharesOf(run: TestRunView): readonly Share[] {
   const share = (verdict: Verdict | null, count: number, words: string, tone: Tone): Share[] =>
     count === 0 ? [] : [{ verdict, count, text: `${formatCount(count)} ${words}`, tone }];
-  const toneFor = (verdict: Verdict): Tone => (verdict === 'passed' && isCutShort(run) ? 'off' : toneOf(verdict));
   return [
-    ...VERDICTS.flatMap((verdict) => share(verdict, run.counts[verdict], inWords(verdict), toneFor(verdict))),
+    ...VERDICTS.flatMap((verdict) => share(verdict, run.counts[verdict], inWords(verdict), toneIn(run, verdict))),
     ...share(null, run.openTests ?? 0, run.state === 'running' ? 'to go' : 'without a result', 'waiting'),
   ];
 }

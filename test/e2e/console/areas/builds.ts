@@ -82,7 +82,7 @@ export const area: Area<{ readonly failed: string }> = {
   pages: ({ failed }) => [
     { name: 'builds', path: 'builds', text: 'bazel build //cart/...' },
     { name: 'build', path: `builds/${failed}`, text: 'CppCompile action failed' },
-    { name: 'build-tests', path: `builds/${failed}?tab=tests`, text: '//cart:unit_test' },
+    { name: 'build-timeline', path: `builds/${failed}?tab=timeline`, text: /critical path/i },
     { name: 'build-awaited', path: 'builds/not-begun', text: 'Waiting for the first event' },
   ],
   tests: {
@@ -91,6 +91,8 @@ export const area: Area<{ readonly failed: string }> = {
       await page.getByRole('link', { name: 'Next page' }).click();
       await page.getByText('//stock:part_59').waitFor();
       expect(await page.locator('tbody tr').count()).toBe(12);
+      await page.locator('main').getByRole('link', { name: 'Tests' }).click();
+      await page.getByText('//cart:unit_test').waitFor();
       await page.getByRole('link', { name: 'Actions' }).click();
       await page.getByRole('link', { name: 'CppCompile //cart:part_0' }).waitFor();
       await page.getByRole('link', { name: 'Output' }).click();

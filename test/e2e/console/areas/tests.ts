@@ -118,6 +118,11 @@ export const area: Area<Runs> = {
       await page.getByText(`no refund for ${HOSTILE}`).first().waitFor();
       await page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name: 'Workers' }).click();
       await page.locator('td a[href^="/ui/jobs/"]').first().waitFor();
+      await page.getByRole('link', { name: 'Timeline' }).click();
+      await page
+        .getByText(/critical path/i)
+        .first()
+        .waitFor();
       await page.getByRole('link', { name: 'Reports' }).click();
       const [download] = await Promise.all([
         page.waitForEvent('download'),
@@ -126,7 +131,7 @@ export const area: Area<Runs> = {
       expect(await readFile(await download.path(), 'utf8')).toMatch(/^<!doctype html/i);
     },
     async 'shows progress, cancels a run, and then shows it without a verdict'({ site, page, open, act }) {
-      const { id, counts } = await record(site, 'new-cart', [], { openTests: 9 });
+      const { id, counts } = await record(site, 'new-cart', [passed(1)], { openTests: 9 });
       await open(`tests/${id}`);
       await page.getByText('9 to go').waitFor();
       await site.team.testRuns.update(id, 2, { counts: { ...counts, passed: 4 }, openTests: 5 });
