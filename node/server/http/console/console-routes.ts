@@ -46,7 +46,7 @@ export function consoleRoutes(files: Pick<ConsoleFiles, 'read'>): readonly Route
     const name = path.startsWith(ASSETS) ? path : INDEX;
     const compressed = await files.read(name);
     if (compressed === undefined) throw new Rejection('notFound', 'the console has no such file: load the page again');
-    const own = name === INDEX ? pageHeaders() : ASSET_HEADERS;
+    const own = name === INDEX ? pageHeaders(headers.host ?? '') : ASSET_HEADERS;
     return await fileAnswer(compressed, { ...own, 'content-type': MEDIA_TYPES[extname(name)] ?? '' }, headers);
   };
   return [
@@ -55,14 +55,17 @@ export function consoleRoutes(files: Pick<ConsoleFiles, 'read'>): readonly Route
   ];
 }
 
-function pageHeaders(): Headers {
+function pageHeaders(host: string): Headers {
+  // A page looks for other members on its host when its node fails. A policy cannot name an IPv6 address.
+  const [, name] = /^([a-z\d.-]+)(?::\d+)?$/i.exec(host) ?? [];
+  const members = name === undefined ? '*' : `${name}:*`;
   const policy = [
     "default-src 'none'",
     "script-src 'self'",
     "style-src 'self'",
     "img-src 'self' blob:",
     'media-src blob:',
-    "connect-src 'self' http: https:",
+    `connect-src 'self' ${members}`,
     "form-action 'self'",
     "base-uri 'none'",
     "frame-ancestors 'none'",

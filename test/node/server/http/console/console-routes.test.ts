@@ -17,6 +17,7 @@ describe('the console', () => {
       'content-security-policy': expect.stringMatching(/^default-src 'none'; script-src 'self';.*ancestors 'none'$/),
     });
     expect(page.headers['content-security-policy']).not.toContain('unsafe');
+    expect(page.headers['content-security-policy']).toContain("; connect-src 'self' 127.0.0.1:*;");
     expect(page.text).not.toMatch(/<style|<script[^>]*>[^<]/);
 
     const types = new Set<string | undefined>();
