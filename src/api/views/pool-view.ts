@@ -12,7 +12,7 @@ import { toTime } from './job-view.ts';
 
 const HOUR_MS = 60 * 60 * 1000;
 
-const poolStatus = z.object({
+export const poolStatus = z.object({
   name: z.string(),
   state: z.enum(['active', 'paused', 'deleting']),
   revision: count.describe('Grows with each change of the settings.'),
