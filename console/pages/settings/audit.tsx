@@ -63,7 +63,7 @@ export function AuditPage(): VNode {
               keyOf={({ hash }) => hash}
               columns={[
                 { title: 'Time', cell: ({ at }) => <Ago time={at} /> },
-                { title: 'Outcome', cell: outcomeOf },
+                { title: 'Action', cell: actionOf },
                 {
                   title: 'Who',
                   cell: ({ principal, token }) => (
@@ -72,10 +72,11 @@ export function AuditPage(): VNode {
                     </a>
                   ),
                 },
-                { title: 'Action', cell: ({ action }) => action },
+
                 { title: 'Object', kind: 'main', cell: objectOf },
                 { title: 'Project', cell: ({ project }) => project },
                 { title: 'Address', isOptional: true, cell: ({ address }) => address },
+                { title: 'Outcome', cell: outcomeOf },
               ]}
               empty={
                 <Empty
@@ -111,6 +112,14 @@ function timeOf(text: string | undefined): string | undefined {
   const at = /^\d{4}-/.test(text) ? Date.parse(text) : Date.now() - parseDuration(text);
   if (Number.isNaN(at)) throw new Error(`"${text}" is not a time such as 2030-01-31T08:00:00Z.`);
   return new Date(at).toISOString();
+}
+
+function actionOf({ action, refused }: AuditEntryView): VNode {
+  return (
+    <>
+      {refused !== null && <State state="refused" isCompact />} {action}
+    </>
+  );
 }
 
 function outcomeOf({ refused }: AuditEntryView): VNode {

@@ -31,7 +31,7 @@ const FOR_CLIENTS: readonly Setting[] = [
     flag: 'project',
     title: 'Projects',
     kind: 'list',
-    placeholder: 'the whole cluster',
+
     hint: 'For example shop, team/*.',
   },
   { flag: 'scope', title: 'Further scopes', kind: 'list', hint: 'For example secrets:write.' },

@@ -35,11 +35,12 @@ async function readCluster(signal: AbortSignal): Promise<ClusterView> {
 function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
   const { members, leader, settings, faultTolerance, warnings, nodeWarnings = [], advice = [] } = cluster;
   const { items, nextCursor } = pageOf(members, ({ id }) => id, usePageQuery().cursor);
+  const shorten = (text: string): string => members.reduce((rest, { id }) => rest.replaceAll(id, shortId(id)), text);
   const notes = [...warnings, ...nodeWarnings, ...advice];
   return (
     <>
       {warnings.map(({ code, detail }) => (
-        <p class={GRAVE.has(code) ? 'notice bad' : 'notice warn'}>{detail}</p>
+        <p class={GRAVE.has(code) ? 'notice bad' : 'notice warn'}>{shorten(detail)}</p>
       ))}
       <Upgrade cluster={cluster} />
       <Facts
@@ -77,6 +78,7 @@ function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
           },
           {
             title: 'Lag',
+            isOptional: true,
             kind: 'number',
             cell: ({ lag }) => (lag === null ? 'unknown' : countOf(lag, 'entry', 'entries')),
           },
@@ -99,7 +101,7 @@ function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
           <div class="panel stack wrapped">
             {[...Map.groupBy(notes.slice(warnings.length), ({ detail }) => detail)].map(([detail, same]) => (
               <p>
-                {detail}{' '}
+                {shorten(detail)}{' '}
                 <small>{same.flatMap(({ member }) => (member === null ? [] : shortId(member))).join(', ')}</small>
               </p>
             ))}

@@ -47,7 +47,16 @@ export const area: Area<void> = {
     { name: 'audit', path: 'audit', text: 'allowed', isForAdmins: true },
   ],
   tests: {
-    async 'creates, edits, pauses, runs and deletes a schedule'({ site: { admin }, role, page, open, act }) {
+    async 'creates, edits, pauses, runs and deletes a schedule'({
+      site: { admin },
+      role,
+      page,
+      open,
+      act,
+      allowErrors,
+    }) {
+      // The page may read the schedule just after its deletion.
+      allowErrors(/404.*schedules/);
       const name = `backup-${role}`;
       const read = () => admin.schedules.get(name, { project });
       await open('schedules');
@@ -161,7 +170,9 @@ export const area: Area<void> = {
       await act('Join token', { staysOpen: true });
       await page.getByText('quorate up --join').waitFor();
     },
-    async 'changes the cluster and invites a member'({ site: { admin }, page, open, act }) {
+    async 'changes the cluster and invites a member'({ site: { admin }, page, open, act, allowErrors }) {
+      // For a moment there is no leader.
+      allowErrors(/503/);
       await open('members');
       await act('Settings', { fields: { 'Raise the level after': '2d' }, command: 'cluster set --upgrade-after 2d' });
       const { settings, members, leader } = await admin.cluster.get();
