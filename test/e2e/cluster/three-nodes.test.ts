@@ -67,6 +67,8 @@ describe('three nodes', () => {
     const whole = `${'x'.repeat(3_000_000)}end\n`;
     expect((await second!.api.logs(id, 'follow=true')) === whole).toBe(true);
     expect((await second!.api.logs(id)) === whole).toBe(true);
+    const lastLine = await second!.api.http.get(`/v1/jobs/${id}/logs/lines?from=-1`);
+    expect(lastLine.json()).toMatchObject({ items: [{ line: 367, text: `${'x'.repeat(3_000_000 % 8192)}end` }] });
   });
 
   it('create one job per idempotency key, whichever node receives the request', async () => {

@@ -41,6 +41,12 @@ describe.skipIf(ON_WORKERS)('the logs of a machine that is lost permanently', ()
       expect(await api.logs(talking, 'follow=true')).toContain('out 3\n');
       const lines = (await api.logs(long)).split('\n');
       expect([lines.length - 1, lines.at(-2)]).toEqual([LONG_LINES, String(LONG_LINES)]);
+      const read = async (path: string): Promise<unknown> => (await api.http.get(`/v1/jobs/${path}`)).json();
+      expect(await read(`${talking}/logs/search?text=ERR`)).toMatchObject({ lines: [2, 4, 6], next: null });
+      expect(await read(`${long}/logs/lines?from=-1`)).toMatchObject({
+        items: [{ line: LONG_LINES, text: String(LONG_LINES) }],
+      });
+      expect(await read(`${silent}/logs/outline`)).toMatchObject({ lineCount: 0, isComplete: true });
     }
   });
 });
