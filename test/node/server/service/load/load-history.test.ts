@@ -9,7 +9,7 @@ import type { Rights } from '../../../../../src/access/grants.ts';
 import type { Machine } from '../../../../../src/pools/machine.ts';
 import { LATEST_LEVEL } from '../../../../../src/state/tables/cluster-level.ts';
 import { assign, cancel, ended, FAILED, R1, submit, TestReplica } from '../../../../src/builders.ts';
-import { setPool } from '../../../../src/machine-builders.ts';
+import { announceEngines, setPool } from '../../../../src/machine-builders.ts';
 import { makeTempFolder } from '../../../../support/temp-folder.ts';
 
 const ADMIN: Rights = { scopes: ['admin'] };
@@ -37,7 +37,7 @@ it('gives means and counts for the cluster, and to a team only those of its proj
   const { replica, start } = await setUp();
   const history = start();
   replica.local(submitTo('shop', 1), submitTo('shop', 2), submitTo('bank', 3), submitTo('bank', 4));
-  replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
+  replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL }, announceEngines(R1));
   replica.local(setPool({ projects: ['shop'] }, 'ours'), setPool({ projects: ['bank'] }, 'theirs'));
   replica.system(assign(1, 1), assign(3, 1));
   const machines = new Map(['ours', 'theirs'].map((pool) => [pool, { pool } as Machine]));
