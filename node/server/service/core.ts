@@ -40,7 +40,7 @@ export interface Core {
   readonly load: Pick<LoadHistory, 'read'>;
   /** A layer provides it once the node has started. */
   readonly pipelines: () => PipelineEvaluation;
-  readonly logs: Pick<LogService, 'read'>;
+  readonly logs: Pick<LogService, 'read' | 'find'>;
   readonly exec: Methods<ExecService>;
   readonly events: Pick<EventFeed, 'follow'>;
   readonly storage: Pick<StorageAdmission, 'inputsOf'>;

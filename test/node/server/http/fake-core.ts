@@ -253,6 +253,10 @@ export class FakeCore implements Core {
       await this.jobs.get(id, 'stale');
       return this.logEvents(query, signal);
     },
+    find: async (id: JobId) => {
+      await this.jobs.get(id, 'stale');
+      return { job: id, attempt: 1, hasEnded: false, hasOutput: false, truncated: [], async *read() {} };
+    },
   };
 
   readonly events: Mutable<Core['events']> = {
