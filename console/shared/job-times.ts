@@ -1,5 +1,5 @@
 import type { JobEventView } from '../../src/api/views/event-view.ts';
-import type { JobTimesView } from '../../src/api/views/job-times-view.ts';
+import type { JobTimesView } from '../../src/api/job-history/job-times-view.ts';
 import { isFinalState } from '../../src/jobs/job.ts';
 import type { BarSpan } from '../pictures/bar.ts';
 

@@ -39,7 +39,7 @@ export type {
 } from '../api/views/views.ts';
 export type { AuditEntryView, AuditPageView } from '../api/views/audit-view.ts';
 export type { EventGap, EventKind, EventView, JobEventView } from '../api/views/event-view.ts';
-export type { LogLine, LogLinesView, LogMatchesView, LogOutlineView, LogSection } from '../api/views/log-view.ts';
+export type { LogLine, LogLinesView, LogMatchesView, LogOutlineView, LogSection } from '../api/job-history/log-view.ts';
 export type { FiringView, ScheduleView } from '../api/views/schedule-view.ts';
 export type {
   PipelineJobsView,

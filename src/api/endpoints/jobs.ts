@@ -21,7 +21,7 @@ import {
   readQuery,
   waitQuery,
 } from '../fields/fields.ts';
-import { jobTimesView } from '../views/job-times-view.ts';
+import { jobTimesView } from '../job-history/job-times-view.ts';
 import { jobView } from '../views/job-view.ts';
 import { batchLine } from '../views/problem.ts';
 

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { endpoint } from './endpoint.ts';
 import { jobParams, numberIn } from '../fields/fields.ts';
-import { logLinesView, logMatchesView, logOutlineView } from '../views/log-view.ts';
+import { logLinesView, logMatchesView, logOutlineView } from '../job-history/log-view.ts';
 
 const TAIL_MAX_LINES = 1_000_000;
 const RANGE_MAX_LINES = 500;

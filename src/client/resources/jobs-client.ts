@@ -1,5 +1,5 @@
 import type { BatchJobSpec, JobSpec } from '../../api/fields/job-spec.ts';
-import type { LogLinesView, LogMatchesView, LogOutlineView } from '../../api/views/log-view.ts';
+import type { LogLinesView, LogMatchesView, LogOutlineView } from '../../api/job-history/log-view.ts';
 import type { BatchLine, ExplanationView, JobView, OutputItem, OutputsView, Page } from '../../api/views/views.ts';
 import { isFinalView } from '../../api/views/views.ts';
 import {

@@ -13,7 +13,7 @@ import {
   submitJob,
   waitForJob,
 } from '../../../../src/api/endpoints/jobs.ts';
-import { toJobTimesView } from '../../../../src/api/views/job-times-view.ts';
+import { toJobTimesView } from '../../../../src/api/job-history/job-times-view.ts';
 import type { Page } from '../../../../src/api/views/views.ts';
 import type { JobView } from '../../../../src/api/views/job-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';

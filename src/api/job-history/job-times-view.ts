@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { JOB_STATES } from '../../jobs/job.ts';
 import { time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
-import { attemptView, type JobView } from './job-view.ts';
+import { attemptView, type JobView } from '../views/job-view.ts';
 
 /** How much of its command names a job without a name. */
 const COMMAND_LENGTH = 60;
