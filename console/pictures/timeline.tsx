@@ -147,7 +147,7 @@ function Rows({ rows, critical, axis }: Pick<Arrangement, 'rows' | 'critical'> &
             aria-posinset={first + at + 1}
             aria-setsize={rows.length}
           >
-            <Cells bar={bar} axis={axis} stepMs={ticks[1]?.ms ?? axis.length} />
+            <KeptCells bar={bar} axis={axis} stepMs={ticks[1]?.ms ?? axis.length} />
             {critical.has(bar) && <span class="visually-hidden">on the critical path</span>}
           </li>
         ))}
@@ -156,7 +156,18 @@ function Rows({ rows, critical, axis }: Pick<Arrangement, 'rows' | 'critical'> &
   );
 }
 
-function Cells({ bar, axis, stepMs }: { readonly bar: Bar; readonly axis: Axis; readonly stepMs: number }): VNode {
+interface CellsProps {
+  readonly bar: Bar;
+  readonly axis: Axis;
+  readonly stepMs: number;
+}
+
+/** Scrolling draws only the rows that it reveals. */
+function KeptCells(props: CellsProps): VNode {
+  return useMemo(() => <Cells {...props} />, [props.bar, props.axis]);
+}
+
+function Cells({ bar, axis, stepMs }: CellsProps): VNode {
   const { waiting, running } = timesOf(bar, bar.spans.at(-1)?.to ?? axis.now);
   const attempts = bar.spans.filter(({ kind }) => kind === 'running').length;
   return (

@@ -50,7 +50,7 @@ describe('the spans of a job', () => {
 
 it('makes a job of a pipeline wait for the last jobs of earlier stages, unless it has needs', () => {
   const job = (name: string, stage: string, needs: string[] | null = null, child: unknown = null) =>
-    ({ name, path: name.split(' > '), stage, needs, child }) as PipelineJobView;
+    ({ name, path: name.split(' > '), stage, needs, child }) as unknown as PipelineJobView;
   const items = [
     job('api', 'build'),
     job('docs', 'build'),

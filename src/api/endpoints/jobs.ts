@@ -89,8 +89,10 @@ const jobQuery = z.strictObject({
   consistency,
 });
 
+export type JobListQuery = z.output<typeof jobQuery>;
+
 /** The filters of a list. A job must match all that are given. */
-export type JobFilter = Omit<z.output<typeof jobQuery>, 'limit' | 'cursor' | 'consistency'>;
+export type JobFilter = Omit<JobListQuery, 'limit' | 'cursor' | 'consistency'>;
 
 export const listJobs = endpoint({
   method: 'GET',

@@ -1,4 +1,3 @@
-import type { z } from 'zod';
 import type { Identity } from '../../../../src/access/auth.ts';
 import {
   cancelJob,
@@ -6,6 +5,7 @@ import {
   explainJob,
   getJob,
   type JobFilter,
+  type JobListQuery,
   listJobs,
   listJobTimes,
   measureCapacity,
@@ -123,7 +123,7 @@ function ownPart({ parent, group }: JobFilter): Named | null {
 async function listFor(
   core: Core,
   caller: Identity,
-  { limit, cursor = null, consistency, ...given }: z.output<typeof listJobs.query>,
+  { limit, cursor = null, consistency, ...given }: JobListQuery,
 ): Promise<Page<JobView>> {
   const filter = withinOwn(caller, given);
   await core.jobTokenAccess.check(caller, ownPart(filter));
