@@ -1,3 +1,4 @@
+import type { ExplanationView } from '../../../../src/api/views/views.ts';
 import { describeExplanation } from '../../../../src/api/wording/describe-explanation.ts';
 import { formatCommand } from '../../../../src/api/wording/format.ts';
 import { remedyFor } from '../../../../src/api/wording/remedy.ts';
@@ -10,8 +11,11 @@ import type { EXPLAIN } from './job-commands.ts';
 export const explain: Action<typeof EXPLAIN> = async (context, { id }, options) => {
   const client = connect(context, options);
   const explanation = await client.jobs.explain(await jobIdOf(client, id));
+  return { value: explanation, text: () => linesOf(explanation).map(plain).join('\n') };
+};
+
+function linesOf(explanation: ExplanationView): readonly string[] {
   const remedy = remedyFor(explanation);
   const command = remedy?.command === undefined ? '' : `: ${formatCommand(['quorate', ...remedy.command])}`;
-  const lines = [...describeExplanation(explanation), ...(remedy === null ? [] : [`  next: ${remedy.text}${command}`])];
-  return { value: explanation, text: () => lines.map(plain).join('\n') };
-};
+  return [...describeExplanation(explanation), ...(remedy === null ? [] : [`  next: ${remedy.text}${command}`])];
+}
