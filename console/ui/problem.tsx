@@ -22,7 +22,7 @@ export function Problem({ error }: { readonly error: unknown }): VNode {
   return (
     <div class="notice bad" role="alert">
       <p>{isMissingCode(error) ? 'a part of the console could not be loaded' : message}</p>
-      {remedy !== null && <p class="muted remedy">{remedy}</p>}
+      {remedy !== null && <p class="muted">{remedy}</p>}
     </div>
   );
 }

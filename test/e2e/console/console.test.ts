@@ -8,8 +8,9 @@ import { faultsOf, launchBrowser, logIn, NARROW, openTab, type Tab, WIDE } from 
 import { MACHINE_FLAGS, openSite } from '../../support/console/site.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 
-/** CONSOLE_AREA=jobs,logs runs only these areas, on one node. CONSOLE_SCREENSHOTS=FOLDER saves each view. */
+/** CONSOLE_AREA=jobs,logs runs only these areas, on one node unless it is `shell`. CONSOLE_SCREENSHOTS=FOLDER saves each view. */
 const { CONSOLE_AREA, CONSOLE_SCREENSHOTS } = process.env;
+const NODES = CONSOLE_AREA === undefined || CONSOLE_AREA === 'shell' ? 3 : 1;
 const names =
   CONSOLE_AREA?.split(',') ?? readdirSync(join(import.meta.dirname, 'areas')).map((file) => file.slice(0, -3));
 const areas = await Promise.all(
@@ -31,7 +32,7 @@ const VIEWS = {
 
 describe.skipIf(SKIP_BROWSER_TESTS)('the console', () => {
   const cluster = useCluster({
-    size: CONSOLE_AREA === undefined ? 3 : 1,
+    size: NODES,
     flags: [...MACHINE_FLAGS, '--engine', 'local'],
   });
   const data = new Map<string, unknown>();
@@ -98,6 +99,34 @@ describe.skipIf(SKIP_BROWSER_TESTS)('the console', () => {
       });
     }
   }
+
+  it.skipIf(NODES === 1)('continues when the leader is killed, also where it has served the page', async () => {
+    const [leader, [follower]] = [await cluster().leader(), await cluster().followers()];
+    const [atLeader = '', atFollower = ''] = await Promise.all(
+      [leader, follower].map(async (node) => (await node?.requireFile())?.http),
+    );
+    // Under another name of the host, the other members do not get the cookie.
+    const hosts = [atFollower, atLeader, atLeader.replace('127.0.0.1', 'localhost')];
+    const [staying, moving, waiting] = (await Promise.all(
+      hosts.map(async (host) => {
+        const { page } = await openTab(browser);
+        await logIn(page, `http://${host}`, site.tokens.team, 'jobs?search=after-failover');
+        return page;
+      }),
+    )) as [Page, Page, Page];
+
+    await leader.killNode();
+    await staying.getByText('The cluster has a new leader').waitFor();
+    await moving.waitForURL(({ host, hash }) => host !== atLeader && hash === '');
+    await moving.getByText('This page continues at').waitFor();
+    await waiting.getByRole('status').getByRole('link', { name: atFollower }).waitFor();
+    expect(await faultsOf(waiting)).toEqual([]);
+
+    const job = { name: 'after-failover', project: 'shop', command: ['true'] };
+    await Promise.all([site.admin.jobs.submit(job), cluster().restart(leader)]);
+    for (const page of [staying, moving, waiting]) await page.getByRole('link', { name: job.name }).waitFor();
+    await waiting.getByText('This page continues at').waitFor();
+  });
 });
 
 async function act(page: Page, button: string, { row, fields = {}, command, staysOpen }: ActOptions = {}) {

@@ -35,8 +35,8 @@ export async function openTab(browser: Browser): Promise<Tab> {
   return { page, errors };
 }
 
-export async function logIn(page: Page, url: string, token: string): Promise<void> {
-  await page.goto(`${url}/ui/`);
+export async function logIn(page: Page, url: string, token: string, path = ''): Promise<void> {
+  await page.goto(`${url}/ui/${path}`);
   await page.getByLabel('Token', { exact: true }).fill(token);
   await page.getByRole('button', { name: 'Log in', exact: true }).click();
   await page.getByRole('navigation', { name: 'Main' }).waitFor({ state: 'attached' });
