@@ -2,6 +2,7 @@ import { parseArgs } from 'node:util';
 import { bazel } from './bazel.ts';
 import { blobs } from './blobs.ts';
 import { consensus } from './consensus.ts';
+import { consolePages } from './browser/console.ts';
 import { costs } from './costs.ts';
 import { distribute } from './distribute.ts';
 import { failover } from './failover.ts';
@@ -47,6 +48,7 @@ const TABLES: readonly Table[] = [
   trees,
   followers,
   pipelines,
+  consolePages,
   bazel,
   remoteExecution,
   testStrategies,
