@@ -1,4 +1,6 @@
-import type { ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
 import { unreachable } from '../../../../src/base/errors.ts';
 import type { Answer, Headers } from './route.ts';
 
@@ -12,6 +14,9 @@ const COMMON_HEADERS = {
 
 const JSON_TYPE = { 'content-type': 'application/json; charset=utf-8' } as const;
 
+const COMPRESSED_FROM_LENGTH = 2048;
+const compress = promisify(gzip);
+
 export interface AnswerContext {
   /** The applied index, for the header `Quorate-Index`. */
   readonly index: number;
@@ -23,6 +28,7 @@ export interface AnswerContext {
 export async function sendAnswer(response: ServerResponse, answer: Answer, context: AnswerContext): Promise<void> {
   switch (answer.kind) {
     case 'json':
+      if (isReadByBrowser(response.req)) return await sendCompressed(response, answer, context.index);
       return sendText(response, answer.status, { ...JSON_TYPE, ...answer.headers }, context.index, answer.body);
     case 'text':
       writeHead(response, answer.status, context.index, {
@@ -48,6 +54,28 @@ export async function sendAnswer(response: ServerResponse, answer: Answer, conte
     default:
       return unreachable(answer);
   }
+}
+
+/**
+ * Other clients accept gzip too, but are usually close to the cluster, where it costs more than it saves. Answers to
+ * changes may contain a new token, which their compressed length could reveal.
+ */
+function isReadByBrowser({ method, headers }: IncomingMessage): boolean {
+  if (method !== 'GET' || (headers.cookie ?? headers['sec-fetch-site']) === undefined) return false;
+  return /(^|,)\s*gzip\s*(,|$)/.test(headers['accept-encoding'] ?? '');
+}
+
+async function sendCompressed(
+  response: ServerResponse,
+  { status, headers, body }: Extract<Answer, { kind: 'json' }>,
+  index: number,
+): Promise<void> {
+  const text = JSON.stringify(body);
+  const isLarge = text.length >= COMPRESSED_FROM_LENGTH;
+  const bytes = isLarge ? await compress(text, { level: 3 }) : Buffer.from(text);
+  const encoding = { ...(isLarge && { 'content-encoding': 'gzip' }), 'content-length': String(bytes.length) };
+  writeHead(response, status, index, { ...JSON_TYPE, ...headers, ...encoding });
+  response.end(bytes);
 }
 
 /** Other statuses never have a body, or answer HEAD with the length of the GET response. */
