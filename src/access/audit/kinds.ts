@@ -35,6 +35,7 @@ const KINDS_OF_WORDS: ReadonlyMap<string, AuditKind> = new Map([
   ['gitlab-connection', 'gitlabConnection'],
   ['identity-provider', 'identityProvider'],
   ['identity-token', 'audience'],
+  ['job-time', 'job'],
   ['pipeline-setting', 'pipelineSettings'],
   ['sha256', 'blob'],
   ['stat', 'cluster'],
