@@ -20,7 +20,8 @@ export function sleepOrAbort(ms: number, { signal, ref = true }: SleepOptions): 
       resolve();
     };
     const timer = setTimeout(wake, ms);
-    if (!ref) timer.unref();
+    // In a browser it is a number, and keeps nothing running.
+    if (!ref) (timer as unknown as { unref?(): void }).unref?.();
     signal?.addEventListener('abort', wake);
   });
 }

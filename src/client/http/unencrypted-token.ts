@@ -1,7 +1,9 @@
 import { splitAddresses } from './find-cluster.ts';
 import { baseUrl, type TransportOptions } from './transport.ts';
 
+/** Node has `process`, and browsers have `location`. */
 interface Globals {
+  readonly location?: unknown;
   readonly process?: {
     readonly env?: Readonly<Record<string, string | undefined>>;
     emitWarning?(message: string, options: { readonly type: string; readonly code: string }): void;

@@ -1,7 +1,7 @@
 import type { LogEvent } from '../../../../src/api/views/views.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import type { LogOffsets, LogPiece } from '../../../runner/protocol/ports.ts';
-import { FairTurns } from './fair-turns.ts';
+import { FairTurns } from '../../../platform/fair-turns.ts';
 import { SharedLog } from './shared-log.ts';
 import { Slots } from './slots.ts';
 import { createStepCache, type StepCache } from './step-cache.ts';

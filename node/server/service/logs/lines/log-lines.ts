@@ -8,7 +8,7 @@ import type {
 } from '../../../../../src/api/job-history/log-view.ts';
 import { KeyedLock } from '../../../../../src/async/keyed-lock.ts';
 import { Fault } from '../../../../../src/base/errors.ts';
-import { FairTurns } from '../fair-turns.ts';
+import { FairTurns } from '../../../../platform/fair-turns.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { type Block, LineIndex } from './line-index.ts';
 import { plainText, shownText, withoutEscapes } from './line-text.ts';
@@ -119,7 +119,7 @@ export class LogLines {
     use: (index: LineIndex, state: LogState) => View | Promise<View>,
   ): Promise<View> {
     // The order of the two streams is settled only in the end, so an ended attempt gets a new index.
-    const key = `${log.job}/${log.attempt}/${log.hasEnded}`;
+    const key = `${log.job}/${log.attempt}/${log.hasEnded}/${log.isArchived}`;
     for (let tries = 0; tries < this.#limits.tries; tries += 1) {
       try {
         const index = await this.#lock.run(key, () => this.#update(key, log, signal));

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { LogPiece } from '../../../../../node/runner/protocol/ports.ts';
-import { FairTurns } from '../../../../../node/server/service/logs/fair-turns.ts';
+import { FairTurns } from '../../../../../node/platform/fair-turns.ts';
 import {
   type LogName,
   SHARED_LOG_LIMITS,
