@@ -14,7 +14,7 @@ const WORKER_FILE = /new URL\('([^']+\.ts)', import\.meta\.url\)/g;
 const PACKAGE_STYLE = /^@import '([^']+)';$/gm;
 
 export async function bundleConsole(): Promise<ConsoleBundle> {
-  const chunks = await bundleLeniently(new Set());
+  const chunks = await bundleScripts();
   const main = chunks.find(({ name, isEntry }) => isEntry && name === 'main');
   if (main === undefined) throw new Error('the bundle of the console has no main file');
   const style = hashed('style', 'css', readStyles());
@@ -32,41 +32,15 @@ export async function bundleConsole(): Promise<ConsoleBundle> {
   );
 }
 
-async function bundleLeniently(broken: Set<string>): Promise<readonly OutputChunk[]> {
-  try {
-    return await bundleScripts(broken);
-  } catch (error) {
-    const before = broken.size;
-    for (const { id } of (error as { errors?: { id?: string }[] }).errors ?? []) if (id !== undefined) broken.add(id);
-    if (broken.size === before) throw error;
-    console.error(`warning: ${String(error)}`);
-    return await bundleLeniently(broken);
-  }
-}
-
-function skipBroken(broken: ReadonlySet<string>): Plugin {
-  return {
-    name: 'skip-broken',
-    async resolveId(id, importer) {
-      if (importer?.startsWith(SOURCES) !== true || (await this.resolve(id, importer)) !== null) return null;
-      console.error(`warning: ${importer} imports ${id}, which does not exist`);
-      return `\0missing ${id}.js`;
-    },
-    load: (id) =>
-      id.startsWith('\0missing') || broken.has(id)
-        ? `console.error(${JSON.stringify(`missing or unparsable: ${id}`)}); export {};`
-        : null,
-  };
-}
-
-async function bundleScripts(broken: ReadonlySet<string>): Promise<readonly OutputChunk[]> {
+async function bundleScripts(): Promise<readonly OutputChunk[]> {
   await using bundle = await rolldown({
     cwd: ROOT,
     input: { main: 'console/main.tsx' },
     platform: 'browser',
     tsconfig: 'console/tsconfig.json',
-    shimMissingExports: true,
-    plugins: [skipBroken(broken), bundleWorkers()],
+    plugins: [bundleWorkers()],
+    // An import that is not found would otherwise fail only in the browser.
+    onLog: (level, log, report) => report(log.code === 'UNRESOLVED_IMPORT' ? 'error' : level, log),
   });
   const { output } = await bundle.generate({
     format: 'es',

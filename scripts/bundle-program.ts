@@ -22,11 +22,7 @@ const TEXT_FILE = /readFileSync\(\s*new URL\('([^']+)', import\.meta\.url\),\s*'
 /** @param folder must not exist or be empty */
 export async function bundleProgram(folder: string): Promise<void> {
   await bundleModules(folder);
-  const files = await bundleConsole().catch((error: unknown) => {
-    console.error(error);
-    return {};
-  });
-  await writeFile(join(folder, MODULES, '..', CONSOLE_BUNDLE), JSON.stringify(files));
+  await writeFile(join(folder, MODULES, '..', CONSOLE_BUNDLE), JSON.stringify(await bundleConsole()));
 }
 
 async function bundleModules(folder: string): Promise<void> {
