@@ -102,7 +102,10 @@ class Cluster {
             return toJobView(this.#find(id));
           },
         },
-        logs: { read: async (id, { attempt }) => this.#follow(id, attempt ?? 1) },
+        logs: {
+          read: async (id, { attempt }) => this.#follow(id, attempt ?? 1),
+          find: () => Promise.reject(new Error('a connector reads whole logs')),
+        },
       },
       sealer: this.#sealer,
       logger: pino({ level: 'silent' }),
