@@ -91,6 +91,7 @@ export class LogService {
       job: job.id,
       attempt: wanted,
       hasEnded: attempt === null ? isFinal(job) : attempt.state === 'ended',
+      isArchived: attempt?.state === 'ended' && (await this.#parts.jobs.findWholeLog(id, wanted)) !== null,
       hasOutput: attempt !== null && hasOutput(attempt),
       truncated: attempt?.state === 'ended' ? (attempt.cut ?? []) : [],
       read: (stream, range) => {

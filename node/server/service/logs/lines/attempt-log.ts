@@ -7,6 +7,8 @@ export interface AttemptLog {
   readonly job: JobId;
   readonly attempt: number;
   readonly hasEnded: boolean;
+  /** Its machine has archived it. Until then, only the part that was copied from a lost machine may be readable. */
+  readonly isArchived: boolean;
   /** Without output, `read` must not be called. */
   readonly hasOutput: boolean;
   readonly truncated: readonly OutputStream[];

@@ -17,6 +17,7 @@ class FakeLog implements AttemptLog {
   readonly hasOutput = true;
   readonly truncated = [];
   hasEnded = false;
+  isArchived = false;
   pieces: LogPiece[] = [];
   readBytes = 0;
 
@@ -106,6 +107,13 @@ describe('the lines of a log', () => {
     await lines.outline(log, signal);
     log.pieces = [];
     expect(await textsOf(log.write('new\n'), lines)).toEqual(['new']);
+  });
+
+  it('shows the whole log when it replaces the part that was copied from a lost machine', async () => {
+    const [log, lines] = [new FakeLog().write('one\n').end(), new LogLines()];
+    expect(await textsOf(log, lines)).toEqual(['one']);
+    log.write('two\n').isArchived = true;
+    expect(await textsOf(log, lines)).toEqual(['one', 'two']);
   });
 
   it('does not take an aborted read for the whole log', async () => {
