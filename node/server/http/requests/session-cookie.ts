@@ -15,6 +15,8 @@ const PENDING = 'pending';
 const CIPHER = 'aes-256-gcm';
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
+/** The cookies of one name that are decrypted. A request without a token can have hundreds. */
+const TRIED_COOKIES = 8;
 
 type Request = Pick<IncomingMessage, 'headers' | 'socket'>;
 type SetCookie = { readonly 'set-cookie': string };
@@ -43,8 +45,9 @@ function readCookie(key: string, headers: IncomingHttpHeaders): string | null {
   expectOwnOrigin(headers);
   const start = `${nameOf(key)}=`;
   // A server on another port can add cookies of the same name.
-  for (const cookie of (headers.cookie ?? '').split(/; */)) {
-    const text = cookie.startsWith(start) ? decrypt(key, cookie.slice(start.length)) : null;
+  const named = (headers.cookie ?? '').split(/; */).filter((cookie) => cookie.startsWith(start));
+  for (const cookie of named.slice(0, TRIED_COOKIES)) {
+    const text = decrypt(key, cookie.slice(start.length));
     if (text !== null) return text;
   }
   return null;

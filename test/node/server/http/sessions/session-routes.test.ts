@@ -61,6 +61,14 @@ describe('the login of a browser', () => {
     expect((await ask('GET', '/v1/tokens/self', { headers })).json()).toMatchObject({ scopes: [] });
   });
 
+  it('does not decrypt hundreds of cookies for one request', async () => {
+    const { ask, logIn } = await serveTeam();
+    const { cookie: own } = await logIn(KEY);
+    const cookie = `${own.split('=')[0]}=; `.repeat(200) + own;
+    const answer = await ask('GET', '/v1/session', { headers: { authorization: `Bearer ${KEY}`, cookie } });
+    expect(answer.json()).toEqual({ session: null });
+  });
+
   it.for([{ origin: ALLOWED }, { origin: 'http://127.0.0.1:1' }, { 'sec-fetch-site': 'same-site' }])(
     'cannot be made or used with %o',
     async (from) => {
