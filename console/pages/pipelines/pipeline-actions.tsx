@@ -4,6 +4,7 @@ import { client } from '../../api/client.ts';
 import { can } from '../../api/rights.ts';
 import { Action, Field, type Values } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
+import { jobCommand } from './job-command.ts';
 
 export function PipelineActions({ pipeline }: { readonly pipeline: PipelineView }): VNode | null {
   const { id, project, status, problem, counts } = pipeline;
@@ -61,7 +62,7 @@ export function JobAction({
         label="Retry"
         title="Retry job"
         kind="quiet"
-        command={commandLine(['pipeline', 'retry', name, id, '--detach'])}
+        command={commandLine(jobCommand('retry', { pipeline: id, name }))}
         run={async () => void (await client.pipelines.retry(id, { jobs: [name] }))}
       >
         <p>
@@ -72,7 +73,13 @@ export function JobAction({
   }
   if (status !== 'manual') return null;
   const command = (values: Values): string =>
-    commandLine(['pipeline', 'play', name, id, '--detach', ...linesOf(values).flatMap((line) => ['--variable', line])]);
+    commandLine(
+      jobCommand(
+        'play',
+        { pipeline: id, name },
+        linesOf(values).flatMap((line) => ['--variable', line]),
+      ),
+    );
   const play = async (values: Values): Promise<void> => {
     await client.pipelines.play(id, { job: name, variables: Object.fromEntries(linesOf(values).map(variableOf)) });
   };
