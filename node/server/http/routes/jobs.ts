@@ -123,12 +123,12 @@ function ownPart({ parent, group }: JobFilter): Named | null {
 async function listFor(
   core: Core,
   caller: Identity,
-  { limit, cursor = null, consistency, ...given }: JobListQuery,
+  { limit, cursor, consistency, ...given }: JobListQuery,
 ): Promise<Page<JobView>> {
   const filter = withinOwn(caller, given);
   await core.jobTokenAccess.check(caller, ownPart(filter));
   const identity = await core.jobTokenAccess.identityFor(caller, ownPart(filter));
   const project = filter.project ?? onlyProject(identity, 'jobs:read');
-  const wanted = { filter: project === undefined ? filter : { ...filter, project }, limit, cursor };
+  const wanted = { filter: project === undefined ? filter : { ...filter, project }, limit, cursor: cursor ?? null };
   return await core.jobs.list({ ...wanted, ...projectFilter(identity, 'jobs:read') }, consistency);
 }
