@@ -255,7 +255,15 @@ export class FakeCore implements Core {
     },
     find: async (id: JobId) => {
       await this.jobs.get(id, 'stale');
-      return { job: id, attempt: 1, hasEnded: false, hasOutput: false, truncated: [], async *read() {} };
+      return {
+        job: id,
+        attempt: 1,
+        hasEnded: false,
+        isArchived: false,
+        hasOutput: false,
+        truncated: [],
+        async *read() {},
+      };
     },
   };
 
