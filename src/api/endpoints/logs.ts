@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { text } from '../../base/fields.ts';
 import { endpoint } from './endpoint.ts';
 import { jobParams, numberIn } from '../fields/fields.ts';
 import { logLinesView, logMatchesView, logOutlineView } from '../job-history/log-view.ts';
@@ -14,7 +15,7 @@ const firstLine = numberIn(z.int().refine((line) => line !== 0, 'must not be 0: 
 const flag = z
   .enum(['', 'true', '1', 'false', '0'])
   .default('false')
-  .transform((text) => text !== 'false' && text !== '0');
+  .transform((value) => value !== 'false' && value !== '0');
 
 export const readLogs = endpoint({
   method: 'GET',
@@ -79,7 +80,7 @@ export const searchLog = endpoint({
   params: jobParams,
   query: z.strictObject({
     attempt,
-    text: z.string().min(1).max(SEARCH_TEXT_MAX).describe('Plain text. Case and colours are ignored.'),
+    text: text.min(1).max(SEARCH_TEXT_MAX).describe('Plain text. Case and colours are ignored.'),
     direction: z.enum(['forward', 'backward']).default('forward'),
     from: firstLine.optional().describe('The first line to search. Default: 1, or -1 when searching backward.'),
     limit: numberIn(z.int().min(1).max(MATCHES_MAX)).default(MATCHES_MAX),
