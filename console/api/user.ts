@@ -1,5 +1,6 @@
 import type { CallerView } from '../../src/api/views/token-view.ts';
-import { setRights } from './rights.ts';
+import { client } from './client.ts';
+import { canSomewhere, setRights } from './rights.ts';
 
 let user: CallerView = { id: null, name: '', scopes: [], grants: [], defaultProject: 'default', expiresAt: null };
 
@@ -17,4 +18,11 @@ export function currentUser(): CallerView {
 /** The project of requests that name none. */
 export function defaultProject(): string {
   return user.defaultProject;
+}
+
+/** For choices: the default project, those that the token names, and the first page of those in use. Check `can`. */
+export async function knownProjects(signal?: AbortSignal): Promise<readonly string[]> {
+  const named = user.grants.flatMap(({ projects }) => projects).filter((name) => !name.endsWith('*'));
+  const used = canSomewhere('jobs:read') ? (await client.call('GET /v1/projects', { signal })).items : [];
+  return [...new Set([user.defaultProject, ...[...named, ...used.map(({ name }) => name)].toSorted()])];
 }

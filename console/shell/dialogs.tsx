@@ -1,5 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useQuery } from '../api/use-query.ts';
+import { knownProjects } from '../api/user.ts';
 import { pathTo } from '../routing/location.ts';
 import { AREA_KEYS, areKeysOn, toggleKeys } from './keys.ts';
 import type { Area } from './pages.ts';
@@ -13,9 +15,10 @@ interface DialogProps {
   readonly onClose: () => void;
 }
 
-/** Finds a page by its title, an object by its id, and jobs by their name. */
+/** Finds a page by its title, an object by its id, and jobs by their project or name. */
 export function JumpDialog({ areas, onClose }: DialogProps): VNode {
   const [text, setText] = useState('');
+  const { value: projects = [] } = useQuery([], knownProjects);
   return (
     <Dialog title="Go to" onClose={onClose}>
       <div class="stack jump" onKeyDown={moveInChoices}>
@@ -25,7 +28,7 @@ export function JumpDialog({ areas, onClose }: DialogProps): VNode {
           onInput={({ currentTarget }) => setText(currentTarget.value.trim())}
         />
         <div>
-          {choicesFor(text, areas).map(([title, href]) => (
+          {choicesFor(text, areas, projects).map(([title, href]) => (
             <a key={href} href={href} onClick={({ currentTarget }) => currentTarget.closest('dialog')?.close()}>
               {title}
             </a>
@@ -36,7 +39,11 @@ export function JumpDialog({ areas, onClose }: DialogProps): VNode {
   );
 }
 
-function choicesFor(text: string, areas: readonly Area[]): readonly (readonly [string, string])[] {
+function choicesFor(
+  text: string,
+  areas: readonly Area[],
+  projects: readonly string[],
+): readonly (readonly [string, string])[] {
   const has = (wanted: string): boolean => areas.some(({ path }) => path === wanted);
   const [id] = UUID.exec(text.toLowerCase()) ?? [];
   if (id !== undefined) {
@@ -47,9 +54,12 @@ function choicesFor(text: string, areas: readonly Area[]): readonly (readonly [s
   const pages = areas
     .filter(({ title }) => title.toLowerCase().includes(text.toLowerCase()))
     .map(({ title, path }) => [title, pathTo([path])] as const);
+  const ofProjects = projects
+    .filter((project) => project.includes(text))
+    .map((project) => [`Jobs of the project ${project}`, pathTo(['jobs'], { project })] as const);
   return text === '' || !has('jobs')
     ? pages
-    : [...pages, [`Search jobs for "${text}"`, pathTo(['jobs'], { search: text })]];
+    : [...pages, ...ofProjects, [`Search jobs for "${text}"`, pathTo(['jobs'], { search: text })]];
 }
 
 function moveInChoices(event: KeyboardEvent): void {
