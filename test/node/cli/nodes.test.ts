@@ -116,6 +116,8 @@ describe('quorate up', () => {
     const [token = ''] = /qt_[\w-]+/.exec(first.welcome) ?? [];
     expect(first.welcome).toMatch(/quorate up --join qj1_[\w-]+/);
     expect(first.welcome).toContain(`export QUORATE_URL=${first.url}`);
+    expect(first.welcome).toContain(`\n  API   ${first.url}\n`);
+    expect(first.welcome).toContain(`Open the console: ${first.url}/ui/`);
     const asked = await runQuorate(['cluster', '--json'], { env: { QUORATE_URL: first.url, QUORATE_TOKEN: token } });
     expect(asked.code).toBe(0);
     expect((await runQuorate(['jobs'], { env: { QUORATE_URL: first.url } })).code).toBe(4);

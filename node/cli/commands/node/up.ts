@@ -13,9 +13,10 @@ export const up: Action<typeof UP> = async (context, _, options) => {
 
 function welcomeMember(node: RunningNode, config: NodeConfig): string {
   return `Quorate is up: node ${node.nodeId} of cluster ${node.clusterId}
-  API      ${node.http}
-  console  ${node.http}/ui/
-  data     ${config.dataDir}; a restart needs only --data
+  API   ${node.http}
+  data  ${config.dataDir}; a restart needs only --data
+
+Open the console: ${node.http}/ui/
 
 Submit a job, with a token of the cluster in QUORATE_TOKEN:
   QUORATE_URL=${node.http} quorate run -- echo hi`;
@@ -25,9 +26,10 @@ function welcomeFirstNode(node: RunningNode, config: NodeConfig): string {
   const { adminTokenFile, joinTokenFile } = tokenFiles(config);
   const shown = config.firstTokens === 'values' ? node.created : null;
   return `Quorate is up: the first node of a new cluster, ${node.clusterId}
-  API      ${node.http}
-  console  ${node.http}/ui/
-  data     ${config.dataDir}; a restart needs only --data
+  API   ${node.http}
+  data  ${config.dataDir}; a restart needs only --data
+
+Open the console: ${node.http}/ui/
 
 The admin token has all permissions. It is ${shown === null ? '' : 'shown only this once, and is '}stored in ${adminTokenFile}:
   export QUORATE_URL=${node.http}
