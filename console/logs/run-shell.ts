@@ -4,7 +4,7 @@ import type { ExecEnd, ExecSession } from '../../src/client/streams/exec-in-job.
 import { client } from '../api/client.ts';
 import { redirectStyles } from './strict-styles.ts';
 
-/** As `quorate exec` without a command. */
+/** As `quorate shell`. */
 const SHELL_COMMAND = ['sh', '-c', 'if command -v bash >/dev/null; then exec bash; else exec sh; fi'];
 /** WCAG's level AA. */
 const CONTRAST_MIN = 4.5;

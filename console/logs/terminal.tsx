@@ -58,7 +58,7 @@ export function Terminal({ job }: { readonly job: JobView }): VNode {
       <div class="terminal-frame" hidden={shell.state === 'closed'}>
         <div ref={screen} />
       </div>
-      <Command text={commandLine(['exec', job.id])} />
+      <Command text={commandLine(['shell', job.id])} />
     </>
   );
 }
