@@ -81,6 +81,11 @@ function forRunners({ runners, able, reasons }: Queued): Remedy {
   const excludesAll = (reason: Reason): boolean => reason.runners >= runners;
   const unmatched = reasons.filter((reason) => reason.kind === 'constraint').find(excludesAll);
   if (unmatched !== undefined) {
+    // This constraint follows from the job's isolation, which its token may require.
+    const isolation = /^isolation\.(\w+) /.exec(unmatched.constraint)?.[1];
+    if (isolation !== undefined) {
+      return { text: `set up the isolation "${isolation}" on a machine, or add a machine that offers it`, ...RUNNERS };
+    }
     return { text: `add a machine that matches "${unmatched.constraint}", or remove this constraint`, ...RUNNERS };
   }
   if (reasons.some(({ kind }) => kind === 'draining') && able > 0) {

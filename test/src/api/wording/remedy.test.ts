@@ -37,6 +37,11 @@ describe('remedyFor', () => {
     [{ pools: [{ name: 'spot', outlook: 'full' }] }, 'raise the maximum', 'pool show spot'],
     [{ able: 0, reasons: [CPU] }, 'request at most 8 CPUs, or add a machine with 16 CPUs', 'runners'],
     [{ able: 0, reasons: [{ kind: 'constraint', constraint: 'os == mac', runners: 2 }] }, '"os == mac"', 'runners'],
+    [
+      { able: 0, reasons: [{ kind: 'constraint', constraint: 'isolation.sandbox == yes', runners: 2 }] },
+      'set up the isolation "sandbox"',
+      'runners',
+    ],
     [{ reasons: [{ kind: 'draining', runners: 2 }] }, 'undrain', 'runners'],
     [{ reasons: [{ ...CPU, wanted: 1000 }] }, 'wait until running jobs end', 'runners'],
   ])('advises on %j', (fields, text, command) => {
