@@ -45,7 +45,7 @@ export function MachineTable({ machines, isShort = false, empty }: MachineTableP
         !isShort && { title: 'Pool', isOptional: true, cell: ({ pool }) => pool },
         { title: 'Jobs', kind: 'number', cell: ({ jobs }) => formatCount(jobs) },
         {
-          title: 'Processors',
+          title: 'CPUs',
           isOptional: true,
           cell: ({ cpu, cpuUsed }) => (
             <Meter used={cpuUsed} total={cpu} text={`${formatCount(cpuUsed)} of ${formatCount(cpu)}`} />

@@ -38,7 +38,7 @@ export function MachineMap({ machines }: { readonly machines: readonly RunnerSum
                   style={{ backgroundSize: `100% ${percentOf(one)}%` }}
                   data-id={one.id}
                   data-mark={MARKS[one.condition]}
-                  title={`${machineName(one)}: ${one.condition}, ${countOf(one.jobs, 'job')}, ${formatCount(one.cpuUsed)} of ${countOf(one.cpu, 'processor')}`}
+                  title={`${machineName(one)}: ${one.condition}, ${countOf(one.jobs, 'job')}, ${formatCount(one.cpuUsed)} of ${countOf(one.cpu, 'CPU')}`}
                 />
               ))}
             </div>
@@ -53,7 +53,7 @@ export function MachineMap({ machines }: { readonly machines: readonly RunnerSum
               style={{ backgroundSize: condition === 'busy' ? '100% 60%' : '0' }}
               data-mark={MARKS[condition]}
             />
-            {condition === 'busy' ? 'busy: filled by processors in use' : condition}
+            {condition === 'busy' ? 'busy: filled by CPUs in use' : condition}
           </span>
         ))}
       </small>
@@ -72,7 +72,7 @@ function percentOf({ jobs, cpu, cpuUsed }: RunnerSummary): number {
 
 function describe(machines: readonly RunnerSummary[]): string {
   const sum = (field: 'cpu' | 'cpuUsed'): number => machines.reduce((total, one) => total + one[field], 0);
-  return `${countOf(machines.length, 'machine')}, ${formatCount(sum('cpuUsed'))} of ${countOf(sum('cpu'), 'processor')} in use`;
+  return `${countOf(machines.length, 'machine')}, ${formatCount(sum('cpuUsed'))} of ${countOf(sum('cpu'), 'CPU')} in use`;
 }
 
 function countsOf(machines: readonly RunnerSummary[]): string {

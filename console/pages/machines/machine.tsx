@@ -133,7 +133,7 @@ function metersOf({ total, free }: RunnerView): Readonly<Record<string, VNode | 
   const meter = (all: number, left: number, format = formatCount): VNode | false =>
     all > 0 && <Meter used={all - left} total={all} text={`${format(all - left)} of ${format(all)}`} />;
   return {
-    Processors: meter(total.cpu, free.cpu),
+    CPUs: meter(total.cpu, free.cpu),
     Memory: meter(total.memory, free.memory, formatBytes),
     GPUs: meter(total.gpu, free.gpu),
     Disk: meter(total.disk, free.disk, formatBytes),

@@ -34,7 +34,7 @@ function chartsOf(history: LoadHistoryView): Readonly<Record<string, readonly Se
       { name: 'all', tone: 'active', values: finished },
       { name: 'failed', tone: 'bad', values: failed },
     ],
-    Processors: [
+    CPUs: [
       { name: 'in use', tone: 'active', values: cpu },
       ...(cpuTotal === null ? [] : [{ name: 'total', tone: 'off', values: cpuTotal } as const]),
     ],

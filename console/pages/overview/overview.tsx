@@ -46,7 +46,7 @@ function Figures({ load: { running, queued, cpu, oldestQueued, runners }, lastHo
   return (
     <div class="figures">
       <Figure title="Running" value={running} href={pathTo(['jobs'], { state: 'running' })}>
-        {runners ? `${formatCount(cpu)} of ${countOf(runners.cpu, 'processor')}` : countOf(cpu, 'processor')}
+        {runners ? `${formatCount(cpu)} of ${countOf(runners.cpu, 'CPU')}` : countOf(cpu, 'CPU')}
       </Figure>
       <Figure title="Queued" value={queued} href={pathTo(['jobs'], { state: 'queued' })}>
         {oldestQueued ? (

@@ -8,7 +8,7 @@ export function sizeOf({ machines }: PoolView): number {
 export function machineOf({ settings: { machine } }: PoolView): string {
   const { cpu, memory, gpu = 0 } = machine;
   const gpus = gpu === 0 ? [] : [countOf(gpu, 'GPU')];
-  return [countOf(cpu, 'processor'), typeof memory === 'string' ? memory : formatBytes(memory), ...gpus].join(', ');
+  return [countOf(cpu, 'CPU'), typeof memory === 'string' ? memory : formatBytes(memory), ...gpus].join(', ');
 }
 
 /** Why the pool grows, shrinks or waits. */

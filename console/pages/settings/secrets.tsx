@@ -68,7 +68,7 @@ export function SecretsPage(): VNode {
                 ]}
                 empty={
                   <Empty title="No secrets here.">
-                    <Command text="quorate secret set NPM_TOKEN" />
+                    {canSomewhere('secrets:write') && <Command text="quorate secret set NPM_TOKEN" />}
                   </Empty>
                 }
               />
