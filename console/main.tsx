@@ -5,9 +5,10 @@ import { finishSingleSignOn, isBackFromProvider } from './api/login.ts';
 import { isMissingCode, reloadForNewCode } from './api/missing-code.ts';
 import { onKeyChange } from './api/session-key.ts';
 import { setUser } from './api/user.ts';
-import { followLinks } from './routing/location.ts';
+import { followLinks, segmentsOf } from './routing/location.ts';
 import { App } from './shell/app.tsx';
 import { LoginPage, WaitingPage } from './shell/login.tsx';
+import { AREAS } from './shell/pages.ts';
 import { applyTheme } from './shell/theme.tsx';
 
 const RETRY_MS = 2000;
@@ -29,6 +30,13 @@ async function start(): Promise<void> {
   show(<App session={check} />);
 }
 
+/** Loads the code of the page while the login is checked. A failure is reported when the page is shown. */
+function preloadPage(): void {
+  const [path = '', id] = segmentsOf(new URL(location.href)) ?? [];
+  const area = AREAS.find((one) => one.path === path);
+  (id === undefined ? area?.list : area?.detail)?.().catch(() => {});
+}
+
 applyTheme();
 followLinks();
 onKeyChange(() => location.reload());
@@ -36,3 +44,4 @@ addEventListener('unhandledrejection', ({ reason }) => {
   if (isMissingCode(reason)) void reloadForNewCode();
 });
 void start();
+preloadPage();

@@ -11,6 +11,8 @@ const ROOT = join(import.meta.dirname, '..');
 const SOURCES = join(ROOT, 'console');
 const HASH_DIGITS = 8;
 const WORKER_FILE = /new URL\('([^']+\.ts)', import\.meta\.url\)/g;
+/** Nearly every page needs these. As one file, they arrive with the frame instead of in a further round trip. */
+const COMPONENTS = /\/console\/ui\//;
 const PACKAGE_STYLE = /^@import '([^']+)';$/gm;
 
 export async function bundleConsole(): Promise<ConsoleBundle> {
@@ -45,6 +47,7 @@ async function bundleScripts(): Promise<readonly OutputChunk[]> {
   const { output } = await bundle.generate({
     format: 'es',
     minify: true,
+    codeSplitting: { groups: [{ name: 'components', test: COMPONENTS }] },
     comments: { legal: true, annotation: false, jsdoc: false },
     entryFileNames: 'assets/[name]-[hash].js',
     chunkFileNames: 'assets/[name]-[hash].js',

@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { EventView } from '../../src/api/views/event-view.ts';
 import { onChange } from './changes.ts';
 import { redraw } from './redraw.ts';
@@ -32,7 +32,7 @@ export function useQuery<Value>(
   const latest = useRef({ read, refresh });
   latest.current = { read, refresh };
 
-  useEffect(() => {
+  useLayoutEffect(() => {
     const ending = new AbortController();
     const { signal } = ending;
     let isBusy = false;
