@@ -1,11 +1,15 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import { SKIP_BROWSER_TESTS } from '../../support/chromium.ts';
 import { type ActOptions, type Area, type PageCase, type Role, ROLES, type Site } from '../../support/console/area.ts';
 import { faultsOf, launchBrowser, logIn, NARROW, openTab, type Tab, WIDE } from '../../support/console/browser.ts';
 import { MACHINE_FLAGS, openSite } from '../../support/console/site.ts';
+import { TestCluster } from '../../support/nodes/cluster.ts';
+import { unpackRelease } from '../../support/nodes/other-versions.ts';
+import { QUORATE } from '../../support/nodes/program.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 
 /** CONSOLE_AREA=jobs,logs runs only these areas, on one node unless it is `shell`. CONSOLE_SCREENSHOTS=FOLDER saves each view. */
@@ -126,6 +130,32 @@ describe.skipIf(SKIP_BROWSER_TESTS)('the console', () => {
     await Promise.all([site.admin.jobs.submit(job), cluster().restart(leader)]);
     for (const page of [staying, moving, waiting]) await page.getByRole('link', { name: job.name }).waitFor();
     await waiting.getByText('This page continues at').waitFor();
+  });
+
+  it.skipIf(NODES === 1)('removes a member', async () => {
+    const { nodeId, http } = await cluster().node(2).requireFile();
+    const { page } = await openTab(browser);
+    await logIn(page, site.url, site.tokens.admin, 'members');
+    await act(page, 'Remove', { row: http, command: `quorate cluster remove ${nodeId}` });
+    await page.getByRole('row').filter({ hasText: http }).waitFor({ state: 'detached' });
+    expect((await cluster().node(0).api.cluster()).members.map(({ id }) => id)).not.toContain(nodeId);
+  });
+
+  it.skipIf(NODES === 1)('shows a cluster of the previous level, and raises it', async () => {
+    const program = await unpackRelease('71e57228', join(cluster().folder, 'release'));
+    const old = await TestCluster.start({ size: 1, program });
+    onTestFinished(() => old.close());
+    await old.node(0).killNode();
+    old.node(0).program = QUORATE;
+    await old.restart(old.node(0));
+    await old.node(0).ready();
+    const { page, errors } = await openTab(browser);
+    await logIn(page, (await old.urls())[0] ?? '', await old.adminToken());
+    await page.getByRole('heading', { name: 'Overview' }).waitFor();
+    await page.getByRole('link', { name: 'Members', exact: true }).click();
+    await act(page, 'Raise the level', { command: 'quorate cluster upgrade' });
+    expect((await old.node(0).api.cluster()).level).toBe(LATEST_LEVEL);
+    expect(errors).toEqual([]);
   });
 });
 

@@ -71,6 +71,8 @@ export const area: Area<void> = {
       await act('Pause');
       expect(await read()).toMatchObject({ spec, cron: YEARLY, overlap: 'allowAll', paused: true, fired: 1 });
       await page.locator(`a[href="/ui/jobs/${(await read()).firings[0]?.job}"]`).waitFor();
+      await act('Resume');
+      expect((await read()).paused).toBe(false);
       await act('Delete');
       await expect(read()).rejects.toMatchObject({ status: 404 });
     },
@@ -83,6 +85,10 @@ export const area: Area<void> = {
         command: new RegExp(`^quorate secret set ${name} --project shop$`),
       });
       expect(await names()).toContain(name);
+      const read = async () => (await admin.secrets.list({ project })).find((secret) => secret.name === name);
+      const first = await read();
+      await act('Replace', { row: name, fields: { Value: 'another horse' } });
+      expect(await read()).not.toEqual(first);
       expect(page.url() + (await page.content())).not.toContain('horse');
       await act('Delete', { row: name });
       expect(await names()).not.toContain(name);
@@ -133,6 +139,10 @@ export const area: Area<void> = {
       expect(await admin.projects.get('warehouse')).toMatchObject({ weight: 2, limits: { logs: 2 ** 30, cpu: 32 } });
       await act('Delete settings');
       expect((await admin.projects.get('warehouse')).index).toBeNull();
+
+      await open('projects');
+      await act('Configure a project', { fields: { Name: 'research', 'Maximum CPUs': '3' } });
+      expect((await admin.projects.get('research')).limits.cpu).toBe(3);
     },
     async 'creates, rotates and revokes tokens'({ site, page, open, act }) {
       const shown = (text: string) => page.locator(`:text("${text}") + .command code`).innerText();
