@@ -1,4 +1,5 @@
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
 import type { JobSpec } from '../../../../src/api/fields/job-spec.ts';
@@ -24,7 +25,10 @@ async function openedAfter(page: Page, before: string): Promise<string> {
 export const area: Area<Data> = {
   async seed(site) {
     const labels = { branch: 'main', service: 'checkout' };
-    const parent = await submit(site, 'release 4.12', 'echo released', { labels });
+    // Only a job that has not ended can get children.
+    const gate = join(site.cluster.folder, 'release-may-end');
+    const script = 'until [ -e "$GATE" ]; do sleep 0.05; done; echo released';
+    const parent = await submit(site, 'release 4.12', script, { labels, env: { GATE: gate } });
     const [hostile, large, failed] = await Promise.all([
       submit(site, HOSTILE, 'true', { labels: { note: HOSTILE }, env: { NOTE: HOSTILE } }),
       submit(site, 'train recommendations', 'true', { resources: TOO_LARGE }),
@@ -37,6 +41,7 @@ export const area: Area<Data> = {
       submit(site, 'build storefront', 'sleep 0.2', { labels, parent }),
     ]);
     await site.team.jobs.wait(failed);
+    await writeFile(gate, '');
     return { failed, parent, large, hostile };
   },
 
