@@ -1,6 +1,6 @@
 /** Further changes of style in a line are ignored, so that a screen of lines has a bounded number of elements. */
 const SPANS_MAX = 64;
-// oxlint-disable-next-line no-control-regex
+// oxlint-disable-next-line no-control-regex -- Terminal codes begin with the escape character.
 const COLOUR = /\x1b\[([\d;:]*)m/;
 
 /** In the order of their codes. White is the colour of all text, which is readable in both themes. */

@@ -72,7 +72,7 @@ class FleetingDriver implements Driver {
 
   async start(_request: MachineRequest, signal: AbortSignal): Promise<{ readonly id?: string }> {
     const { plugin, group } = await this.#connect(signal);
-    // Otherwise a full group gives an error that cannot be told from an unknown outcome.
+    // Otherwise a full group gives an error that looks like an unknown outcome.
     if (group.maxSize > 0 && this.#addresses.size >= group.maxSize) {
       throw new EngineError('shortage', `the group ${group.id} has its largest size, ${group.maxSize}`);
     }

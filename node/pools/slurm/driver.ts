@@ -42,7 +42,7 @@ class SlurmDriver implements Driver {
   readonly #context: Context;
   readonly #prefix: string;
   readonly #outputFolder: string | null;
-  /** Slurm lists ended jobs for minutes and cannot be told to forget them, so `list` leaves these out. */
+  /** Slurm lists ended jobs for minutes and has no command to remove them, so `list` leaves these out. */
   readonly #stopped = new Set<string>();
   #ended: ReadonlySet<string> = new Set();
 

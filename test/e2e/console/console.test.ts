@@ -18,7 +18,7 @@ const NODES = CONSOLE_AREA === undefined || CONSOLE_AREA === 'shell' ? 3 : 1;
 const names =
   CONSOLE_AREA?.split(',') ?? readdirSync(join(import.meta.dirname, 'areas')).map((file) => file.slice(0, -3));
 const areas = await Promise.all(
-  // oxlint-disable-next-line import/no-dynamic-require
+  // oxlint-disable-next-line import/no-dynamic-require -- Every file of that folder is an area.
   names.map(async (name) => ({ name, area: ((await import(`./areas/${name}.ts`)) as { area: Area }).area })),
 );
 

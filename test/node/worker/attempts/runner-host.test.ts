@@ -223,7 +223,7 @@ describe('RunnerHost', () => {
   it.each([
     { isolations: ['process', 'sandbox'], missing: {}, label: 'yes' },
     { isolations: ['process'], missing: { sandbox: 'install bubblewrap' }, label: undefined },
-  ] as const)('registers only after all probes if it is told to: $isolations', async ({ label, ...offers }) => {
+  ] as const)('registers only after all probes if that is configured: $isolations', async ({ label, ...offers }) => {
     const { host, proposed, emit } = setUp([SELF], [], { awaitsProbes: true });
     await host.start();
     await new Promise((resolve) => setImmediate(resolve));

@@ -4,7 +4,7 @@ export const LINE_BYTES = 8192;
 const NEWLINE = 0x0a;
 const UTF8_CONTINUATIONS_MAX = 3;
 
-/* oxlint-disable no-control-regex */
+/* oxlint-disable no-control-regex -- Terminal codes consist of control characters. */
 /** Control sequences, commands for the terminal such as titles, other escapes, and controls except tab and line ends. */
 const INVISIBLE =
   /\x1b(?:\[[0-?]{0,64}[ -/]{0,4}[@-~]|\][^\x07\x1b\n]{0,2048}(?:\x07|\x1b\\)|[ -/]{0,4}[0-~])|[\0-\x08\v\f\x0e-\x1f\x7f]/g;
