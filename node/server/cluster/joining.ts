@@ -5,6 +5,7 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import { retry } from '../../../src/async/retry.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId, TokenId } from '../../../src/base/ids.ts';
+import { refuseMember } from '../../../src/state/cluster/members.ts';
 import { findJoinToken } from '../../../src/state/commands/use-join-token.ts';
 import { levelOf, levelOfVersion } from '../../../src/state/tables/cluster-level.ts';
 import type { AccessNotes } from '../identity/access-notes.ts';
@@ -112,7 +113,8 @@ async function answerTrial(replica: Replica, from: NodeId, request: TrialRequest
   const node = request.node ?? from;
   refuseOlder(replica, request.version);
   const found = findJoinToken(replica.state, { id: request.id, hash: hashSecret(request.secret), node }, Date.now());
-  if (!found.ok) throw new Rejection(found.code, found.message);
+  const refusal = found.ok ? refuseMember(replica.state, node) : found;
+  if (refusal !== null) throw new Rejection(refusal.code, refusal.message);
   refuseVoter(replica, node);
   return encodeVersioned({ accepted: true });
 }

@@ -11,18 +11,22 @@ import { removeWorkerCredential } from './workers.ts';
 /** Puts the record of a member. What a user asked for it stays. */
 export function putMember(changes: ChangeSet, record: Omit<NodeRecord, 'desiredRole'>): CommandResult {
   const { nodes } = changes.state;
-  const refusal = refuseRemoved(changes.state, record.id);
+  const refusal = refuseMember(changes.state, record.id);
   if (refusal !== null) return refusal;
   const known = nodes.get(record.id);
-  if (known === undefined && nodes.size >= LIMITS.members) {
-    return refuse('tooManyRequests', `the cluster has ${LIMITS.members} members (members)`);
-  }
   changes.put(
     nodes,
     record.id,
     known?.desiredRole === undefined ? record : { ...record, desiredRole: known.desiredRole },
   );
   return DONE;
+}
+
+/** Null if the node may be or become a member. */
+export function refuseMember(state: ClusterState, node: NodeId): Refusal | null {
+  const isFull = !state.nodes.has(node) && state.nodes.size >= LIMITS.members;
+  const full = isFull ? refuse('tooManyRequests', `the cluster has ${LIMITS.members} members (members)`) : null;
+  return refuseRemoved(state, node) ?? full;
 }
 
 /**
