@@ -86,7 +86,8 @@ export class RemovalWatch {
     const detail =
       'other members refuse the cluster key of this node, or other programs listen at their addresses. ' +
       'If the key was rotated without this node, do not recover from it: get a join token with `quorate cluster add` ' +
-      `at another member, stop this node, and run \`quorate rejoin --join TOKEN\`. Refused by ${refusing.join(', ')}`;
+      'at another member, stop this node, and run `quorate rejoin --join TOKEN`. If no member can create a token, ' +
+      `the cluster has lost its majority (docs/operations/recovery.md). Refused by ${refusing.join(', ')}`;
     this.#parts.warnings.set('keyRefused', refusing.length === 0 ? null : detail);
   }
 

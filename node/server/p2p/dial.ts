@@ -6,7 +6,7 @@ import type { Host } from '../../platform/libp2p/libp2p-host.ts';
 
 /** Nothing authenticates a failed handshake, so this is a reason to warn, and never to stop or to change data. */
 export const KEY_MISMATCH = 'the cluster key does not match, or another program is listening at this address';
-export const NOT_LISTENING = 'connection refused';
+export const CLOSED_EARLY = 'the remote end closed the connection';
 
 /** @throws Fault `peerUnreachable`, whose message is the likely cause */
 export async function dial(host: Host, addresses: readonly Multiaddr[], signal: AbortSignal): Promise<Connection> {
@@ -29,8 +29,8 @@ function whyUnreachable(error: Error, reached: 'nothing' | 'handshake'): string 
   if (/UnexpectedPeer|does not match expected/i.test(text)) return 'a different node is listening at this address';
   if (/dial self/i.test(text)) return 'this is the address of this node';
   if (reached === 'handshake') return KEY_MISMATCH;
-  if (/ECONNREFUSED/.test(text)) return NOT_LISTENING;
+  if (/ECONNREFUSED/.test(text)) return 'connection refused';
   if (/ENOTFOUND|EAI_AGAIN/.test(text)) return 'unknown host name';
-  if (/ECONNRESET|EPIPE|unexpected end|closed/i.test(text)) return 'the remote end closed the connection';
+  if (/ECONNRESET|EPIPE|unexpected end|closed/i.test(text)) return CLOSED_EARLY;
   return `no connection (${error.message.slice(0, 200)})`;
 }

@@ -7,7 +7,7 @@ import { Backoff } from '../../../src/base/backoff.ts';
 import { asError } from '../../platform/libp2p/frame-stream.ts';
 import type { Host } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
-import { dial, KEY_MISMATCH, NOT_LISTENING } from './dial.ts';
+import { CLOSED_EARLY, dial, KEY_MISMATCH } from './dial.ts';
 import type { PeerFinder } from './peer-finder.ts';
 
 export interface RedialDependencies {
@@ -89,7 +89,7 @@ export class Redial {
   async #afterFailure(error: Error, signal: AbortSignal): Promise<void> {
     const { peer, logger, finder } = this.#dependencies;
     if (error.message === KEY_MISMATCH) this.#failedHandshakes += 1;
-    if (error.message === NOT_LISTENING) this.#failedHandshakes = 0;
+    else if (error.message !== CLOSED_EARLY) this.#failedHandshakes = 0;
     const delayMs = this.#backoff.nextDelayMs();
     const failures = this.#backoff.failures;
     const fields = { peer: peer.toString(), failures, reason: error.message };
