@@ -81,7 +81,8 @@ export async function checkJobSettings(
   if (hasRootJobs({ mode: 'up', runner })) {
     const opening = runner.isolations.includes('process') ? openingCommands(dataDir) : [];
     const [first, ...rest] = [...opening, `${start} … --job-user nobody`];
-    const remedy = repair('choose another user, or root if that is intended', first, ...rest);
+    const passage = opening.length === 0 ? '' : '; let other users pass through, or keep the data in /var/lib';
+    const remedy = repair(`choose another user, or root if that is intended${passage}`, first, ...rest);
     found.push(warning('jobs', 'jobs run as root, and can read the keys in the data folder', remedy));
   }
   return found.length > 0 ? found : [ok('jobs', 'the user and the folders of jobs are usable')];
