@@ -148,7 +148,7 @@ async function build(
   let settled: Settled;
   try {
     const content = await source.writeContent(folder.parts.blobs, level);
-    settled = await settleState(store, content, { clusterId, original, secrets });
+    settled = await settleState(store, content, { clusterId, original, secrets, level });
   } finally {
     await store.close();
   }

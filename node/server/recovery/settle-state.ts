@@ -6,7 +6,9 @@ import { startBuffered } from '../../../src/state/commands/schedule-firings.ts';
 import { contentOf } from '../../../src/state/content/content-of.ts';
 import { type Detached, detachOriginal, type Succession } from '../../../src/state/content/detach-original.ts';
 import { type Dropped, dropLost } from '../../../src/state/content/drop-lost.ts';
+import { memoryAfterRaise } from '../../../src/state/placement/memory-rule.ts';
 import { ChangeSet } from '../../../src/state/tables/change-set.ts';
+import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { copiedLogKey, logKey } from '../../../src/state/tables/log-key.ts';
 import type { StateRecord } from '../../../src/state/tables/tables.ts';
 import { loadState } from '../replica/applier.ts';
@@ -24,11 +26,19 @@ const RECORDS_PER_WRITE = 2048;
 /**
  * Makes a restored state agree with the content that was restored with it. It changes the state without a log entry: the
  * state has only one copy yet, and later members receive it as a snapshot.
+ * @param level to which the log of the restored cluster raises it
  */
-export async function settleState(store: StateStore, content: ContentSource, succession: Succession): Promise<Settled> {
+export async function settleState(
+  store: StateStore,
+  content: ContentSource,
+  { level, ...succession }: Succession & { readonly level: number },
+): Promise<Settled> {
   const lost = new LostContent(content);
   const { outputs, logs, freed } = await settleAttempts(store, lost);
   const state = await loadState(store);
+  // The fork removes all nodes before the level is raised, so `raiseLevel` takes this for a new cluster.
+  if (state.cluster !== null && level > levelOf(state))
+    state.cluster = { ...state.cluster, ...memoryAfterRaise(state) };
   // Jobs that end here must not be purged at once, however old the backup is. The clock of the cluster stays as it
   // was, because this machine's may be wrong.
   const at = Math.max(Date.now(), state.cluster?.clock ?? 0);

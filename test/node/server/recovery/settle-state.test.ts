@@ -12,7 +12,8 @@ import type { Succession } from '../../../../src/state/content/detach-original.t
 import { activeBackupSchedule } from '../../../../src/state/cluster/backups.ts';
 import { purgedJob } from '../../../../src/state/commands/purge.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
+import { memoryRuleOf } from '../../../../src/state/placement/memory-rule.ts';
+import { LATEST_LEVEL, levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import { logKey } from '../../../../src/state/tables/log-key.ts';
 import {
   archiveLogs,
@@ -67,17 +68,21 @@ class Cluster extends TestReplica {
   }
 
   /** Continues as the restored cluster. */
-  async restore(missing: 'all' | 'some' | 'none', some: Partial<Succession> = {}) {
+  async restore(missing: 'all' | 'some' | 'none', some: Partial<Succession & { level: number }> = {}) {
     const store = await openStateStore(await tempFolder());
     onTestFinished(() => store.close());
     await store.write([...this.disk.values()], this.index);
     const blobs = { all: 'all', some: [fileOf('lost')], none: [] } as const;
-    const succession = { clusterId: 'restored', original: 'mayRun', secrets: 'keep', ...some } as const;
+    const level = levelOf(this.state);
+    const succession = { clusterId: 'restored', original: 'mayRun', secrets: 'keep', level, ...some } as const;
     const settled = await settleState(store, { missing: blobs[missing], readBlob: trees.readBlob }, succession);
     this.state = await loadState(store);
     for await (const value of store.jobs(null))
       this.disk.set(`job ${value.id}`, { table: 'job', key: value.id, value });
-    this.system({ kind: 'forkCluster', clusterId: 'restored', keep: R2 });
+    this.system(
+      { kind: 'forkCluster', clusterId: 'restored', keep: R2 },
+      { kind: 'raiseLevel', level: succession.level },
+    );
     return { ...settled, store };
   }
 
@@ -93,6 +98,17 @@ const after = (n: number, before: number): Command => {
 };
 
 describe('a restored state', () => {
+  it.each([
+    [1, LATEST_LEVEL, 'reserve', 'reserve'],
+    [1, 1, 'reserve', undefined],
+    [2, LATEST_LEVEL, 'enforce', undefined],
+  ])('from level %i to %i has the memory rule %s, as after an upgrade', async (from, level, rule, stored) => {
+    const cluster = new Cluster(from);
+    cluster.system({ kind: 'announceNode', node: R1, addresses: [], http: null, version: '0.2.0' });
+    await cluster.restore('none', { level });
+    expect([memoryRuleOf(cluster.state, 'default'), cluster.state.cluster?.memory]).toEqual([rule, stored]);
+  });
+
   it('keeps only the names whose content is complete', async () => {
     const cluster = new Cluster();
     const [good, bad, inner, outer] = ['1', '2', '3', '4'].map((text) => formatName(fileOf(text)));
