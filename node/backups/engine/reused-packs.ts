@@ -1,10 +1,10 @@
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
-import { Fault } from '../../../src/base/errors.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import { concat } from '../../blobs/bytes/blob-bytes.ts';
 import { Catalog } from '../format/catalog.ts';
 import { CHECKED, INDEXES, OBJECT_ID, PACKS, RETIRED } from '../format/layout.ts';
 import { forEachPack, readPack } from '../format/pack-reader.ts';
-import { readIndex, retirePack } from '../format/repository.ts';
+import { isDamage, listBackupIds, readIndex, readManifest, retirePack } from '../format/repository.ts';
 import type { Target } from '../targets/target.ts';
 
 const INDEXES_AT_ONCE = 16;
@@ -27,7 +27,7 @@ export interface ReuseOptions {
 
 /** Decides which packs of a target one backup may reuse, and reads a part of them back (ADR 98). */
 export class ReusedPacks {
-  /** The IDs of the packs that this backup has found damaged, and retired. */
+  /** The IDs of the packs that were retired as damaged since the last backup of the cluster. */
   readonly damaged = new Set<string>();
   readonly #target: Target;
   readonly #options: ReuseOptions;
@@ -46,6 +46,7 @@ export class ReusedPacks {
     const catalog = new Catalog();
     // A mark is deleted after its pack, and an index is written after its pack, so they are listed in this order.
     const retired = await this.#sizes(RETIRED);
+    if (retired.size > 0) await this.#recallDamage(new Set(retired.keys()));
     const ids = [...(await this.#sizes(INDEXES)).keys()].filter((id) => !retired.has(id) && !this.damaged.has(id));
     const sizes = await this.#sizes(PACKS);
     await forEachAtOnce(ids, INDEXES_AT_ONCE, async (id) => {
@@ -64,7 +65,7 @@ export class ReusedPacks {
     try {
       return await read();
     } catch (error) {
-      if (!(error instanceof Fault && error.code === 'corrupt')) throw error;
+      if (!isDamage(error)) throw error;
       await this.#retire(id);
       return null;
     }
@@ -80,8 +81,31 @@ export class ReusedPacks {
     const reused = used.filter((id) => this.#earlier.has(id)).toSorted();
     if (this.damaged.size === 0) await this.#readInTurn(reused);
     if (this.damaged.size > 0) await this.#read(reused);
+    // A backup that runs beside this one may have found damage.
+    const retired = await this.#sizes(RETIRED);
+    for (const id of used) if (retired.has(id)) this.damaged.add(id);
     if (used.some((id) => this.damaged.has(id))) return null;
     return { bytes: this.#bytesOf(reused), checkedBytes: this.#bytesOf(reused.filter((id) => this.#intact.has(id))) };
+  }
+
+  /**
+   * A removal retires only packs that no manifest has. So a retired pack of the cluster's last backup, or of a later one,
+   * is damaged, and the backup that found it may have ended before it read the other packs and reported it.
+   */
+  async #recallDamage(retired: ReadonlySet<string>): Promise<void> {
+    for (const backup of (await listBackupIds(this.#target)).toReversed()) {
+      try {
+        const { packs, clusterId } = await readManifest(this.#target, backup);
+        for (const { id } of packs) if (retired.has(id)) this.damaged.add(id);
+        if (clusterId === this.#options.clusterId) return;
+      } catch (error) {
+        if (error instanceof Rejection && error.code === 'notFound') continue;
+        if (!isDamage(error)) throw error;
+        // A damaged manifest may have had any of them.
+        for (const id of retired) this.damaged.add(id);
+        return;
+      }
+    }
   }
 
   /** Continues after the pack at which the previous backup of this cluster stopped. */

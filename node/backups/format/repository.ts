@@ -104,6 +104,13 @@ export async function openObject(
   return content;
 }
 
+/** Whether an error in reading an object shows that it is damaged. A bad sector does, unlike other errors of a disk. */
+export function isDamage(error: unknown): error is Fault {
+  if (!(error instanceof Fault)) return false;
+  const cause = error.cause as NodeJS.ErrnoException | undefined;
+  return error.code === 'corrupt' || (error.code === 'diskFailed' && cause?.code === 'EIO');
+}
+
 export function damaged(target: Target, key: string, how: string): Fault {
   return new Fault('corrupt', `${target.name}/${key} ${how}`);
 }

@@ -5,7 +5,7 @@ import { PACKS, STATES } from '../format/layout.ts';
 import type { Backup } from '../format/manifest.ts';
 import { compactName } from '../format/pack-index.ts';
 import { forEachPack, PackReader, readPack } from '../format/pack-reader.ts';
-import { damaged, readIndex, readMissing, readState } from '../format/repository.ts';
+import { damaged, isDamage, readIndex, readMissing, readState } from '../format/repository.ts';
 import { blobsOfState, checkState, type ReadFolders } from '../format/state-content.ts';
 import type { Target } from '../targets/target.ts';
 
@@ -21,7 +21,7 @@ const NAMED_PROBLEMS = 10;
 export async function verifyBackup(target: Target, backup: Backup, onBlob?: () => void): Promise<void> {
   const problems: string[] = [];
   const note = (error: unknown): null => {
-    if (!(error instanceof Fault) || error.code !== 'corrupt') throw error;
+    if (!isDamage(error)) throw error;
     problems.push(error.message);
     return null;
   };

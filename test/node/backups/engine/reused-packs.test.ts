@@ -1,9 +1,11 @@
 import { readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Backup } from '../../../../node/backups/format/manifest.ts';
-import { readIndex } from '../../../../node/backups/format/repository.ts';
+import { type Backup, encodeManifest } from '../../../../node/backups/format/manifest.ts';
+import { listBackupIds, readIndex, retirePack } from '../../../../node/backups/format/repository.ts';
 import { verifyBackup } from '../../../../node/backups/restore/verify-backup.ts';
+import { FolderTarget } from '../../../../node/backups/targets/folder-target.ts';
+import { storageError } from '../../../../node/platform/fs/storage-error.ts';
 import type { Digest } from '../../../../src/content/cas/digest.ts';
 import { BackedUpCluster } from './backed-up-cluster.ts';
 
@@ -27,6 +29,19 @@ async function threePacks() {
   }
   const ids = packs.map(({ id }) => id).toSorted();
   return { cluster, ids, alterPack: (at: number) => alter(join(cluster.target.name, 'packs', ids[at] ?? '')) };
+}
+
+/** Awaits `hook` before each object is read. */
+function beforeReads(target: FolderTarget, hook: (key: string) => unknown): FolderTarget {
+  const hooked = new FolderTarget(target.name);
+  hooked.get = async (key, range) => (await hook(key), target.get(key, range));
+  return hooked;
+}
+
+function unreadable(target: FolderTarget, id: string | undefined, code: string): FolderTarget {
+  return beforeReads(target, (key) => {
+    if (key === `packs/${id}`) throw storageError(Object.assign(new Error(code), { code }), `cannot read ${key}`);
+  });
 }
 
 describe('a backup that reuses packs', () => {
@@ -71,6 +86,58 @@ describe('a backup that reuses packs', () => {
     const { backup, ...made } = await cluster.backUp({ checkBytes: 1 });
     expect(made).toMatchObject({ damagedPacks: [ids[0], ids[2]], reused: { bytes: 6, checkedBytes: 6 } });
     await verifyBackup(cluster.target, backup);
+  });
+
+  test('does not use one that another backup retires meanwhile', async () => {
+    const { cluster, ids, alterPack } = await threePacks();
+    await alterPack(0);
+    const overtaken = beforeReads(
+      cluster.target,
+      (key) => key.startsWith('checked/') && cluster.backUp({ checkBytes: 1 }),
+    );
+    const { backup, damagedPacks } = await cluster.backUp({ checkBytes: 1 }, overtaken);
+    expect(damagedPacks).toEqual([ids[0]]);
+    await verifyBackup(cluster.target, backup);
+  });
+
+  test.each(['intact', 'altered'])(
+    'continues after the damage that an interrupted one found, with an %s manifest',
+    async (manifest) => {
+      const { cluster, ids, alterPack } = await threePacks();
+      const { target } = cluster;
+      await Promise.all([alterPack(0), alterPack(2)]);
+      const interrupted = beforeReads(target, (key) => expect(key).not.toBe(`packs/${ids[2]}`));
+      await expect(cluster.backUp({ checkBytes: 1 }, interrupted)).rejects.toThrow('packs/');
+      if (manifest === 'altered') await alter(join(target.name, 'backups', (await listBackupIds(target)).at(-1) ?? ''));
+      const { backup, damagedPacks } = await cluster.backUp({ checkBytes: 1 });
+      expect(damagedPacks).toEqual([ids[0], ids[2]]);
+      await verifyBackup(target, backup);
+      expect(await cluster.backUp()).toMatchObject({ damagedPacks: [] });
+    },
+  );
+
+  test('reports such damage once, also if another cluster has made a backup since', async () => {
+    const { cluster, ids } = await threePacks();
+    const { id: _, ...manifest } = (await cluster.backUp()).backup;
+    const madeAt = new Date(Date.parse(manifest.madeAt) + 1).toISOString();
+    const foreign = encodeManifest({ ...manifest, clusterId: 'other', madeAt, packs: [] });
+    await cluster.target.put(`backups/${foreign.id}`, foreign.bytes);
+    await retirePack(cluster.target, ids[0] ?? '');
+    expect([await cluster.backUp(), await cluster.backUp()]).toMatchObject([
+      { damagedPacks: [ids[0]] },
+      { damagedPacks: [] },
+    ]);
+  });
+
+  test('takes a bad sector for damage, but no other error of the disk', async () => {
+    const { cluster, ids } = await threePacks();
+    await expect(cluster.backUp({}, unreadable(cluster.target, ids[0], 'EACCES'))).rejects.toThrow('EACCES');
+    const { backup: earlier } = await cluster.backUp();
+    const target = unreadable(cluster.target, ids[0], 'EIO');
+    const { backup, damagedPacks } = await cluster.backUp({}, target);
+    expect(damagedPacks).toEqual([ids[0]]);
+    await verifyBackup(target, backup);
+    await expect(verifyBackup(target, earlier)).rejects.toThrow(`is damaged: cannot read packs/${ids[0]}`);
   });
 
   test('lists a folder as missing that the cluster has evicted and whose pack is damaged', async () => {
