@@ -42,9 +42,12 @@ export async function removeOld(all: Target, { newest, keep, times, signal }: Re
   const ids = await listBackupIds(target);
   if (!ids.includes(newest.id)) throw new Fault('corrupt', `${target.name} does not list the backup ${newest.id}`);
   const own = await backupsOfCluster(target, ids, newest);
-  // A forgotten passphrase must not cost the only backup of the secrets.
-  const lastWithSecrets = own.find(({ hasSecrets }) => hasSecrets)?.id;
-  const old = own.slice(keep).flatMap(({ id }) => (id === newest.id || id === lastWithSecrets ? [] : [id]));
+  // A forgotten passphrase must not cost the only backup of the secrets. Only `newest` is certain to stay: running
+  // backups may yet withdraw their manifests, and so may one whose lock is gone.
+  const withSecrets = own.flatMap(({ id, hasSecrets }) => (hasSecrets ? [id] : []));
+  const uncertain = withSecrets.includes(newest.id) ? 0 : others.has('backup') ? Infinity : 1;
+  const kept = new Set([newest.id, ...withSecrets.slice(0, uncertain + 1)]);
+  const old = own.slice(keep).flatMap(({ id }) => (kept.has(id) ? [] : [id]));
   // A running backup needs no manifest, but may reuse any pack.
   if (others.has('backup')) {
     await remove(old.map((id) => `${MANIFESTS}${id}`));

@@ -79,6 +79,22 @@ describe('keeping the last backups', () => {
     expect(await intactBackups()).toEqual([last.backup.id]);
   });
 
+  it.each([
+    ['one that has lost its lock', 1, []],
+    ['two that hold locks', 2, ['locks/backup-0000000000000000', 'locks/backup-0000000000000001']],
+  ])('keeps one with secrets beside %s and may yet withdraw', async (_, running, locks) => {
+    const { target, make, keepOnly } = await setUp();
+    const { id, ...manifest } = (await make('a')).backup;
+    const withSecrets = [0, 1, 2].map((index) =>
+      encodeManifest({ ...manifest, state: { ...manifest.state, index }, keys: 'keys' }),
+    );
+    for (const other of withSecrets) await target.put(`backups/${other.id}`, other.bytes);
+    for (const key of locks) await target.put(key, Buffer.alloc(0));
+    await keepOnly({ id, ...manifest });
+    const kept = withSecrets.slice(-running - 1).map((other) => other.id);
+    expect(await listBackupIds(target)).toEqual([id, ...kept].toSorted());
+  });
+
   it('keeps those of other clusters, and the new one even if the clock was wrong', async () => {
     const { target, make, intactBackups } = await setUp();
     const { id: ownId, ...manifest } = (await make('a')).backup;
