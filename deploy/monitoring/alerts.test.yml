@@ -399,13 +399,35 @@ tests:
         exp_alerts:
           - exp_labels: { job: quorate, severity: warning }
             exp_annotations:
-              summary: 'The last backup has failed.'
+              summary: 'The last backup has failed, or has reported a problem with earlier ones.'
+              runbook: operations/monitoring.md#quoratebackupfailed
+  - name: QuorateBackupFailed fires for a complete backup with an error
+    interval: 1m
+    input_series:
+      - { series: 'quorate_backup_last_failure_timestamp_seconds{job="quorate",instance="a"}', values: 60x60 }
+      - { series: 'quorate_backup_last_success_timestamp_seconds{job="quorate",instance="a"}', values: 60x60 }
+    alert_rule_test:
+      - alertname: QuorateBackupFailed
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { job: quorate, severity: warning }
+            exp_annotations:
+              summary: 'The last backup has failed, or has reported a problem with earlier ones.'
               runbook: operations/monitoring.md#quoratebackupfailed
   - name: QuorateBackupFailed does not fire
     interval: 1m
     input_series:
       - { series: 'quorate_backup_last_failure_timestamp_seconds{job="quorate",instance="a"}', values: 60x60 }
       - { series: 'quorate_backup_last_success_timestamp_seconds{job="quorate",instance="a"}', values: 120x60 }
+    alert_rule_test:
+      - alertname: QuorateBackupFailed
+        eval_time: 40m
+        exp_alerts: []
+  - name: QuorateBackupFailed does not fire before the first backup
+    interval: 1m
+    input_series:
+      - { series: 'quorate_backup_last_failure_timestamp_seconds{job="quorate",instance="a"}', values: 0x60 }
+      - { series: 'quorate_backup_last_success_timestamp_seconds{job="quorate",instance="a"}', values: 0x60 }
     alert_rule_test:
       - alertname: QuorateBackupFailed
         eval_time: 40m
@@ -421,7 +443,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: quorate, severity: warning }
             exp_annotations:
-              summary: 'No backup has succeeded for three days, or there has never been one.'
+              summary: 'No backup has succeeded for three days, or ever. Files with only the state do not count beside complete backups.'
               runbook: operations/monitoring.md#quoratebackupold
   - name: QuorateBackupOld does not fire at a level that records no backups
     interval: 4m

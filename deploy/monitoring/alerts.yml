@@ -108,11 +108,12 @@ groups:
           summary: 'A pipeline cannot advance.'
           runbook: operations/monitoring.md#quoratepipelinestuck
       - alert: QuorateBackupFailed
-        expr: max by (job) (quorate_backup_last_failure_timestamp_seconds) > max by (job) (quorate_backup_last_success_timestamp_seconds)
+        # A complete backup that reports a problem sets both to the same time.
+        expr: (max by (job) (quorate_backup_last_failure_timestamp_seconds) > 0) >= max by (job) (quorate_backup_last_success_timestamp_seconds)
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: 'The last backup has failed.'
+          summary: 'The last backup has failed, or has reported a problem with earlier ones.'
           runbook: operations/monitoring.md#quoratebackupfailed
       - alert: QuorateBackupOld
         # Lower levels do not record backups.
@@ -120,5 +121,5 @@ groups:
         for: 6h
         labels: { severity: warning }
         annotations:
-          summary: 'No backup has succeeded for three days, or there has never been one.'
+          summary: 'No backup has succeeded for three days, or ever. Files with only the state do not count beside complete backups.'
           runbook: operations/monitoring.md#quoratebackupold

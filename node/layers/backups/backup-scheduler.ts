@@ -17,6 +17,7 @@ const RETRY = { minMs: 60_000, maxMs: 60 * 60_000 };
 const SLEEP_MAX_MS = 60_000;
 const PROPOSE_AGAIN_MS = 1000;
 const STOP_MS = 4000;
+const DAMAGE = 'the new backup is complete, but earlier backups are damaged: check the storage, and verify them';
 
 /** `id` and `error` are as in the command `endBackup`. */
 export interface BackupResult {
@@ -98,11 +99,12 @@ export class BackupScheduler implements BackupLayer {
       error: (error as Error).message,
     }));
     if (signal.aborted && result.id === null) return;
-    this.#last = { ...result, run };
+    const { damagedPacks = [] } = result;
+    const errors = [...(damagedPacks.length > 0 ? [DAMAGE] : []), ...(result.error === null ? [] : [result.error])];
+    this.#last = { id: result.id, error: errors.length === 0 ? null : errors.join('; '), run };
     if (result.error === null)
       logger.info({ target, id: result.id, reused: result.reused }, 'a scheduled backup is complete');
     else logger.error({ target, error: result.error }, 'a scheduled backup failed');
-    const { damagedPacks = [] } = result;
     if (damagedPacks.length > 0)
       logger.error(
         { target, packs: damagedPacks.length },

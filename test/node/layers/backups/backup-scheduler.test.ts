@@ -119,6 +119,15 @@ describe('the schedule for backups', () => {
     expect(cluster.view).toMatchObject({ lastSuccess: { id: 'third' }, lastFailure: { error: 'not removed' } });
   });
 
+  it.each([null, 'not removed'])('records damage in earlier backups, also beside the error %j', async (error) => {
+    const cluster = new Cluster();
+    cluster.set();
+    (await cluster.backup(1)).resolve({ id: 'first', error, damagedPacks: ['pack'] });
+    expect(await cluster.idle()).toBeGreaterThan(60 * MINUTE);
+    expect(cluster.view.lastSuccess?.id).toBe('first');
+    expect(cluster.view.lastFailure?.error).toMatch(new RegExp(`earlier backups are damaged.*${error ?? ''}`));
+  });
+
   it('remembers that its target has a backup, until it is set again', async () => {
     const cluster = new Cluster();
     cluster.set();
