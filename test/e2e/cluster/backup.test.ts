@@ -9,9 +9,11 @@ import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const ANY_PORT = ['--http', '127.0.0.1:0', '--p2p', '127.0.0.1:0', '--grpc', '127.0.0.1:0'];
+/** On a slow machine, a lease that expires would add an attempt. */
+const LEASE = ['--runner-lease', '10m'];
 
 describe('a backup of a running cluster', () => {
-  const cluster = useCluster({ size: 2 });
+  const cluster = useCluster({ size: 2, flags: LEASE });
   const restored: NodeProcess[] = [];
 
   afterEach(() => restored.forEach((node) => node.destroy()));
@@ -52,7 +54,7 @@ describe('a backup of a running cluster', () => {
     expect(restore.code, restore.stderr).toBe(0);
     const { clusterId, nodeId } = JSON.parse(restore.stdout) as { clusterId: string; nodeId: string };
     node.token = await cluster().adminToken();
-    await node.start('up', ANY_PORT);
+    await node.start('up', [...ANY_PORT, ...LEASE]);
 
     const view = await node.api.cluster();
     expect(view).toMatchObject({ clusterId, members: [{ id: nodeId, role: 'voter' }] });
@@ -76,7 +78,7 @@ describe('a backup of a running cluster', () => {
     expect(schedule).toMatchObject({ ...nightly, state: 'active', next: expect.arrayContaining([expect.any(String)]) });
     await waitUntil('the job that ran to run here', async () => {
       const job = await node.api.job(again.id);
-      return job.state === 'running' && job.attempts.at(-1)?.runner === nodeId ? true : null;
+      return job.state === 'running' && job.attempts[1]?.runner === nodeId ? true : null;
     });
     expect((await node.api.runners()).map(({ id }) => id)).toEqual([nodeId]);
     expect((await first.api.job(again.id)).attempts).toHaveLength(1);
