@@ -65,12 +65,8 @@ describe('quorate cluster rotate-key', () => {
     expect((await (await third.withToken(jobToken)).job(held.id)).id).toBe(held.id);
     await writeFile(go, '');
     expect(await team.waitFinal(held.id)).toMatchObject({ state: 'succeeded', attempts: [{ attempt: 1 }] });
-    // The only copy may be on a member whose address for blobs the new one has not received yet.
-    const output = await waitUntil('the output', async () => {
-      const { status, text } = await third.api.http.get(`/v1/jobs/${held.id}/outputs/out`);
-      return status === 200 ? text : null;
-    });
-    expect(output).toBe('kept\n');
+    const output = await third.api.http.get(`/v1/jobs/${held.id}/outputs/out`);
+    expect(output).toMatchObject({ status: 200, text: 'kept\n' });
     const reader = { command: ['sh', '-c', 'test "$PASSWORD" = "correct horse"'], secrets: ['PASSWORD'] };
     expect(await third.api.waitFinal((await third.api.submit(reader)).id)).toMatchObject({ state: 'succeeded' });
     expect(worker.running).toBe(true);

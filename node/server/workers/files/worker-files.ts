@@ -30,6 +30,8 @@ export interface WorkerFilesDependencies extends Pick<Control, 'caches' | 'image
   readonly jobsOf: (worker: NodeId) => readonly LiveJob[];
   /** Resolves once this replica has every decision from before the call. */
   readonly catchUp: () => Promise<void>;
+  /** False while this member may be cut off from the cluster, or removed from it. */
+  readonly reachesLeader: () => boolean;
   readonly findJob: (id: JobId) => Promise<Job | null>;
   readonly blobs: WorkerBlobs & Pick<BlobStore, 'open' | 'missing'>;
   readonly macs: FileMacs;
@@ -97,6 +99,7 @@ export class WorkerFiles {
         acknowledge: isCache || shared === undefined ? 'durable' : 'written',
       });
       charged = addedBytes;
+      await this.#expectInCluster();
       return receipt;
     } catch (error) {
       // Some blobs of a batch may have been stored.
@@ -268,9 +271,18 @@ export class WorkerFiles {
   /** The worker may have its job from a member that is ahead of this one. */
   async #find<Found>(worker: NodeId, look: (jobs: readonly LiveJob[]) => Found | undefined): Promise<Found> {
     const { jobsOf, catchUp } = this.#dependencies;
+    await this.#expectInCluster();
     const found = look(jobsOf(worker)) ?? (await catchUp().then(() => look(jobsOf(worker))));
     if (found === undefined) throw notOfItsJobs();
     return found;
+  }
+
+  /**
+   * A member that is cut off would hold the only copy of outputs whose job succeeds through another member, and would
+   * report inputs as unavailable that the others have. @throws Fault, after which the worker asks another member
+   */
+  async #expectInCluster(): Promise<void> {
+    if (!this.#dependencies.reachesLeader()) await this.#dependencies.catchUp();
   }
 }
 

@@ -13,6 +13,7 @@ import { JobCaches } from '../../../../node/worker/files/job-caches.ts';
 import { ClusterImages } from '../../../../node/worker/images/cluster-images.ts';
 import type { FileAnswer } from '../../../../node/worker/protocol/files.ts';
 import type { FileTransfers } from '../../../../node/worker/remote/files/file-transfers.ts';
+import { Fault } from '../../../../src/base/errors.ts';
 import { type BlobName, type Digest, formatName, parseName } from '../../../../src/content/cas/digest.ts';
 import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
 import { parseManifest } from '../../../../src/content/images/manifest.ts';
@@ -153,6 +154,21 @@ describe('a worker', () => {
     await expect(fetchTree(await member.transfers(), root)).rejects.toMatchObject({ code: 'corrupt' });
     const cached = readdirSync(join(member.options.dataDir, 'inputs'), { recursive: true, withFileTypes: true });
     expect(cached.filter((entry) => entry.isFile())).toEqual([]);
+  });
+
+  it.each([
+    ['before the request', 0],
+    ['while it stores the blobs', 1],
+  ])('stores no outputs at a member that is cut off %s', async (_, connectedFor) => {
+    let asked = 0;
+    const member = await serveFiles(store, {
+      reachesLeader: () => asked++ < connectedFor,
+      catchUp: () => Promise.reject(new Fault('noLeader', 'no leader answered')),
+    });
+    const { id } = member.assign(1, {});
+    const body = Buffer.concat([digestHeader(digestOf(Buffer.from('out'))), Buffer.from('out')]);
+    expect(await member.ask('one', `write?job=${id}&kind=outputs`, body)).toMatchObject({ status: 503 });
+    expect(member.puts).toHaveLength(connectedFor);
   });
 
   it('names an input that the cluster does not have', async () => {

@@ -38,6 +38,7 @@ export async function serveFiles(store: BlobClient, more: Partial<WorkerFilesDep
     {
       jobsOf: (worker) => jobs.get(worker) ?? [],
       catchUp: async () => {},
+      reachesLeader: () => true,
       findJob: async () => null,
       caches: { find: async () => null, set: async () => {}, recordUse() {} },
       images: { find: async () => ({ manifest: null, hasRepository: false }) },
