@@ -18,7 +18,7 @@ export function backupFinding(backups: BackupsView | undefined, now: number): Fi
       how: 'remove the cause, or correct the target or its credentials',
     });
   }
-  if (lastFailure !== null && (lastSuccess === null || lastFailure.at > lastSuccess.at)) {
+  if (lastFailure !== null && (lastSuccess === null || lastFailure.at >= lastSuccess.at)) {
     const { at, scope, target, error } = lastFailure;
     const again = `quorate backup ${scope === 'full' ? '--full ' : ''}${word(target)}`;
     const detail = `the backup to ${target} failed ${ago(at)}: ${error}`;

@@ -54,7 +54,10 @@ async function setSchedule(context: ActionContext, target: string | undefined, o
   const interrupted = 'the backup continues in the cluster: quorate backup schedule show';
   const view = await undoneByInterrupt(context, interrupted, (signal) => firstResult(client, signal));
   if (view.last?.error === null) return scheduleResult(view);
-  const note = 'quorate: the first backup failed. The cluster tries again until the schedule is corrected or deleted.';
+  const note =
+    typeof view.last?.id === 'string'
+      ? 'quorate: the first backup is complete, but there is a problem with earlier ones in the target.'
+      : 'quorate: the first backup failed. The cluster tries again until the schedule is corrected or deleted.';
   return { ...scheduleResult(view), note, exitCode: EXIT.failed };
 }
 

@@ -84,6 +84,7 @@ it('judges the last backup', () => {
   expect(backup({ lastSuccess, lastFailure: { ...failure, at: daysAgo(1) } })).toMatch(
     /^problem: .*no space \$ .*--full \/b$/,
   );
+  expect(backup({ lastSuccess, lastFailure: { ...failure, at: lastSuccess.at } })).toMatch(/^problem/);
   expect(backup({ lastSuccess, schedule: { ...schedule, state: 'paused' } })).toMatch(
     /^warning: the schedule is paused/,
   );

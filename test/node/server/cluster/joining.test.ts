@@ -12,6 +12,7 @@ import { ClusterState } from '../../../../src/state/tables/state.ts';
 const MEMBER = 'member' as NodeId;
 const LEARNER = 'learner' as NodeId;
 const STRANGER = 'stranger' as NodeId;
+const REMOVED = 'removed' as NodeId;
 const REQUEST = {
   token: 'j' as TokenId,
   secret: 's',
@@ -40,7 +41,7 @@ function setUp(asker: NodeId, onPropose: () => unknown = () => undefined) {
     },
     changeMembership: async (...change: unknown[]) => void added.push(change),
   } as unknown as Replica;
-  replica.state.removed.set('removed', { at: 1 });
+  replica.state.removed.set(REMOVED, { at: 1 });
   const here = { self: MEMBER, addresses: () => ['/ip4/127.0.0.1/tcp/2'] } as unknown as PeerNetwork;
   const refusals: RefusedRequest[] = [];
   const parts = {
@@ -84,7 +85,7 @@ describe('the trial of a join token', () => {
     ['expired', { expiresAt: 1 }, null, 'tokenExpired'],
     ['used up', { usedBy: [LEARNER] }, null, 'tokenUsedUp'],
     ['used by the same node', { usedBy: [LEARNER] }, LEARNER, 'accepted'],
-    ['for the key of a removed node', {}, 'removed', 'memberRemoved'],
+    ['for the key of a removed node', {}, REMOVED, 'memberRemoved'],
     ['for the key of a voter', {}, MEMBER, 'joinRefused'],
   ])('that is %s changes nothing', async (_, changes, node, expected) => {
     const { network, proposed, added, joinTokens } = setUp(STRANGER);
