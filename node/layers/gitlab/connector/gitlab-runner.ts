@@ -79,6 +79,7 @@ export class GitlabRunner {
   readonly #context: WorkContext;
   readonly #times: GitlabTimes;
   readonly #running = new Set<string>();
+  readonly #stopped = new AbortController();
   #timer: Repeating | null = null;
   /** Null while this node does not lead. */
   #leading: AbortController | null = null;
@@ -93,6 +94,7 @@ export class GitlabRunner {
   }
 
   stop(): void {
+    this.#stopped.abort();
     this.#timer?.stop();
     this.#timer = null;
     this.#leading?.abort();
@@ -154,7 +156,7 @@ export class GitlabRunner {
         // A leader that is cut off could not store the job.
         await replica.barrier();
         const room = this.#roomFor(connection);
-        const hasReceived = room === 'free' && (await this.#request(connection, signal));
+        const hasReceived = room === 'free' && (await this.#request(connection));
         // While jobs keep arriving, the next one is requested as soon as there is room.
         if (hasReceived || room === 'full') pauseMs = Math.min(pauseMs, this.#times.reviewMs);
         if (room === 'free') await this.#note(connection, null);
@@ -201,9 +203,11 @@ export class GitlabRunner {
 
   /**
    * Without `last_update` GitLab answers at once. A request that waits would keep the room for its job from others.
+   * It continues if this node stops leading, because GitLab may already have given it a job.
    * @returns whether there was a new job
    */
-  async #request(connection: GitlabConnection, signal: AbortSignal): Promise<boolean> {
+  async #request(connection: GitlabConnection): Promise<boolean> {
+    const { signal } = this.#stopped;
     const { self, sealer, replica } = this.#context;
     const { name } = connection;
     const token = this.#tokenOf(connection);

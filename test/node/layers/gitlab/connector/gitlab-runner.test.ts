@@ -1,3 +1,4 @@
+import type { ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pino } from 'pino';
@@ -44,6 +45,8 @@ class Cluster {
   readonly replica = TestReplica.founded();
   readonly #sealer = new SecretSealer({ clusterKey: Buffer.alloc(32) });
   isCutOff = false;
+  /** Nodes that still run, but no longer lead. */
+  readonly deposed = new Set<string>();
   barriers = 0;
   refusedBarriers = 0;
   /** How many proposals to store a job fail. */
@@ -70,12 +73,12 @@ class Cluster {
   /** Starts a node that leads. @returns what stops it */
   lead(name = 'node', times = TIMES): () => void {
     let isLeader = true;
-    const { replica } = this;
+    const { replica, deposed } = this;
     const parts: Partial<WorkContext> = {
       self: name as NodeId,
       replica: {
         get isLeader() {
-          return isLeader;
+          return isLeader && !deposed.has(name);
         },
         get state() {
           return replica.state;
@@ -295,6 +298,22 @@ it('stores a received job even if there is temporarily no leader', async () => {
   cluster.end(await cluster.begin(), ending());
   expect(await reported(job)).toMatchObject({ state: 'success' });
   expect(cluster.lostProposals).toBe(0);
+});
+
+it('stores a job whose description arrives after the node has stopped leading', async () => {
+  const gitlab = await GitlabServer.start();
+  const cluster = new Cluster(gitlab);
+  const job = gitlab.add(['true']);
+  const answer = new Promise<ServerResponse>((resolve) => (gitlab.trouble = resolve));
+  cluster.lead('first');
+  const response = await answer;
+  cluster.deposed.add('first');
+  await pause(10 * TIMES.reviewMs);
+  response.writeHead(201).end(JSON.stringify(gitlab.waiting.shift()?.content));
+  gitlab.trouble = null;
+  cluster.lead('second');
+  cluster.end(await cluster.begin(), ending());
+  expect(await reported(job)).toMatchObject({ state: 'success' });
 });
 
 it('runs other jobs while one waits for artifacts', async () => {
