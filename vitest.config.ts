@@ -17,12 +17,15 @@ const experimental = { viteModuleRunner: false, nodeLoader: false };
  */
 const shared = { isolate: false, setupFiles: ['test/support/setup.ts'], env, experimental };
 
+/** V8 otherwise collects the whole heap for every 64 MB of buffers, and compiles functions again after that. */
+const FEW_COLLECTIONS = ['--external-memory-accounted-in-global-limit', '--no-flush-bytecode'];
+
 const unit = {
   ...shared,
   include: ['test/{raft,src,node,parsers,tooling,sim,support,releases,differential,console}/**/*.test.ts'],
   maxWorkers: '100%',
-  // Fewer collections of young objects save a tenth of the time.
-  execArgv: ['--min-semi-space-size=64'],
+  // Fewer garbage collections save a quarter of the time.
+  execArgv: [...FEW_COLLECTIONS, '--min-semi-space-size=64', '--initial-old-space-size=1024'],
   testTimeout: 30_000,
   hookTimeout: 30_000,
 };
@@ -42,19 +45,30 @@ const slow = [
   'test/**/{mutant,mutants,histories,promises,chaos,hostile}.test.ts',
 ];
 
+/** Starting a process takes the longer, the more memory its parent has. So these tests get small workers of their own. */
+const spawning = [
+  'test/node/{cli,runner,pipelines,test-runs,pools,platform}/**/*.test.ts',
+  'test/node/worker/images/**/*.test.ts',
+  'test/node/layers/gitlab/**/*.test.ts',
+  'test/{differential,tooling,src/gitlab}/**/*.test.ts',
+];
+
 /** Generous: they only end what hangs. */
-const clusters = { ...shared, testTimeout: 180_000, hookTimeout: 300_000 };
+const clusters = { ...shared, execArgv: FEW_COLLECTIONS, testTimeout: 180_000, hookTimeout: 300_000 };
 
 /**
- * `quick` is the part of `unit` that a change of the code is checked with every few minutes. `e2e` and `faults` start
- * whole clusters and often wait for them, so more files run at a time than there are processors. `workers` repeats
- * some files of `e2e` with members that have no runner, and workers.
+ * `scripts/test` runs `unit` in its two parts, `computing` and `spawning`. `quick` is the part that a change of the code
+ * is checked with every few minutes. `e2e` and `faults` start whole clusters and often wait for them, so more files run
+ * at a time than there are processors. `workers` repeats some files of `e2e` with members that have no runner, and
+ * workers.
  */
 export default defineConfig({
   test: {
     passWithNoTests: false,
     projects: [
       { test: { name: 'unit', ...unit } },
+      { test: { name: 'computing', ...unit, exclude: spawning } },
+      { test: { name: 'spawning', ...unit, include: spawning, execArgv: FEW_COLLECTIONS } },
       { test: { name: 'quick', ...unit, exclude: slow } },
       {
         test: {

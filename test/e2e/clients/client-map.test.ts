@@ -1,12 +1,14 @@
 import { execFile } from 'node:child_process';
-import { cp, readFile } from 'node:fs/promises';
+import { cp, mkdtemp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { buildClient } from '../../../scripts/packages/client.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import type { MapOptions } from '../../../src/client/resources/map-jobs.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { packClient } from '../../support/packages/client-package.ts';
 
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../../..');
@@ -48,7 +50,7 @@ describe('the example of a scheduler', () => {
   beforeAll(async () => {
     folder = join(cluster().folder, 'scheduler');
     await cp(join(ROOT, 'examples/scheduler'), folder, { recursive: true });
-    await run(process.execPath, [join(ROOT, 'scripts/packages/client.ts'), 'quorate-client', folder]);
+    await buildClient('quorate-client', packClient().unpacked, await mkdtemp(`${folder}-`), folder);
     const { api } = cluster().node(0);
     env = { QUORATE_URL: api.http.url, QUORATE_TOKEN: await api.teamToken('tools') };
   });

@@ -1,11 +1,12 @@
 import { execFile } from 'node:child_process';
-import { copyFile, readFile, writeFile } from 'node:fs/promises';
+import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { bundleClient, bundleTestLibrary } from '../../../scripts/packages/libraries.ts';
+import { bundleTestLibrary, CLIENT_FILES } from '../../../scripts/packages/libraries.ts';
 import { checkTypes, readExamples } from '../../support/page-examples.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { packClient } from '../../support/packages/client-package.ts';
 
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../../..');
@@ -17,10 +18,11 @@ let folder: string;
 
 beforeAll(async () => {
   folder = join(cluster().folder, 'program');
+  const { unpacked } = packClient();
   const installed = join(folder, 'node_modules/quorate');
-  await bundleClient(join(installed, 'dist'));
+  for (const file of CLIENT_FILES) await cp(join(unpacked, file), join(installed, 'dist', file));
   await bundleTestLibrary(join(installed, 'dist'));
-  await copyFile(join(ROOT, 'package.json'), join(installed, 'package.json'));
+  await cp(join(ROOT, 'package.json'), join(installed, 'package.json'));
   for (const { file, code } of examples) await writeFile(join(folder, file), code);
 });
 
