@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { buildOnce } from '../build-once.ts';
+import { buildOnce } from '../packages/build-once.ts';
 
 const bundle = buildOnce('program', (folder) => {
   const script = join(import.meta.dirname, '../../../scripts/bundle-program.ts');

@@ -3,7 +3,7 @@ import { renameSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { buildOnce } from '../build-once.ts';
+import { buildOnce } from './build-once.ts';
 
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../../..');

@@ -2,7 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 
-const ROOT = join(import.meta.dirname, '../..');
+const ROOT = join(import.meta.dirname, '../../..');
 const BUNDLES = join(ROOT, 'node_modules/.cache/quorate-bundles');
 const SOURCES = ['console', 'node', 'raft', 'src', 'scripts', 'package.json', 'package-lock.json'];
 /** Longer than any run of the tests, which may still use the bundle of older sources. */
