@@ -6,7 +6,7 @@ import type { GrpcContext, ServiceRegistration } from './grpc/service-registrati
 interface Layer {
   readonly http?: () => Promise<{ httpRoutes(context: HttpContext): readonly Route[] }>;
   /** Starts work that needs no request, and returns a function that stops it. */
-  readonly work?: () => Promise<{ startWork(context: WorkContext): Promise<() => void> }>;
+  readonly work?: () => Promise<{ startWork(context: WorkContext): Promise<() => Promise<void>> }>;
   readonly grpc?: () => Promise<{ grpcServices(context: GrpcContext): readonly ServiceRegistration[] }>;
 }
 
@@ -24,12 +24,10 @@ export async function layerRoutes(context: HttpContext): Promise<readonly Route[
 }
 
 /** Starts the work of all layers. @returns a function that stops it */
-export async function startLayerWork(context: WorkContext): Promise<() => void> {
+export async function startLayerWork(context: WorkContext): Promise<() => Promise<void>> {
   const working = await Promise.all(LAYERS.flatMap(({ work }) => (work === undefined ? [] : [work()])));
   const stops = await Promise.all(working.map(async ({ startWork }) => await startWork(context)));
-  return () => {
-    for (const stop of stops) stop();
-  };
+  return async () => void (await Promise.all(stops.map((stop) => stop())));
 }
 
 /** The gRPC services of all layers. */

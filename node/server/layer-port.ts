@@ -22,7 +22,7 @@ export interface LayerPort {
   /** @returns the bound address */
   serveGrpc(dependencies: GrpcEdgeDependencies, options: GrpcOptions): Promise<Address>;
   /** Starts what the layers do without a request. @returns a function that stops it */
-  startWork(context: WorkContext): Promise<() => void>;
+  startWork(context: WorkContext): Promise<() => Promise<void>>;
   startPipelines(context: PipelineContext): PipelineLayer;
   startBackups(context: BackupContext): BackupLayer;
 }

@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises';
 import { newId } from '../../../platform/new-id.ts';
 import { SYSTEM } from '../../../../src/access/auth.ts';
 import { sleep, sleepOrAbort } from '../../../../src/async/sleep.ts';
+import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { backoffMs } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { shorten } from '../../../../src/base/shorten.ts';
@@ -61,9 +62,11 @@ const DESCRIPTION_MAX_BYTES = 16 * 1024 * 1024;
 
 /** GitLab fails jobs of which it hears nothing for an hour. */
 const STORE_MS = 30 * 60_000;
+/** How long a node that stops waits for the jobs that it has requested. */
+const STOP_MS = 5_000;
 
 /** @returns what stops it */
-export async function startWork(context: WorkContext): Promise<() => void> {
+export async function startWork(context: WorkContext): Promise<() => Promise<void>> {
   // Of a node that was killed.
   await rm(context.folder, { recursive: true, force: true });
   const runner = new GitlabRunner(context);
@@ -79,6 +82,7 @@ export class GitlabRunner {
   readonly #context: WorkContext;
   readonly #times: GitlabTimes;
   readonly #running = new Set<string>();
+  readonly #requests = new Set<Promise<boolean>>();
   readonly #stopped = new AbortController();
   #timer: Repeating | null = null;
   /** Null while this node does not lead. */
@@ -93,12 +97,14 @@ export class GitlabRunner {
     this.#timer = every(this.#times.reviewMs, () => this.#review());
   }
 
-  stop(): void {
-    this.#stopped.abort();
+  async stop(): Promise<void> {
     this.#timer?.stop();
     this.#timer = null;
     this.#leading?.abort();
     this.#leading = null;
+    if ((await withTimeout(Promise.allSettled(this.#requests), STOP_MS)) === TIMED_OUT)
+      this.#context.logger.warn('stopping during a request to a GitLab server; a job that it has given out is lost');
+    this.#stopped.abort();
   }
 
   #review(): void {
@@ -155,8 +161,9 @@ export class GitlabRunner {
       try {
         // A leader that is cut off could not store the job.
         await replica.barrier();
+        signal.throwIfAborted();
         const room = this.#roomFor(connection);
-        const hasReceived = room === 'free' && (await this.#request(connection));
+        const hasReceived = room === 'free' && (await this.#receive(connection));
         // While jobs keep arriving, the next one is requested as soon as there is room.
         if (hasReceived || room === 'full') pauseMs = Math.min(pauseMs, this.#times.reviewMs);
         if (room === 'free') await this.#note(connection, null);
@@ -201,9 +208,15 @@ export class GitlabRunner {
     return placeOne(state, plan, Math.random) === null ? 'full' : 'free';
   }
 
+  /** A request continues if this node stops leading, because GitLab may already have given it a job. */
+  #receive(connection: GitlabConnection): Promise<boolean> {
+    const request = this.#request(connection).finally(() => this.#requests.delete(request));
+    this.#requests.add(request);
+    return request;
+  }
+
   /**
    * Without `last_update` GitLab answers at once. A request that waits would keep the room for its job from others.
-   * It continues if this node stops leading, because GitLab may already have given it a job.
    * @returns whether there was a new job
    */
   async #request(connection: GitlabConnection): Promise<boolean> {

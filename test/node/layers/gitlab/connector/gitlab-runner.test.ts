@@ -71,7 +71,7 @@ class Cluster {
   }
 
   /** Starts a node that leads. @returns what stops it */
-  lead(name = 'node', times = TIMES): () => void {
+  lead(name = 'node', times = TIMES): () => Promise<void> {
     let isLeader = true;
     const { replica, deposed } = this;
     const parts: Partial<WorkContext> = {
@@ -116,9 +116,9 @@ class Cluster {
     };
     const runner = new GitlabRunner(parts as WorkContext, times);
     runner.start();
-    const stop = (): void => {
+    const stop = (): Promise<void> => {
       isLeader = false;
-      runner.stop();
+      return runner.stop();
     };
     onTestFinished(stop);
     return stop;
@@ -179,7 +179,7 @@ it('lets another node continue, which neither repeats nor omits a part of the lo
   expect(cluster.replica.state.secrets.size).toBe(1);
   cluster.write('one\n');
   await waitUntil('the log', () => (job.log.includes('one') ? true : null), { everyMs: 1 });
-  stop();
+  await stop();
   cluster.write('two\n');
   cluster.lead('second');
   await waitUntil('the rest', () => (job.log.includes('two') ? true : null), { everyMs: 1 });
@@ -210,7 +210,7 @@ it.each([false, true])(
     await cluster.begin(2);
     cluster.write('two\n', 2);
     await logged('two');
-    stop();
+    await stop();
     cluster.write('three\n', 2);
     cluster.lead('second');
     await logged('three');
@@ -300,14 +300,15 @@ it('stores a received job even if there is temporarily no leader', async () => {
   expect(cluster.lostProposals).toBe(0);
 });
 
-it('stores a job whose description arrives after the node has stopped leading', async () => {
+it.each(['was deposed', 'began to stop'])('stores a job that arrives after the node %s', async (event) => {
   const gitlab = await GitlabServer.start();
   const cluster = new Cluster(gitlab);
   const job = gitlab.add(['true']);
   const answer = new Promise<ServerResponse>((resolve) => (gitlab.trouble = resolve));
-  cluster.lead('first');
+  const stop = cluster.lead('first');
   const response = await answer;
-  cluster.deposed.add('first');
+  if (event === 'was deposed') cluster.deposed.add('first');
+  else void stop();
   await pause(10 * TIMES.reviewMs);
   response.writeHead(201).end(JSON.stringify(gitlab.waiting.shift()?.content));
   gitlab.trouble = null;
