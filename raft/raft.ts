@@ -18,6 +18,7 @@ import { expireForwardedReads, read } from './reading.ts';
 import { receive } from './receive.ts';
 import { handleSnapshotResult, handleUnreachable, isRecentlyActive } from './replication.ts';
 import type { Configuration, Index, NodeId, Role, SnapshotMeta, Term } from './types.ts';
+import { hasActiveLeader } from './voting.ts';
 
 /** The replication progress of one other member, as known to the leader. */
 export interface PeerProgress {
@@ -132,6 +133,11 @@ export class Raft {
   get uncommittedBytes(): number {
     const { state } = this.#core;
     return state.role === 'leader' ? state.lead.uncommittedBytes : 0;
+  }
+
+  /** Whether this node has heard from a leader, or as the leader from a quorum, within an election timeout. */
+  get hasActiveLeader(): boolean {
+    return hasActiveLeader(this.#core);
   }
 
   /** The ticks since the election timer was reset, for example by a message of the leader. */

@@ -11,7 +11,7 @@ import type { WorkerPort } from './workers/worker-session.ts';
 /** Makes this member serve the files and images of workers, and check the outputs that they report. */
 export function openWorkerFiles(
   port: Pick<WorkerPort, 'checkOutputs'>,
-  { foundation: { founding, config, logger, network }, replica, services }: MemberParts,
+  { foundation: { founding, config, logger }, replica, services }: MemberParts,
 ): readonly Route[] {
   const { core, blobs, mirror, jobs } = services;
   const macs = new FileMacs(issuingKeys({ founding }, replica));
@@ -20,7 +20,7 @@ export function openWorkerFiles(
     {
       jobsOf: (worker) => assignmentsOf(replica, worker).list(),
       catchUp: async () => void (await core.workerCredentials.catchUp()),
-      reachesLeader: () => replica.isLeader || network.connected().some((id) => id === replica.leader),
+      reachesLeader: () => replica.consensus.hasActiveLeader,
       findJob: (id) => jobs.find(id),
       caches: cacheNamesIn(core.state, logger),
       images: imageNamesIn(replica),

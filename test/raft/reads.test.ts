@@ -63,6 +63,18 @@ describe('ReadIndex (dissertation §6.4)', () => {
     expect(cluster.member('a').reads.has(id)).toBe(false);
   });
 
+  test('a learner that is cut off with its leader still names it, but knows that it is not active', () => {
+    const initial = configuration({ voters: ['a', 'b', 'c'], learners: ['l'] });
+    const cluster = new Cluster({ members: ['a', 'b', 'c', 'l'], initial });
+    const active = () => ['a', 'l'].map((name) => cluster.member(name).raft.hasActiveLeader);
+    cluster.elect('a');
+    cluster.run(30);
+    expect(active()).toEqual([true, true]);
+    cluster.partition(['a', 'l'], ['b', 'c']);
+    cluster.run(100);
+    expect([cluster.member('l').raft.leader, ...active()]).toEqual(['a', false, false]);
+  });
+
   test('a read waits until the leader has committed an entry in its term, and so knows the commit index', () => {
     const cluster = new Cluster({ members: ['a', 'b', 'c'] });
     for (const name of ['a', 'b']) {
