@@ -193,9 +193,9 @@ export class ClusterStore {
   /** @returns the number of other members that have a copy now; fewer than desired when no more are reachable */
   async #makeCopies(name: BlobName, size: number, options: CopyOptions): Promise<number> {
     const { self, holders, clock, onMisplaced } = this.#parts;
-    const wanted = this.#options.copies - 1;
-    if (wanted === 0) return 0;
     const all = holders.all(clock());
+    const wanted = this.#wantedElsewhere(all);
+    if (wanted === 0) return 0;
     const others = all.filter((id) => id !== self);
     // Repair reviews all blobs when the first other member joins.
     if (others.length === 0) return 0;
@@ -218,13 +218,14 @@ export class ClusterStore {
     const { self, holders, peers, logger, clock, onMisplaced } = this.#parts;
     const { copies } = this.#options;
     const all = holders.all(clock());
-    if (copies === 1 || all.every((id) => id === self)) return;
+    const elsewhere = this.#wantedElsewhere(all);
+    if (elsewhere === 0 || all.every((id) => id === self)) return;
     const usable = new Set(holders.reachable());
     const rank = holderRanking(all);
     const plans = blobs.map((blob) => {
       const ranked = rank(blob.name);
       const isOwner = ranked.slice(0, copies).includes(self);
-      return { blob, isOwner, left: ranked.filter((id) => id !== self), wanted: copies - 1 };
+      return { blob, isOwner, left: ranked.filter((id) => id !== self), wanted: elsewhere };
     });
     for (;;) {
       const batches = new Map<NodeId, typeof plans>();
@@ -250,6 +251,11 @@ export class ClusterStore {
       await Promise.all(sending);
     }
     for (const { blob, isOwner, wanted } of plans) if (wanted > 0 || !isOwner) onMisplaced(blob.name);
+  }
+
+  /** A node that leaves may already have handed its blobs over, so it never keeps the only copy. */
+  #wantedElsewhere(holders: readonly NodeId[]): number {
+    return Math.max(this.#options.copies - 1, holders.includes(this.#parts.self) ? 0 : 1);
   }
 
   async #copyTo(at: NodeId, name: BlobName, size: number, options: CopyOptions): Promise<boolean> {

@@ -411,6 +411,11 @@ test('a member that is asked to hand over does so and reports how many blobs are
   expect(await leaver.blobs.handOver()).toEqual({ left: 0 });
   const held = await Promise.all(blobs.map((bytes) => cluster.holders(nameOf(bytes))));
   expect(held.every((ids) => ids.some((id) => id !== leaver.id))).toBe(true);
+  // What arrives later is copied before it is acknowledged.
+  const [late, batched] = [sample(97, 1000), sample(98, 1000)];
+  await put(leaver, late);
+  await leaver.blobs.putMany([{ name: nameOf(batched), bytes: batched }], { keepUntil: null });
+  expect(await leaver.blobs.figures()).toMatchObject({ copied: 2 });
   for (const other of cluster.nodes.slice(1)) await cluster.kill(other);
   await put(leaver, sample(99, 1000));
   expect((await leaver.blobs.handOver()).left).toBeGreaterThan(0);

@@ -38,6 +38,10 @@ export class HostedBlobs implements RegistryMirror {
     return await this.#host.put(name, source, { size: null, keepUntil: null, ...request });
   }
 
+  async putMany(...batch: Parameters<BlobHost['putMany']>): Promise<void> {
+    await this.#host.putMany(...batch);
+  }
+
   async open(name: BlobName, range = WHOLE): Promise<Blob> {
     return await this.#host.read(name, range);
   }
