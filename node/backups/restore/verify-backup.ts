@@ -20,8 +20,10 @@ const NAMED_PROBLEMS = 10;
  */
 export async function verifyBackup(target: Target, backup: Backup, onBlob?: () => void): Promise<void> {
   const problems: string[] = [];
+  const codes = new Set<Fault['code']>();
   const note = (error: unknown): null => {
     if (!isDamage(error)) throw error;
+    codes.add(error.code);
     problems.push(error.message);
     return null;
   };
@@ -43,9 +45,11 @@ export async function verifyBackup(target: Target, backup: Backup, onBlob?: () =
   if (problems.length === 0) return await expectComplete(target, backup, catalog, new Set(missing.map(compactName)));
   const more = problems.length > NAMED_PROBLEMS ? `; and ${problems.length - NAMED_PROBLEMS} more` : '';
   const named = problems.toSorted().slice(0, NAMED_PROBLEMS).join('; ');
-  const cure = problems.some((problem) => problem.includes(PACKS))
+  const ofPacks = problems.some((problem) => problem.includes(PACKS))
     ? '. New backups may reuse a damaged pack: delete it from the target, and then make one'
     : '';
+  // A network file system reports a timeout like a bad sector.
+  const cure = codes.has('diskFailed') ? '. The error may be temporary: check the storage, and verify again' : ofPacks;
   throw new Fault('corrupt', `the backup ${backup.id} is damaged: ${named}${more}${cure}`);
 }
 

@@ -12,7 +12,8 @@ export function backupFinding(backups: BackupsView | undefined, now: number): Fi
   const setSchedule = repair('let the cluster make complete backups', scheduleCommand(schedule));
   // A later backup by hand does not repair the schedule.
   if (typeof schedule?.last?.error === 'string') {
-    const detail = `the scheduled backup to ${schedule.target} failed ${ago(schedule.last.at)}: ${schedule.last.error}`;
+    const { id, at, error } = schedule.last;
+    const detail = `the scheduled backup to ${schedule.target} ${id === null ? 'failed' : 'had an error'} ${ago(at)}: ${error}`;
     return problem('backup', detail, {
       ...setSchedule,
       how: 'remove the cause, or correct the target or its credentials',
@@ -21,7 +22,7 @@ export function backupFinding(backups: BackupsView | undefined, now: number): Fi
   if (lastFailure !== null && (lastSuccess === null || lastFailure.at >= lastSuccess.at)) {
     const { at, scope, target, error } = lastFailure;
     const again = `quorate backup ${scope === 'full' ? '--full ' : ''}${word(target)}`;
-    const detail = `the backup to ${target} failed ${ago(at)}: ${error}`;
+    const detail = `the backup to ${target} ${at === lastSuccess?.at ? 'had an error' : 'failed'} ${ago(at)}: ${error}`;
     return problem('backup', detail, repair('remove the cause, and make it again', again));
   }
   if (schedule?.state === 'paused') {

@@ -137,7 +137,9 @@ describe('a backup that reuses packs', () => {
     const { backup, damagedPacks } = await cluster.backUp({}, target);
     expect(damagedPacks).toEqual([ids[0]]);
     await verifyBackup(target, backup);
-    await expect(verifyBackup(target, earlier)).rejects.toThrow(`is damaged: cannot read packs/${ids[0]}`);
+    await expect(verifyBackup(target, earlier)).rejects.toThrow(
+      new RegExp(`is damaged: cannot read packs/${ids[0]}.*verify again$`),
+    );
   });
 
   test('lists a folder as missing that the cluster has evicted and whose pack is damaged', async () => {
