@@ -173,7 +173,7 @@ async function readAll({ name, caller, image }: Team, node: NodeProcess, jobs: r
 
 /** A job with inputs, the cache and the secret, and the second stage of a pipeline. Both wait for the file `go`. */
 async function queueWork(team: Team, shared: string) {
-  const untilGo = `until [ -e ${shared}/go ]; do sleep 0.05; done`;
+  const untilGo = `until [ -e ${shared}/go ]; do sleep 0.5; done`;
   const { path } = await projectFolder({
     'src/file': `input of ${team.name}\n`,
     '.gitlab-ci.yml': `{a: {stage: build, script: '${untilGo}'}, b: {stage: test, script: grep ${team.name} src/file}}`,

@@ -36,7 +36,7 @@ describe.each(releases)('a cluster of version $version', (release) => {
     const [first, second, third] = cluster().nodes as Three<NodeProcess>;
     const go = join(cluster().folder, 'go');
     const held = await first.api.submit({
-      command: ['sh', '-c', `until [ -e '${go}' ]; do sleep 0.05; done; exit 5`],
+      command: ['sh', '-c', `until [ -e '${go}' ]; do sleep 0.5; done; exit 5`],
       constraints: ['host == node-3'],
       resources: { cpu: 0.01 },
     });

@@ -41,7 +41,7 @@ function setUp(asker: NodeId, onPropose: () => unknown = () => undefined) {
     },
     changeMembership: async (...change: unknown[]) => void added.push(change),
   } as unknown as Replica;
-  replica.state.removed.set(REMOVED, { at: 1 });
+  replica.state.removed.set(REMOVED, { index: 1 });
   const here = { self: MEMBER, addresses: () => ['/ip4/127.0.0.1/tcp/2'] } as unknown as PeerNetwork;
   const refusals: RefusedRequest[] = [];
   const parts = {
