@@ -327,7 +327,11 @@ function watchMembers(
     logger,
     registry,
     members: () => pictureOf({ self, replica, connected: network.connected(), report: duties.memberReport() }),
-    role: () => (replica.isLeader ? 'leads' : replica.leader === null ? 'leaderless' : 'follows'),
+    role() {
+      if (replica.isLeader) return 'leads';
+      if (replica.state.nodes.get(self)?.desiredRole === 'leave') return 'leaves';
+      return replica.leader === null ? 'leaderless' : 'follows';
+    },
   });
   return { removal, quorum };
 }

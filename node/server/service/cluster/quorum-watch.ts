@@ -13,8 +13,8 @@ export interface QuorumWatchDependencies {
   readonly logger: Logger;
   readonly registry: Registry;
   readonly members: () => MemberPicture;
-  /** The leader warns, and nodes without a leader do. */
-  readonly role: () => 'leads' | 'follows' | 'leaderless';
+  /** The leader warns, and nodes without a leader do. One that leaves has none as soon as the others have removed it. */
+  readonly role: () => 'leads' | 'follows' | 'leaderless' | 'leaves';
 }
 
 /** Logs each warning about the quorum once when it appears; the metrics always have the current values. */
@@ -40,7 +40,7 @@ export class QuorumWatch {
 
   review(): void {
     const { members, role } = this.#parts;
-    if (role() === 'follows') {
+    if (role() === 'follows' || role() === 'leaves') {
       this.#seen.clear();
       this.#reported.clear();
       return;

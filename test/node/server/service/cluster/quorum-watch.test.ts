@@ -11,7 +11,7 @@ function setUp() {
   const logger = pino({}, { write: (line: string) => lines.push(JSON.parse(line)) });
   const registry = new Registry();
   let alive = 'abc';
-  let role: 'leads' | 'follows' = 'leads';
+  let role: 'leads' | 'follows' | 'leaves' = 'leads';
   const watch = new QuorumWatch({
     logger,
     registry,
@@ -29,7 +29,7 @@ function setUp() {
     for (let i = 0; i < times; i += 1) watch.review();
   };
   const logged = () => lines.splice(0).map(({ level, code }) => `${level === 40 ? 'warn' : 'over'} ${code}`);
-  const become = (some: { readonly alive?: string; readonly role?: 'leads' | 'follows' }): void => {
+  const become = (some: { readonly alive?: string; readonly role?: 'leads' | 'follows' | 'leaves' }): void => {
     alive = some.alive ?? alive;
     role = some.role ?? role;
   };
@@ -47,6 +47,13 @@ describe('the warnings in the log', () => {
     become({ alive: 'abc' });
     review(1);
     expect(logged()).toEqual(['over quorumAtRisk', 'over voterUnreachable']);
+  });
+
+  it('are not written by a member that leaves', () => {
+    const { review, logged, become } = setUp();
+    become({ alive: 'a', role: 'leaves' });
+    review(20);
+    expect(logged()).toEqual([]);
   });
 
   it('are not written for transient conditions', () => {
