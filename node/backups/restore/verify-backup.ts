@@ -46,7 +46,7 @@ export async function verifyBackup(target: Target, backup: Backup, onBlob?: () =
   const more = problems.length > NAMED_PROBLEMS ? `; and ${problems.length - NAMED_PROBLEMS} more` : '';
   const named = problems.toSorted().slice(0, NAMED_PROBLEMS).join('; ');
   const ofPacks = problems.some((problem) => problem.includes(PACKS))
-    ? '. New backups may reuse a damaged pack: delete it from the target, and then make one'
+    ? '. Make a new backup and verify it; only if that has the same damaged pack, delete the pack and make another'
     : '';
   // A network file system reports a timeout like a bad sector.
   const cure = codes.has('diskFailed') ? '. The error may be temporary: check the storage, and verify again' : ofPacks;

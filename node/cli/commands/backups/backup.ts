@@ -63,7 +63,7 @@ export const backup: Action<typeof BACKUP> = {
       ({ backup: { id }, removal }) => ({ id, error: removal?.kind === 'failed' ? removal.error : undefined }),
     );
     const { sent, reused, damagedPacks, removal } = made;
-    const damage = `quorate: warning: found damage in ${formatCount(damagedPacks.length, 'pack')} of earlier backups, which this one does not use. Check the storage, and verify those backups`;
+    const damage = `quorate: warning: found damage in ${formatCount(damagedPacks.length, 'pack')} of earlier backups, which this one does not use. Check the storage, and run quorate backup verify --backup ID for those that you rely on`;
     const notes = [
       ...(damagedPacks.length === 0 ? [] : [damage]),
       ...(removal?.kind === 'failed' ? [`quorate: ${plain(removal.error)}`] : []),

@@ -17,7 +17,8 @@ export const rejoin: Action<typeof REJOIN> = async (context, _, options) => {
     former === null
       ? 'Its old key cannot be read. Remove the old ID at another node: `quorate cluster remove OLD_ID`.'
       : `Its old ID, ${former}, is then removed from the cluster.`;
-  const text = `Ready to join again as node ${nodeId}:  quorate up --data ${dataDir}
+  const unchecked = `\nThe cluster has not checked the token yet. To try it first:  quorate doctor --data ${dataDir}`;
+  const text = `Ready to join again as node ${nodeId}:  quorate up --data ${dataDir}${options.join === undefined ? '' : unchecked}
 
 ${removal}
 Its old data is in ${aside}; delete it once you are sure that it is not needed.`;

@@ -226,7 +226,7 @@ describe('a damaged backup', () => {
       const bytes = await readFile(path);
       await DAMAGES[how]?.(path, bytes);
       const verified = await quorate(['backup', 'verify', target.name]);
-      expect(verified.stderr.includes('delete it from the target'), key).toBe(key.startsWith('packs/'));
+      expect(verified.stderr.includes('delete the pack'), key).toBe(key.startsWith('packs/'));
       expect(verified, key).toMatchObject({
         code: 1,
         stdout: '',
