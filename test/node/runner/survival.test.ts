@@ -369,8 +369,8 @@ describe('the runner process', () => {
     const dataDir = tempDataDir();
     const nodes = await Promise.all([1, 2, 3].map(() => connectNode(dataDir)));
     expect(new Set(nodes.map((node) => node.incarnation)).size).toBe(1);
-    await until(() => processesOf(layoutOf(dataDir).root).length === 1);
-    expect(processesOf(layoutOf(dataDir).root)).toEqual([nodes[0]?.pid]);
+    // Its trials of isolation come and go in the same folder.
+    await expect.poll(() => processesOf(layoutOf(dataDir).root), { timeout: 20_000 }).toEqual([nodes[0]?.pid]);
   });
 
   test('stops its jobs as lost when its lease expires, and reports it to the next node', async () => {

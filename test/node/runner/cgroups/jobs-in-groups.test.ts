@@ -155,7 +155,9 @@ describe.each(['groups', 'search'] as const)('daemons of jobs, found by %s', (pr
 
   test('get TERM and the grace period when their job is cancelled', async () => {
     const node = shared();
-    const key = node.start(sh(`${daemon('trap "sleep 0.05; echo > $QUORATE_OUTPUTS/clean; exit" TERM;')}; sleep 1000`));
+    const cleaning = daemon('trap "sleep 0.05; echo > $QUORATE_OUTPUTS/clean; exit" TERM;');
+    // A process that is forked while the others get TERM would miss it, and stay for the whole grace period.
+    const key = node.start(sh(`${cleaning}; exec sleep 1000`));
     const pid = await pidIn(join(node.layout(key).outputs, 'pid'));
     node.supervisor.stop(key, 'cancelled');
     expect((await node.ended(key)).end.outcome).toBe('cancelled');
