@@ -24,7 +24,7 @@ const unit = {
   ...shared,
   include: ['test/{raft,src,node,parsers,tooling,sim,support,releases,differential,console}/**/*.test.ts'],
   maxWorkers: '100%',
-  // Fewer garbage collections save a quarter of the time.
+  // Fewer garbage collections save a tenth of the time or more.
   execArgv: [...FEW_COLLECTIONS, '--min-semi-space-size=64', '--initial-old-space-size=1024'],
   testTimeout: 30_000,
   hookTimeout: 30_000,

@@ -253,7 +253,7 @@ export class ClusterStore {
     for (const { blob, isOwner, wanted } of plans) if (wanted > 0 || !isOwner) onMisplaced(blob.name);
   }
 
-  /** A node that leaves may already have handed its blobs over, so it never keeps the only copy. */
+  /** A node that leaves may already have handed its blobs over, so it wants at least one copy elsewhere. */
   #wantedElsewhere(holders: readonly NodeId[]): number {
     return Math.max(this.#options.copies - 1, holders.includes(this.#parts.self) ? 0 : 1);
   }
