@@ -198,7 +198,7 @@ export class BlobHost {
     return {
       stat: (name) => this.#cluster.stat(name),
       readSmall: (digests) => this.#small.readFound(digests),
-      open: (name) => this.#cluster.readAfresh(name, WHOLE),
+      open: (name) => this.#cluster.read(name, WHOLE),
       expectAllAsked: () => {
         // A member that no longer counts as a holder can still have the only copy, for example soon after a restore.
         if (this.#holders.unreachable() === 0) return;
@@ -303,7 +303,6 @@ export class BlobHost {
       network.setMembers(membersFor(this.#members));
       for (const { id } of gone) network.drop(id);
     }
-    this.#cluster.membersChanged();
     this.#repair.membersChanged();
   }
 

@@ -117,7 +117,7 @@ export const BLOB_LIMITS = {
   stallMs: 10_000,
   /** While it fetches a copy, a member reports progress at this interval. */
   progressMs: 1000,
-  /** The result that no member has a blob is cached for this long. */
+  /** After no member had the result of an action, its execution within this time does not ask them again. */
   missMs: 2000,
   misses: 10_000,
   /**

@@ -22,6 +22,8 @@ export interface ClusterStoreDependencies extends RemoteBlobsDependencies {
   readonly local: LocalStore;
   readonly peers: Peers;
   readonly holders: Holders;
+  /** A monotonic clock in milliseconds. */
+  readonly clock: () => number;
   /** Called for each blob whose copies are not where they should be. */
   readonly onMisplaced: (name: BlobName) => void;
 }
@@ -67,11 +69,6 @@ export class ClusterStore {
     return await this.#remote.fetch(name);
   }
 
-  /** Call this when the members change: a new member may have blobs that were missing. */
-  membersChanged(): void {
-    this.#remote.membersChanged();
-  }
-
   /**
    * Acknowledged once the desired number of copies is durable, or one on each reachable member if there are fewer. The
    * missing copies are made as soon as another member is reachable.
@@ -104,7 +101,6 @@ export class ClusterStore {
   async #putSmall(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
     return await this.#whileActive(async () => {
       const stored = await this.#parts.local.putMany(blobs, options);
-      for (const { name } of blobs) this.#remote.added(name);
       await this.#copyMany(blobs, options);
       return stored;
     });
@@ -135,12 +131,6 @@ export class ClusterStore {
     const { size, stream } = await this.#remote.read(name, range);
     this.#readElsewhere += 1;
     return { size, stream: this.#counting(stream) };
-  }
-
-  /** As `read`, but asks the members even if none had the blob a moment ago. */
-  async readAfresh(name: BlobName, range: ByteRange): Promise<OpenBlob> {
-    this.#remote.added(name);
-    return await this.read(name, range);
   }
 
   /** @throws Fault as `read` */
@@ -185,7 +175,6 @@ export class ClusterStore {
   }
 
   async #withCopies(name: BlobName, stored: Stored, options: CopyOptions): Promise<PutCopies> {
-    this.#remote.added(name);
     const copies = 1 + (await this.#makeCopies(name, stored.size, options));
     return { ...stored, copies };
   }

@@ -7,7 +7,6 @@ import { type ByteRange, clampRange, verified } from '../bytes/blob-bytes.ts';
 import type { Holders } from '../peers/holders.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { LocalStore, OpenBlob } from '../local/local-store.ts';
-import { MissCache } from '../peers/miss-cache.ts';
 import type { Peers, RemoteBlob } from '../peers/peers.ts';
 import type { OtherReaders } from '../pieces/other-readers.ts';
 import type { PieceFetches } from '../pieces/piece-fetches.ts';
@@ -20,8 +19,6 @@ export interface RemoteBlobsDependencies {
   readonly pieces: Pick<PieceFetches, 'fetch' | 'isFetchable' | 'isReadable' | 'read'>;
   readonly readers: Pick<OtherReaders, 'watch'>;
   readonly logger: Logger;
-  /** A monotonic clock in milliseconds. */
-  readonly clock: () => number;
 }
 
 export interface RemoteBlobsOptions {
@@ -35,26 +32,17 @@ interface Found {
   readonly candidates: NodeId[];
 }
 
-/** The blobs of other members. */
+/**
+ * The blobs of other members. That none has a blob is not cached: it can be put at another member at any time, and must
+ * be readable here once that is acknowledged.
+ */
 export class RemoteBlobs {
   readonly #parts: RemoteBlobsDependencies;
   readonly #options: RemoteBlobsOptions;
-  readonly #misses: MissCache;
 
   constructor(dependencies: RemoteBlobsDependencies, options: RemoteBlobsOptions) {
     this.#parts = dependencies;
     this.#options = options;
-    this.#misses = new MissCache({ forMs: options.limits.missMs, size: options.limits.misses });
-  }
-
-  /** A new member may have blobs that were missing. */
-  membersChanged(): void {
-    this.#misses.clear();
-  }
-
-  /** The blob exists now. */
-  added(name: BlobName): void {
-    this.#misses.remove(name);
   }
 
   /** @throws as `ClusterStore.read` */
@@ -135,8 +123,7 @@ export class RemoteBlobs {
 
   /** @param candidates the members that have not been asked yet; this call removes those that it asks */
   async #find(name: BlobName, range: ByteRange, candidates: NodeId[]): Promise<Found | null> {
-    const { peers, clock } = this.#parts;
-    if (candidates.length === 0 || this.#misses.has(name, clock())) return null;
+    const { peers } = this.#parts;
     let trouble: Fault | null = null;
     for (let from = candidates.shift(); from !== undefined; from = candidates.shift()) {
       try {
@@ -149,7 +136,6 @@ export class RemoteBlobs {
     // A member that could not be asked may have the blob.
     if (trouble !== null)
       throw new Fault('peerUnreachable', `not all members could be queried for the blob: ${trouble.message}`);
-    this.#misses.add(name, clock());
     return null;
   }
 

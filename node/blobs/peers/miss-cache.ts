@@ -2,10 +2,7 @@ import type { LRUCache } from 'lru-cache';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { createLru } from '../../platform/lru.ts';
 
-/**
- * Remembers for a short time which blobs no member has, so that many requests for the same blob do not all ask every
- * member.
- */
+/** Remembers for a short time the names for which a request failed, so that it is not repeated at once. */
 export class MissCache {
   readonly #forMs: number;
   readonly #until: LRUCache<string, number>;
@@ -25,9 +22,5 @@ export class MissCache {
 
   remove(name: BlobName): void {
     this.#until.delete(formatName(name));
-  }
-
-  clear(): void {
-    this.#until.clear();
   }
 }

@@ -4,8 +4,8 @@ import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 /** How attempts end whose inputs cannot be written or whose outputs cannot be stored. */
 
 /**
- * Whether a retry on this machine may help soon. A blob may have been uploaded just now, while a node still remembers
- * that it was missing.
+ * Whether a retry on this machine may help soon. A blob may have moved to a member that was already asked, and members
+ * of earlier versions remember for two seconds that it was missing.
  */
 export function isRetryable(error: unknown): boolean {
   if (error instanceof Fault) return !isMachineFault(error);
@@ -25,6 +25,11 @@ export function endWithoutInputs(error: unknown, { shared }: Pick<LiveJob, 'shar
   const reason = `its inputs: ${messageOf(error)}`;
   const end = { outcome: isFinal ? 'failed' : 'lost', exitCode: null, signal: null, reason, usage: null } as const;
   return withCause(end, error);
+}
+
+/** The hash of the blob for lack of which an attempt ended with this reason; null if it ended for another one. */
+export function missingInputOf(reason: string): string | null {
+  return /^its inputs: .*?\bblob \w+:([0-9a-f]+)/.exec(reason)?.[1] ?? null;
 }
 
 /**

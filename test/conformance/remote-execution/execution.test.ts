@@ -16,7 +16,7 @@ import { codeOf, GrpcClient } from '../../support/grpc-client.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
-import { responseIn, sh, uploadAction } from './client.ts';
+import { digestOf, responseIn, sh, uploadAction } from './client.ts';
 
 const cluster = useCluster({ size: 1, flags: ['--cpu', '4'] });
 let client: GrpcClient;
@@ -124,6 +124,18 @@ describe('an action', () => {
     ]);
     await uploadAction(client, plan);
     expect((await responseIn(execution().execute({ actionDigest }))).result?.exitCode).toBe(0);
+  });
+
+  it('reports the input that it lacked, although that has been uploaded since', async () => {
+    const plan = { command: sh('cat name'), inputs: { name: 'comes late' } };
+    const actionDigest = await uploadAction(client, { ...plan, without: 'file' });
+    const name = (await Array.fromAsync(execution().execute({ actionDigest }))).at(-1)?.name ?? '';
+    await uploadAction(client, plan);
+    const { status: end } = await responseIn(execution().waitExecution({ name }));
+    expect(end).toMatchObject({ code: status.FAILED_PRECONDITION, details: [expect.anything()] });
+    expect(anyUnpack(end!.details[0]!, PreconditionFailureSchema)?.violations).toMatchObject([
+      { type: 'MISSING', subject: `blobs/${digestOf(Buffer.from('comes late')).hash}/10` },
+    ]);
   });
 });
 

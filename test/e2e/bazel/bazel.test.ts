@@ -167,17 +167,21 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
     expect(await cluster().node(0).api.waitFinal(job.id)).toMatchObject({ state: 'cancelled' });
   });
 
-  it('recovers from lost blobs by uploading inputs again and rebuilding outputs', async () => {
+  it.each([
+    ['outputs', [2]],
+    ['inputs and outputs', [1, 2]],
+  ])('recovers from lost %s', async (_, lost) => {
     const input = `${randomUUID()}\n`.repeat(1000);
     const rule = (name: string): string =>
       `genrule(name = "${name}", srcs = ["input"], outs = ["${name}.txt"], cmd = "cat $< $< > $@")\n`;
     await bazel.write('lost/input', input);
     await bazel.write('lost/BUILD', rule('first'));
     expect(await bazel.run('build', [...(await at(1)), '//lost:first'])).toMatchObject({ code: 0 });
-    for (const text of [input, input + input]) expect(await evict(hash('sha256', text))).toBeGreaterThan(0);
+    for (const times of lost) expect(await evict(hash('sha256', input.repeat(times)))).toBeGreaterThan(0);
     await bazel.run('clean');
     await bazel.write('lost/BUILD', rule('first') + rule('second'));
-    expect(await bazel.run('build', [...(await at(0)), '//lost:all'])).toMatchObject({ code: 0 });
+    const { code, stderr } = await bazel.run('build', [...(await at(0)), '//lost:all']);
+    expect(code, stderr).toBe(0);
     for (const name of ['first', 'second']) {
       expect(await readFile(bazel.built(`lost/${name}.txt`), 'utf8')).toBe(input + input);
     }
@@ -209,7 +213,8 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
     let removed = 0;
     for (const { dataDir } of cluster().nodes) {
       for await (const path of glob(`**/${name}*`, { cwd: dataDir })) {
-        await rm(join(dataDir, path));
+        // Repair may have moved it since.
+        await rm(join(dataDir, path), { force: true });
         removed += 1;
       }
     }

@@ -27,7 +27,6 @@ const FAST: Partial<BlobLimits> = {
   reviewDelayMs: 10,
   retryMs: 100,
   repairYieldMs: 10,
-  missMs: 50,
 };
 
 interface Node {
@@ -232,8 +231,8 @@ describe('a blob that is put', () => {
     expect(String(await exported())).toContain('a member that may have it is unreachable');
   });
 
-  test('is not missing for a backup because it was a moment ago', async () => {
-    const cluster = await BlobCluster.start(2, { copies: 1, limits: { missMs: 3_600_000 } });
+  test('is readable at a member that has just found it missing', async () => {
+    const cluster = await BlobCluster.start(2, { copies: 1 });
     const bytes = sample(1, MIB);
     for (const { blobs } of cluster.nodes) expect(await blobs.stat(nameOf(bytes))).toBeNull();
     const [holder] = wantedHolders(
@@ -243,8 +242,8 @@ describe('a blob that is put', () => {
     );
     const [at, other] = (cluster.nodes[0]?.id === holder ? cluster.nodes : cluster.nodes.toReversed()) as [Node, Node];
     await put(at, bytes);
-    const exported = await bytesOf(exportBlobs(other.blobs.exported, [nameOf(bytes)]));
-    expect(exported.subarray(-MIB).equals(bytes)).toBe(true);
+    expect(await other.blobs.stat(nameOf(bytes))).toEqual({ size: MIB });
+    expect((await whole(other, nameOf(bytes))).equals(bytes)).toBe(true);
   });
 
   test('has one copy while there is no other member, and gets the second soon after one joins', async () => {

@@ -34,7 +34,6 @@ test.each([
       },
       readers: { watch: async () => ({ hasOthers: true, stop: () => {} }) },
       logger: pino({ level: 'silent' }),
-      clock: () => 0,
     },
     { copies: 1, limits: BLOB_LIMITS },
   );

@@ -62,8 +62,6 @@ test('a miss is cached for a limited time and number of entries, and until the b
   expect([a, b, c].map((name) => misses.has(name, 1))).toEqual([false, true, true]);
   misses.remove(b);
   expect(misses.has(b, 1)).toBe(false);
-  misses.clear();
-  expect(misses.has(c, 1)).toBe(false);
 });
 
 test('the rate limiter limits the bytes per second', async () => {

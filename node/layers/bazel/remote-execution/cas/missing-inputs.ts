@@ -31,13 +31,24 @@ export function missingDetails({ digests }: MissingInputs): Status['details'] {
   return [anyPack(PreconditionFailureSchema, create(PreconditionFailureSchema, { violations }))];
 }
 
-/** The missing folders and files of a tree, limited to the number that one response can contain. */
-export async function missingOf(store: CasStore, root: Digest): Promise<readonly Digest[]> {
+/**
+ * The missing folders and files of a tree, limited to the number that one response can contain.
+ * @param lacked the hash of a blob that counts as missing even if it exists now
+ */
+export async function missingOf(
+  store: CasStore,
+  root: Digest,
+  lacked: string | null = null,
+): Promise<readonly Digest[]> {
+  const absentOf = async (digests: readonly Digest[]): Promise<readonly Digest[]> => [
+    ...digests.filter(({ hash }) => hash === lacked),
+    ...(await store.missing(digests.filter(({ hash }) => hash !== lacked))),
+  ];
   const missing: Digest[] = [];
   const seen = new Set([root.hash]);
   let level: Digest[] = [root];
   while (level.length > 0 && missing.length < GRPC_LIMITS.missingReported) {
-    const absent = await store.missing(level);
+    const absent = await absentOf(level);
     missing.push(...absent);
     const gone = new Set(absent.map(({ hash }) => hash));
     const next: Digest[] = [];
@@ -48,7 +59,7 @@ export async function missingOf(store: CasStore, root: Digest): Promise<readonly
       for (const { digest } of directory.files) if (isNew(seen, digest)) files.push(digest);
       for (const { digest } of directory.directories) if (isNew(seen, digest)) next.push(digest);
     }
-    missing.push(...(await store.missing(files)));
+    missing.push(...(await absentOf(files)));
     level = next;
   }
   return missing.slice(0, GRPC_LIMITS.missingReported);

@@ -1,6 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import type { JobView } from '../../../../../src/api/views/views.ts';
 import type { FollowedJob } from '../../../../server/service/jobs/job-service.ts';
+import { missingInputOf } from '../../../../worker/files/file-failures.ts';
 import {
   type ExecuteResponse,
   ExecuteResponseSchema,
@@ -17,11 +18,12 @@ import type { KnownAction } from './read-action.ts';
  */
 export async function responseOf(parts: ResultParts, action: KnownAction, job: FollowedJob): Promise<ExecuteResponse> {
   const ran = (job.attempts.at(-1)?.startedAt ?? null) !== null || job.exitCode !== null;
+  const message = job.reason ?? job.attempts.at(-1)?.reason ?? '';
   if (!ran && job.state === 'failed') {
-    const missing = await missingOf(parts.store, action.inputRoot);
+    // The blob may have been uploaded since, for another action. Clients try again only if it is reported as missing.
+    const missing = await missingOf(parts.store, action.inputRoot, missingInputOf(message));
     if (missing.length > 0) return failedResponse(new MissingInputs(missing));
   }
-  const message = job.reason ?? job.attempts.at(-1)?.reason ?? '';
   const end = statusOfEnd(job, ran);
   const hasResult = ran && job.state !== 'lost' && !isIncomplete(job);
   const result = hasResult ? await resultOf(parts, action, job) : undefined;
