@@ -57,8 +57,8 @@ and their jobs are retried according to their retry policy.`;
 function describeRecovered(clusterId: string, dataDir: string): string {
   return `Recovered as cluster ${clusterId}, with this node as its only voter. All tokens except join tokens remain valid.
 
-  quorate up --data ${dataDir}       start it, then add more nodes:
-  quorate token create --join
+  to start it:       quorate up --data ${dataDir}
+  to add more nodes: quorate token create --join
 
 A former member joins as a new node, after \`quorate rejoin --join TOKEN\` on its machine.`;
 }

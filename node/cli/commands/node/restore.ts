@@ -31,9 +31,9 @@ export const restore: Action<typeof RESTORE> = async (context, { target }, optio
   const raised = `The level rises from ${head.level} to ${level}, so nodes of earlier versions cannot join.`;
   const text = `Restored cluster ${head.clusterId} as of ${head.madeAt} as the new cluster ${clusterId}.
 
-  quorate up --data ${dataDir}       start it, then add more nodes:
-  quorate token create --join
-  quorate token recover --data ${dataDir}       if you have no admin token of the old cluster
+  to start it:            quorate up --data ${dataDir}
+  without an admin token: quorate token recover --data ${dataDir}
+  to add more nodes:      quorate token create --join
 
 All tokens except join tokens remain valid. ${summary}`;
   const value = { dataDir, nodeId, clusterId, from: head, backup, lost, detached };

@@ -8,7 +8,7 @@ export function throwGone(what: string): (error: unknown) => never {
     if (!(error instanceof Rejection) || error.code !== 'notFound') throw error;
     throw new Rejection(
       'gone',
-      `${what} is gone: it was evicted to free space, or the nodes that have it are unreachable`,
+      `${what} is gone: it was lost or evicted to free space, or the nodes that have it are unreachable`,
     );
   };
 }
