@@ -91,6 +91,8 @@ export const BLOB_LIMITS = {
   mirrorHoldMs: 1000,
   /** Data that was written this long ago counts as synced by the operating system: Linux does so within 35 s. */
   unsyncedMs: 120_000,
+  /** After a blob was lost, the disk is checked for this long before others are reported as present to clients. */
+  checkAfterLossMs: 10 * 60_000,
   /** Damaged files that are kept for an operator to inspect. */
   damagedFiles: 16,
   /** The folder check yields to other work after this many files. */

@@ -236,6 +236,7 @@ export class LocalStore {
 
   /** Like `sizes`, and records a use of each blob that is present, because the caller relies on them. */
   async useAll(names: readonly BlobName[], acknowledge: Acknowledge): Promise<readonly (number | null)[]> {
+    await this.#stored.recheckAfterLoss(names);
     const rows = await this.#useRows(names);
     if (acknowledge === 'durable') await this.#puts.makeDurable(names.filter((_, at) => rows[at] !== null));
     return rows.map((row) => row?.size ?? null);

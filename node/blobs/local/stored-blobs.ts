@@ -1,3 +1,4 @@
+import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import type { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
@@ -22,6 +23,7 @@ export interface StoredBlobsDependencies {
 }
 
 const NOTHING: Uint8Array = new Uint8Array();
+const CHECKS_AT_ONCE = 16;
 
 /**
  * The blobs that are on the disk: their rows in the index, and their bytes, which are in the index, in packs or in
@@ -38,6 +40,8 @@ export class StoredBlobs {
   /** Until the folders are checked, there may be blobs that the index does not contain. */
   #checked = false;
   #damaged = 0;
+  /** Milliseconds since the epoch. */
+  #lastLoss = Number.NEGATIVE_INFINITY;
 
   constructor({ index, files, packs, locks, now, onLost }: StoredBlobsDependencies, limits: BlobLimits) {
     this.#index = index;
@@ -81,7 +85,7 @@ export class StoredBlobs {
       await this.#index.remove(name, row);
       return row;
     });
-    if (gone !== null) this.#onLost(name, gone.size);
+    if (gone !== null) this.#reportLoss(name, gone);
     return gone !== null;
   }
 
@@ -99,7 +103,23 @@ export class StoredBlobs {
     });
     if (gone === null) return;
     this.#damaged += 1;
-    this.#onLost(name, gone.size);
+    this.#reportLoss(name, gone);
+  }
+
+  #reportLoss(name: BlobName, { size }: BlobRow): void {
+    this.#lastLoss = this.#now();
+    this.#onLost(name, size);
+  }
+
+  /**
+   * Like `forgetIfGone` for each blob, but only if one was lost recently. What removed that one has probably removed
+   * others, and a client would otherwise learn of only a few with each attempt.
+   */
+  async recheckAfterLoss(names: readonly BlobName[]): Promise<void> {
+    if (this.#now() - this.#lastLoss >= this.#limits.checkAfterLossMs) return;
+    const rows = await this.#index.rows(names);
+    const onDisk = names.filter((_, at) => rows[at]?.inline === false);
+    await forEachAtOnce(onDisk, CHECKS_AT_ONCE, (name) => this.forgetIfGone(name));
   }
 
   /** Whether the row need not be written again for this use, in milliseconds since the epoch. */

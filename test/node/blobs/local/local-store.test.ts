@@ -349,6 +349,16 @@ describe('a blob', () => {
     expect((await put(store, HELLO)).existed).toBe(false);
   });
 
+  test.each([100_000, 300_000])('of %i bytes counts as missing unread, once another one was lost', async (size) => {
+    const store = await openStore(await tempFolder());
+    const blobs = [1, 2, 3].map((number) => sample(number, size));
+    const names = blobs.map(nameOf);
+    for (const bytes of blobs) await put(store, bytes);
+    for (const name of names.slice(0, 2)) await rm(store.layout.pathOf(name));
+    await expect(read(store, names[0]!)).rejects.toMatchObject({ code: 'notFound' });
+    expect(await store.useAll(names, 'written')).toEqual([null, null, size]);
+  });
+
   test('opens no file until it is read', async () => {
     const disk = countingDisk();
     const store = await openStore(await tempFolder(), { disk });

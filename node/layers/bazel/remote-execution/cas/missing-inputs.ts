@@ -55,7 +55,13 @@ export async function missingOf(
     const files: Digest[] = [];
     for (const folder of level) {
       if (gone.has(folder.hash)) continue;
-      const directory = decodeDirectory(await store.readWhole(folder), folder.function);
+      // A member may notice only now that its file is gone.
+      const bytes = await store.readWhole(folder).catch(nullIfNotFound);
+      if (bytes === null) {
+        missing.push(folder);
+        continue;
+      }
+      const directory = decodeDirectory(bytes, folder.function);
       for (const { digest } of directory.files) if (isNew(seen, digest)) files.push(digest);
       for (const { digest } of directory.directories) if (isNew(seen, digest)) next.push(digest);
     }
@@ -71,7 +77,12 @@ function isNew(seen: Set<string>, { hash }: Digest): boolean {
 
 /** @throws MissingInputs instead of Rejection `notFound` */
 export async function readNeeded(store: CasStore, digest: Digest): Promise<Uint8Array> {
-  return await store.readWhole(digest).catch((error: unknown) => {
-    throw error instanceof Rejection && error.code === 'notFound' ? new MissingInputs([digest]) : error;
-  });
+  const bytes = await store.readWhole(digest).catch(nullIfNotFound);
+  if (bytes === null) throw new MissingInputs([digest]);
+  return bytes;
+}
+
+function nullIfNotFound(error: unknown): null {
+  if (error instanceof Rejection && error.code === 'notFound') return null;
+  throw error;
 }
