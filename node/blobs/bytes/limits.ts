@@ -119,7 +119,7 @@ export const BLOB_LIMITS = {
   stallMs: 10_000,
   /** While it fetches a copy, a member reports progress at this interval. */
   progressMs: 1000,
-  /** After no member had the result of an action, its execution within this time does not ask them again. */
+  /** An action that is executed within this time after a cache miss is not looked up at other members again. */
   missMs: 2000,
   misses: 10_000,
   /**

@@ -33,8 +33,8 @@ interface Found {
 }
 
 /**
- * The blobs of other members. That none has a blob is not cached: it can be put at another member at any time, and must
- * be readable here once that is acknowledged.
+ * The blobs of other members. Misses are not cached: a blob can be put at another member at any time, and must be
+ * readable here once that is acknowledged.
  */
 export class RemoteBlobs {
   readonly #parts: RemoteBlobsDependencies;

@@ -27,7 +27,7 @@ export function endWithoutInputs(error: unknown, { shared }: Pick<LiveJob, 'shar
   return withCause(end, error);
 }
 
-/** The hash of the blob for lack of which an attempt ended with this reason; null if it ended for another one. */
+/** The hash of the missing input that the reason of an attempt names; null if it names none. */
 export function missingInputOf(reason: string): string | null {
   return /^its inputs: .*?\bblob \w+:([0-9a-f]+)/.exec(reason)?.[1] ?? null;
 }
