@@ -23,9 +23,7 @@ export function hasS3Server(): boolean {
 export async function startS3Server(): Promise<S3Server> {
   const folder = await makeTempFolder('s3');
   const names = ['s3', 'master', 'volume', 'filer'].flatMap((part) => [`${part}.port`, `${part}.port.grpc`]);
-  const found = new Set<number>();
-  while (found.size < names.length) found.add(await freePort());
-  const ports = [...found];
+  const ports = await Promise.all(names.map(freePort));
   const [port = 0] = ports;
   const key = { AWS_ACCESS_KEY_ID: 'backup-key', AWS_SECRET_ACCESS_KEY: 'secret-of-the-backup-key' };
   const flags = [

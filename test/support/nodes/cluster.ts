@@ -33,10 +33,7 @@ export interface NodeSite {
 }
 
 async function onLoopback(): Promise<readonly string[]> {
-  const addresses = new Set<string>();
-  while (addresses.size < 3) addresses.add(await freeAddress());
-  const [http = '', p2p = '', grpc = ''] = addresses;
-  return ['--http', http, '--p2p', p2p, '--grpc', grpc];
+  return ['--http', await freeAddress(), '--p2p', await freeAddress(), '--grpc', await freeAddress()];
 }
 
 /** Real nodes on this machine, joined with the token that the first one printed. */
