@@ -74,7 +74,7 @@ export async function openFoundation(
     ),
     (opened) => opened.close(),
   );
-  const introduced = await introduce(folder, founding, network);
+  const introduced = await introduce(folder, founding, network, logger);
   const reactions = new Reactions(onFatal);
   const clock = new ClusterClock(SYSTEM_RUNTIME);
   const observability = { logger, warnings, registry, certificateExpiry, countLogs: registerLogMetrics(registry) };

@@ -1,3 +1,4 @@
+import type { Logger } from 'pino';
 import { newId } from '../../platform/new-id.ts';
 import { membersOf } from '../../../raft/membership.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
@@ -83,12 +84,17 @@ async function bindCluster(
  * Joins the cluster if necessary. @returns the members that accepted this node, which are the only ones it knows until
  * its log has arrived; empty for the node that created the cluster
  */
-export async function introduce(folder: DataFolder, founding: Founding, network: PeerNetwork): Promise<KnownMembers> {
+export async function introduce(
+  folder: DataFolder,
+  founding: Founding,
+  network: PeerNetwork,
+  logger: Logger,
+): Promise<KnownMembers> {
   if (founding.kind !== 'joining') return readIntroduction(folder);
   const { id, secret, addresses } = founding.token;
   const { succession } = founding;
   const request = { token: id, secret, addresses: network.addresses(), version: VERSION, succession };
-  const { members, level, otherKeys } = await join(network, addresses, request);
+  const { members, level, otherKeys } = await join({ network, logger }, addresses, request);
   if (!(await folder.prepareLevel(level))) expectKnownLevel(level);
   await folder.writeSecret(INTRODUCTION, JSON.stringify([...members]));
   await bindCluster(folder, founding.clusterId, founding.keys, otherKeys);

@@ -1,8 +1,10 @@
+import type { Logger } from 'pino';
 import { z } from 'zod';
 import { isVoter, membersOf } from '../../../raft/membership.ts';
 import { isDenial } from '../../../src/access/audit/denial.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { retry } from '../../../src/async/retry.ts';
+import { backoffMs, withJitter } from '../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId, TokenId } from '../../../src/base/ids.ts';
 import { refuseMember } from '../../../src/state/cluster/members.ts';
@@ -22,6 +24,9 @@ import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/mes
 
 const CHANGE_RETRIES = 49;
 const CHANGE_PAUSE_MS = 200;
+
+/** Enough for an election or a busy member, and so few that a wrong address or key is reported within seconds. */
+const JOIN_RETRIES = { count: 4, minMs: 500, maxMs: 2000 } as const;
 
 const SECRET_MAX = 256;
 const OWN_ADDRESSES_MAX = 16;
@@ -161,9 +166,13 @@ async function answerJoin(parts: JoinParts, from: NodeId, request: JoinRequest):
   return encodeVersioned(answer);
 }
 
-/** On the new node: sends the join request. @throws Rejection as the member responded; Fault `peerUnreachable` */
+/**
+ * On the new node: sends the join request, and repeats it after faults that may be temporary. A failed handshake is one
+ * of those, because a member that is too slow looks the same as one with another key.
+ * @throws Rejection as the member responded; Fault of the last attempt
+ */
 export async function join(
-  network: PeerNetwork,
+  { network, logger }: { readonly network: Pick<PeerNetwork, 'join'>; readonly logger: Logger },
   addresses: readonly string[],
   request: JoinRequest,
 ): Promise<{
@@ -172,7 +181,14 @@ export async function join(
   readonly level: number;
   readonly otherKeys: readonly OtherKey[];
 }> {
-  const answer = decodeAnswer(joinAnswer, await network.join(addresses, encodeVersioned(request)));
+  const body = await retry(() => network.join(addresses, encodeVersioned(request)), {
+    delayMs(error, retries) {
+      if (!(error instanceof Fault && error.retryable) || retries === JOIN_RETRIES.count) return null;
+      logger.info({ reason: error.message }, 'could not join the cluster; trying again');
+      return withJitter(backoffMs(retries, JOIN_RETRIES), Math.random);
+    },
+  });
+  const answer = decodeAnswer(joinAnswer, body);
   return { ...answer, members: new Map(answer.members) };
 }
 

@@ -1,14 +1,17 @@
-import { describe, expect, it } from 'vitest';
+import { pino } from 'pino';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { answerNonMember, requestStanding, join, tryJoin } from '../../../../node/server/cluster/joining.ts';
 import type { RefusedRequest } from '../../../../node/server/identity/access-notes.ts';
 import { hashSecret } from '../../../../node/server/identity/token-service.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { encodeVersioned } from '../../../../node/platform/messages/versioned.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { ClusterState } from '../../../../src/state/tables/state.ts';
 
+const logger = pino({ level: 'silent' });
 const MEMBER = 'member' as NodeId;
 const LEARNER = 'learner' as NodeId;
 const STRANGER = 'stranger' as NodeId;
@@ -101,7 +104,7 @@ describe('the trial of a join token', () => {
 describe('a node that joins', () => {
   it('uses its token and becomes a learner', async () => {
     const { network, proposed, added } = setUp(STRANGER);
-    const { members } = await join(network, [], REQUEST);
+    const { members } = await join({ network, logger }, [], REQUEST);
     expect([...members.keys()]).toEqual([MEMBER]);
     expect(proposed).toMatchObject([{ kind: 'useJoinToken', id: 'j', node: STRANGER }]);
     expect(added).toEqual([[STRANGER, 'learner']]);
@@ -109,20 +112,20 @@ describe('a node that joins', () => {
 
   it('may repeat its request while it is a learner', async () => {
     const { network, added } = setUp(LEARNER);
-    await join(network, [], REQUEST);
+    await join({ network, logger }, [], REQUEST);
     expect(added).toEqual([]);
   });
 
   it('is refused with the ID of a voter, because it may have forgotten a vote', async () => {
     const { network, proposed, refusals } = setUp(MEMBER);
-    await expect(join(network, [], REQUEST)).rejects.toMatchObject({ code: 'joinRefused' });
+    await expect(join({ network, logger }, [], REQUEST)).rejects.toMatchObject({ code: 'joinRefused' });
     expect(proposed).toEqual([]);
     expect(refusals).toMatchObject([{ action: 'joinCluster', object: MEMBER, code: 'joinRefused' }]);
   });
 
   it('is refused also by a member that learns only during the request that the ID is a voter', async () => {
     const { network, configuration } = setUp(STRANGER, () => configuration.voters.push(STRANGER));
-    await expect(join(network, [], REQUEST)).rejects.toMatchObject({ code: 'joinRefused' });
+    await expect(join({ network, logger }, [], REQUEST)).rejects.toMatchObject({ code: 'joinRefused' });
   });
 
   it.each([null, 7, {}, { ...REQUEST, addresses: 'x' }, { ...REQUEST, succession: 7 }, { ...REQUEST, token: [] }])(
@@ -136,14 +139,63 @@ describe('a node that joins', () => {
 
   it('rejects an invalid response', async () => {
     const network = { join: async () => encodeVersioned({ members: 7 }) } as unknown as PeerNetwork;
-    await expect(join(network, [], REQUEST)).rejects.toMatchObject({ code: 'peerUnreachable' });
+    await expect(join({ network, logger }, [], REQUEST)).rejects.toMatchObject({ code: 'peerUnreachable' });
     await expect(requestStanding(network, [])).rejects.toMatchObject({ code: 'peerUnreachable' });
   });
 
   it('replaces a member only with a proof of that member', async () => {
     const { network, proposed, added } = setUp(STRANGER);
     const request = { ...REQUEST, succession: { former: LEARNER, proof: 'forged' } };
-    await expect(join(network, [], request)).rejects.toMatchObject({ code: 'joinRefused' });
+    await expect(join({ network, logger }, [], request)).rejects.toMatchObject({ code: 'joinRefused' });
     expect([proposed, added]).toEqual([[], []]);
   });
+});
+
+describe('a join request that fails', () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  /** The member handles each request, and its first answers are replaced by the errors. */
+  async function joinAfter(errors: readonly Error[]) {
+    const member = setUp(STRANGER);
+    let requests = 0;
+    const network = {
+      async join(addresses: readonly string[], body: Uint8Array) {
+        const answer = await member.network.join(addresses, body);
+        const error = errors[requests++];
+        if (error !== undefined) throw error;
+        return answer;
+      },
+    };
+    const began = Date.now();
+    const result = join({ network, logger }, [], REQUEST).then(
+      () => 'joined',
+      (error: Error) => error.message,
+    );
+    await vi.runAllTimersAsync();
+    return { result: await result, requests, waitedMs: Date.now() - began };
+  }
+
+  it.each(['peerUnreachable', 'noLeader', 'overloaded', 'timedOut', 'stopping'] as const)(
+    'is repeated after %s',
+    async (code) => {
+      const fault = new Fault(code, 'not now');
+      expect(await joinAfter([fault, fault])).toMatchObject({ result: 'joined', requests: 3 });
+    },
+  );
+
+  it('ends with the last fault within seconds', async () => {
+    const faults = Array.from({ length: 20 }, (_, at) => new Fault('peerUnreachable', `attempt ${at + 1}`));
+    const { waitedMs, ...outcome } = await joinAfter(faults);
+    expect(outcome).toEqual({ result: 'attempt 5', requests: 5 });
+    expect(waitedMs).toBeGreaterThan(2000);
+    expect(waitedMs).toBeLessThan(6000);
+  });
+
+  it.each([new Rejection('tokenExpired', 'final'), new Fault('corrupt', 'final')])(
+    'is not repeated after $code',
+    async (error) => {
+      expect(await joinAfter([error])).toEqual({ result: 'final', requests: 1, waitedMs: 0 });
+    },
+  );
 });
