@@ -3,7 +3,7 @@ import type { ClusterView, NodeWarningView, RunnerView } from '../../../src/api/
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { formatCount } from '../../client/format.ts';
 import { type CheckName, type Finding, ok, problem, repair, skipped, warning, word } from '../report/finding.ts';
-import { treatmentOf } from '../report/warning-repairs.ts';
+import { forMember, START_OR_REMOVE, treatmentOf } from '../report/warning-repairs.ts';
 import { backupFinding } from './backup-finding.ts';
 import type { ClusterFacts } from './read-cluster.ts';
 
@@ -58,9 +58,7 @@ function warningFindings(view: ClusterView): readonly Finding[] {
   const ofNodes = nodeWarnings.map(withMember);
   const found = [...warnings, ...ofNodes, ...advice].map(findingOf);
   for (const { id } of members.filter(({ role, health }) => role !== 'voter' && health === 'unreachable')) {
-    const how = 'start it on its machine, or remove it';
-    const remedy = repair(how, 'quorate up --data FOLDER', `quorate cluster remove ${word(id)}`);
-    found.push(warning('cluster', `the learner ${id} is unreachable`, remedy));
+    found.push(warning('cluster', `the learner ${id} is unreachable`, forMember(START_OR_REMOVE, id)));
   }
   if (leader === null && !warnings.some(({ code }) => code === 'quorumLost')) {
     const remedy = repair(

@@ -4,7 +4,7 @@ import { type Address, formatAddress, parseAddress } from '../../platform/net/ad
 import { listenError } from '../../platform/net/listen-error.ts';
 import type { NodeConfig } from '../../server/config/config.ts';
 import { readNodeFile } from '../../server/storage/node-files.ts';
-import { type Finding, ok, problem, type Repair, repair, skipped, warning, word } from '../report/finding.ts';
+import { either, type Finding, ok, problem, type Repair, repair, skipped, warning, word } from '../report/finding.ts';
 import { fromHere, peerAddressOf, tryConnect } from '../report/reach.ts';
 
 const SERVICES = { http: 'HTTP', p2p: 'p2p', grpc: 'gRPC', bulk: 'bulk' } as const;
@@ -51,7 +51,10 @@ function listenRepair(service: Service, { host, port }: Address, code: string | 
   const restart = (address: string): string => `quorate up … --${service} ${address}`;
   const otherPort = restart(word(formatAddress({ host, port: 0 }).replace(/0$/, 'PORT')));
   if (code === 'EADDRINUSE') {
-    return repair('stop the program that listens there, or use another port', `ss -ltnp 'sport = :${port}'`, otherPort);
+    return either(
+      repair('find the program that listens there, and stop it', `ss -ltnp 'sport = :${port}'`),
+      repair('use another port', otherPort),
+    );
   }
   if (code === 'EACCES') return repair('use a port above 1023', otherPort);
   return repair('use an address of this machine', 'ip -brief address', restart(`ADDRESS:${port}`));

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync, statfsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { asRoot, type Finding, ok, problem, repair, warning, word } from '../report/finding.ts';
+import { asRoot, either, type Finding, ok, problem, repair, warning, word } from '../report/finding.ts';
 import { checkStoredData } from './stored-data.ts';
 
 /** Files of a data folder that contain keys or tokens. */
@@ -48,10 +48,15 @@ export function otherUserFinding(dataDir: string, uid: number, start: string): F
   return problem(
     'data',
     `${dataDir} belongs to user ${uid}, not to the current user ${process.getuid?.()}, whose trials say nothing about it`,
-    repair(
-      'run the doctor as that user; or, if the current user is to run Quorate, give it the folder',
-      `sudo -u '#${uid}' ${start.replace(' ', ' doctor ')} … --data ${word(dataDir)}`,
-      asRoot(`chown -R ${process.getuid?.()}:${process.getgid?.()} ${word(dataDir)}`),
+    either(
+      repair(
+        'run the doctor as that user',
+        `sudo -u '#${uid}' ${start.replace(' ', ' doctor ')} … --data ${word(dataDir)}`,
+      ),
+      repair(
+        'if the current user is to run Quorate, give it the folder',
+        asRoot(`chown -R ${process.getuid?.()}:${process.getgid?.()} ${word(dataDir)}`),
+      ),
     ),
   );
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { formatSize } from '../../client/format.ts';
 import { isFreeBelow, NEARLY_FULL, type Room } from '../../platform/fs/disk-room.ts';
 import { IMAGES_MIN_FREE } from '../../worker/images/image-eviction.ts';
-import { type Finding, ok, problem, repair, warning, word } from '../report/finding.ts';
+import { either, type Finding, ok, problem, repair, warning, word } from '../report/finding.ts';
 
 const SYNCS = 21;
 /** A slow disk gets fewer. */
@@ -44,10 +44,9 @@ export function syncFinding(ms: number, electionMs: number): Finding {
     return problem(
       'sync',
       `${took}, and a leader steps down when one takes ${electionMs} ms`,
-      repair(
-        'use a faster disk, or a longer election timeout on all nodes',
-        faster,
-        `quorate up … --election ${Math.ceil(ms / 100)}s`,
+      either(
+        repair('use a faster disk', faster),
+        repair('use a longer election timeout on all nodes', `quorate up … --election ${Math.ceil(ms / 100)}s`),
       ),
     );
   }

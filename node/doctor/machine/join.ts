@@ -9,7 +9,7 @@ import { decodeJoinToken, JOIN_TOKEN_PREFIX, type JoinToken } from '../../server
 import { readRejoining } from '../../server/recovery/rejoin.ts';
 import { readStoredFormat } from '../../server/storage/data-folder.ts';
 import { messageOf } from '../../worker/files/file-failures.ts';
-import { type Finding, ok, problem, type Repair, repair, skipped, word } from '../report/finding.ts';
+import { either, type Finding, ok, problem, type Repair, repair, skipped, word } from '../report/finding.ts';
 import { peerAddressOf, tryConnect } from '../report/reach.ts';
 import { askMembers } from './ask-members.ts';
 import { secretFilesOf, storedNodeId } from './stored-data.ts';
@@ -31,8 +31,11 @@ export async function checkJoin(config: Settings, now: number): Promise<readonly
   if (text === undefined) {
     if (clusterId !== null || bootstrap) return [];
     if (join.length > 0) return [problem('join', '--join names no join token', INVITE)];
-    const how = 'create a cluster or join one, and give the doctor the same flag; or check only a running cluster';
-    const remedy = repair(how, 'quorate up … --bootstrap', 'quorate up … --join TOKEN', 'quorate doctor cluster');
+    const remedy = either(
+      repair('create a cluster, and give the doctor the same flag', 'quorate up … --bootstrap'),
+      repair('join one', 'quorate up … --join TOKEN'),
+      repair('check only a running cluster', 'quorate doctor cluster'),
+    );
     return [problem('join', `${dataDir} has no cluster yet, so a start needs --bootstrap or --join`, remedy)];
   }
   let token: JoinToken;

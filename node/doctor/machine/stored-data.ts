@@ -10,11 +10,11 @@ import { type DataFolder, type FolderFormat, readStoredFormat } from '../../serv
 import { readSecret } from '../../server/storage/node-files.ts';
 import { messageOf } from '../../worker/files/file-failures.ts';
 import { readStoredWorker } from '../../worker/remote/process/worker-folder.ts';
-import { asRoot, type Finding, problem, repair, word } from '../report/finding.ts';
+import { asRoot, either, type Finding, problem, repair, word } from '../report/finding.ts';
 
 const DATABASES = ['lock', 'log', 'state'];
 const FILES = ['format.json', 'node.key', 'cluster.key', 'other-keys.json', 'worker.json'];
-const RESTORE = 'quorate restore TARGET --data FOLDER';
+const RESTORE = repair('only if no other member is left, restore a backup', 'quorate restore TARGET --data FOLDER');
 
 export function secretFilesOf(dataDir: string): Pick<DataFolder, 'readSecret'> {
   return { readSecret: (name) => readSecret(dataDir, name) };
@@ -64,17 +64,13 @@ async function checkNodeData(dataDir: string): Promise<readonly Finding[]> {
     const remedy =
       error instanceof Rejection
         ? repair('install the newer version that wrote it', 'apt-get install ./PACKAGE')
-        : repair(
-            'join with a new folder; without other members, restore',
-            'quorate up … --data FOLDER --join TOKEN',
-            RESTORE,
-          );
+        : either(repair('join with a new folder', 'quorate up … --data FOLDER --join TOKEN'), RESTORE);
     return [problem('data', messageOf(error), remedy)];
   }
   const reason = await whyRejoin(dataDir, format).catch(messageOf);
   if (reason === null) return [];
   const rejoin = `quorate rejoin --data ${word(dataDir)} --join TOKEN`;
-  return [problem('data', reason, repair('let it join again; without other members, restore', rejoin, RESTORE))];
+  return [problem('data', reason, either(repair('let it join again', rejoin), RESTORE))];
 }
 
 /** @throws Fault `corrupt`, `diskFailed` */

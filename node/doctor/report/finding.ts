@@ -23,8 +23,10 @@ export type CheckName =
 
 export interface Repair {
   readonly how: string;
-  /** Lines for a shell. Words in capitals, and `…` for the other settings of a node, are left to the operator. */
+  /** Steps in a shell. Words in capitals, and `…` for the other settings of a node, are left to the operator. */
   readonly commands: readonly [string, ...string[]];
+  /** To use instead of the commands, never after them: one may remove the member that the commands start. */
+  readonly alternatives?: readonly Repair[];
 }
 
 /** `problem`: something that was asked for does not work. `warning`: it works, but offers less or may fail soon. */
@@ -54,6 +56,10 @@ export function warning(check: CheckName, detail: string, remedy: Repair): Findi
 
 export function repair(how: string, ...commands: Repair['commands']): Repair {
   return { how, commands };
+}
+
+export function either(preferred: Repair, ...alternatives: readonly Repair[]): Repair {
+  return { ...preferred, alternatives };
 }
 
 /** Reports a check that throws as skipped, so that the others still run. */

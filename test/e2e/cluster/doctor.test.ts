@@ -107,7 +107,7 @@ describe.skipIf(missing !== null)(`a broken machine${missing === null ? '' : ` (
 
     it('has a data folder of root', async () => {
       const report = await doctorAfter('', ['--data', folder('of-root', 0o700)], asUserWithoutRoot(folder('second')));
-      expect(linesOf(report, 'data')).toMatch(/^problem: .*belongs to user 0.* \$ sudo -u '#0' .* \$ sudo chown -R/);
+      expect(linesOf(report, 'data')).toMatch(/^problem: .*belongs to user 0.* \$ sudo -u '#0' .* OR \$ sudo chown -R/);
     });
 
     it('has no subordinate ids, and may not open its log or the device for networks', async () => {

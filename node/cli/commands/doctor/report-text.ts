@@ -1,5 +1,5 @@
 import { formatCount } from '../../../client/format.ts';
-import type { Finding } from '../../../doctor/report/finding.ts';
+import type { Finding, Repair } from '../../../doctor/report/finding.ts';
 import { plain } from '../../terminal/plain-text.ts';
 
 export interface Report {
@@ -41,6 +41,10 @@ function linesOf(finding: Finding): readonly string[] {
   const line = `${head}${plain(finding.detail)}`;
   if (!('repair' in finding)) return [line];
   const indent = ' '.repeat(head.length);
-  const { how, commands } = finding.repair;
-  return [line, `${indent}${plain(how)}:`, ...commands.map((command) => `${indent}  $ ${plain(command)}`)];
+  return [line, ...repairLines(finding.repair).map((text) => `${indent}${plain(text)}`)];
+}
+
+function repairLines({ how, commands, alternatives = [] }: Repair): readonly string[] {
+  const others = alternatives.flatMap((other) => repairLines({ ...other, how: `or, instead, ${other.how}` }));
+  return [`${how}:`, ...commands.map((command) => `  $ ${command}`), ...others];
 }

@@ -21,9 +21,21 @@ function lines(check: CheckName, changes: Partial<ClusterView>): string {
 
 it('names the member in the repair of a warning, and calls no cluster with a problem healthy', () => {
   const warnings = [{ code: 'voterUnreachable', detail: 'away', member: 'n2' }] as const;
-  expect(lines('cluster', { warnings })).toBe('problem: away $ quorate up --data FOLDER $ quorate cluster remove n2');
+  expect(lines('cluster', { warnings })).toBe(
+    'problem: away $ quorate up --data FOLDER OR $ quorate cluster remove n2',
+  );
   expect(lines('cluster', { leader: null })).toMatch(/^problem: the cluster has no leader[^\n]*$/);
 });
+
+it.each(['quorumLost', 'keyRotationWaits'] as const)(
+  'offers a removal or recovery for %s only as an alternative',
+  (code) => {
+    const warnings = [{ code, detail: 'away', member: null }];
+    expect(lines('cluster', { warnings })).toMatch(
+      / \$ quorate up --data FOLDER OR \$ quorate (recover|cluster remove) /,
+    );
+  },
+);
 
 it('does not suggest a recovery from a node whose key the others refuse', () => {
   const warnings = [{ code: 'quorumLost', detail: 'alone', member: null }] as const;

@@ -82,7 +82,7 @@ describe('before the first start', () => {
 
   it('finds that a start in an empty folder needs --bootstrap or --join', async () => {
     expect(linesOf((await doctor()).stdout, 'join')).toMatch(
-      /^problem: .*no cluster yet.* --bootstrap \$ .* --join TOKEN/,
+      /^problem: .*no cluster yet.* --bootstrap OR \$ .* --join TOKEN/,
     );
   });
 
@@ -103,6 +103,13 @@ describe('before the first start', () => {
     expect(stdout).toMatch(/PROBLEM +settings +--cpu must be a number.*\n.*\n +\$ quorate up --help\n/);
     expect(stdout).toMatch(/skipped +space +\(also sync, .*\) it needs valid settings/);
     expect(stdout).toMatch(/\n1 problem, 0 warnings, \d+ checks skipped\n$/);
+  });
+
+  it('does not print an alternative as the next step', async () => {
+    const { stdout } = await cli.quorate(['doctor', '--no-runner', '--data', data(), ...ANY_PORTS], '', {
+      QUORATE_URL: '',
+    });
+    expect(stdout).toMatch(/\$ quorate up … --bootstrap\n +or, instead, join one:\n +\$ quorate up … --join TOKEN\n/);
   });
 
   it('reads the variables and the file of a node', async () => {
