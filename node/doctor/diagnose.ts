@@ -118,7 +118,11 @@ function settingFindings({ history, traces }: NodeConfig): readonly Finding[] {
     if (traces !== null) readTraceSettings(traces);
   } catch (error) {
     found.push(
-      problem('settings', messageOf(error), repair('correct it, or turn traces off', 'export OTEL_SDK_DISABLED=true')),
+      problem(
+        'settings',
+        messageOf(error),
+        repair('correct it; to run without traces instead', 'export OTEL_SDK_DISABLED=true'),
+      ),
     );
   }
   if (found.length > 0) return found;

@@ -46,7 +46,7 @@ export async function openFoundation(
   config: NodeConfig,
   logger: Logger,
   shutdown: AsyncDisposableStack,
-  onFatal: (error: unknown) => void,
+  { onFatal, signal }: { readonly onFatal: (error: unknown) => void; readonly signal: AbortSignal },
 ): Promise<Foundation> {
   const warnings = new NodeWarnings(logger);
   const room = new LogRoom({ logger, warnings, room: () => roomNow(config.dataDir) }, { dataDir: config.dataDir });
@@ -74,7 +74,7 @@ export async function openFoundation(
     ),
     (opened) => opened.close(),
   );
-  const introduced = await introduce(folder, founding, network, logger);
+  const introduced = await introduce(folder, founding, { network, logger, signal });
   const reactions = new Reactions(onFatal);
   const clock = new ClusterClock(SYSTEM_RUNTIME);
   const observability = { logger, warnings, registry, certificateExpiry, countLogs: registerLogMetrics(registry) };

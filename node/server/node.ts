@@ -47,13 +47,19 @@ export interface RunningNode {
 }
 
 /**
- * The one composition root: opens the data folder, connects the parts, and stops them in reverse order. @throws
- * Rejection or Fault when the node cannot start; nothing is left running then
+ * The one composition root: opens the data folder, connects the parts, and stops them in reverse order.
+ * @param signal ends the attempts to join a cluster
+ * @throws Rejection or Fault when the node cannot start, or the reason of the signal; nothing is left running then
  */
-export async function startNode(config: NodeConfig, logger: Logger, layers: LayerPort): Promise<RunningNode> {
+export async function startNode(
+  config: NodeConfig,
+  logger: Logger,
+  layers: LayerPort,
+  signal: AbortSignal,
+): Promise<RunningNode> {
   const shutdown = new AsyncDisposableStack();
   try {
-    return await compose(config, logger, layers, shutdown);
+    return await compose(config, logger, layers, shutdown, signal);
   } catch (error) {
     await shutdown.disposeAsync();
     throw error;
@@ -65,9 +71,10 @@ async function compose(
   logger: Logger,
   layers: LayerPort,
   shutdown: AsyncDisposableStack,
+  signal: AbortSignal,
 ): Promise<RunningNode> {
   const ended = Promise.withResolvers<void>();
-  const foundation = await openFoundation(config, logger, shutdown, (error) => ended.reject(error));
+  const foundation = await openFoundation(config, logger, shutdown, { onFatal: ended.reject, signal });
   const replica = await openReplica(foundation, shutdown);
   const readiness = { runner: null as RunnerHost | null };
   let pipelines: PipelineLayer | null = null;

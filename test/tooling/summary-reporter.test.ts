@@ -34,13 +34,13 @@ it('counts each kind of failure, and shows the start, the end and the cause of i
   `);
   expect(summary).toMatch(/^1 3\n/);
   expect(summary).toMatch(
-    /a\.test\.js: a cluster: a hook\n +Error: no start.*last words.*caused by:\s+Error: port in/s,
+    /a\.test\.js: a cluster: a hook failed\n +Error: no start.*last words.*caused by:\s+Error: port in/s,
   );
   expect(summary).toMatch(/a\.test\.js: fails\n +AssertionError: expected 1 to be 2/);
   expect(summary).toMatch(/an unhandled error\n +Error: forgotten/);
   expect(summary.split('\n').length).toBeLessThan(60);
 });
 
-it('counts a file that cannot be loaded', async () => {
-  expect(await summaryOf(`throw new Error('broken');`)).toMatch(/^0 1\n +a\.test\.js: loading it.*\n +Error: broken/);
+it('counts a file that cannot be loaded, and shows a thrown value that is not an error', async () => {
+  expect(await summaryOf('throw { code: 7 };')).toMatch(/^0 1\n +a\.test\.js: loading it.*code: 7/s);
 });

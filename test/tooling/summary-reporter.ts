@@ -1,4 +1,5 @@
 import { writeFileSync } from 'node:fs';
+import { inspect } from 'node:util';
 import type { Reporter, SerializedError, TestModule } from 'vitest/node';
 
 /** Some CI systems keep only the end of the log, so the summary repeats the first errors. */
@@ -34,9 +35,9 @@ export default class SummaryReporter implements Reporter {
 function failuresOf(module: TestModule): Failure[] {
   const file = module.relativeModuleId;
   const outsideTests = [
-    { title: `${file}: loading it, or a hook`, errors: module.errors() },
+    { title: `${file}: loading it or a hook failed`, errors: module.errors() },
     ...module.children.allSuites().map((suite) => ({
-      title: `${file}: ${suite.fullName}: a hook`,
+      title: `${file}: ${suite.fullName}: a hook failed`,
       errors: suite.errors(),
     })),
   ];
@@ -47,13 +48,20 @@ function failuresOf(module: TestModule): Failure[] {
   return [...outsideTests.filter(({ errors }) => errors.length > 0), ...tests];
 }
 
+/** A test may throw any value, and give any value as a cause. */
+function textOf(error: Partial<SerializedError>): string {
+  if (typeof error.message !== 'string') return inspect(error);
+  return error.stack?.includes(error.message) ? error.stack : error.message;
+}
+
 function explain(error: SerializedError, depth = 0): string[] {
-  const text = error.stack?.includes(error.message) ? error.stack : error.message;
-  const all = text.split('\n').filter((line) => !/^\s+at .*(node_modules|node:internal)/.test(line));
+  const all = textOf(error)
+    .split('\n')
+    .filter((line) => !/^\s+at .*(node_modules|node:internal)/.test(line));
   const omitted = all.length - SHOWN.firstLines - SHOWN.lastLines;
   const shown = omitted > 0 ? all.toSpliced(SHOWN.firstLines, omitted, `(${omitted} more lines)`) : all;
   const lines = shown.map((line) => line.slice(0, SHOWN.lineLength));
   const { cause } = error;
-  if (typeof cause?.message !== 'string' || depth === SHOWN.causes) return lines;
+  if (!cause || depth === SHOWN.causes) return lines;
   return [...lines, 'caused by:', ...explain(cause, depth + 1)];
 }

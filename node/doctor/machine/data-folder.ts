@@ -54,7 +54,7 @@ export function otherUserFinding(dataDir: string, uid: number, start: string): F
         `sudo -u '#${uid}' ${start.replace(' ', ' doctor ')} … --data ${word(dataDir)}`,
       ),
       repair(
-        'if the current user is to run Quorate, give it the folder',
+        'give the folder to the current user, if that one is to run Quorate',
         asRoot(`chown -R ${process.getuid?.()}:${process.getgid?.()} ${word(dataDir)}`),
       ),
     ),

@@ -5,7 +5,18 @@ import type { NodeWarningCode } from '../../platform/node-warnings.ts';
 import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
 import { checkSettings } from '../../worker/machine/check-settings.ts';
 import { hasRootJobs, type RunnerConfig } from '../../worker/machine/machine.ts';
-import { asRoot, type Finding, ok, problem, type Repair, repair, skipped, warning, word } from '../report/finding.ts';
+import {
+  asRoot,
+  either,
+  type Finding,
+  ok,
+  problem,
+  type Repair,
+  repair,
+  skipped,
+  warning,
+  word,
+} from '../report/finding.ts';
 import { isolationRepair, limitsRepair, type RepairContext } from '../report/job-repairs.ts';
 import { nearestExisting } from './data-folder.ts';
 
@@ -66,12 +77,13 @@ export async function checkJobSettings(
   const repairOf = (code: NodeWarningCode): Repair => {
     if (code === 'jobUserBlocked') {
       const [first, ...rest] = openingCommands(dataDir);
-      if (first === undefined) return repair('use another data folder', `${start} … --data FOLDER`);
-      return repair('let other users pass through, or keep the data in /var/lib', first, ...rest);
+      const elsewhere = repair('use another data folder, such as one in /var/lib', `${start} … --data FOLDER`);
+      if (first === undefined) return elsewhere;
+      return either(repair('let other users pass through', first, ...rest), elsewhere);
     }
     if (code === 'keyInSandbox') return repair('move the key, and change its setting', asRoot('mv KEY /etc/quorate/'));
     const paths = runner.sandboxPaths.filter((path) => statSync(path, { throwIfNoEntry: false }) === undefined);
-    return repair('correct the path, or create the folder', asRoot(`mkdir -p ${paths.map(word).join(' ')}`));
+    return repair('if the path is correct, create the folder', asRoot(`mkdir -p ${paths.map(word).join(' ')}`));
   };
   const set = (code: NodeWarningCode, detail: string | null): void => {
     const reason = detail ?? (code === 'jobUserBlocked' ? whyParentCloses(dataDir, runner) : null);

@@ -33,7 +33,7 @@ export async function checkJoin(config: Settings, now: number): Promise<readonly
     if (join.length > 0) return [problem('join', '--join names no join token', INVITE)];
     const remedy = either(
       repair('create a cluster, and give the doctor the same flag', 'quorate up … --bootstrap'),
-      repair('join one', 'quorate up … --join TOKEN'),
+      repair('join a cluster, and give the doctor the same flag', 'quorate up … --join TOKEN'),
       repair('check only a running cluster', 'quorate doctor cluster'),
     );
     return [problem('join', `${dataDir} has no cluster yet, so a start needs --bootstrap or --join`, remedy)];
@@ -46,7 +46,10 @@ export async function checkJoin(config: Settings, now: number): Promise<readonly
   }
   if (clusterId === null) return await tryToken(token, config, now, INVITE);
   if (clusterId === token.clusterId) return await tryStoredKey(token, config);
-  const remedy = repair('omit --join, or join with a new folder', 'quorate up … --data FOLDER');
+  const remedy = either(
+    repair('stay in the cluster of the folder, and omit --join', `quorate up … --data ${word(dataDir)}`),
+    repair('join with a new folder', 'quorate up … --data FOLDER --join TOKEN'),
+  );
   return [problem('join', 'the data folder and the join token belong to different clusters', remedy)];
 }
 

@@ -14,7 +14,7 @@ import { asRoot, either, type Finding, problem, repair, word } from '../report/f
 
 const DATABASES = ['lock', 'log', 'state'];
 const FILES = ['format.json', 'node.key', 'cluster.key', 'other-keys.json', 'worker.json'];
-const RESTORE = repair('only if no other member is left, restore a backup', 'quorate restore TARGET --data FOLDER');
+const RESTORE = repair('restore a backup, but only if no other member is left', 'quorate restore TARGET --data FOLDER');
 
 export function secretFilesOf(dataDir: string): Pick<DataFolder, 'readSecret'> {
   return { readSecret: (name) => readSecret(dataDir, name) };

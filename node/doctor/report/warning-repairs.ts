@@ -15,7 +15,7 @@ const ADD_MACHINE = repair('add a machine', 'quorate cluster add');
 
 export const START_OR_REMOVE = either(
   repair('start it on its machine', START),
-  repair('if that machine is lost, remove the member', 'quorate cluster remove ID'),
+  repair('remove the member, if its machine is lost', 'quorate cluster remove ID'),
 );
 
 export const REJOIN = repair(
@@ -30,10 +30,10 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
     'problem',
     either(
       START_VOTERS,
-      repair('only if they are lost permanently, recover from a remaining node', 'quorate recover --data FOLDER'),
+      repair('recover from a remaining node, but only if they are lost permanently', 'quorate recover --data FOLDER'),
     ),
   ],
-  quorumAtRisk: ['warning', either(START_VOTERS, ADD_MACHINE)],
+  quorumAtRisk: ['warning', either(ADD_MACHINE, repair('start the voters that are missing, if any', START))],
   stateDiffers: ['problem', repair('remove the members whose state is wrong', 'quorate cluster remove ID')],
   voterUnreachable: ['problem', START_OR_REMOVE],
   evenVoters: ['warning', ADD_MACHINE],
@@ -59,7 +59,7 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
     'problem',
     either(
       repair('start the members that it names', START),
-      repair('if their machines are lost, remove them', 'quorate cluster remove MEMBER'),
+      repair('remove them, if their machines are lost', 'quorate cluster remove MEMBER'),
     ),
   ],
   keyRefused: ['problem', REJOIN],

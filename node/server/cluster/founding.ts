@@ -1,4 +1,3 @@
-import type { Logger } from 'pino';
 import { newId } from '../../platform/new-id.ts';
 import { membersOf } from '../../../raft/membership.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
@@ -7,7 +6,7 @@ import type { Configuration } from '../../../raft/types.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { expectKnownLevel, LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import type { NodeConfig } from '../config/config.ts';
-import { join } from './joining.ts';
+import { join, type JoinDependencies } from './joining.ts';
 import type { KnownMembers } from './membership.ts';
 import { createClusterKey } from '../../platform/libp2p/cluster-key.ts';
 import { KeyRing } from '../keys/key-ring.ts';
@@ -87,14 +86,13 @@ async function bindCluster(
 export async function introduce(
   folder: DataFolder,
   founding: Founding,
-  network: PeerNetwork,
-  logger: Logger,
+  parts: JoinDependencies,
 ): Promise<KnownMembers> {
   if (founding.kind !== 'joining') return readIntroduction(folder);
   const { id, secret, addresses } = founding.token;
   const { succession } = founding;
-  const request = { token: id, secret, addresses: network.addresses(), version: VERSION, succession };
-  const { members, level, otherKeys } = await join({ network, logger }, addresses, request);
+  const request = { token: id, secret, addresses: parts.network.addresses(), version: VERSION, succession };
+  const { members, level, otherKeys } = await join(parts, addresses, request);
   if (!(await folder.prepareLevel(level))) expectKnownLevel(level);
   await folder.writeSecret(INTRODUCTION, JSON.stringify([...members]));
   await bindCluster(folder, founding.clusterId, founding.keys, otherKeys);

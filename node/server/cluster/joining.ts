@@ -25,7 +25,7 @@ import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/mes
 const CHANGE_RETRIES = 49;
 const CHANGE_PAUSE_MS = 200;
 
-/** Enough for an election or a busy member, and so few that a wrong address or key is reported within seconds. */
+/** Enough for an election or a busy member, and few enough that a wrong address or key is reported soon. */
 const JOIN_RETRIES = { count: 4, minMs: 500, maxMs: 2000 } as const;
 
 const SECRET_MAX = 256;
@@ -166,13 +166,19 @@ async function answerJoin(parts: JoinParts, from: NodeId, request: JoinRequest):
   return encodeVersioned(answer);
 }
 
+export interface JoinDependencies {
+  readonly network: Pick<PeerNetwork, 'join' | 'addresses'>;
+  readonly logger: Logger;
+  /** Prevents further attempts. */
+  readonly signal: AbortSignal;
+}
+
 /**
- * On the new node: sends the join request, and repeats it after faults that may be temporary. A failed handshake is one
- * of those, because a member that is too slow looks the same as one with another key.
- * @throws Rejection as the member responded; Fault of the last attempt
+ * On the new node: sends the join request, and repeats it after errors that may be temporary.
+ * @throws the Rejection or Fault of the last attempt; the reason of the signal
  */
 export async function join(
-  { network, logger }: { readonly network: Pick<PeerNetwork, 'join'>; readonly logger: Logger },
+  { network, logger, signal }: JoinDependencies,
   addresses: readonly string[],
   request: JoinRequest,
 ): Promise<{
@@ -182,14 +188,21 @@ export async function join(
   readonly otherKeys: readonly OtherKey[];
 }> {
   const body = await retry(() => network.join(addresses, encodeVersioned(request)), {
+    signal,
     delayMs(error, retries) {
-      if (!(error instanceof Fault && error.retryable) || retries === JOIN_RETRIES.count) return null;
+      if (!mayBeTemporary(error) || retries === JOIN_RETRIES.count) return null;
       logger.info({ reason: error.message }, 'could not join the cluster; trying again');
       return withJitter(backoffMs(retries, JOIN_RETRIES), Math.random);
     },
   });
   const answer = decodeAnswer(joinAnswer, body);
   return { ...answer, members: new Map(answer.members) };
+}
+
+/** A member that is too slow for the handshake seems to have another key, and one that is starting another cluster. */
+function mayBeTemporary(error: unknown): error is Fault | Rejection {
+  if (error instanceof Fault) return error.retryable;
+  return error instanceof Rejection && (error.code === 'changeInProgress' || error.code === 'wrongCluster');
 }
 
 async function removeFormer(replica: Replica, former: NodeId): Promise<void> {

@@ -54,6 +54,28 @@ describe('joining', () => {
     cluster().nodes.pop();
   });
 
+  it('tries again while the member does not answer, until it does or the node is stopped', async () => {
+    const [member, token] = [cluster().node(0), await joinToken(cluster(), { uses: 1, ttl: '1h' })];
+    const joiner = cluster().add();
+    const retries = (): number => joiner.logTail().split('trying again').length;
+    const launchAndFailOnce = async (): Promise<void> => {
+      const before = retries();
+      await joiner.launch('up', ['--join', token, ...ANY_PORT]);
+      await waitUntil('a failed attempt', () => retries() > before || null);
+    };
+    member.pause();
+    try {
+      await launchAndFailOnce();
+      await joiner.stop();
+      expect(await joiner.ended()).toEqual({ code: 143, signal: null });
+      await launchAndFailOnce();
+    } finally {
+      member.resume();
+    }
+    joiner.token = await cluster().adminToken();
+    await joiner.ready();
+  });
+
   it('promotes a node to voter, which then restarts with only its data folder', async () => {
     const node = cluster().nodes.at(-1)!;
     const { nodeId } = await node.requireFile();

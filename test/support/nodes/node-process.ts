@@ -192,8 +192,7 @@ export class NodeProcess {
   }
 
   async stop(signal: 'SIGTERM' | 'SIGINT' = 'SIGTERM'): Promise<void> {
-    const { pids } = await this.requireFile();
-    process.kill(pids.node, signal);
+    process.kill((await this.file())?.pids.node ?? this.#pid(), signal);
     await this.#gone();
   }
 

@@ -45,6 +45,6 @@ function linesOf(finding: Finding): readonly string[] {
 }
 
 function repairLines({ how, commands, alternatives = [] }: Repair): readonly string[] {
-  const others = alternatives.flatMap((other) => repairLines({ ...other, how: `or, instead, ${other.how}` }));
+  const others = alternatives.flatMap((other) => repairLines({ ...other, how: `OR ${other.how}` }));
   return [`${how}:`, ...commands.map((command) => `  $ ${command}`), ...others];
 }

@@ -62,17 +62,17 @@ export async function runNode(
 ): Promise<number> {
   hideCollectorVariables();
   const stopping = Promise.withResolvers<StopSignal>();
-  let signals = 0;
+  const start = new AbortController();
   const stopListening = context.onSignal((signal) => {
-    signals += 1;
-    if (signals > 1) process.exit(interruptExitCode(signal));
+    if (start.signal.aborted) process.exit(interruptExitCode(signal));
+    start.abort();
     stopping.resolve(signal);
   });
   try {
     const stderr = logOutput();
     const logger = createLogger(config.logLevel, context.stderr.isTerminal ? textLog(stderr) : stderr);
     const { startNodeWithLayers } = await import('../../../layers/start-node.ts');
-    const node = await startNodeWithLayers(config, logger);
+    const node = await startNodeWithLayers(config, logger, start.signal);
     // Node would write the cache only at the exit, which a node that is killed never reaches.
     flushCompileCache();
     countBuffersWithHeap();
@@ -85,6 +85,9 @@ export async function runNode(
       await context.stderr.line('quorate: stopping; press Ctrl-C again to exit immediately');
     await node.stop(config.onStop);
     return EXIT.done;
+  } catch (error) {
+    if (start.signal.aborted && error === start.signal.reason) return interruptExitCode(await stopping.promise);
+    throw error;
   } finally {
     stopListening();
   }

@@ -27,15 +27,12 @@ it('names the member in the repair of a warning, and calls no cluster with a pro
   expect(lines('cluster', { leader: null })).toMatch(/^problem: the cluster has no leader[^\n]*$/);
 });
 
-it.each(['quorumLost', 'keyRotationWaits'] as const)(
-  'offers a removal or recovery for %s only as an alternative',
-  (code) => {
-    const warnings = [{ code, detail: 'away', member: null }];
-    expect(lines('cluster', { warnings })).toMatch(
-      / \$ quorate up --data FOLDER OR \$ quorate (recover|cluster remove) /,
-    );
-  },
-);
+it('offers a recovery or a removal only as an alternative', () => {
+  const warnings = [{ code: 'quorumLost', detail: 'alone', member: null }] as const;
+  expect(lines('cluster', { warnings })).toMatch(/ \$ quorate up --data FOLDER OR \$ quorate recover /);
+  const nodeWarnings = [{ code: 'keyRotationWaits', detail: 'away', member: 'n1' }];
+  expect(lines('cluster', { nodeWarnings })).toMatch(/ \$ quorate up --data FOLDER OR \$ quorate cluster remove /);
+});
 
 it('does not suggest a recovery from a node whose key the others refuse', () => {
   const warnings = [{ code: 'quorumLost', detail: 'alone', member: null }] as const;

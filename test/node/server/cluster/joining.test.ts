@@ -12,6 +12,7 @@ import type { Command } from '../../../../src/state/proposal.ts';
 import { ClusterState } from '../../../../src/state/tables/state.ts';
 
 const logger = pino({ level: 'silent' });
+const { signal } = new AbortController();
 const MEMBER = 'member' as NodeId;
 const LEARNER = 'learner' as NodeId;
 const STRANGER = 'stranger' as NodeId;
@@ -104,7 +105,7 @@ describe('the trial of a join token', () => {
 describe('a node that joins', () => {
   it('uses its token and becomes a learner', async () => {
     const { network, proposed, added } = setUp(STRANGER);
-    const { members } = await join({ network, logger }, [], REQUEST);
+    const { members } = await join({ network, logger, signal }, [], REQUEST);
     expect([...members.keys()]).toEqual([MEMBER]);
     expect(proposed).toMatchObject([{ kind: 'useJoinToken', id: 'j', node: STRANGER }]);
     expect(added).toEqual([[STRANGER, 'learner']]);
@@ -112,20 +113,20 @@ describe('a node that joins', () => {
 
   it('may repeat its request while it is a learner', async () => {
     const { network, added } = setUp(LEARNER);
-    await join({ network, logger }, [], REQUEST);
+    await join({ network, logger, signal }, [], REQUEST);
     expect(added).toEqual([]);
   });
 
   it('is refused with the ID of a voter, because it may have forgotten a vote', async () => {
     const { network, proposed, refusals } = setUp(MEMBER);
-    await expect(join({ network, logger }, [], REQUEST)).rejects.toMatchObject({ code: 'joinRefused' });
+    await expect(join({ network, logger, signal }, [], REQUEST)).rejects.toMatchObject({ code: 'joinRefused' });
     expect(proposed).toEqual([]);
     expect(refusals).toMatchObject([{ action: 'joinCluster', object: MEMBER, code: 'joinRefused' }]);
   });
 
   it('is refused also by a member that learns only during the request that the ID is a voter', async () => {
     const { network, configuration } = setUp(STRANGER, () => configuration.voters.push(STRANGER));
-    await expect(join({ network, logger }, [], REQUEST)).rejects.toMatchObject({ code: 'joinRefused' });
+    await expect(join({ network, logger, signal }, [], REQUEST)).rejects.toMatchObject({ code: 'joinRefused' });
   });
 
   it.each([null, 7, {}, { ...REQUEST, addresses: 'x' }, { ...REQUEST, succession: 7 }, { ...REQUEST, token: [] }])(
@@ -139,14 +140,14 @@ describe('a node that joins', () => {
 
   it('rejects an invalid response', async () => {
     const network = { join: async () => encodeVersioned({ members: 7 }) } as unknown as PeerNetwork;
-    await expect(join({ network, logger }, [], REQUEST)).rejects.toMatchObject({ code: 'peerUnreachable' });
+    await expect(join({ network, logger, signal }, [], REQUEST)).rejects.toMatchObject({ code: 'peerUnreachable' });
     await expect(requestStanding(network, [])).rejects.toMatchObject({ code: 'peerUnreachable' });
   });
 
   it('replaces a member only with a proof of that member', async () => {
     const { network, proposed, added } = setUp(STRANGER);
     const request = { ...REQUEST, succession: { former: LEARNER, proof: 'forged' } };
-    await expect(join({ network, logger }, [], request)).rejects.toMatchObject({ code: 'joinRefused' });
+    await expect(join({ network, logger, signal }, [], request)).rejects.toMatchObject({ code: 'joinRefused' });
     expect([proposed, added]).toEqual([[], []]);
   });
 });
@@ -156,10 +157,11 @@ describe('a join request that fails', () => {
   afterEach(() => void vi.useRealTimers());
 
   /** The member handles each request, and its first answers are replaced by the errors. */
-  async function joinAfter(errors: readonly Error[]) {
+  async function joinAfter(errors: readonly Error[], stop = signal) {
     const member = setUp(STRANGER);
     let requests = 0;
     const network = {
+      addresses: () => [],
       async join(addresses: readonly string[], body: Uint8Array) {
         const answer = await member.network.join(addresses, body);
         const error = errors[requests++];
@@ -168,7 +170,7 @@ describe('a join request that fails', () => {
       },
     };
     const began = Date.now();
-    const result = join({ network, logger }, [], REQUEST).then(
+    const result = join({ network, logger, signal: stop }, [], REQUEST).then(
       () => 'joined',
       (error: Error) => error.message,
     );
@@ -184,7 +186,16 @@ describe('a join request that fails', () => {
     },
   );
 
-  it('ends with the last fault within seconds', async () => {
+  it.each(['changeInProgress', 'wrongCluster'] as const)('is repeated after %s', async (code) => {
+    expect(await joinAfter([new Rejection(code, 'not now')])).toMatchObject({ result: 'joined', requests: 2 });
+  });
+
+  it('is not repeated when the node is being stopped', async () => {
+    const outcome = await joinAfter([new Fault('noLeader', 'not now')], AbortSignal.abort(new Error('stopped')));
+    expect(outcome).toEqual({ result: 'stopped', requests: 1, waitedMs: 0 });
+  });
+
+  it('ends with the last fault, after pauses of a few seconds in all', async () => {
     const faults = Array.from({ length: 20 }, (_, at) => new Fault('peerUnreachable', `attempt ${at + 1}`));
     const { waitedMs, ...outcome } = await joinAfter(faults);
     expect(outcome).toEqual({ result: 'attempt 5', requests: 5 });

@@ -109,7 +109,7 @@ describe('before the first start', () => {
     const { stdout } = await cli.quorate(['doctor', '--no-runner', '--data', data(), ...ANY_PORTS], '', {
       QUORATE_URL: '',
     });
-    expect(stdout).toMatch(/\$ quorate up … --bootstrap\n +or, instead, join one:\n +\$ quorate up … --join TOKEN\n/);
+    expect(stdout).toMatch(/\$ quorate up … --bootstrap\n +OR join a cluster.*:\n +\$ quorate up … --join TOKEN\n/);
   });
 
   it('reads the variables and the file of a node', async () => {
