@@ -2,8 +2,9 @@ import { Readable } from 'node:stream';
 import type { ClusterView, MemberView } from '../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { formatAddress, hostOf, isLoopback } from '../../platform/net/address.ts';
-import { type Finding, ok, orSkipped, repair, skipped, warning } from '../report/finding.ts';
+import { either, type Finding, ok, orSkipped, repair, skipped, warning } from '../report/finding.ts';
 import { peerAddressOf, tryConnect } from '../report/reach.ts';
+import { START_MEMBER } from '../report/warning-repairs.ts';
 import { checkUrl, type UrlOptions } from './check-url.ts';
 import { type ClusterFacts, readCluster } from './read-cluster.ts';
 
@@ -47,7 +48,10 @@ async function checkMembers({ members }: ClusterView, access: ClusterAccess): Pr
   return (found as readonly Finding[][]).flat();
 }
 
-async function checkMember({ id, http, addresses }: MemberView, access: ClusterAccess): Promise<readonly Finding[]> {
+async function checkMember(
+  { id, http, addresses, health }: MemberView,
+  access: ClusterAccess,
+): Promise<readonly Finding[]> {
   const isClusterHere = access.urls.some((url) => isLoopback(hostOf(new URL(url))));
   const peers = addresses.map(peerAddressOf).filter(({ host }) => isClusterHere || !isLoopback(host));
   const checkHttp = async (): Promise<readonly Finding[]> => {
@@ -65,8 +69,10 @@ async function checkMember({ id, http, addresses }: MemberView, access: ClusterA
   if (reached !== undefined) return [...ofHttp, ok('address', `p2p ${formatAddress(reached)} accepts connections`)];
   if (peers.length === 0) return [...ofHttp, skipped('address', `p2p of ${id} can be tried only on its machine`)];
   const tried = peers.map((address, at) => `${formatAddress(address)} (${failures[at]})`).join(', ');
-  const how =
-    'other members must reach it: start it, open the port in the firewall, or let it advertise another address';
-  const remedy = repair(how, 'quorate up … --advertise HOST:PORT');
-  return [...ofHttp, warning('address', `p2p of ${id} cannot be reached from here: ${tried}`, remedy)];
+  const detail = `p2p of ${id} cannot be reached from here: ${tried}`;
+  const how = 'if it runs, open the port in the firewall, or let it advertise an address that the others reach';
+  const advertise = repair(how, 'quorate up … --advertise HOST:PORT');
+  // It is most likely down, and then its HTTP address is not the cause.
+  if (health === 'unreachable') return [warning('address', detail, either(START_MEMBER, advertise))];
+  return [...ofHttp, warning('address', detail, advertise)];
 }

@@ -11,11 +11,11 @@ const RESTART = 'restart that node';
 
 const ASK_ITS_DOCTOR = repair('get the repair on its machine', DOCTOR_THERE);
 const START_VOTERS = repair('start the missing voters', START);
-const ADD_MACHINE = repair('add a machine', 'quorate cluster add');
 
+export const START_MEMBER = repair('start it on its machine', START);
 export const START_OR_REMOVE = either(
-  repair('start it on its machine', START),
-  repair('remove the member, if its machine is lost', 'quorate cluster remove ID'),
+  START_MEMBER,
+  repair('remove the member, if its machine is lost; this needs a majority of the voters', 'quorate cluster remove ID'),
 );
 
 export const REJOIN = repair(
@@ -30,13 +30,19 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
     'problem',
     either(
       START_VOTERS,
-      repair('recover from a remaining node, but only if they are lost permanently', 'quorate recover --data FOLDER'),
+      repair(
+        'stop a remaining node and recover from it, but only if they are lost permanently',
+        'quorate recover --data FOLDER',
+      ),
     ),
   ],
-  quorumAtRisk: ['warning', either(ADD_MACHINE, repair('start the voters that are missing, if any', START))],
+  quorumAtRisk: [
+    'warning',
+    repair('start or remove the voters that are missing; if none is, add a machine', 'quorate cluster add'),
+  ],
   stateDiffers: ['problem', repair('remove the members whose state is wrong', 'quorate cluster remove ID')],
   voterUnreachable: ['problem', START_OR_REMOVE],
-  evenVoters: ['warning', ADD_MACHINE],
+  evenVoters: ['warning', repair('add a machine', 'quorate cluster add')],
   wishPending: ['warning', either(START_VOTERS, repair('withdraw the request', 'quorate cluster release ID'))],
   runnerPaused: ['problem', repair('check its machine; it continues by itself after the repair', DOCTOR_THERE)],
   heldByParents: ['problem', repair('see what a child waits for, and cancel a parent', 'quorate explain JOB')],

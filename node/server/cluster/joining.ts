@@ -191,7 +191,8 @@ export async function join(
     signal,
     delayMs(error, retries) {
       if (!mayBeTemporary(error) || retries === JOIN_RETRIES.count) return null;
-      logger.info({ reason: error.message }, 'could not join the cluster; trying again');
+      const attempt = `${retries + 1} of ${JOIN_RETRIES.count + 1}`;
+      logger.warn({ attempt, reason: error.message }, 'could not join the cluster; trying again');
       return withJitter(backoffMs(retries, JOIN_RETRIES), Math.random);
     },
   });

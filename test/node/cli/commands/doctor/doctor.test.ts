@@ -332,6 +332,14 @@ describe('a broken cluster', () => {
     expect(other.requests.map(({ headers }) => headers.authorization)).toEqual([undefined]);
   });
 
+  it('has a member that is down, and suggests starting it before changing an address', async () => {
+    const http = await refusedUrl();
+    serve({ members: [memberView('n2', { http, addresses: [hostOf(http)], health: 'unreachable' })] });
+    const lines = linesOf((await ofCluster()).stdout, 'address');
+    expect(lines).toMatch(/^warning: p2p of n2 .* \$ quorate up --data FOLDER OR \$ quorate up … --advertise/m);
+    expect(lines).not.toContain('--http');
+  });
+
   it('has removed the node of the data folder while that was stopped', async () => {
     const joinLines = async () => linesOf((await doctor(['--url', cli.api.url])).stdout, 'join');
     writeMember();
