@@ -5,7 +5,7 @@ import type { Isolation } from '../../src/jobs/isolation.ts';
 import { LATEST_LEVEL } from '../../src/state/tables/cluster-level.ts';
 import { Attempts, type AttemptsOptions } from './attempts/attempts.ts';
 import { isAttemptKey, type AttemptKey } from '../platform/attempts/attempt-layout.ts';
-import { DeviceQueue } from './attempts/device-queue.ts';
+import { StartGate } from './attempts/start-gate.ts';
 import { Successors, type SuccessorsOptions } from './attempts/successors.ts';
 import { DiskWatch, type DiskWatchDependencies, type DiskWatchOptions } from './attempts/disk-watch.ts';
 import { roomNow } from '../platform/fs/disk-room.ts';
@@ -21,6 +21,7 @@ import { ifExpired, type Lease } from './connection/lease.ts';
 import type { MakeInputPipe, MakePipe } from './system/make-pipe.ts';
 import type { FromRunner, ToRunner } from './protocol/messages.ts';
 import type { Assignment } from './protocol/ports.ts';
+import type { RunnerOptions } from './runner-options.ts';
 import type { OutcomeSlots } from './folders/outcome-slots.ts';
 import type { Remover } from './folders/remover.ts';
 import type { Retention } from './folders/retention.ts';
@@ -55,12 +56,14 @@ export interface RunnerDependencies {
   readonly send: Outbox['send'];
 }
 
+type LeaseOptions = Pick<RunnerOptions, 'renewalWaitMs'>;
+
 /** Processes the messages that the node sends to the runner process. */
 export class Runner {
   readonly #dependencies: RunnerDependencies;
-  readonly #options: AttemptsOptions;
+  readonly #options: AttemptsOptions & LeaseOptions;
   readonly #attempts: Attempts;
-  readonly #devices: DeviceQueue;
+  readonly #gate: StartGate;
   readonly #successors: Successors;
   readonly #exec: ExecProcesses;
   readonly #disk: DiskWatch;
@@ -71,7 +74,7 @@ export class Runner {
 
   constructor(
     dependencies: RunnerDependencies,
-    options: AttemptsOptions & SuccessorsOptions & { readonly disk: DiskWatchOptions },
+    options: AttemptsOptions & LeaseOptions & SuccessorsOptions & { readonly disk: DiskWatchOptions },
   ) {
     this.#dependencies = dependencies;
     this.#options = options;
@@ -84,7 +87,7 @@ export class Runner {
       // This runs before the next message, so `withdraw` does not reach an attempt whose predecessor was reported.
       Promise.resolve()
         .then(() => {
-          this.#devices.advance();
+          this.#gate.advance();
           this.#successors.advance(event);
         })
         .catch((err: unknown) => dependencies.logger.error({ err }, 'a waiting attempt could not be started'));
@@ -106,8 +109,9 @@ export class Runner {
       this.#sendWelcome();
     });
     this.#attempts = new Attempts({ ...dependencies, emit, isDiskLow: () => this.#disk.isLow, onExit }, options);
-    this.#devices = new DeviceQueue({
+    this.#gate = new StartGate({
       attempts: this.#attempts,
+      lease: dependencies.lease,
       discard: (folder) => dependencies.remover.remove(folder),
     });
     this.#successors = new Successors(
@@ -151,13 +155,12 @@ export class Runner {
         return this.#withdraw(message.key);
       case 'stop':
         this.#successors.remove(message.key);
-        return this.#ifValid(message.key, () =>
-          this.#devices.stop(message.key, stopCause(message.why), message.graceMs),
-        );
+        return this.#ifValid(message.key, () => this.#gate.stop(message.key, stopCause(message.why), message.graceMs));
       case 'forget':
         return this.#ifValid(message.key, () => this.#attempts.forget(message.key));
       case 'renew':
-        return this.#dependencies.lease.renew(message.ms, message.until);
+        this.#dependencies.lease.renew(message.ms, message.until);
+        return this.#gate.advance();
       case 'shutdown':
         return this.#onShutdown?.();
       default:
@@ -174,6 +177,7 @@ export class Runner {
   tick(): void {
     ifExpired(this.#dependencies.lease, () => {
       const reason = 'its runner had no contact with the cluster until its lease expired';
+      this.#gate.stopWaiting({ outcome: 'lost', reason }, this.#options.renewalWaitMs);
       this.#endAll({ outcome: 'lost', reason }, LEASE_GRACE_MS);
     });
     this.#attempts.check();
@@ -185,6 +189,7 @@ export class Runner {
   /** Ends all jobs and accepts no new ones. */
   stopAll(cause: EndCause): void {
     this.#stopping = true;
+    this.#gate.stopWaiting(cause);
     this.#endAll(cause, this.#options.graceMs);
   }
 
@@ -197,14 +202,13 @@ export class Runner {
     const { waiting } = this.#successors;
     this.#successors.clear();
     for (const key of waiting) this.#attempts.stop(key, cause);
-    this.#devices.stopWaiting(cause);
     this.#attempts.stopAll(cause, graceMs);
   }
 
   #welcome(): void {
     // A node that was restarted hands back the successors that this process does not hold.
     this.#successors.clear();
-    this.#devices.dropWaiting();
+    this.#gate.dropWaiting();
     this.#sendWelcome();
     this.#attempts.replay();
   }
@@ -252,7 +256,7 @@ export class Runner {
       // does not start.
       if (this.#isDetecting && !this.#dependencies.enclosures.has(isolation)) {
         void this.#dependencies.detection.then(() => this.#start(assignment));
-      } else this.#devices.start(assignment);
+      } else this.#gate.start(assignment);
     });
   }
 

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
 import { type Identity, jobPrincipalId, SYSTEM } from '../../src/access/auth.ts';
+import { sleep } from '../../src/async/sleep.ts';
 import { assert } from '../../src/base/errors.ts';
 import type { Incarnation, NodeId } from '../../src/base/ids.ts';
 import { parseName } from '../../src/content/cas/digest.ts';
@@ -31,6 +32,9 @@ const CLUSTER: Identity = { principal: SYSTEM, scopes: [] };
 
 /** A long chain of jobs with this mean duration ends before its last one would be handed back. */
 const VERY_SHORT_MS = 3;
+
+/** Within one interval of renewals, so that a short time with a leader between two elections is enough. */
+const TRIES_PER_RENEWAL = 10;
 
 type LeaseTiming = Pick<TimingConfig, 'lostAfterMs'>;
 
@@ -109,9 +113,14 @@ export function leaseAtLeader(
   const { self } = access;
   return {
     async renew(incarnation, timeoutMs) {
-      const leader = { ...access, leader: replica.leader, renewHere: () => renewHere(incarnation) };
-      const answer = await renewAtLeader(leader, { runner: self, incarnation, lostAfterMs }, { timeoutMs });
-      return answer === 'notLeader' ? 'unreachable' : answer;
+      const deadline = performance.now() + timeoutMs;
+      do {
+        const leader = { ...access, leader: replica.leader, renewHere: () => renewHere(incarnation) };
+        const answer = await renewAtLeader(leader, { runner: self, incarnation, lostAfterMs }, { timeoutMs });
+        if (answer !== 'notLeader') return answer;
+        await sleep(timeoutMs / TRIES_PER_RENEWAL, { ref: false });
+      } while (performance.now() < deadline);
+      return 'unreachable';
     },
     // A removed node is not alone, because the others may give its jobs to another runner.
     canExpire() {

@@ -6,7 +6,7 @@ import { expectStatus, type NodeApi } from '../../support/nodes/node-api.ts';
 import { isAlive, processesOf } from '../../support/processes.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
-import { waitUntil } from '../../support/wait-until.ts';
+import { GiveUp, waitUntil } from '../../support/wait-until.ts';
 
 const PATH = `${dirname(QUORATE)}:${process.env['PATH'] ?? ''}`;
 const PATIENCE_MS = 400_000;
@@ -41,7 +41,6 @@ done | quorate batch - > ids
 quorate group wait "$group" --close && exit 1
 wc -l < ids`;
 
-/** First: a machine that is started again without its flags has no label any more. */
 const BRANCHES = 12;
 const LEAVES = 8;
 
@@ -62,7 +61,7 @@ describe('a tree of jobs', () => {
       'branch.sh': `
 set -e
 if command -v curl > /dev/null; then
-  curl -fsS --data-binary "@$MARK/leaves.ndjson" -H "Authorization: Bearer $QUORATE_TOKEN" \\
+  curl -fsS --retry 10 -H "Idempotency-Key: $QUORATE_JOB_ID" --data-binary "@$MARK/leaves.ndjson" -H "Authorization: Bearer $QUORATE_TOKEN" \\
     -H 'Content-Type: application/x-ndjson' "$QUORATE_URL/v1/jobs/batch"
 else
   quorate batch "$MARK/leaves.ndjson"
@@ -78,6 +77,8 @@ sleep 600`,
       'the whole tree to run',
       async () => {
         const jobs = await treeBelow(cluster().node(2).api, root.id);
+        const ended = jobs.flatMap(({ attempts }) => attempts).find(({ endedAt }) => endedAt !== null);
+        if (ended !== undefined) throw new GiveUp(`an attempt has ended: ${JSON.stringify(ended)}`);
         return jobs.length === size && jobs.every(({ state }) => state === 'running') ? jobs : null;
       },
       { timeoutMs: PATIENCE_MS, everyMs: 500 },

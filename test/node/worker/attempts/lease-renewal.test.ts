@@ -1,5 +1,5 @@
 import { pino } from 'pino';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DEFAULT_TIMING } from '../../../../node/server/config/config.ts';
 import {
   decodeDispatchRequest,
@@ -61,7 +61,7 @@ function setUp(situation: { leader: NodeId | null; alone: 'alone' | 'among other
     },
   );
   open.push(renewal);
-  return { renewal, reported, asked, situation };
+  return { lease, renewal, reported, asked, situation };
 }
 
 describe('LeaseRenewal', () => {
@@ -92,6 +92,23 @@ describe('LeaseRenewal', () => {
     renewal.start(INCARNATION);
     await new Promise((resolve) => setTimeout(resolve, 80));
     expect(reported).toEqual([]);
+  });
+
+  it('uses a leader that exists only between two regular renewals, and gives up before the next one', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const { lease, situation } = setUp({ leader: null, alone: 'among others', answer: 'renewed' });
+    const answers: string[] = [];
+    const renew = (): void => void lease.renew(INCARNATION, 2000).then((answer) => answers.push(answer));
+    renew();
+    await vi.advanceTimersByTimeAsync(900);
+    situation.leader = LEADER;
+    await vi.advanceTimersByTimeAsync(300);
+    expect(answers).toEqual(['renewed']);
+    situation.leader = null;
+    renew();
+    await vi.advanceTimersByTimeAsync(2000);
+    expect(answers).toEqual(['renewed', 'unreachable']);
   });
 
   it('reports that the leader does not know the runner', async () => {

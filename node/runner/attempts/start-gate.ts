@@ -1,13 +1,22 @@
+import type { Timestamp } from '../../../src/base/time.ts';
 import { type Device, deviceId, type DeviceRequest, deviceVariables } from '../../../src/resources/devices.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
+import type { Lease } from '../connection/lease.ts';
 import type { Attempts } from './attempts.ts';
 import type { EndCause } from './job-process.ts';
 import type { Assignment } from '../protocol/ports.ts';
 
-export interface DeviceQueueDependencies {
+export interface StartGateDependencies {
   readonly attempts: Pick<Attempts, 'start' | 'stop' | 'stateOf'>;
+  readonly lease: Pick<Lease, 'isExpired'>;
   /** Removes the prepared inputs of an attempt that will not start. */
   readonly discard: (folder: string) => void;
+}
+
+interface Waiting {
+  readonly assignment: Assignment;
+  /** By the wall clock, which includes the time that the machine sleeps. */
+  readonly since: Timestamp;
 }
 
 interface Holder {
@@ -16,29 +25,31 @@ interface Holder {
 }
 
 /**
- * Starts each attempt once the devices that it requests are free, which is usually at once. The cluster only counts
- * devices, and counts those of a lost attempt as free while its processes are still being killed.
+ * Starts each attempt once the lease is valid and the devices that it requests are free, which is usually at once.
+ * After an outage, assignments may arrive before the next renewal. The cluster only counts devices, and counts those of
+ * a lost attempt as free while its processes are still being killed.
  */
-export class DeviceQueue {
-  readonly #dependencies: DeviceQueueDependencies;
-  readonly #waiting = new Map<string, Assignment>();
+export class StartGate {
+  readonly #dependencies: StartGateDependencies;
+  readonly #waiting = new Map<string, Waiting>();
   #holders: readonly Holder[] = [];
 
-  constructor(dependencies: DeviceQueueDependencies) {
+  constructor(dependencies: StartGateDependencies) {
     this.#dependencies = dependencies;
   }
 
   start(assignment: Assignment): void {
-    const { attempts } = this.#dependencies;
-    if (assignment.devices === undefined || attempts.stateOf(assignment) !== 'unknown')
-      return attempts.start(assignment);
-    this.#waiting.set(attemptName(assignment), assignment);
+    const { attempts, lease } = this.#dependencies;
+    const needsNothing = assignment.devices === undefined && !lease.isExpired();
+    if (needsNothing || attempts.stateOf(assignment) !== 'unknown') return attempts.start(assignment);
+    this.#waiting.set(attemptName(assignment), { assignment, since: Date.now() });
     this.advance();
   }
 
-  /** To be called when an attempt has ended. */
+  /** To be called when an attempt has ended, and when the lease was renewed. */
   advance(): void {
-    for (const [name, assignment] of this.#waiting) {
+    for (const [name, { assignment }] of this.#waiting) {
+      if (this.#dependencies.lease.isExpired()) return;
       const { job, attempt, spec, devices: requests = [] } = assignment;
       const devices = this.#choose(requests);
       if (devices === null) continue;
@@ -50,14 +61,18 @@ export class DeviceQueue {
   }
 
   stop(key: AttemptKey, cause: EndCause, graceMs?: number): void {
-    const inputs = this.#waiting.get(attemptName(key))?.inputs;
+    const inputs = this.#waiting.get(attemptName(key))?.assignment.inputs;
     if (inputs !== undefined) this.#dependencies.discard(inputs);
     this.#waiting.delete(attemptName(key));
     this.#dependencies.attempts.stop(key, cause, graceMs);
   }
 
-  stopWaiting(cause: EndCause): void {
-    for (const { job, attempt } of this.#waiting.values()) this.stop({ job, attempt }, cause);
+  /** Stops those that have waited for at least this time. */
+  stopWaiting(cause: EndCause, waitedMs = 0): void {
+    for (const { assignment, since } of this.#waiting.values()) {
+      const { job, attempt } = assignment;
+      if (Math.abs(Date.now() - since) >= waitedMs) this.stop({ job, attempt }, cause);
+    }
   }
 
   /** A node that has connected repeats the starts that it still wants. */
