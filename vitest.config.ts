@@ -26,8 +26,9 @@ const unit = {
   maxWorkers: '100%',
   // Fewer garbage collections save a tenth of the time or more.
   execArgv: [...FEW_COLLECTIONS, '--min-semi-space-size=64', '--initial-old-space-size=1024'],
-  testTimeout: 30_000,
-  hookTimeout: 30_000,
+  // They only end what hangs: the slowest tests take 15 s on an idle machine, and four times as long on a busy one.
+  testTimeout: 120_000,
+  hookTimeout: 120_000,
 };
 
 /** They start many processes, connect real networks or search for rare cases, which takes most of the time. */
@@ -58,7 +59,7 @@ const spawning = [
 ];
 
 /** Generous: they only end what hangs. */
-const clusters = { ...shared, execArgv: FEW_COLLECTIONS, testTimeout: 180_000, hookTimeout: 300_000 };
+const clusters = { ...shared, execArgv: FEW_COLLECTIONS, testTimeout: 300_000, hookTimeout: 300_000 };
 
 /**
  * `scripts/test` runs `unit` in its two parts, `computing` and `spawning`. `quick` is the part that a change of the code
