@@ -222,7 +222,7 @@ describe('requests in flight', () => {
     const answers = (await Promise.all(held)).join('');
     expect(answers.match(/HTTP\/1.1 200 /g)).toHaveLength(LIMITS.httpInflight);
     expect((await ask('GET', '/v1/jobs')).status).toBe(200);
-  }, 60_000);
+  });
 });
 
 describe('requests without a token', () => {

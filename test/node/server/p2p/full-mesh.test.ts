@@ -55,7 +55,7 @@ test('twelve nodes that start together connect at the first dial, exchange gossi
     process.off('uncaughtException', onError);
   }
   expect(errors).toEqual([]);
-}, 60_000);
+});
 
 test('two nodes that dial each other at the same time agree on one connection without a disconnect', async () => {
   const sockets = (): number => process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap').length;
@@ -75,4 +75,4 @@ test('two nodes that dial each other at the same time agree on one connection wi
     await Promise.all(networks.map((network) => network.close()));
     await eventually(() => sockets() === 0);
   }
-}, 60_000);
+});

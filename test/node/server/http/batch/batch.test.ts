@@ -270,7 +270,7 @@ describe('streaming a batch', () => {
     for await (const line of linesOf(response)) count += line === '' ? 0 : 1;
     expect(count % LIMITS.batchChunkJobs).toBe(0);
     expect(count).toBeGreaterThan(4 * LIMITS.batchChunkJobs);
-  }, 60_000);
+  });
 
   it('proposes waiting lines as soon as no chunk is in flight, without further input', async () => {
     const { core, release, submitted } = heldCore();

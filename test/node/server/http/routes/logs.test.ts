@@ -171,7 +171,7 @@ describe('following a log', () => {
     response.resume();
     while (produced < held + 100) await new Promise((resolve) => setTimeout(resolve, 10));
     call.destroy();
-  }, 60_000);
+  });
 
   it('is refused above the limit of followers', () => {
     const followers = new SharedLimit('logFollowers');
