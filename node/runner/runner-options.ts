@@ -18,8 +18,6 @@ export interface RunnerOptions extends Pick<JobProcessLimits, 'sameSignal'> {
   readonly idleExitMs: number;
   /** A successor that has waited this long starts only when the node says so: a node that works withdraws it sooner. */
   readonly successorWaitMs: number;
-  /** How long an attempt waits for the renewal of an expired lease. Later, another runner may have got the job. */
-  readonly renewalWaitMs: number;
   readonly launcher: Launcher['name'];
   /** How the processes of a job are found. `search`: without control groups, so its limits are not enforced. */
   readonly processes: 'groups' | 'search';
@@ -39,7 +37,6 @@ export const DEFAULT_RUNNER_OPTIONS: RunnerOptions = {
   openOutputMs: 5_000,
   idleExitMs: 5 * 60_000,
   successorWaitMs: 500,
-  renewalWaitMs: 4_000,
   launcher: 'posixSpawn',
   processes: 'groups',
   path: null,

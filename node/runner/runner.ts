@@ -5,7 +5,7 @@ import type { Isolation } from '../../src/jobs/isolation.ts';
 import { LATEST_LEVEL } from '../../src/state/tables/cluster-level.ts';
 import { Attempts, type AttemptsOptions } from './attempts/attempts.ts';
 import { isAttemptKey, type AttemptKey } from '../platform/attempts/attempt-layout.ts';
-import { StartGate } from './attempts/start-gate.ts';
+import { DeviceQueue } from './attempts/device-queue.ts';
 import { Successors, type SuccessorsOptions } from './attempts/successors.ts';
 import { DiskWatch, type DiskWatchDependencies, type DiskWatchOptions } from './attempts/disk-watch.ts';
 import { roomNow } from '../platform/fs/disk-room.ts';
@@ -21,7 +21,6 @@ import { ifExpired, type Lease } from './connection/lease.ts';
 import type { MakeInputPipe, MakePipe } from './system/make-pipe.ts';
 import type { FromRunner, ToRunner } from './protocol/messages.ts';
 import type { Assignment } from './protocol/ports.ts';
-import type { RunnerOptions } from './runner-options.ts';
 import type { OutcomeSlots } from './folders/outcome-slots.ts';
 import type { Remover } from './folders/remover.ts';
 import type { Retention } from './folders/retention.ts';
@@ -56,14 +55,12 @@ export interface RunnerDependencies {
   readonly send: Outbox['send'];
 }
 
-type LeaseOptions = Pick<RunnerOptions, 'renewalWaitMs'>;
-
 /** Processes the messages that the node sends to the runner process. */
 export class Runner {
   readonly #dependencies: RunnerDependencies;
-  readonly #options: AttemptsOptions & LeaseOptions;
+  readonly #options: AttemptsOptions;
   readonly #attempts: Attempts;
-  readonly #gate: StartGate;
+  readonly #devices: DeviceQueue;
   readonly #successors: Successors;
   readonly #exec: ExecProcesses;
   readonly #disk: DiskWatch;
@@ -74,7 +71,7 @@ export class Runner {
 
   constructor(
     dependencies: RunnerDependencies,
-    options: AttemptsOptions & LeaseOptions & SuccessorsOptions & { readonly disk: DiskWatchOptions },
+    options: AttemptsOptions & SuccessorsOptions & { readonly disk: DiskWatchOptions },
   ) {
     this.#dependencies = dependencies;
     this.#options = options;
@@ -87,7 +84,7 @@ export class Runner {
       // This runs before the next message, so `withdraw` does not reach an attempt whose predecessor was reported.
       Promise.resolve()
         .then(() => {
-          this.#gate.advance();
+          this.#devices.advance();
           this.#successors.advance(event);
         })
         .catch((err: unknown) => dependencies.logger.error({ err }, 'a waiting attempt could not be started'));
@@ -109,9 +106,8 @@ export class Runner {
       this.#sendWelcome();
     });
     this.#attempts = new Attempts({ ...dependencies, emit, isDiskLow: () => this.#disk.isLow, onExit }, options);
-    this.#gate = new StartGate({
+    this.#devices = new DeviceQueue({
       attempts: this.#attempts,
-      lease: dependencies.lease,
       discard: (folder) => dependencies.remover.remove(folder),
     });
     this.#successors = new Successors(
@@ -155,12 +151,13 @@ export class Runner {
         return this.#withdraw(message.key);
       case 'stop':
         this.#successors.remove(message.key);
-        return this.#ifValid(message.key, () => this.#gate.stop(message.key, stopCause(message.why), message.graceMs));
+        return this.#ifValid(message.key, () =>
+          this.#devices.stop(message.key, stopCause(message.why), message.graceMs),
+        );
       case 'forget':
         return this.#ifValid(message.key, () => this.#attempts.forget(message.key));
       case 'renew':
-        this.#dependencies.lease.renew(message.ms, message.until);
-        return this.#gate.advance();
+        return this.#dependencies.lease.renew(message.ms, message.until);
       case 'shutdown':
         return this.#onShutdown?.();
       default:
@@ -177,7 +174,6 @@ export class Runner {
   tick(): void {
     ifExpired(this.#dependencies.lease, () => {
       const reason = 'its runner had no contact with the cluster until its lease expired';
-      this.#gate.stopWaiting({ outcome: 'lost', reason }, this.#options.renewalWaitMs);
       this.#endAll({ outcome: 'lost', reason }, LEASE_GRACE_MS);
     });
     this.#attempts.check();
@@ -189,7 +185,6 @@ export class Runner {
   /** Ends all jobs and accepts no new ones. */
   stopAll(cause: EndCause): void {
     this.#stopping = true;
-    this.#gate.stopWaiting(cause);
     this.#endAll(cause, this.#options.graceMs);
   }
 
@@ -202,13 +197,14 @@ export class Runner {
     const { waiting } = this.#successors;
     this.#successors.clear();
     for (const key of waiting) this.#attempts.stop(key, cause);
+    this.#devices.stopWaiting(cause);
     this.#attempts.stopAll(cause, graceMs);
   }
 
   #welcome(): void {
     // A node that was restarted hands back the successors that this process does not hold.
     this.#successors.clear();
-    this.#gate.dropWaiting();
+    this.#devices.dropWaiting();
     this.#sendWelcome();
     this.#attempts.replay();
   }
@@ -256,7 +252,7 @@ export class Runner {
       // does not start.
       if (this.#isDetecting && !this.#dependencies.enclosures.has(isolation)) {
         void this.#dependencies.detection.then(() => this.#start(assignment));
-      } else this.#gate.start(assignment);
+      } else this.#devices.start(assignment);
     });
   }
 

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import { type Identity, jobPrincipalId, SYSTEM } from '../../src/access/auth.ts';
-import { sleep } from '../../src/async/sleep.ts';
+import { TIMED_OUT, withTimeout } from '../../src/async/with-timeout.ts';
 import { assert } from '../../src/base/errors.ts';
 import type { Incarnation, NodeId } from '../../src/base/ids.ts';
 import { parseName } from '../../src/content/cas/digest.ts';
@@ -113,13 +113,21 @@ export function leaseAtLeader(
   const { self } = access;
   return {
     async renew(incarnation, timeoutMs) {
-      const deadline = performance.now() + timeoutMs;
-      do {
-        const leader = { ...access, leader: replica.leader, renewHere: () => renewHere(incarnation) };
-        const answer = await renewAtLeader(leader, { runner: self, incarnation, lostAfterMs }, { timeoutMs });
-        if (answer !== 'notLeader') return answer;
-        await sleep(timeoutMs / TRIES_PER_RENEWAL, { ref: false });
-      } while (performance.now() < deadline);
+      const decided = Promise.withResolvers<'renewed' | 'unknown'>();
+      // A leader that hangs is not asked twice, and does not delay the request to the next one.
+      const asked = new Set<NodeId | null>();
+      const ask = async (leader: NodeId | null): Promise<void> => {
+        asked.add(leader);
+        const at = { ...access, leader, renewHere: () => renewHere(incarnation) };
+        const answer = await renewAtLeader(at, { runner: self, incarnation, lostAfterMs }, { timeoutMs });
+        asked.delete(leader);
+        if (answer !== 'notLeader') decided.resolve(answer);
+      };
+      for (let tries = 0; tries < TRIES_PER_RENEWAL; tries += 1) {
+        if (!asked.has(replica.leader)) void ask(replica.leader);
+        const answer = await withTimeout(decided.promise, timeoutMs / TRIES_PER_RENEWAL);
+        if (answer !== TIMED_OUT) return answer;
+      }
       return 'unreachable';
     },
     // A removed node is not alone, because the others may give its jobs to another runner.

@@ -95,6 +95,8 @@ export class RunnerHost {
   #caughtUp: Promise<void> = Promise.resolve();
   /** Nothing is started or registered any more; ends may still be reported. */
   #stopped = false;
+  /** Until the runner process may run jobs, as far as this run of the node knows. */
+  #leaseEnd = Infinity;
 
   constructor(dependencies: RunnerHostDependencies, options: RunnerHostOptions) {
     const { supervisor } = dependencies;
@@ -119,7 +121,7 @@ export class RunnerHost {
     });
     this.#renewal = new LeaseRenewal(dependencies, {
       leaseMs: options.leaseMs,
-      renewed: (forMs) => supervisor.renew(forMs),
+      renewed: (forMs) => this.#grantLease(forMs),
       unknown: () => void this.#register(),
     });
     this.#machineCheck = new MachineCheck(dependencies, {
@@ -186,7 +188,7 @@ export class RunnerHost {
     this.#followLevel();
   }
 
-  /** Compares the state with the runner after the state was replaced or the runner was registered. */
+  /** Compares the state with the runner after the state was replaced, or the runner was registered or has a lease again. */
   reconcile(held: readonly AttemptKey[]): void {
     const { assignments, supervisor } = this.#dependencies;
     this.#machineCheck.review();
@@ -197,7 +199,7 @@ export class RunnerHost {
       const name = attemptName(attemptOf(job));
       wanted.add(name);
       if (heldHere.has(name)) this.#startQueue.found(job, 'held');
-      else if (!isToStop(job)) this.#startQueue.found(job, 'notHeld');
+      else if (!isToStop(job) && this.#hasLease()) this.#startQueue.found(job, 'notHeld');
       if (isToStop(job)) this.#stop(job);
     }
     for (const attempt of held) {
@@ -249,7 +251,7 @@ export class RunnerHost {
     this.#startQueue.clear();
     this.#starter.connected(connected.held);
     for (const attempt of connected.held) this.#unreported.add(attemptName(attempt));
-    if (!lease.canExpire()) supervisor.renew(null);
+    if (!lease.canExpire()) this.#grantLease(null);
     if (connected.held.length > 0) this.#caughtUp = this.#catchUp();
     void this.#register(connected.held);
   }
@@ -390,9 +392,21 @@ export class RunnerHost {
 
   /** Limits the jobs that are placed here from now on, even if the first renewal fails. */
   #grantFirstLease(sentAt: number): void {
-    const { lease, supervisor } = this.#dependencies;
     const left = Math.max(0, this.#options.leaseMs - (performance.now() - sentAt));
-    supervisor.renew(lease.canExpire() ? left : null);
+    this.#grantLease(this.#dependencies.lease.canExpire() ? left : null);
+  }
+
+  /** @param forMs null: the lease does not expire */
+  #grantLease(forMs: number | null): void {
+    const wasOver = !this.#hasLease();
+    this.#leaseEnd = performance.now() + (forMs ?? Infinity);
+    this.#dependencies.supervisor.renew(forMs);
+    if (wasOver && this.isRegistered) this.reconcile([]);
+  }
+
+  /** After an outage, assignments may arrive before the next renewal. The runner would end them as lost, so they wait. */
+  #hasLease(): boolean {
+    return performance.now() < this.#leaseEnd;
   }
 
   #onJob(job: Job, before: Job['state'] | null): void {
@@ -400,7 +414,7 @@ export class RunnerHost {
     if (job.state === 'assigned' || job.state === 'running') {
       if (job.current.runner !== self || job.current.incarnation !== this.#session?.incarnation) return;
       if (isToStop(job)) this.#stop(job);
-      else if (job.state === 'assigned' && this.#isCurrent(job)) this.#startQueue.assigned(job);
+      else if (job.state === 'assigned' && this.#isCurrent(job) && this.#hasLease()) this.#startQueue.assigned(job);
       return;
     }
     if (before !== 'assigned' && before !== 'running') return;

@@ -77,7 +77,9 @@ sleep 600`,
       'the whole tree to run',
       async () => {
         const jobs = await treeBelow(cluster().node(2).api, root.id);
-        const ended = jobs.flatMap(({ attempts }) => attempts).find(({ endedAt }) => endedAt !== null);
+        // A branch that runs again adds leaves, and one that has failed never does.
+        const submitters = jobs.slice(0, 1 + BRANCHES);
+        const ended = submitters.flatMap(({ attempts }) => attempts).find(({ endedAt }) => endedAt !== null);
         if (ended !== undefined) throw new GiveUp(`an attempt has ended: ${JSON.stringify(ended)}`);
         return jobs.length === size && jobs.every(({ state }) => state === 'running') ? jobs : null;
       },

@@ -388,24 +388,6 @@ describe('the runner process', () => {
     expect((await second.run({ command: ['sleep', '0.5'] })).end.outcome).toBe('succeeded');
   });
 
-  test('holds a job that arrives while its lease is expired until the next renewal', async () => {
-    const node = await connectNode(tempDataDir(), { renewalWaitMs: 60_000 });
-    const running = node.start(forever);
-    await pidIn(join(node.layout(running).outputs, 'pid'));
-    node.supervisor.renew(0);
-    const held = node.start({ command: ['sleep', '0.5'] });
-    expect((await node.ended(running)).end.outcome).toBe('lost');
-    expect(existsSync(node.layout(held).outputs)).toBe(false);
-    node.supervisor.renew(60_000);
-    expect((await node.ended(held)).end.outcome).toBe('succeeded');
-  });
-
-  test('gives up such a job if the renewal does not come', async () => {
-    const node = await connectNode(tempDataDir(), { renewalWaitMs: 100 });
-    node.supervisor.renew(0);
-    expect(await node.run({ command: ['true'] })).toMatchObject({ startedAt: null, end: { outcome: 'lost' } });
-  });
-
   test('has no lease when the node removes it', async () => {
     const node = await connectNode(tempDataDir());
     node.supervisor.renew(10);

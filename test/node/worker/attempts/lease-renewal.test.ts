@@ -15,6 +15,7 @@ import type { Incarnation, NodeId } from '../../../../src/base/ids.ts';
 
 const SELF = 'self' as NodeId;
 const LEADER = 'leader' as NodeId;
+const HANGING = 'hanging' as NodeId;
 const INCARNATION = 'i1' as Incarnation;
 
 const open: LeaseRenewal[] = [];
@@ -28,6 +29,7 @@ function setUp(situation: { leader: NodeId | null; alone: 'alone' | 'among other
   const network = {
     request: async (to: NodeId, channel: string, body: Uint8Array) => {
       asked.push([to, channel, decodeDispatchRequest(body)]);
+      if (to === HANGING) await new Promise(() => undefined);
       if (situation.answer instanceof Fault) throw situation.answer;
       return encodeDispatchAnswer(situation.answer);
     },
@@ -94,22 +96,26 @@ describe('LeaseRenewal', () => {
     expect(reported).toEqual([]);
   });
 
-  it('uses a leader that exists only between two regular renewals, and gives up before the next one', async () => {
-    vi.useFakeTimers();
-    onTestFinished(() => void vi.useRealTimers());
-    const { lease, situation } = setUp({ leader: null, alone: 'among others', answer: 'renewed' });
-    const answers: string[] = [];
-    const renew = (): void => void lease.renew(INCARNATION, 2000).then((answer) => answers.push(answer));
-    renew();
-    await vi.advanceTimersByTimeAsync(900);
-    situation.leader = LEADER;
-    await vi.advanceTimersByTimeAsync(300);
-    expect(answers).toEqual(['renewed']);
-    situation.leader = null;
-    renew();
-    await vi.advanceTimersByTimeAsync(2000);
-    expect(answers).toEqual(['renewed', 'unreachable']);
-  });
+  it.each([null, HANGING])(
+    'uses a leader that follows %s between two regular renewals, and gives up before the next one',
+    async (before) => {
+      vi.useFakeTimers();
+      onTestFinished(() => void vi.useRealTimers());
+      const { lease, situation, asked } = setUp({ leader: before, alone: 'among others', answer: 'renewed' });
+      const answers: string[] = [];
+      const renew = (): void => void lease.renew(INCARNATION, 2000).then((answer) => answers.push(answer));
+      renew();
+      await vi.advanceTimersByTimeAsync(900);
+      situation.leader = LEADER;
+      await vi.advanceTimersByTimeAsync(300);
+      expect(answers).toEqual(['renewed']);
+      expect(asked).toHaveLength(before === null ? 1 : 2);
+      situation.leader = before;
+      renew();
+      await vi.advanceTimersByTimeAsync(2000);
+      expect(answers).toEqual(['renewed', 'unreachable']);
+    },
+  );
 
   it('reports that the leader does not know the runner', async () => {
     const { renewal, reported } = setUp({ leader: LEADER, alone: 'among others', answer: 'unknown' });

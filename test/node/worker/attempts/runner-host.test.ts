@@ -146,7 +146,7 @@ function setUp(
     },
   );
   open.push(host);
-  return { host, granted, asked, proposed, runner, emit: (event: RunnerEvent) => listener(event) };
+  return { host, replica, granted, asked, proposed, runner, emit: (event: RunnerEvent) => listener(event) };
 }
 
 describe('RunnerHost', () => {
@@ -194,6 +194,27 @@ describe('RunnerHost', () => {
     await host.start();
     await expect.poll(() => host.isRegistered, { timeout: 10_000 }).toBe(true);
     expect(granted).toEqual([0]);
+  });
+
+  it('starts nothing while its lease is over, and after the renewal only what is still assigned', async () => {
+    const cluster = TestReplica.founded();
+    const placement = { runner: SELF, incarnation: 'i1' as Incarnation };
+    cluster.system(register(SELF, placement.incarnation, amounts({ cpuMilli: 3000 })));
+    const options = { state: cluster.state, registrationMs: LEASE_MS + 50 };
+    const { host, replica, asked } = setUp([SELF, OTHER], [], options);
+    await host.start();
+    cluster.local(submit(1, { placement }));
+    await expect.poll(() => host.isRegistered, { timeout: 10_000 }).toBe(true);
+    cluster.local(submit(2, { placement }), submit(3, { placement }));
+    host.changed(cluster.last.events);
+    // Without events, as in a snapshot.
+    cluster.local(cancel(3));
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(asked).toEqual([]);
+
+    Object.assign(replica, { leader: SELF });
+    const starts = () => asked.filter((what) => what.startsWith('start'));
+    await expect.poll(starts, { timeout: 10_000 }).toEqual([`start ${jobId(1)}`, `start ${jobId(2)}`]);
   });
 
   it('registers again when its machine turns out to offer more, also during the first registration', async () => {

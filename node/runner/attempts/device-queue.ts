@@ -1,22 +1,13 @@
-import type { Timestamp } from '../../../src/base/time.ts';
 import { type Device, deviceId, type DeviceRequest, deviceVariables } from '../../../src/resources/devices.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
-import type { Lease } from '../connection/lease.ts';
 import type { Attempts } from './attempts.ts';
 import type { EndCause } from './job-process.ts';
 import type { Assignment } from '../protocol/ports.ts';
 
-export interface StartGateDependencies {
+export interface DeviceQueueDependencies {
   readonly attempts: Pick<Attempts, 'start' | 'stop' | 'stateOf'>;
-  readonly lease: Pick<Lease, 'isExpired'>;
   /** Removes the prepared inputs of an attempt that will not start. */
   readonly discard: (folder: string) => void;
-}
-
-interface Waiting {
-  readonly assignment: Assignment;
-  /** By the wall clock, which includes the time that the machine sleeps. */
-  readonly since: Timestamp;
 }
 
 interface Holder {
@@ -25,31 +16,29 @@ interface Holder {
 }
 
 /**
- * Starts each attempt once the lease is valid and the devices that it requests are free, which is usually at once.
- * After an outage, assignments may arrive before the next renewal. The cluster only counts devices, and counts those of
- * a lost attempt as free while its processes are still being killed.
+ * Starts each attempt once the devices that it requests are free, which is usually at once. The cluster only counts
+ * devices, and counts those of a lost attempt as free while its processes are still being killed.
  */
-export class StartGate {
-  readonly #dependencies: StartGateDependencies;
-  readonly #waiting = new Map<string, Waiting>();
+export class DeviceQueue {
+  readonly #dependencies: DeviceQueueDependencies;
+  readonly #waiting = new Map<string, Assignment>();
   #holders: readonly Holder[] = [];
 
-  constructor(dependencies: StartGateDependencies) {
+  constructor(dependencies: DeviceQueueDependencies) {
     this.#dependencies = dependencies;
   }
 
   start(assignment: Assignment): void {
-    const { attempts, lease } = this.#dependencies;
-    const needsNothing = assignment.devices === undefined && !lease.isExpired();
-    if (needsNothing || attempts.stateOf(assignment) !== 'unknown') return attempts.start(assignment);
-    this.#waiting.set(attemptName(assignment), { assignment, since: Date.now() });
+    const { attempts } = this.#dependencies;
+    if (assignment.devices === undefined || attempts.stateOf(assignment) !== 'unknown')
+      return attempts.start(assignment);
+    this.#waiting.set(attemptName(assignment), assignment);
     this.advance();
   }
 
-  /** To be called when an attempt has ended, and when the lease was renewed. */
+  /** To be called when an attempt has ended. */
   advance(): void {
-    for (const [name, { assignment }] of this.#waiting) {
-      if (this.#dependencies.lease.isExpired()) return;
+    for (const [name, assignment] of this.#waiting) {
       const { job, attempt, spec, devices: requests = [] } = assignment;
       const devices = this.#choose(requests);
       if (devices === null) continue;
@@ -61,18 +50,14 @@ export class StartGate {
   }
 
   stop(key: AttemptKey, cause: EndCause, graceMs?: number): void {
-    const inputs = this.#waiting.get(attemptName(key))?.assignment.inputs;
+    const inputs = this.#waiting.get(attemptName(key))?.inputs;
     if (inputs !== undefined) this.#dependencies.discard(inputs);
     this.#waiting.delete(attemptName(key));
     this.#dependencies.attempts.stop(key, cause, graceMs);
   }
 
-  /** Stops those that have waited for at least this time. */
-  stopWaiting(cause: EndCause, waitedMs = 0): void {
-    for (const { assignment, since } of this.#waiting.values()) {
-      const { job, attempt } = assignment;
-      if (Math.abs(Date.now() - since) >= waitedMs) this.stop({ job, attempt }, cause);
-    }
+  stopWaiting(cause: EndCause): void {
+    for (const { job, attempt } of this.#waiting.values()) this.stop({ job, attempt }, cause);
   }
 
   /** A node that has connected repeats the starts that it still wants. */

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import type { AttemptKey } from '../../../../node/platform/attempts/attempt-layout.ts';
-import { StartGate } from '../../../../node/runner/attempts/start-gate.ts';
+import { DeviceQueue } from '../../../../node/runner/attempts/device-queue.ts';
 import type { Assignment } from '../../../../node/runner/protocol/ports.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { type Device, deviceRequests } from '../../../../src/resources/devices.ts';
@@ -19,7 +19,6 @@ const needs = (count: number, serials = ['a', 'b']) => ({
 function setUp() {
   const states = new Map<string, 'running' | 'ended'>();
   const log: string[] = [];
-  const lease = { isExpired: false };
   const attempts = {
     stateOf: ({ job }: AttemptKey) => states.get(job) ?? ('unknown' as const),
     stop: ({ job }: AttemptKey) => void states.set(job, 'ended'),
@@ -29,11 +28,7 @@ function setUp() {
       log.push(`${job} has ${spec.env?.['SERIAL']}`);
     },
   };
-  const queue = new StartGate({
-    attempts,
-    lease: { isExpired: () => lease.isExpired },
-    discard: (folder) => log.push(`discard ${folder}`),
-  });
+  const queue = new DeviceQueue({ attempts, discard: (folder) => log.push(`discard ${folder}`) });
   const usual = {
     attempt: 1,
     spec: { command: ['true'], env: { SERIAL: 'own' } },
@@ -47,7 +42,7 @@ function setUp() {
     states.set(job, 'ended');
     queue.advance();
   };
-  return { queue, lease, log, start, end };
+  return { queue, log, start, end };
 }
 
 it('gives a whole device for a fraction, none for a repeated start, and several only together', () => {
@@ -76,34 +71,6 @@ it('does not start attempts that were stopped or dropped while they waited', () 
   queue.dropWaiting();
   end('x');
   expect(log).toEqual(['x has a,b', 'discard files', 'x ends']);
-});
-
-it('starts nothing while the lease is expired, and then what was not stopped, in order', () => {
-  const { queue, lease, log, start } = setUp();
-  lease.isExpired = true;
-  start('x', {});
-  start('y', needs(1));
-  start('z', { inputs: 'files' });
-  queue.advance();
-  queue.stop({ job: 'z' as JobId, attempt: 1 }, { outcome: 'lost', reason: null });
-  expect(log).toEqual(['discard files']);
-  lease.isExpired = false;
-  queue.advance();
-  expect(log).toEqual(['discard files', 'x has own', 'y has a']);
-});
-
-it('stops only those that have waited long, if that is asked', () => {
-  vi.useFakeTimers();
-  onTestFinished(() => void vi.useRealTimers());
-  const { queue, lease, log, start } = setUp();
-  lease.isExpired = true;
-  start('x', {});
-  vi.advanceTimersByTime(1000);
-  start('y', {});
-  queue.stopWaiting({ outcome: 'lost', reason: null }, 1000);
-  lease.isExpired = false;
-  queue.advance();
-  expect(log).toEqual(['y has own']);
 });
 
 it('keeps a device through a restart of the node, and while its attempt is being killed', async () => {
