@@ -75,7 +75,9 @@ describe.skipIf(missing !== null)(`a broken machine${missing === null ? '' : ` (
     });
 
     it('has a folder that the user of jobs cannot pass', () => {
-      expect(linesOf(report, 'jobs')).toMatch(/^problem: .*nobody cannot reach .* \$ chmod o\+x \S+\/closed$/m);
+      expect(linesOf(report, 'jobs')).toMatch(
+        /^problem: .*nobody cannot reach .* \$ chmod o\+x \S+\/closed OR \$ quorate up … --data FOLDER$/m,
+      );
     });
 
     it('lacks a folder for sandboxes', () => {

@@ -82,7 +82,14 @@ export const area: Area<Data> = {
       await site.team.jobs.cancel(id);
     },
 
-    async 'downloads an artifact, runs the job again and deletes the copy'({ site, data, page, open, act }) {
+    async 'downloads an artifact, runs the job again and deletes the copy'({
+      site,
+      data,
+      page,
+      open,
+      act,
+      allowErrors,
+    }) {
       await open(`jobs/${data.failed}?tab=artifacts`);
       const [download] = await Promise.all([page.waitForEvent('download'), page.getByText('a #1.html').click()]);
       expect(await readFile(await download.path(), 'utf8')).toBe(`${HOSTILE}\n`);
@@ -91,6 +98,8 @@ export const area: Area<Data> = {
       const { parent: _, ...spec } = (await site.team.jobs.get(data.failed)).spec;
       expect((await site.team.jobs.wait(id)).spec).toEqual({ ...spec, name: 'checkout tests again' });
       await page.getByText('expected 402 to be 200').first().waitFor();
+      // A request of the page may still be under way when the job is deleted.
+      allowErrors(new RegExp(`404.*/v1/jobs/${id}`));
       await act('Delete', { command: `quorate delete ${id}` });
       await expect(site.team.jobs.get(id)).rejects.toMatchObject({ code: 'notFound' });
     },
