@@ -192,7 +192,7 @@ export async function join(
     delayMs(error, retries) {
       if (!mayBeTemporary(error) || retries === JOIN_RETRIES.count) return null;
       const attempt = `${retries + 1} of ${JOIN_RETRIES.count + 1}`;
-      logger.warn({ attempt, reason: error.message }, 'could not join the cluster; trying again');
+      if (!signal.aborted) logger.warn({ attempt, reason: error.message }, 'could not join the cluster; trying again');
       return withJitter(backoffMs(retries, JOIN_RETRIES), Math.random);
     },
   });
@@ -200,7 +200,9 @@ export async function join(
   return { ...answer, members: new Map(answer.members) };
 }
 
-/** A member that is too slow for the handshake seems to have another key, and one that is starting another cluster. */
+/**
+ * A failed handshake may mean a slow member instead of a wrong key, and `wrongCluster` a member that is still starting.
+ */
 function mayBeTemporary(error: unknown): error is Fault | Rejection {
   if (error instanceof Fault) return error.retryable;
   return error instanceof Rejection && (error.code === 'changeInProgress' || error.code === 'wrongCluster');

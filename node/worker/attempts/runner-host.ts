@@ -95,7 +95,7 @@ export class RunnerHost {
   #caughtUp: Promise<void> = Promise.resolve();
   /** Nothing is started or registered any more; ends may still be reported. */
   #stopped = false;
-  /** Until the runner process may run jobs, as far as this run of the node knows. */
+  /** When the lease of the runner process ends, as far as this run of the node knows. */
   #leaseEnd = Infinity;
 
   constructor(dependencies: RunnerHostDependencies, options: RunnerHostOptions) {
