@@ -9,5 +9,10 @@ export interface TempFolder {
 
 export async function makeTempFolder(name: string): Promise<TempFolder> {
   const path = await mkdtemp(join(tmpdir(), `quorate-${name}-`));
-  return { path, remove: () => rm(path, { recursive: true, force: true, maxRetries: 5, retryDelay: 50 }) };
+  return { path, remove: () => removeFolder(path) };
+}
+
+/** For clean-ups. A process that is about to end may still create a file, so the removal is repeated for up to 10 s. */
+export function removeFolder(path: string): Promise<void> {
+  return rm(path, { recursive: true, force: true, maxRetries: 20, retryDelay: 50 });
 }

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { enableCompileCache } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,6 +22,7 @@ import { readRunnerFile } from '../../../node/runner/folders/runner-file.ts';
 import type { RunnerOptions } from '../../../node/runner/runner-options.ts';
 import { createRunnerSupervisor } from '../../../node/worker/supervisor/supervisor.ts';
 import type { SupervisorDependencies } from '../../../node/worker/supervisor/supervisor.ts';
+import { removeFolder } from '../../support/temp-folder.ts';
 
 // The runner processes that the tests start use it, too, and start in half the time.
 enableCompileCache(join(import.meta.dirname, '../../../node_modules/.cache/quorate'));
@@ -55,7 +56,7 @@ export function tempDataDir(): string {
       await supervisor.close('killJobs');
     }
     endLeftGroups(runnerRoot(dataDir));
-    rmSync(dataDir, { recursive: true, force: true });
+    await removeFolder(dataDir);
   });
   return dataDir;
 }

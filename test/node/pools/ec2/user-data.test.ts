@@ -1,9 +1,10 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { userData } from '../../../../node/pools/ec2/user-data.ts';
+import { removeFolder } from '../../../support/temp-folder.ts';
 
 const request = { name: 'm1', token: "it's-secret", workerArguments: ['--name', 'm 1'] };
 const region = 'eu-west-1';
@@ -11,7 +12,7 @@ const region = 'eu-west-1';
 /** The PATH has one folder, so the real `poweroff` cannot be found. */
 function boot(setup: string, sleep = 'exit 1'): string[] {
   const folder = mkdtempSync(join(tmpdir(), 'user-data-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  onTestFinished(() => removeFolder(folder));
   const script = (name: string, text: string): void => writeFileSync(join(folder, name), text, { mode: 0o700 });
   for (const name of ['mktemp', 'rm']) {
     symlinkSync(execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim(), join(folder, name));

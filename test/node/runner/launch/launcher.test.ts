@@ -248,10 +248,13 @@ describe('posix_spawn', () => {
 
   test('reports an exit also when an orphan has died before', async () => {
     const { folder, launch } = await adopting();
-    for (let round = 0; round < 5; round++) {
-      await launch(`setsid sh -c ': > ${folder}/away' & until test -e ${folder}/away; do :; done`);
-      expect((await launch('exit 3')).exitCode).toBe(3);
-    }
+    await launch(`sleep 1000 & echo $! > ${folder}/orphan`);
+    const orphan = Number(readFileSync(`${folder}/orphan`, 'utf8'));
+    process.kill(orphan, 'SIGKILL');
+    // The event loop does not turn meanwhile, so the dead orphan is still there when the next process starts.
+    while (readProcessStat(orphan)?.state !== 'Z');
+    expect((await launch('exit 3')).exitCode).toBe(3);
+    expect(readProcessStat(orphan)).toBeNull();
   });
 
   test('does not know about remaining processes when orphans are not adopted', async () => {

@@ -1,4 +1,4 @@
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { pino } from 'pino';
@@ -10,6 +10,7 @@ import { createNodeKey, encodeNodeKey, nodeIdOf } from '../../../../node/platfor
 import { Fault } from '../../../../src/base/errors.ts';
 import { newFolder, tempFolder } from '../storage/temp-folder.ts';
 import { bytesOf, chunksOf, filesIn, nameOf, sample } from '../../blobs/support.ts';
+import { removeFolder } from '../../../support/temp-folder.ts';
 
 const MIB = 1024 * 1024;
 
@@ -59,7 +60,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await blobs.close();
-  await rm(sharedFolder, { recursive: true, force: true });
+  await removeFolder(sharedFolder);
 });
 
 test('bytes of any size round-trip through the thread, whole and in ranges', async () => {

@@ -2,11 +2,12 @@ import { access, constants, cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
+import { removeFolder } from '../../../support/temp-folder.ts';
 
 /** A folder that is removed when the test has ended. */
 export async function tempFolder(): Promise<string> {
   const folder = await newFolder();
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(folder));
   return folder;
 }
 
@@ -17,7 +18,7 @@ export async function memoryFolder(): Promise<string> {
     () => tmpdir(),
   );
   const folder = await mkdtemp(join(at, 'quorate-storage-'));
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(folder));
   return folder;
 }
 

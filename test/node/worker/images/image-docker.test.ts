@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -9,6 +9,7 @@ import { DEFAULT_PATH } from '../../../../node/runner/launch/job-environment.ts'
 import { callsOf } from '../../../../node/worker/images/image-calls.ts';
 import { openDocker } from '../../../../node/worker/images/image-docker.ts';
 import { startImageRegistry } from '../../../support/images/image-registry.ts';
+import { removeFolder } from '../../../support/temp-folder.ts';
 
 const missing = whyNoDaemon();
 
@@ -24,7 +25,7 @@ function whyNoDaemon(): string | null {
 /** Starts a daemon of its own, without any network, that keeps images as folders. */
 async function startDaemon() {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-docker-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(folder));
   const host = `unix://${folder}/socket`;
   const places = ['--data-root', `${folder}/data`, '--exec-root', `${folder}/run`, '--pidfile', `${folder}/pid`];
   const network = ['--bridge=none', '--iptables=false', '--ip6tables=false'];

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -10,6 +10,7 @@ import { openImageEngine, tryImageEngine } from '../../../../node/worker/images/
 import { imageOf, startImageRegistry } from '../../../support/images/image-registry.ts';
 import { clusterWith } from './cluster-with-image.ts';
 import { whyNoContainers } from '../../runner/isolation/host-image.ts';
+import { removeFolder } from '../../../support/temp-folder.ts';
 
 const missing = whyNoContainers();
 const pull = { credentials: null, signal: new AbortController().signal };
@@ -32,7 +33,7 @@ interface SetUp {
  */
 async function setUp(layers: 'forSystem' | 'forFuse' = 'forSystem', name = 'images'): Promise<SetUp> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-engine-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(folder));
   if (layers === 'forFuse') {
     mkdirSync(join(folder, 'usual/overlay'), { recursive: true });
     writeFileSync(join(folder, 'usual/overlay/.has-mount-program'), 'true');
@@ -167,7 +168,7 @@ describe.skipIf(missing !== null)(`podman${missing === null ? '' : ` (skipped: $
 
   it('fails its trial if it cannot open its storage', async () => {
     const images = mkdtempSync(join(tmpdir(), 'quorate-engine-'));
-    onTestFinished(() => rmSync(images, { recursive: true, force: true }));
+    onTestFinished(() => removeFolder(images));
     writeFileSync(join(images, 'storage'), '');
     await expect(tryImageEngine(images)).rejects.toThrow('not a directory');
   });

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
@@ -11,6 +11,7 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { ImageEngine, StoredImage } from '../../../../node/worker/images/image-engine.ts';
 import { JobImages } from '../../../../node/worker/images/images.ts';
 import { randomJob } from '../../runner/support.ts';
+import { removeFolder } from '../../../support/temp-folder.ts';
 
 const HERE = process.arch === 'x64' ? 'amd64' : process.arch;
 
@@ -79,7 +80,7 @@ function imageNamed(id: string, platform: StoredImage['platform']): StoredImage 
 
 function setUp() {
   const dataDir = mkdtempSync(join(tmpdir(), 'quorate-images-'));
-  onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(dataDir));
   const engine = new FakeEngine();
   const waits: string[] = [];
   const disk = { free: 50, total: 100 };

@@ -25,6 +25,7 @@ import { digestOf } from '../../../support/digest-of.ts';
 import { bytesOf, sample } from '../../blobs/support.ts';
 import { memoryFolder, newFolder } from '../../server/storage/temp-folder.ts';
 import { RETENTION_MS, serveFiles, TREE_BYTES } from './serve-files.ts';
+import { removeFolder } from '../../../support/temp-folder.ts';
 
 const MIB = 1024 * 1024;
 const { signal } = new AbortController();
@@ -45,7 +46,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await store.close();
-  await rm(storeFolder, { recursive: true });
+  await removeFolder(storeFolder);
 });
 
 async function put(content: string | Uint8Array): Promise<Digest> {

@@ -1,11 +1,11 @@
-import { chmod, lstat, mkdir, readdir, readFile, readlink, rm, symlink, writeFile } from 'node:fs/promises';
+import { chmod, lstat, mkdir, readdir, readFile, readlink, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ZipFile } from 'yazl';
 import { findOutputs } from '../../../../../node/blobs/trees/find-outputs.ts';
 import { unzip, zipFolder } from '../../../../../node/layers/gitlab/zip.ts';
-import { makeTempFolder } from '../../../../support/temp-folder.ts';
+import { makeTempFolder, removeFolder } from '../../../../support/temp-folder.ts';
 import { HOSTED_FOLDER } from '../../../server/hosted/hosting-replica.ts';
 import { type GivenJob, serveRunners } from './serve-runners.ts';
 
@@ -33,7 +33,7 @@ function form(file: Uint8Array, name = 'file') {
 }
 
 async function withJob(spec: object, limits?: { readonly archiveBytes: number }, runner: object = {}) {
-  onTestFinished(() => rm(HOSTED_FOLDER, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(HOSTED_FOLDER));
   await mkdir(HOSTED_FOLDER, { recursive: true });
   const served = await serveRunners(limits);
   served.core.replica.system({ kind: 'raiseLevel', level: 3 });
