@@ -11,11 +11,14 @@ const env = {
 /** Node runs the sources as it does in production. Vite would turn each use of an import into the call of a getter. */
 const experimental = { viteModuleRunner: false, nodeLoader: false };
 
+/** The limit only ends what hangs. With the default of one second, a short stall of the machine would fail a test. */
+const poll = { timeout: 60_000, interval: 10 };
+
 /**
  * Loading the modules again for each file would take a third of the time of the unit tests. So no test may leave
  * anything behind, and support modules register clean-ups with `onTestFinished`, not with hooks at their top.
  */
-const shared = { isolate: false, setupFiles: ['test/support/setup.ts'], env, experimental };
+const shared = { isolate: false, setupFiles: ['test/support/setup.ts'], env, experimental, expect: { poll } };
 
 /** V8 otherwise collects the whole heap for every 64 MB of buffers, and compiles functions again after that. */
 const FEW_COLLECTIONS = ['--external-memory-accounted-in-global-limit', '--no-flush-bytecode'];

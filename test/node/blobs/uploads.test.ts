@@ -246,7 +246,7 @@ test('an upload that was idle for an hour is removed, but not during an append',
   expect(await append).toBe(BYTES.length);
   vi.advanceTimersByTime(LIMITS.blobUploadIdleMs);
   await expect(uploads.size(id)).rejects.toMatchObject({ code: 'notFound' });
-  await vi.waitFor(async () => expect(await filesIn(folder)).toEqual([]));
+  await expect.poll(() => filesIn(folder)).toEqual([]);
 });
 
 test('nothing is left of an upload after a restart', async () => {

@@ -370,7 +370,7 @@ describe('the runner process', () => {
     const nodes = await Promise.all([1, 2, 3].map(() => connectNode(dataDir)));
     expect(new Set(nodes.map((node) => node.incarnation)).size).toBe(1);
     // Its trials of isolation come and go in the same folder.
-    await expect.poll(() => processesOf(layoutOf(dataDir).root), { timeout: 20_000 }).toEqual([nodes[0]?.pid]);
+    await expect.poll(() => processesOf(layoutOf(dataDir).root)).toEqual([nodes[0]?.pid]);
   });
 
   test('stops its jobs as lost when its lease expires, and reports it to the next node', async () => {

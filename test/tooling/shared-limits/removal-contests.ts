@@ -1,5 +1,5 @@
 import { pino } from 'pino';
-import { expect, onTestFinished, vi } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import { Purger } from '../../../node/server/leader/purger.ts';
 import type { Replica } from '../../../node/server/replica/replica.ts';
 import { AuditLog } from '../../../node/server/service/access/audit-log.ts';
@@ -123,7 +123,7 @@ async function finalJobs(): Promise<Flood> {
     },
     async kept(prefix) {
       purger.start();
-      await vi.waitUntil(async () => (await finals()).length <= LIMIT, { timeout: 20_000, interval: 10 });
+      await expect.poll(async () => (await finals()).length).toBeLessThanOrEqual(LIMIT);
       return (await finals()).filter(({ plan }) => plan.project.startsWith(prefix)).length;
     },
   };

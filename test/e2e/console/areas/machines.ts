@@ -1,4 +1,4 @@
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { type Area, HOSTILE } from '../../../support/console/area.ts';
 
 const POOL = 'packaging';
@@ -28,7 +28,7 @@ export const area: Area<{ readonly runner: string }> = {
       const { items } = await admin.call('GET /v1/runners');
       return (runner = items.find(({ running }) => running.includes(id))?.id ?? '');
     };
-    await vi.waitUntil(find, { timeout: 30_000 });
+    await expect.poll(find).not.toBe('');
     return { runner };
   },
   pages: ({ runner }) => [
@@ -78,7 +78,7 @@ export const area: Area<{ readonly runner: string }> = {
       expect(await admin.pools.get('archive')).toMatchObject({ state: 'active' });
       allowErrors(/404.*\/v1\/pools\/archive/);
       await act('Delete', { command: 'quorate pool delete archive' });
-      await expect.poll(names, { timeout: 30_000 }).not.toContain('archive');
+      await expect.poll(names).not.toContain('archive');
     },
   },
 };

@@ -1,11 +1,11 @@
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { ROLES } from '../../../../src/access/grants.ts';
 import { QuorateClient } from '../../../../src/client/client.ts';
 import { type Area, HOSTILE, type Site, type Visit } from '../../../support/console/area.ts';
+import { waitUntil } from '../../../support/wait-until.ts';
 
 const project = 'shop';
 const YEARLY = '0 2 1 1 *';
-const PATIENCE = { timeout: 30_000 };
 
 export const area: Area<void> = {
   async seed({ admin, team, url }) {
@@ -166,7 +166,7 @@ export const area: Area<void> = {
         .click();
       await page.getByText('1 schedule: deploy (shop)').waitFor();
       await page.getByRole('button', { name: 'Revoke token' }).click();
-      await vi.waitFor(() => expect(second.schedules.list()).rejects.toMatchObject({ status: 401 }), PATIENCE);
+      await expect.poll(() => second.schedules.list().catch((error: unknown) => error)).toMatchObject({ status: 401 });
 
       await act('Worker token', { fields: { Name: 'lab', Pool: 'lab' }, staysOpen: true });
       await page.getByText(`quorate worker --url ${site.url} --token`).waitFor();
@@ -193,7 +193,7 @@ export const area: Area<void> = {
         const member = async () => (await admin.cluster.get()).members.find((one) => one.id === id);
         await act('Change role', { row, fields: { Role: 'learner' }, command: `quorate cluster demote ${id}` });
         expect((await member())?.role).toBe('learner');
-        await vi.waitFor(() => admin.cluster.setRole({ id, role: 'voter' }), PATIENCE);
+        await waitUntil('the change of the role', () => admin.cluster.setRole({ id, role: 'voter' }));
         await act('Change role', { row, fields: { Role: 'automatic' }, command: `quorate cluster release ${id}` });
         expect(await member()).toMatchObject({ role: 'voter', wish: null });
         await act('Make leader', { row, command: `quorate cluster transfer ${id}` });

@@ -1,4 +1,4 @@
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { BlobHost } from '../../../../node/blobs/blob-host.ts';
 import type { BlobFigures } from '../../../../node/blobs/api/blob-store.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
@@ -48,10 +48,10 @@ test('a surplus copy stays until the holders have accepted theirs', async () => 
   });
   await a.putMany(blobsOf('bc', 1), { ...WRITTEN, keepUntil: Date.now() + 600_000 });
   // Each review gives once, so two of them have ended by the third refusal.
-  await vi.waitUntil(() => refusals >= 3, { timeout: 20_000, interval: 5 });
+  await expect.poll(() => refusals).toBeGreaterThanOrEqual(3);
   expect(await figuresOf(a)).toMatchObject({ blobs: 1, surplusRemoved: 0 });
   isSecondHolderFailing = false;
-  await vi.waitUntil(async () => (await figuresOf(a)).surplusRemoved === 1, { timeout: 20_000, interval: 5 });
+  await expect.poll(async () => (await figuresOf(a)).surplusRemoved).toBe(1);
   expect([(await figuresOf(b)).blobs, (await figuresOf(c)).blobs]).toEqual([1, 1]);
 });
 
@@ -59,7 +59,7 @@ test('blobs that are misplaced during the pause after a review are reviewed when
   const { a } = await startMembers();
   for (const [before, blob] of blobsOf('bc', 3).entries()) {
     await a.putMany([blob], { ...WRITTEN, keepUntil: Date.now() + 600_000 });
-    await vi.waitUntil(async () => (await figuresOf(a)).surplusRemoved > before, { timeout: 20_000, interval: 5 });
+    await expect.poll(async () => (await figuresOf(a)).surplusRemoved).toBeGreaterThan(before);
   }
   expect(await figuresOf(a)).toMatchObject({ blobs: 0 });
 });
@@ -72,7 +72,7 @@ describe('costs', () => {
   test('misplaced small blobs move to their holders in batches', async () => {
     const { a, b, c, sent } = await startMembers();
     await a.putMany(blobsOf('bc', 100), { ...WRITTEN, keepUntil: Date.now() + 600_000 });
-    await vi.waitUntil(async () => (await figuresOf(a)).surplusRemoved === 100, { timeout: 20_000, interval: 5 });
+    await expect.poll(async () => (await figuresOf(a)).surplusRemoved).toBe(100);
     expect([(await figuresOf(b)).blobs, (await figuresOf(c)).blobs]).toEqual([100, 100]);
     // The first review of all blobs may come before or after the put.
     expect(sent.filter((kind) => kind !== 'have').length).toBeLessThanOrEqual(6);

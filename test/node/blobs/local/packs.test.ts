@@ -194,7 +194,7 @@ describe('a damaged pack', () => {
     const limits = { ...BLOB_LIMITS, scrubBytesPerSecond: 1e12 };
     const scrubber = new Scrubber({ store, logger: pino({ level: 'silent' }), now: Date.now }, limits);
     const running = scrubber.run();
-    await vi.waitUntil(() => scrubber.scrubbedBytes === 99 * SIZE && store.damaged === 1, { timeout: 20_000 });
+    await expect.poll(() => [scrubber.scrubbedBytes, store.damaged]).toEqual([99 * SIZE, 1]);
     scrubber.stop();
     await running;
     expect(await absentIn(store)).toEqual([7]);

@@ -26,7 +26,7 @@ describe.each([
     const used = () => Number(database.getProperty('leveldb.approximate-memory-usage'));
     expect(used()).toBeGreaterThan(2 * MIB);
     channel(IDLE_CHANNEL).publish(null);
-    await expect.poll(used, { timeout: 20_000 }).toBeLessThan(MIB);
+    await expect.poll(used).toBeLessThan(MIB);
     expect((await database.get(key))?.length).toBe(2 * MIB);
   });
 

@@ -11,7 +11,7 @@ test('removals of an earlier process are completed, also next to unrelated files
   for (const name of ['a', 'c', 'e', 'g']) writeFileSync(join(folder, name), 'no folder');
   for (const name of ['b', 'd', 'f', 'h']) mkdirSync(join(folder, name, '0', 'work'), { recursive: true });
   createRemover({ logger: pino({ level: 'silent' }) }, { folder });
-  await vi.waitFor(() => expect(readdirSync(folder).toSorted()).toEqual(['a', 'c', 'e', 'g']), { timeout: 3000 });
+  await expect.poll(() => readdirSync(folder).toSorted()).toEqual(['a', 'c', 'e', 'g']);
 });
 
 test('a path is free immediately, and its contents are removed soon', async () => {
@@ -20,7 +20,7 @@ test('a path is free immediately, and its contents are removed soon', async () =
   const work = join(jobs, 'work');
   mkdirSync(join(work, 'inner'), { recursive: true });
   expect([remover.remove(work), existsSync(work)]).toEqual([true, false]);
-  await vi.waitFor(() => expect(readdirSync(folder)).toEqual([]), { timeout: 3000 });
+  await expect.poll(() => readdirSync(folder)).toEqual([]);
 });
 
 test('without a free thread, folders are removed together with the next ones', async () => {
@@ -35,9 +35,9 @@ test('without a free thread, folders are removed together with the next ones', a
   for (const [calls, name] of ['first', 'second'].entries()) {
     mkdirSync(join(jobs, name));
     expect(remover.remove(join(jobs, name))).toBe(true);
-    await vi.waitFor(() => expect(createThread).toHaveBeenCalledTimes(calls + 2), { timeout: 3000 });
+    await expect.poll(() => createThread).toHaveBeenCalledTimes(calls + 2);
   }
-  await vi.waitFor(() => expect(readdirSync(folder)).toEqual([]), { timeout: 3000 });
+  await expect.poll(() => readdirSync(folder)).toEqual([]);
 });
 
 test('an idle thread ends, and the next removal starts another', async () => {
@@ -49,7 +49,7 @@ test('an idle thread ends, and the next removal starts another', async () => {
   for (const round of [1, 2]) {
     mkdirSync(join(jobs, 'work'));
     remover.remove(join(jobs, 'work'));
-    await vi.waitFor(() => expect(ended).toBe(round), { timeout: 3000 });
+    await expect.poll(() => ended).toBe(round);
     expect(readdirSync(folder)).toEqual([]);
   }
 });

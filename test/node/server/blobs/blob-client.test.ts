@@ -176,7 +176,7 @@ test('that content is no longer needed is reported with the next message, or aft
   const changes = [[add], [drop, add], [drop]].map((some) => ({ changes: some }));
   expect(sent()).toMatchObject([...changes, { kind: 'call' }, { changes: [add] }]);
   await found;
-  await vi.waitUntil(() => posted.mock.calls.length > 0, { timeout: 20_000 });
+  await expect.poll(() => posted.mock.calls.length).toBeGreaterThan(0);
   expect(sent()).toEqual([{ kind: 'need', changes: [drop] }]);
 });
 

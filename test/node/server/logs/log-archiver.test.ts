@@ -63,8 +63,6 @@ function setUp() {
   return { folder, asked, noted, proposed, behaviour, create };
 }
 
-const FAR = { timeout: 20_000 };
-
 it('the metrics add up the logs of all archivers of a node', async () => {
   const registry = new Registry();
   const count = registerLogMetrics(registry);
@@ -82,7 +80,7 @@ describe('LogArchiver', () => {
     const archiver = create();
     for (let n = 1; n <= 50; n += 1) archiver.ended(attempt(n));
     expect(archiver.figures).toEqual({ waiting: 50, archived: 0 });
-    await expect.poll(() => noted.length, FAR).toBe(50);
+    await expect.poll(() => noted.length).toBe(50);
     expect(asked).toHaveLength(1);
     await expect.poll(() => archiver.figures).toEqual({ waiting: 0, archived: 50 });
   });
@@ -96,7 +94,7 @@ describe('LogArchiver', () => {
     };
     const archiver = create();
     for (const n of [1, 2, 3]) archiver.ended(attempt(n));
-    await expect.poll(() => noted.length, FAR).toBe(3);
+    await expect.poll(() => noted.length).toBe(3);
     expect(asked.slice(1)).toEqual(expect.arrayContaining([[attempt(2)], [attempt(3)]]));
     await expect.poll(() => archiver.figures.waiting).toBe(0);
   });
@@ -104,9 +102,9 @@ describe('LogArchiver', () => {
   it('marks copies, because the machine of the attempt may have more output', async () => {
     const { proposed, create } = setUp();
     create('copied').ended(attempt(1));
-    await expect.poll(() => proposed, FAR).toMatchObject([{ kind: 'archiveLogs', copied: true }]);
+    await expect.poll(() => proposed).toMatchObject([{ kind: 'archiveLogs', copied: true }]);
     create().ended(attempt(2));
-    await expect.poll(() => proposed.length, FAR).toBe(2);
+    await expect.poll(() => proposed.length).toBe(2);
     expect(proposed[1]).not.toHaveProperty('copied');
   });
 
@@ -118,7 +116,7 @@ describe('LogArchiver', () => {
       throw new Fault('diskFull', 'there is no room');
     };
     create().ended(attempt(1));
-    await expect.poll(() => noted, FAR).toEqual([attemptName(attempt(1))]);
+    await expect.poll(() => noted).toEqual([attemptName(attempt(1))]);
   });
 
   it('archives the other logs of a pack when one cannot be read', async () => {
@@ -130,7 +128,7 @@ describe('LogArchiver', () => {
     };
     const archiver = create();
     for (const n of [1, 2, 3]) archiver.ended(attempt(n));
-    await expect.poll(() => noted, FAR).toEqual([1, 2].map((n) => attemptName(attempt(n))));
+    await expect.poll(() => noted).toEqual([1, 2].map((n) => attemptName(attempt(n))));
   });
 
   it('gives up on a refused log and continues with others', { timeout: 120_000 }, async () => {
@@ -142,9 +140,9 @@ describe('LogArchiver', () => {
     };
     const archiver = create();
     archiver.ended(attempt(1));
-    await expect.poll(() => archiver.figures.waiting, { timeout: 60_000 }).toBe(0);
+    await expect.poll(() => archiver.figures.waiting).toBe(0);
     archiver.ended(attempt(2));
-    await expect.poll(() => noted, FAR).toEqual([attemptName(attempt(2))]);
+    await expect.poll(() => noted).toEqual([attemptName(attempt(2))]);
   });
 
   it('finds logs on disk that an earlier process did not archive', async () => {
@@ -153,6 +151,6 @@ describe('LogArchiver', () => {
     mkdirSync(join(folder, 'spare-1'));
     noted.push(attemptName(attempt(1)));
     create().start();
-    await expect.poll(() => noted, FAR).toEqual([attemptName(attempt(1)), attemptName(attempt(2))]);
+    await expect.poll(() => noted).toEqual([attemptName(attempt(1)), attemptName(attempt(2))]);
   });
 });

@@ -20,7 +20,6 @@ import { tempDataDir } from '../../runner/support.ts';
 
 const SELF = 'self' as NodeId;
 const KEY = { job: jobId(1), attempt: 1 };
-const FAR = { timeout: 20_000 };
 
 const open: LogMirror[] = [];
 afterEach(() => {
@@ -83,13 +82,13 @@ describe('the log of a job on another machine', () => {
     const { there, create, copied } = setUp();
     writeFileSync(there.stdout, 'one ');
     const mirror = create();
-    await expect.poll(copied, FAR).toBe('one ');
+    await expect.poll(copied).toBe('one ');
     appendFileSync(there.stdout, 'two ');
-    await expect.poll(copied, FAR).toBe('one two ');
+    await expect.poll(copied).toBe('one two ');
     mirror.stop();
     create();
     appendFileSync(there.stdout, 'three');
-    await expect.poll(copied, FAR).toBe('one two three');
+    await expect.poll(copied).toBe('one two three');
   });
 
   it('is not copied while the free space is reserved for the consensus log', async () => {
@@ -97,10 +96,10 @@ describe('the log of a job on another machine', () => {
     writeFileSync(there.stdout, 'one');
     const nextRounds = async (count: number): Promise<void> => {
       const asked = known.asked;
-      await expect.poll(() => known.asked, FAR).toBeGreaterThanOrEqual(asked + count);
+      await expect.poll(() => known.asked).toBeGreaterThanOrEqual(asked + count);
     };
     create();
-    await expect.poll(copied, FAR).toBe('one');
+    await expect.poll(copied).toBe('one');
     known.free = 1e6;
     // A round that has begun with enough room may still copy.
     await nextRounds(1);
@@ -108,7 +107,7 @@ describe('the log of a job on another machine', () => {
     await nextRounds(2);
     expect(copied()).toBe('one');
     known.free = 1e12;
-    await expect.poll(copied, FAR).toBe('one two');
+    await expect.poll(copied).toBe('one two');
   });
 
   it('is copied even if more jobs run there than fit in one request', async () => {
@@ -120,7 +119,7 @@ describe('the log of a job on another machine', () => {
     expect(replica.state.counts.running).toBe(3501);
     writeFileSync(there.stdout, 'one');
     create();
-    await expect.poll(copied, FAR).toBe('one');
+    await expect.poll(copied).toBe('one');
     expect(known.requestBytes).toBeLessThanOrEqual(NETWORK_LIMITS.openRequestBytes);
   });
 
@@ -128,21 +127,21 @@ describe('the log of a job on another machine', () => {
     const { there, create, copied } = setUp();
     writeFileSync(there.stdout, 'a long first line');
     create();
-    await expect.poll(copied, FAR).toBe('a long first line');
+    await expect.poll(copied).toBe('a long first line');
     writeFileSync(there.stdout, 'again');
-    await expect.poll(copied, FAR).toBe('again');
+    await expect.poll(copied).toBe('again');
   });
 
   it('is archived from the copy when its machine is lost, and then the copy is deleted', async () => {
     const { replica, there, here, archived, known, create, copied } = setUp();
     writeFileSync(there.stdout, 'last words');
     create();
-    await expect.poll(copied, FAR).toBe('last words');
+    await expect.poll(copied).toBe('last words');
     expect(archived).toEqual([]);
     replica.system({ kind: 'loseRunner', runner: R1, incarnation: I1 });
-    await expect.poll(() => archived[0], FAR).toBe(attemptName(KEY));
+    await expect.poll(() => archived[0]).toBe(attemptName(KEY));
     expect(copied()).toBe('last words');
     known.log = { blob: 'sha256:00', at: 0, times: 0, stdout: 10, stderr: 0 };
-    await expect.poll(() => existsSync(here.root), FAR).toBe(false);
+    await expect.poll(() => existsSync(here.root)).toBe(false);
   });
 });

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { REPLICA_LIMITS, REPLICA_TIMES, type ReplicaTimes } from '../../../../node/server/replica/limits.ts';
 import { Proposer, type ProposalPort } from '../../../../node/server/replica/proposer.ts';
 import { SYSTEM_RUNTIME } from '../../../../node/server/replica/runtime.ts';
@@ -48,9 +48,14 @@ class FakePort implements ProposalPort {
 }
 
 const open: Proposer[] = [];
+beforeEach(() => void vi.useFakeTimers());
 afterEach(() => {
   for (const proposer of open.splice(0)) proposer.stop(new Fault('stopping', 'the test is over'));
+  vi.useRealTimers();
 });
+
+/** By default, less time passes than any pause of the proposer takes. */
+const pass = (ms = 1) => vi.advanceTimersByTimeAsync(ms);
 
 function setUp(times: Partial<ReplicaTimes> = {}) {
   const port = new FakePort();
@@ -74,7 +79,8 @@ describe('Proposer', () => {
   it('puts proposals that arrive together into one entry', async () => {
     const { port, propose } = setUp();
     for (let i = 0; i < 10; i += 1) void propose();
-    await expect.poll(() => port.appended.length).toBe(1);
+    await pass();
+    expect(port.appended).toHaveLength(1);
     expect(port.proposalsIn(0).map((proposal) => proposal.sequence)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
   });
 
@@ -92,18 +98,20 @@ describe('Proposer', () => {
     port.persisting = true;
     void propose();
     void propose();
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await pass(20);
     expect(port.appended).toHaveLength(0);
     port.persisting = false;
     proposer.persisted();
-    await expect.poll(() => port.appended.length).toBe(1);
+    await pass();
+    expect(port.appended).toHaveLength(1);
     expect(port.proposalsIn(0)).toHaveLength(2);
   });
 
   it('resolves a proposal only with the applied results of its own origin', async () => {
     const { port, proposer, propose } = setUp();
     const answer = propose();
-    await expect.poll(() => port.appended.length).toBe(1);
+    await pass();
+    expect(port.appended).toHaveLength(1);
     proposer.results(result(1, 'somebody else'));
     proposer.results(result(1));
     await expect(answer).resolves.toEqual([{ ok: true }]);
@@ -113,7 +121,8 @@ describe('Proposer', () => {
     const { port, propose } = setUp();
     port.role = 'follower';
     void propose();
-    await expect.poll(() => port.forwarded.length).toBe(1);
+    await pass();
+    expect(port.forwarded).toHaveLength(1);
     expect(port.appended).toHaveLength(0);
   });
 
@@ -122,44 +131,52 @@ describe('Proposer', () => {
     port.role = 'follower';
     port.answer = answer;
     void propose();
-    await expect.poll(() => port.forwarded.length).toBeGreaterThan(2);
+    await pass(2.5 * REPLICA_TIMES.retryPauseMs);
+    expect(port.forwarded).toHaveLength(3);
   });
 
   it('repeats proposals without a result when the leader changes', async () => {
     const { port, proposer, propose } = setUp();
     port.role = 'follower';
     void propose();
-    await expect.poll(() => port.forwarded.length).toBe(1);
+    await pass();
+    expect(port.forwarded).toHaveLength(1);
     port.role = 'leader';
     proposer.leaderChanged();
-    await expect.poll(() => port.appended.length).toBe(1);
+    await pass();
+    expect(port.appended).toHaveLength(1);
     expect(port.proposalsIn(0)).toMatchObject([{ origin: 'me', sequence: 1 }]);
   });
 
   it('repeats proposals that the core refused', async () => {
     const { port, proposer, propose } = setUp();
     void propose();
-    await expect.poll(() => port.appended.length).toBe(1);
+    await pass();
+    expect(port.appended).toHaveLength(1);
     proposer.refused({ id: port.appended[0]?.id ?? 0, reason: 'uncommittedLimit', leader: null });
-    await expect.poll(() => port.appended.length).toBe(2);
+    await pass(REPLICA_TIMES.retryPauseMs + 1);
+    expect(port.appended).toHaveLength(2);
   });
 
   it('repeats a proposal without a result in time, because the message may be lost', async () => {
     const { port, propose } = setUp();
     void propose();
-    await expect.poll(() => port.appended.length, { timeout: 5_000 }).toBe(2);
+    await pass(2 * REPLICA_TIMES.reproposeMs);
+    expect(port.appended).toHaveLength(2);
     expect(port.proposalsIn(1)).toMatchObject([{ origin: 'me', sequence: 1 }]);
   });
 
   it('adds no copies of a proposal to its own log, however long the commit takes', async () => {
     const { port, proposer, propose } = setUp();
     void propose();
-    await expect.poll(() => port.appended.length).toBe(1);
+    await pass();
+    expect(port.appended).toHaveLength(1);
     proposer.accepted(port.appended[0]?.id ?? 0);
-    await new Promise((resolve) => setTimeout(resolve, 1_600));
+    await pass(2 * REPLICA_TIMES.reproposeMaxMs);
     expect(port.appended).toHaveLength(1);
     proposer.leaderChanged();
-    await expect.poll(() => port.appended.length).toBe(2);
+    await pass();
+    expect(port.appended).toHaveLength(2);
   });
 
   it('accepts forwarded proposals only while it is the leader', async () => {
@@ -184,12 +201,9 @@ describe('Proposer', () => {
       append(id, entry);
       proposer.refused({ id, reason: 'leadershipTransfer', leader: null });
     };
-    const began = performance.now();
     void propose();
-    await expect.poll(() => port.appended.length).toBeGreaterThan(2);
-    const pauses = port.appended.length - 1;
-    // Node's timers may be up to a millisecond early.
-    expect(performance.now() - began).toBeGreaterThan(pauses * (REPLICA_TIMES.retryPauseMs - 1));
+    await pass(2.5 * REPLICA_TIMES.retryPauseMs);
+    expect(port.appended).toHaveLength(3);
   });
 
   it('does not wait for the response of a previous leader', async () => {
@@ -200,9 +214,11 @@ describe('Proposer', () => {
       return new Promise(() => undefined);
     };
     void propose();
-    await expect.poll(() => port.forwarded.length).toBe(1);
+    await pass();
+    expect(port.forwarded).toHaveLength(1);
     proposer.leaderChanged();
-    await expect.poll(() => port.forwarded.length, { timeout: 500 }).toBe(2);
+    await pass();
+    expect(port.forwarded).toHaveLength(2);
   });
 
   it('refuses forwarded proposals once it is stopped', () => {
@@ -221,9 +237,11 @@ describe('Proposer', () => {
   it('fail with noLeader when they could not be sent to any leader', async () => {
     const { port, propose } = setUp({ reproposeMs: 20, leaderlessMs: 30 });
     port.role = 'leaderless';
-    await expect(propose()).rejects.toMatchObject({ code: 'noLeader' });
+    const result = propose();
+    await pass(100);
+    await expect(result).rejects.toMatchObject({ code: 'noLeader' });
     port.role = 'leader';
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await pass(50);
     expect(port.appended).toEqual([]);
   });
 
@@ -234,9 +252,10 @@ describe('Proposer', () => {
       proposalDeadlineMs: 150,
     });
     const result = propose();
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await pass();
     expect(port.appended).toHaveLength(1);
     port.role = 'leaderless';
+    await pass(200);
     await expect(result).rejects.toMatchObject({ code: 'timedOut' });
   });
 });
@@ -252,7 +271,7 @@ describe('a proposal for this term', () => {
     proposer.leaderChanged();
     await expect(decision).rejects.toMatchObject({ code: 'notLeader' });
     await expect(proposer.propose(SYSTEM, [CANCEL], 'thisTerm')).rejects.toMatchObject({ code: 'notLeader' });
-    await new Promise(setImmediate);
+    await pass();
     expect(port.forwarded.flat()).toHaveLength(1);
   });
 });

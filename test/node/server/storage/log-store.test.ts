@@ -1,6 +1,6 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { PersistRequest } from '../../../../raft/effects.ts';
 import type { Entry } from '../../../../raft/types.ts';
 import { blockKey } from '../../../../node/server/storage/log-layout.ts';
@@ -169,12 +169,14 @@ test('blocks before a compaction are deleted, also after a restart', async () =>
   await store.close();
   expect((await blockKeys(folder)).length).toBeGreaterThan(1);
   // A start ends the removal that it finds undone step by step.
-  await vi.waitFor(async () => {
-    const again = await openLogStore(folder);
-    await again.persist(request({ hardState: hardState(again.loaded.hardState.term + 1, last) }));
-    await again.close();
-    expect(await blockKeys(folder)).toEqual([last - 127]);
-  });
+  await expect
+    .poll(async () => {
+      const again = await openLogStore(folder);
+      await again.persist(request({ hardState: hardState(again.loaded.hardState.term + 1, last) }));
+      await again.close();
+      return blockKeys(folder);
+    })
+    .toEqual([last - 127]);
   expect((await reopened(folder)).entries.length).toBe(10);
 });
 

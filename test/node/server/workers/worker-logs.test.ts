@@ -45,7 +45,6 @@ const KEY = { job: jobId(1), attempt: 1 };
 const FOLLOW: LogQuery = { stream: 'both', follow: true, tail: null, attempt: null };
 const NOTHING = { stdout: 0, stderr: 0 };
 const logger = pino({ level: 'silent' });
-const poll = <Value>(read: () => Value) => expect.poll(read, { interval: 5, timeout: 20_000 });
 
 /** Members that share one state, and a worker that has job 1. Job 2 runs elsewhere. */
 async function setUp({ logBytes = 2 ** 30 } = {}) {
@@ -185,7 +184,7 @@ describe('the log of a job on a worker', () => {
     expect(replica.index).toBe(index + 1);
     expect(replica.job(1).past).toMatchObject([{ via: 'a', logBytes: 6 }]);
     expect(await (await read({ follow: false })).done).toEqual({ stdout: 'out', stderr: 'err' });
-    await poll(() => archived).toEqual([KEY.job]);
+    await expect.poll(() => archived).toEqual([KEY.job]);
   });
 
   it('shows all later output to a reader that follows the last lines of an empty log', async () => {
@@ -205,14 +204,14 @@ describe('the log of a job on a worker', () => {
     const { got, done } = await read();
     const long = Array.from({ length: 200_000 }, (_, line) => `${line}\n`).join('');
     write(long);
-    await poll(() => got.stdout.length).toBe(long.length);
+    await expect.poll(() => got.stdout.length).toBe(long.length);
     const second = connect('b');
     write('two', 'stderr');
-    await poll(() => got.stderr).toBe('two');
+    await expect.poll(() => got.stderr).toBe('two');
     expect(via()).toBe('b');
     const sizes = second.calls.map((logs) => logs[0]?.pieces.reduce((sum, { data }) => sum + data.length, 0) ?? 0);
     expect(Math.max(...sizes)).toBeLessThan(LOG_CALL_LIMITS.bytes + 64 * 1024);
-    await poll(() => readdirSync(first.logs.folder)).toEqual([]);
+    await expect.poll(() => readdirSync(first.logs.folder)).toEqual([]);
     link.current = null;
     write('three');
     const reported = end();
@@ -226,7 +225,7 @@ describe('the log of a job on a worker', () => {
     connect('a');
     commit(started(1, 1));
     write('12345');
-    await poll(via).toBe('a');
+    await expect.poll(via).toBe('a');
     const { append } = connect('b');
     link.current = null;
     const part = (from: number, text: string): SentLog[] => {
@@ -244,13 +243,13 @@ describe('the log of a job on a worker', () => {
     connect('a');
     commit(started(1, 1));
     write('so far');
-    await poll(via).toBe('a');
+    await expect.poll(via).toBe('a');
     const { archived } = connect('a');
     link.current = null;
     const { done } = await read({ attempt: 1 });
     commit(eventOf({ outcome: 'lost', exitCode: null }));
     expect((await done).stdout).toBe('so far');
-    await poll(() => archived).toEqual([KEY.job]);
+    await expect.poll(() => archived).toEqual([KEY.job]);
   });
 
   it.each([

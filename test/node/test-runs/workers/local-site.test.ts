@@ -120,7 +120,7 @@ describe('a worker without a cluster', () => {
     const [[one], stop] = [await open(), new AbortController()];
     const script = `mkdir "$QUORATE_TEST_IN/claim-1"; echo so far >"$QUORATE_TEST_OUT/r"; : >${scratch}/started; sleep 600`;
     const running = run(one, script, stop.signal);
-    await expect.poll(() => existsSync(join(scratch, 'started')), { timeout: 20_000 }).toBe(true);
+    await expect.poll(() => existsSync(join(scratch, 'started'))).toBe(true);
     expect(await one.claim(0, 4)).toBe(3);
     stop.abort();
     const { exitCode, folder } = await running;

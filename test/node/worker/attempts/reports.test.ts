@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { pino } from 'pino';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { AttemptKey } from '../../../../node/platform/attempts/attempt-layout.ts';
 import { DEFAULT_TIMING } from '../../../../node/server/config/config.ts';
 import { assignmentsOf, reportsTo } from '../../../../node/server/replica-control.ts';
@@ -32,10 +32,19 @@ const ended = (job: string): Extract<RunnerEvent, { kind: 'ended' }> => ({
 });
 
 const open: Reports[] = [];
+beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] }));
 afterEach(() => {
   for (const reports of open.splice(0)) reports.stop();
   vi.useRealTimers();
 });
+
+/** By default, enough time passes for each report, and too little for its repetition. */
+async function pass(ms = 50): Promise<void> {
+  for (let passed = 0; passed < ms; passed += 10) {
+    await vi.advanceTimersByTimeAsync(10);
+    await turn();
+  }
+}
 
 function setUp() {
   const proposed: Command[][] = [];
@@ -72,17 +81,17 @@ describe('Reports', () => {
     const { reports, proposed, forgotten } = setUp();
     reports.started(started('a'), INCARNATION);
     reports.ended(ended('a'), 'free');
-    await expect.poll(() => forgotten).toEqual([{ job: 'a', attempt: 1 }]);
-    await new Promise((resolve) => setTimeout(resolve, 60));
+    await pass();
+    expect(forgotten).toEqual([{ job: 'a', attempt: 1 }]);
+    await pass(60);
     expect(proposed).toEqual([[expect.objectContaining({ kind: 'ended', job: 'a', startedAt: 100 })]]);
   });
 
   it('reports the start of a longer job', async () => {
     const { reports, proposed } = setUp();
     reports.started(started('a'), INCARNATION);
-    await expect
-      .poll(() => proposed)
-      .toEqual([[expect.objectContaining({ kind: 'started', incarnation: INCARNATION })]]);
+    await pass();
+    expect(proposed).toEqual([[expect.objectContaining({ kind: 'started', incarnation: INCARNATION })]]);
   });
 
   it('repeats a start until it is committed', async () => {
@@ -93,19 +102,18 @@ describe('Reports', () => {
       throw new Fault('overloaded', 'too many wait');
     };
     reports.started(started('a'), INCARNATION);
-    await expect.poll(() => proposed.length, { timeout: 20_000 }).toBe(3);
+    await pass(2000);
     const start = expect.objectContaining({ kind: 'started', job: 'a', incarnation: INCARNATION, at: 100 }) as Command;
     expect(proposed).toEqual([[start], [start], [start]]);
-    await new Promise((resolve) => setTimeout(resolve, 60));
-    expect(proposed).toHaveLength(3);
   });
 
   it('drops a start that was refused', async () => {
     const { reports, proposed, behaviour } = setUp();
     behaviour.answer = async () => [{ ok: false, code: 'staleAttempt', message: 'stale' }];
     reports.started(started('a'), INCARNATION);
-    await expect.poll(() => proposed.length).toBe(1);
-    await new Promise((resolve) => setTimeout(resolve, 400));
+    await pass();
+    expect(proposed).toHaveLength(1);
+    await pass(400);
     expect(proposed).toHaveLength(1);
   });
 
@@ -117,22 +125,24 @@ describe('Reports', () => {
       throw new Fault('overloaded', 'too many wait');
     };
     reports.started(started('a'), INCARNATION);
-    await expect.poll(() => proposed.length).toBe(1);
+    await pass();
+    expect(proposed).toHaveLength(1);
     reports.ended(ended('a'), 'free');
-    await expect.poll(() => forgotten.length).toBe(1);
-    await new Promise((resolve) => setTimeout(resolve, 400));
+    await pass();
+    expect(forgotten).toHaveLength(1);
+    await pass(400);
     expect(proposed.map(([command]) => command?.kind)).toEqual(['started', 'ended']);
   });
 
   it('combines ends that arrive together into one proposal', async () => {
     const { reports, proposed, forgotten } = setUp();
     for (const job of ['a', 'b', 'c']) reports.ended(ended(job), 'free');
-    await expect.poll(() => forgotten.length).toBe(3);
+    await pass();
+    expect(forgotten).toHaveLength(3);
     expect(proposed).toHaveLength(1);
   });
 
   it('delays an end to share a proposal while many attempts are active', async () => {
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const { reports, proposed, setActive } = setUp();
     setActive(8);
     reports.ended(ended('a'), 'free');
@@ -154,7 +164,6 @@ describe('Reports', () => {
   });
 
   it('delays an end for longer when a successor has its capacity', async () => {
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     const { reports, proposed, setActive } = setUp();
     setActive(4);
     reports.ended(ended('a'), 'passedOn');
@@ -167,7 +176,6 @@ describe('Reports', () => {
   });
 
   it('delays ends for longer only while successors have the capacity of all of them', async () => {
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     const { reports, proposed, setActive } = setUp();
     setActive(8);
     for (const job of ['a', 'b']) reports.ended(ended(job), 'passedOn');
@@ -180,7 +188,6 @@ describe('Reports', () => {
   });
 
   it('delays ends with successors until they are half of the active attempts', async () => {
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     const { reports, proposed, setActive } = setUp();
     setActive(4);
     reports.ended(ended('a'), 'passedOn');
@@ -198,18 +205,19 @@ describe('Reports', () => {
     const first = Promise.withResolvers<CommandResult[]>();
     behaviour.answer = () => first.promise;
     reports.ended(ended('a'), 'free');
-    await expect.poll(() => proposed.length).toBe(1);
+    await pass();
+    expect(proposed).toHaveLength(1);
     for (const job of ['b', 'c']) reports.ended(ended(job), 'free');
-    await new Promise((resolve) => setTimeout(resolve, 40));
+    await pass(40);
     expect(proposed).toHaveLength(1);
     behaviour.answer = answer;
     first.resolve([{ ok: true }]);
-    await expect.poll(() => forgotten.length).toBe(3);
+    await pass();
+    expect(forgotten).toHaveLength(3);
     expect(proposed.map((commands) => commands.length)).toEqual([1, 2]);
   });
 
   it('does not delay an end while few attempts are active', async () => {
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const { reports, proposed, setActive } = setUp();
     setActive(4);
     reports.ended(ended('a'), 'free');
@@ -226,9 +234,11 @@ describe('Reports', () => {
       throw new Fault('timedOut', 'no leader');
     };
     reports.ended(ended('a'), 'free');
-    await expect.poll(() => proposed.length).toBe(1);
+    await pass();
+    expect(proposed).toHaveLength(1);
     expect(forgotten).toEqual([]);
-    await expect.poll(() => forgotten).toEqual([{ job: 'a', attempt: 1 }]);
+    await pass(400);
+    expect(forgotten).toEqual([{ job: 'a', attempt: 1 }]);
     expect(proposed).toHaveLength(2);
   });
 
@@ -236,7 +246,8 @@ describe('Reports', () => {
     const { reports, forgotten, behaviour } = setUp();
     behaviour.answer = async () => [{ ok: false, code: 'staleAttempt', message: 'stale' }];
     reports.ended(ended('a'), 'free');
-    await expect.poll(() => forgotten).toEqual([{ job: 'a', attempt: 1 }]);
+    await pass();
+    expect(forgotten).toEqual([{ job: 'a', attempt: 1 }]);
   });
 
   it('proposes an end once, however often the runner reports it', async () => {
@@ -247,11 +258,13 @@ describe('Reports', () => {
       return commands.map(() => ({ ok: true }));
     };
     reports.ended(ended('a'), 'free');
-    await expect.poll(() => proposed.length).toBe(1);
+    await pass();
+    expect(proposed).toHaveLength(1);
     reports.ended(ended('a'), 'free');
-    await new Promise((resolve) => setTimeout(resolve, 30));
+    await pass(30);
     gate.resolve();
-    await expect.poll(() => forgotten.length).toBe(1);
+    await pass();
+    expect(forgotten).toHaveLength(1);
     expect(proposed).toHaveLength(1);
   });
 });

@@ -192,7 +192,7 @@ describe('RunnerHost', () => {
   it('grants no lease when the registration took longer than one', async () => {
     const { host, granted } = setUp([SELF, OTHER], [], { registrationMs: LEASE_MS + 50 });
     await host.start();
-    await expect.poll(() => host.isRegistered, { timeout: 10_000 }).toBe(true);
+    await expect.poll(() => host.isRegistered).toBe(true);
     expect(granted).toEqual([0]);
   });
 
@@ -204,7 +204,7 @@ describe('RunnerHost', () => {
     const { host, replica, asked } = setUp([SELF, OTHER], [], options);
     await host.start();
     cluster.local(submit(1, { placement }));
-    await expect.poll(() => host.isRegistered, { timeout: 10_000 }).toBe(true);
+    await expect.poll(() => host.isRegistered).toBe(true);
     cluster.local(submit(2, { placement }), submit(3, { placement }));
     host.changed(cluster.last.events);
     // Without events, as in a snapshot.
@@ -214,7 +214,7 @@ describe('RunnerHost', () => {
 
     Object.assign(replica, { leader: SELF });
     const starts = () => asked.filter((what) => what.startsWith('start'));
-    await expect.poll(starts, { timeout: 10_000 }).toEqual([`start ${jobId(1)}`, `start ${jobId(2)}`]);
+    await expect.poll(starts).toEqual([`start ${jobId(1)}`, `start ${jobId(2)}`]);
   });
 
   it('registers again when its machine turns out to offer more, also during the first registration', async () => {
@@ -336,7 +336,7 @@ describe('RunnerHost', () => {
     const end = { ...LEFT, job: jobId(1), incarnation };
     const { host, proposed, asked } = setUp([OTHER], [end], { state: cluster.state, files });
     await host.start();
-    await expect.poll(() => host.isRegistered, { timeout: 10_000 }).toBe(true);
+    await expect.poll(() => host.isRegistered).toBe(true);
     expect(proposed).toMatchObject([{ kind: 'registerRunner', incarnation: 'i1', ended: [jobId(1)] }]);
     kept.resolve();
     await expect.poll(() => proposed.map(({ kind }) => kind)).toEqual(['registerRunner', 'ended']);
@@ -482,7 +482,7 @@ describe('RunnerHost of a machine that goes away', () => {
     };
     const parts = setUp([SELF], [], { state: cluster.state, commit: async (all) => apply(all), level, ...options });
     await parts.host.start();
-    await vi.waitUntil(() => parts.host.isRegistered, { interval: 1 });
+    await expect.poll(() => parts.host.isRegistered).toBe(true);
     return { ...parts, cluster, apply };
   }
 

@@ -44,7 +44,7 @@ async function startDaemon() {
       () => true,
       () => false,
     );
-  await expect.poll(answers, { timeout: 20_000 }).toBe(true);
+  await expect.poll(answers).toBe(true);
   return { engine: await openDocker(options), docker, folder };
 }
 

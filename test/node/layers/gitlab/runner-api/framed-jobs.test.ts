@@ -122,7 +122,7 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
       expect(await ended).toBe(0);
       const commandOf = (pid: string): Promise<string> => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
       const left = read(log()).stdout.trim().split('\n');
-      await expect.poll(() => Promise.all(left.map(commandOf)), { timeout: 10_000 }).toEqual(['', '']);
+      await expect.poll(() => Promise.all(left.map(commandOf))).toEqual(['', '']);
     },
   );
 

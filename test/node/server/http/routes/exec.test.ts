@@ -130,7 +130,7 @@ describe('GET /v1/jobs/ID/exec', () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     onTestFinished(() => void vi.useRealTimers());
     const { core, channel, asked, answers, closed } = await open();
-    await vi.waitFor(() => expect(asked.length).toBe(1));
+    await expect.poll(() => asked.length).toBe(1);
     core.anonymous = null;
     vi.advanceTimersByTime(EXEC_ALIVE_MS);
     await closed;
