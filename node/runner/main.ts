@@ -42,6 +42,8 @@ import { createSpareFolders } from './folders/spare-folders.ts';
 const TICK_MS = { busy: 250, idle: 2_000 };
 /** Time after KILL for the system to end the processes and for the runner to store their outcomes. */
 const KILL_MARGIN_MS = 2_000;
+/** The node that has started this process gets at least this long to connect. */
+const FIRST_NODE_MS = 60_000;
 
 type EndOfProcess = 'shutdown' | 'terminated' | 'idle' | 'folderTaken';
 
@@ -190,8 +192,9 @@ function runUntilEnd(
     function tick(): void {
       runner.tick();
       setPace(server.connected && runner.isIdle ? 'idle' : 'busy');
+      const limitMs = server.wasConnected ? idleExitMs : Math.max(idleExitMs, FIRST_NODE_MS);
       if (server.connected || !runner.isIdle) busyAt = performance.now();
-      if (performance.now() - busyAt > idleExitMs) resolve('idle');
+      else if (performance.now() - busyAt > limitMs) resolve('idle');
       if (isFolderTaken()) resolve('folderTaken');
     }
   });

@@ -240,11 +240,17 @@ export class Attempts {
   }
 
   #checkRunning({ layout, process, cut, idle, times }: Extract<Held, { state: 'running' }>): void {
-    const sizes = this.#limitOutput(layout);
-    if (sizes === null) return;
-    this.#noteTimes(layout, times, sizes);
-    for (const stream of sizes.cut) cut.add(stream);
-    if (idle?.watch.look(sizes, performance.now()) !== 'idle') return;
+    const measure = (): 'busy' | 'idle' => {
+      const sizes = this.#limitOutput(layout);
+      if (sizes === null) return 'busy';
+      this.#noteTimes(layout, times, sizes);
+      for (const stream of sizes.cut) cut.add(stream);
+      return idle?.watch.look(sizes, performance.now()) ?? 'busy';
+    };
+    if (measure() === 'busy' || idle === null) return;
+    // After a stall of this process, what the job has written meanwhile is still in its pipes.
+    process.copyOutput();
+    if (measure() === 'busy') return;
     const reason = `it wrote nothing for its idleTimeout of ${idle.timeoutMs} ms`;
     process.end({ outcome: 'timedOut', reason }, this.#options.graceMs);
   }

@@ -38,6 +38,8 @@ export interface JobProcess {
   readonly startedAt: Timestamp;
   /** Whether its first process has ended; others may still write its output. */
   hasExited(): boolean;
+  /** Copies what is still in its pipes to the output files. */
+  copyOutput(): void;
   /**
    * Sends TERM to all its processes, and KILL after the grace period. The first cause is kept; later calls can only
    * shorten the grace period.
@@ -173,15 +175,13 @@ export function startProcess(
   function armTimeout(remainingMs: number): void {
     const step = Math.min(remainingMs, TIMER_MAX_MS);
     timeout = setTimeout(() => {
-      if (remainingMs > step) armTimeout(remainingMs - step);
-      else
-        end(
-          { outcome: 'timedOut', reason: `it ran longer than its timeout of ${limits.timeoutMs} ms` },
-          limits.graceMs,
-        );
+      if (remainingMs > step) return armTimeout(remainingMs - step);
+      const reason = `it ran longer than its timeout of ${limits.timeoutMs} ms`;
+      // After a stall of this process, timers run before it learns of an exit that came in time.
+      setImmediate(() => end({ outcome: 'timedOut', reason }, limits.graceMs));
     }, step);
   }
 
   if (pid !== null && limits.timeoutMs !== null) armTimeout(limits.timeoutMs);
-  return { pid, startedAt, hasExited: () => exit !== null, end };
+  return { pid, startedAt, hasExited: () => exit !== null, copyOutput: () => void output.drain(), end };
 }

@@ -8,7 +8,7 @@ import { GROUP_FILES } from './group-files.ts';
 const FILE = 'groups';
 const PREFIX = /^\/.*\/quorate-\d+-\d+-[0-9a-f]{8}-$/;
 /** Killed processes need a moment to end, and a group with processes cannot be removed. */
-const ROUNDS_MAX = 50;
+const ROUNDS_MAX = 500;
 const ROUND_MS = 2;
 
 /**

@@ -15,6 +15,8 @@ const HELLO_MS = 10_000;
 
 export interface RunnerServer {
   readonly connected: boolean;
+  /** Whether any node has connected so far. */
+  readonly wasConnected: boolean;
   /**
    * Sends to the current node. Without one the message is dropped, since a node receives the full state when it
    * connects.
@@ -41,6 +43,7 @@ export async function startRunnerServer(
   { socket: path }: { readonly socket: string },
 ): Promise<RunnerServer> {
   let current: Socket | null = null;
+  let wasConnected = false;
   const turns = createTurns((message) => {
     try {
       onMessage(message);
@@ -64,6 +67,7 @@ export async function startRunnerServer(
     }
     turns.clear();
     current = socket;
+    wasConnected = true;
     socket.setTimeout(0);
   }
 
@@ -115,6 +119,9 @@ export async function startRunnerServer(
   return {
     get connected() {
       return current !== null;
+    },
+    get wasConnected() {
+      return wasConnected;
     },
     send: (message, reserve) => outbox.send(message, reserve),
     async close() {

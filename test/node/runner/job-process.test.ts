@@ -11,12 +11,7 @@ import { connectNode, tempDataDir } from './support.ts';
 
 const TERMINATED = { exitCode: null, signal: 'SIGTERM' };
 
-/** The cause of a job whose process exits 50 ms before the runner ends it. */
-function causeAfter(
-  exit: Omit<ProcessExit, 'usage'>,
-  late: EndCause | null,
-  sameSignal: JobProcessLimits['sameSignal'] = 'afterTerm',
-): EndCause | null | undefined {
+function startFake(some: Partial<JobProcessLimits>) {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const listeners: LaunchListener[] = [];
@@ -24,18 +19,46 @@ function causeAfter(
   const dependencies = {
     launcher: { launch: (_: LaunchRequest, listener: LaunchListener) => listeners.push(listener) },
     output: { drain: () => 'closed' },
-    processes: { start: (launch: () => number) => launch(), hasSurvivors: () => false },
+    processes: { start: (launch: () => number) => launch(), signal() {}, hasSurvivors: () => false },
     onExit() {},
   } as unknown as Parameters<typeof startProcess>[0];
-  const limits = { timeoutMs: null, graceMs: 5_000, openOutputMs: 5_000, sameSignal };
+  const limits = { timeoutMs: null, graceMs: 5_000, openOutputMs: 5_000, ...some };
   const job = startProcess(dependencies, {} as LaunchRequest, limits, (result) => results.push(result));
-  listeners[0]?.exited({ ...exit, usage: null });
+  const exit = (how: Omit<ProcessExit, 'usage'>) => listeners[0]?.exited({ ...how, usage: null });
+  function cause(): EndCause | null | undefined {
+    vi.advanceTimersByTime(1_000);
+    expect(results).toHaveLength(1);
+    return results[0]?.kind === 'exited' ? results[0].cause : undefined;
+  }
+  return { job, exit, cause };
+}
+
+/** The cause of a job whose process exits 50 ms before the runner ends it. */
+function causeAfter(
+  how: Omit<ProcessExit, 'usage'>,
+  late: EndCause | null,
+  sameSignal: JobProcessLimits['sameSignal'] = 'afterTerm',
+): EndCause | null | undefined {
+  const { job, exit, cause } = startFake({ sameSignal });
+  exit(how);
   vi.advanceTimersByTime(50);
   if (late !== null) job.end(late, 5_000);
-  vi.advanceTimersByTime(1_000);
-  expect(results).toHaveLength(1);
-  return results[0]?.kind === 'exited' ? results[0].cause : undefined;
+  return cause();
 }
+
+it('counts an exit as in time if the runner learns of it in the same turn as of the timeout', () => {
+  const { exit, cause } = startFake({ timeoutMs: 100 });
+  vi.advanceTimersToNextTimer();
+  exit({ exitCode: 0, signal: null });
+  expect(cause()).toBeNull();
+});
+
+it('counts a later exit as timed out, whatever its code', () => {
+  const { exit, cause } = startFake({ timeoutMs: 100 });
+  vi.advanceTimersByTime(101);
+  exit({ exitCode: 0, signal: null });
+  expect(cause()).toMatchObject({ outcome: 'timedOut' });
+});
 
 it.each([TERMINATED, { exitCode: 143, signal: null }])(
   'does not blame a job that ends with %j just before the runner gets TERM too',

@@ -17,7 +17,17 @@ import type { RunnerEvent } from '../../../node/runner/protocol/ports.ts';
 import { readProcessStat } from '../../../node/runner/processes/process-identity.ts';
 import { CHECK } from '../../../node/worker/machine/machine-check.ts';
 import { createWorkdir } from '../../../node/runner/folders/workdir.ts';
-import { connectNode, pidIn, randomJob, runs, sameAttempt, tempDataDir, until, useSharedNode } from './support.ts';
+import {
+  connectNode,
+  type Ended,
+  pidIn,
+  randomJob,
+  runs,
+  sameAttempt,
+  tempDataDir,
+  until,
+  useSharedNode,
+} from './support.ts';
 
 const sh = (script: string, ...more: string[]) => ({ command: ['sh', '-c', script, 'sh', ...more] });
 
@@ -220,7 +230,7 @@ describe.each(['posixSpawn', 'node'] as const)('jobs started by %s', (launcher) 
   test('are killed with all their processes when they ignore TERM', async () => {
     const node = await connect({ graceMs: 50 });
     const key = node.start(
-      sh('trap "" TERM; sh -c "sleep 1000; :" & echo $! > $QUORATE_OUTPUTS/child; while :; do sleep 1; done'),
+      sh('trap "" TERM; sh -c "sleep 1000; :" & echo $! > $QUORATE_OUTPUTS/child; exec sleep 1000'),
     );
     const child = await pidIn(join(node.layout(key).outputs, 'child'));
     node.supervisor.stop(key, 'cancelled');
@@ -324,9 +334,20 @@ describe.each(['posixSpawn', 'node'] as const)('jobs started by %s', (launcher) 
   test('end when neither output has grown for their idle timeout', async () => {
     const node = shared();
     const script = 'trap "echo ended; exit 3" TERM; echo begun; sleep 1000 & wait';
-    const { end } = await node.run(sh(script), { idleTimeoutMs: 300 });
-    expect(end).toMatchObject({ outcome: 'timedOut', exitCode: 3 });
-    expect(end.reason).toBe('it wrote nothing for its idleTimeout of 300 ms');
+    let ended: Ended;
+    // On a busy machine, the time can be over before the shell has set its trap.
+    do ended = await node.run(sh(script), { idleTimeoutMs: 300 });
+    while (ended.end.silent === true);
+    expect(ended.end).toMatchObject({ outcome: 'timedOut', exitCode: 3 });
+    expect(ended.end.reason).toBe('it wrote nothing for its idleTimeout of 300 ms');
+  });
+
+  test('are not idle if they wrote while the runner stalled', async () => {
+    const node = shared();
+    const stall = `kill -STOP ${node.pid}; sleep 0.7; echo during; kill -CONT ${node.pid}`;
+    const key = node.start(sh(`echo before; sleep 0.3; ${stall}; exec sleep 1000`), { idleTimeoutMs: 600 });
+    const { endedAt } = await node.ended(key);
+    expect(endedAt - statSync(node.layout(key).stdout).mtimeMs).toBeGreaterThanOrEqual(600);
   });
 
   test('continue for their idle timeout after the last write to either output', async () => {
@@ -374,9 +395,12 @@ describe.each(['posixSpawn', 'node'] as const)('jobs started by %s', (launcher) 
   test('start once, however often the start is requested', async () => {
     const node = shared();
     const job = randomJob();
-    const spec = sh('echo run; sleep 0.2');
+    const spec = sh('echo run; until test -e $QUORATE_OUTPUTS/go; do sleep 0.01; done');
     for (let i = 0; i < 3; i++) node.start(spec, { job });
     const key = { job, attempt: 1 };
+    // The runner handles messages in order, so it has seen all three when this job has run.
+    await node.run({ command: ['true'] });
+    writeFileSync(join(node.layout(key).outputs, 'go'), '');
     await node.ended(key);
     node.start(spec, { job });
     await until(() => kindsOf(node.events, key).filter((kind) => kind === 'ended').length === 2);

@@ -36,6 +36,7 @@ import { ALREADY_RUNNING_EXIT_CODE } from '../../../node/runner/runner-options.t
 import { spawnRunner } from '../../../node/worker/supervisor/runner-process.ts';
 import { createRunnerSupervisor } from '../../../node/worker/supervisor/supervisor.ts';
 import { cleanUp, connectNode, pidIn, randomJob, runs, silent, tempDataDir, until } from './support.ts';
+import { removeFolder } from '../../support/temp-folder.ts';
 import { createWithoutFiles } from './without-files.ts';
 
 const FIXTURE = fileURLToPath(new URL('./node-fixture.ts', import.meta.url));
@@ -225,8 +226,9 @@ describe('the runner process', () => {
     const folderOf = (dataDir: string) => dirname(readRunnerFile(layoutOf(dataDir).lockFile)?.socket ?? '');
     const [dead, alive] = [folderOf(killed), folderOf(living)];
     await supervisor.close('keep');
-    process.kill(pid, 'SIGKILL');
     expect(existsSync(dead)).toBe(true);
+    process.kill(pid, 'SIGKILL');
+    await until(() => !existsSync(`/proc/${pid}`));
 
     await connectNode(tempDataDir());
     await until(() => !existsSync(dead));
@@ -446,7 +448,7 @@ describe('the runner process', () => {
     const key = node.start(forever);
     const job = await pidIn(join(node.layout(key).outputs, 'pid'));
     await node.supervisor.close('keep');
-    rmSync(runnerRoot(dataDir), { recursive: true, force: true });
+    await removeFolder(runnerRoot(dataDir));
     await until(() => !runs(node.pid) && !runs(job));
   });
 

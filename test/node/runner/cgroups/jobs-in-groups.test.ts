@@ -121,10 +121,12 @@ describe.skipIf(!canCreateGroups && process.env['CI'] === undefined)('jobs with 
     const key = node.start(sh('echo $$ > $QUORATE_OUTPUTS/pid; exec env -i sleep 1000'), limited({ processes: 10 }));
     const pid = await pidIn(join(node.layout(key).outputs, 'pid'));
     const [prefix = ''] = readFileSync(join(runnerRoot(dataDir), 'groups'), 'utf8').split('\n');
-    expect(existsSync(`${prefix}1`)).toBe(true);
+    const { byController, unified } = findGroups(pid);
+    const group = [...byController.values(), unified].find((path) => path?.startsWith(prefix)) ?? '';
+    expect(existsSync(group)).toBe(true);
     process.kill(node.pid, 'SIGKILL');
     await until(() => node.events.some((event) => event.kind === 'gone'));
-    await until(() => !runs(pid) && !existsSync(`${prefix}1`));
+    await until(() => !runs(pid) && !existsSync(group));
   });
 });
 
