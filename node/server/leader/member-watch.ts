@@ -47,6 +47,11 @@ export class MemberWatch {
     return this.#members.get(node)?.isAlive ?? false;
   }
 
+  /** Alive, and not only assumed to be because this leader is new. */
+  isResponding(node: NodeId): boolean {
+    return this.isAlive(node) && this.#members.get(node)?.seen === 'everSeen';
+  }
+
   isCaughtUp(node: NodeId): boolean {
     return this.#members.get(node)?.isCaughtUp ?? false;
   }

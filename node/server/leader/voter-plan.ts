@@ -12,7 +12,10 @@ export interface VoterPicture {
   /** How long a voter may be silent before it is replaced; null for no limit. */
   readonly replaceDeadAfterMs: number | null;
   desiredRoleOf(node: NodeId): DesiredRole | null;
+  /** Also true at the beginning of a leadership, until an election timeout has passed without a response. */
   isAlive(node: NodeId): boolean;
+  /** Alive, and it has responded to this leader. Only such members count for a majority. */
+  isResponding(node: NodeId): boolean;
   /** Alive, and its log is close enough to the leader's to vote. */
   isCaughtUp(node: NodeId): boolean;
   silentMs(node: NodeId): number;
@@ -35,8 +38,8 @@ export function planVoters(picture: VoterPicture): PlannedChange | null {
   return [...plans, ...replacements(picture)].find((plan) => isSafe(picture, plan.change)) ?? null;
 }
 
-function isSafe({ configuration, isAlive }: VoterPicture, change: MembershipChange): boolean {
-  const margin = marginAfter(configuration, change, isAlive);
+function isSafe({ configuration, isResponding }: VoterPicture, change: MembershipChange): boolean {
+  const margin = marginAfter(configuration, change, isResponding);
   return margin !== null && margin >= 0;
 }
 
@@ -54,11 +57,11 @@ function demotions({ configuration, desiredRoleOf }: VoterPicture): PlannedChang
 /**
  * There are more voters than desired, since the number was lowered. Dead voters are demoted first, the leader never.
  */
-function surplus({ configuration, wanted, leader, isAlive }: VoterPicture): PlannedChange[] {
+function surplus({ configuration, wanted, leader, isResponding }: VoterPicture): PlannedChange[] {
   if (configuration.voters.length <= wanted) return [];
   const others = configuration.voters
     .filter((node) => node !== leader)
-    .toSorted((a, b) => Number(isAlive(a)) - Number(isAlive(b)));
+    .toSorted((a, b) => Number(isResponding(a)) - Number(isResponding(b)));
   return others.map((node) => ({ why: 'surplus', nodes: [node], change: { kind: 'demote', node } }));
 }
 

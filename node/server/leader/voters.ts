@@ -166,6 +166,7 @@ export class Voters {
       replaceDeadAfterMs: replaceDeadAfterMs(policy, configuration.voters.length),
       desiredRoleOf: (node) => state.nodes.get(node)?.desiredRole ?? null,
       isAlive: (node) => this.isAlive(node),
+      isResponding: (node) => node === self || this.#watch.isResponding(node),
       isCaughtUp: (node) => this.#watch.isCaughtUp(node),
       silentMs: (node) => this.#watch.silentMs(node, at),
     };

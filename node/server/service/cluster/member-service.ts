@@ -49,7 +49,7 @@ export class MemberService {
 
   /**
    * @throws Rejection `notFound`, `memberUnreachable`, `memberBehind`, `enoughVoters`, `quorumAtRisk`, `invalidChange`;
-   *   Fault `timedOut` when the change is accepted but not done yet
+   *   Fault `notLeader` just after an election, `timedOut` when the change is accepted but not done yet
    */
   async setRole(
     identity: Identity,
@@ -162,11 +162,19 @@ export class MemberService {
     if (margin === null) {
       throw new Rejection('invalidChange', 'the last voter cannot be removed or demoted: add another voter first');
     }
-    if (margin >= 0) return;
-    throw new Rejection(
-      'quorumAtRisk',
-      'too many other voters are dead: without this one no majority would be alive, and the cluster would stop; start or remove the dead ones first',
-    );
+    if (margin < 0) {
+      throw new Rejection(
+        'quorumAtRisk',
+        'too many other voters are dead: without this one no majority would be alive, and the cluster would stop; start or remove the dead ones first',
+      );
+    }
+    // A new leader reports all members as alive until an election timeout has passed.
+    const isResponding = (voter: NodeId): boolean =>
+      voter === replica.leader ||
+      report.members.some(({ id, isAlive, heardMsAgo }) => id === voter && isAlive && heardMsAgo !== null);
+    if ((marginAfter(this.#configuration, change, isResponding) ?? -1) < 0) {
+      throw new Fault('notLeader', 'the leader was just elected, and too few voters have responded to it; try again');
+    }
   }
 
   async #requireMember(id: NodeId): Promise<void> {

@@ -30,6 +30,7 @@ function picture(some: Some): VoterPicture {
     replaceDeadAfterMs,
     desiredRoleOf: (node) => desiredRoles[node] ?? null,
     isAlive: (node) => !dead.includes(node),
+    isResponding: (node) => !dead.includes(node),
     isCaughtUp: (node) => !dead.includes(node) && !behind.includes(node),
     silentMs: (node) => (dead.includes(node) ? silentMs : 0),
   };

@@ -18,6 +18,8 @@ function setUp(some: {
   readonly voters: string;
   readonly learners?: string;
   readonly policy?: object;
+  /** Members that have not responded to this leader yet. */
+  readonly unheard?: string;
   readonly beforeChange?: () => Promise<void>;
 }) {
   const { voters, learners = '' } = some;
@@ -25,6 +27,7 @@ function setUp(some: {
   const made: string[] = [];
   const proposed: Command[] = [];
   const dead = new Set<NodeId>();
+  const unheard = new Set(ids(some.unheard ?? ''));
   let now = 0;
   let configuration: Configuration = { voters: ids(voters), outgoing: [], learners: ids(learners), learnersNext: [] };
   let refusal: Error | null = null;
@@ -56,9 +59,9 @@ function setUp(some: {
           .filter((peer) => peer !== SELF)
           .map((peer) => ({
             peer,
-            matchIndex: 10,
+            matchIndex: unheard.has(peer) ? 0 : 10,
             recentActive: !dead.has(peer),
-            caughtUp: !dead.has(peer),
+            caughtUp: !dead.has(peer) && !unheard.has(peer),
           })),
     },
     async change(change: MembershipChange) {
@@ -92,6 +95,7 @@ function setUp(some: {
     asked: () => asked,
     proposed,
     dead,
+    unheard,
     record,
     pass,
     keepRecords: () => (isKept = true),
@@ -137,6 +141,32 @@ describe('the leader', () => {
     await pass(0);
     expect(made).toEqual([]);
     expect(proposed).toEqual([{ kind: 'forgetNode', node: 'b' }]);
+  });
+
+  it.each(['leave', 'learner'] as const)(
+    'does not rely on a voter that has not responded yet for the role %s',
+    async (role) => {
+      const { made, unheard, record, pass } = setUp({ voters: 'abc', unheard: 'c' });
+      record('b' as NodeId, role);
+      await pass(0);
+      expect(made).toEqual([]);
+      unheard.clear();
+      await pass(0);
+      expect(made).toEqual([role === 'leave' ? 'ac/' : 'ac/b']);
+    },
+  );
+
+  it('demotes surplus voters that have not responded yet before others', async () => {
+    const { made, pass } = setUp({ voters: 'abcde', unheard: 'e' });
+    await pass(0);
+    expect(made).toEqual(['abcd/e', 'acd/be']);
+  });
+
+  it('does not replace a voter only because it has not responded yet', async () => {
+    const { made, record, pass } = setUp({ voters: 'abc', learners: 'd', unheard: 'c' });
+    record('d' as NodeId, 'voter');
+    await pass(0);
+    expect(made).toEqual([]);
   });
 
   it('delays a removal until it is safe', async () => {

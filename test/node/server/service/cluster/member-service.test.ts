@@ -19,13 +19,16 @@ interface Some {
   readonly learners?: string;
   readonly dead?: string;
   readonly behind?: string;
+  /** Members that have not responded to this leader yet. */
+  readonly unheard?: string;
+  readonly times?: Partial<typeof TIMES>;
   readonly self?: string;
   readonly blobsLeft?: number;
 }
 
 /** The leader is `a`; `onRequest` simulates how it changes the membership. */
 function setUp(some: Some, onRequest: (configuration: Configuration) => Configuration = (same) => same) {
-  const { voters, learners = '', dead = '', behind = '', self = 'a', blobsLeft = 0 } = some;
+  const { voters, learners = '', dead = '', behind = '', unheard = '', self = 'a', blobsLeft = 0 } = some;
   const state = new ClusterState();
   const proposed: Command[] = [];
   const asked: unknown[] = [];
@@ -75,7 +78,7 @@ function setUp(some: Some, onRequest: (configuration: Configuration) => Configur
         matchIndex: behind.includes(id) ? 40 : 100,
         isAlive: !dead.includes(id),
         isCaughtUp: !dead.includes(id) && !behind.includes(id),
-        heardMsAgo: 0,
+        heardMsAgo: unheard.includes(id) ? null : 0,
       })),
   };
   const inquiry = { report: async () => report } as unknown as MemberInquiry;
@@ -83,7 +86,7 @@ function setUp(some: Some, onRequest: (configuration: Configuration) => Configur
   const handOver = async (): Promise<number> => blobsLeft;
   const members = new MemberService(
     { self: self as NodeId, replica, inquiry, handOver, removed: removed.promise },
-    TIMES,
+    { ...TIMES, ...some.times },
   );
   const become = (next: string) => (leader = next as NodeId);
   return { members, state, proposed, asked, become, findRemoved: removed.resolve };
@@ -129,6 +132,14 @@ describe('removing a member', () => {
     expect(proposed).toEqual([]);
     await members.remove(ADMIN, B, 'force');
     expect(asked).toEqual([[B, 'none']]);
+  });
+
+  it('has to be repeated while the quorum depends on a voter that has not responded to a new leader', async () => {
+    const { members, proposed } = setUp({ voters: 'abc', unheard: 'c', self: 'b' }, without('b'));
+    await expect(members.remove(ADMIN, B, 'safely')).rejects.toMatchObject({ code: 'notLeader' });
+    await expect(members.setRole(ADMIN, B, 'learner', 'safely')).rejects.toMatchObject({ code: 'notLeader' });
+    expect(proposed).toEqual([]);
+    await setUp({ voters: 'abcde', unheard: 'c', self: 'b' }, without('b')).members.remove(ADMIN, B, 'safely');
   });
 
   it('removes a dead voter, but not the last one', async () => {
@@ -209,7 +220,7 @@ describe('giving a member a role', () => {
 
 describe('transferring leadership', () => {
   it('returns once the voter is the leader', async () => {
-    const { members, asked, become } = setUp({ voters: 'abc' });
+    const { members, asked, become } = setUp({ voters: 'abc', times: { transferMs: 60_000 } });
     const done = members.transfer(ADMIN, B);
     setTimeout(() => become('b'), 5);
     await done;
