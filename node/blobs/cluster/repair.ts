@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
-import { sleep } from '../../../src/async/sleep.ts';
+import { sleep, sleepOrAbort } from '../../../src/async/sleep.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { wantedHolders } from '../../../src/content/cas/placement.ts';
@@ -67,6 +67,7 @@ export class Repair {
   readonly #semaphore: Semaphore;
   readonly #noted = new Map<string, BlobName>();
   readonly #lost = new Map<string, BlobName>();
+  readonly #stopping = new AbortController();
   #all: 'wanted' | 'done' = 'wanted';
   #seen = '';
   #wake: () => void = () => {};
@@ -74,7 +75,6 @@ export class Repair {
   /** By the monotonic clock. While puts continue, their misplaced blobs are gathered until then. */
   #nextNotedAt = 0;
   #notedTimer: NodeJS.Timeout | null = null;
-  #stopped = false;
   #repaired = 0;
   #restored = 0;
   #removed = 0;
@@ -124,10 +124,10 @@ export class Repair {
     const { limits } = this.#options;
     let pause = 0;
     let reviewedAt = Number.NEGATIVE_INFINITY;
-    while (!this.#stopped) {
+    while (!this.#isStopped()) {
       await this.#waitForWork(pause);
+      await sleepOrAbort(limits.reviewDelayMs, { signal: this.#stopping.signal });
       if (this.#isStopped()) return;
-      await sleep(limits.reviewDelayMs);
       const { clock, holders, logger } = this.#parts;
       const members = holders.fingerprint(clock());
       const isDue = members !== this.#seen || clock() - reviewedAt >= limits.reviewEveryMs;
@@ -168,7 +168,7 @@ export class Repair {
   }
 
   stop(): void {
-    this.#stopped = true;
+    this.#stopping.abort();
     if (this.#notedTimer !== null) clearTimeout(this.#notedTimer);
     this.#wakeUp();
   }
@@ -179,7 +179,7 @@ export class Repair {
   }
 
   #isStopped(): boolean {
-    return this.#stopped;
+    return this.#stopping.signal.aborted;
   }
 
   #pauseAfter(isComplete: boolean): number {

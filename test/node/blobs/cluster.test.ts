@@ -157,13 +157,22 @@ async function whole(node: Node, name: BlobName): Promise<Buffer> {
 }
 
 describe('a blob that is put', () => {
+  test('has two copies when it is acknowledged', async () => {
+    // A review could add a third copy at once.
+    const cluster = await BlobCluster.start(3, { limits: { reviewDelayMs: 3_600_000 } });
+    for (let number = 0; number < 4; number += 1) {
+      const bytes = sample(number, MIB + number);
+      await put(cluster.nodes[0]!, bytes);
+      expect(await cluster.holders(nameOf(bytes))).toHaveLength(2);
+    }
+  });
+
   test('is acknowledged with two copies, moves to its holders, and is readable at every node', async () => {
     const cluster = await BlobCluster.start(3);
     for (let number = 0; number < 4; number += 1) {
       const bytes = sample(number, MIB + number);
       const name = nameOf(bytes);
       expect(await put(cluster.nodes[0]!, bytes)).toEqual({ size: bytes.length, existed: false, copies: 2 });
-      expect(await cluster.holders(name)).toHaveLength(2);
       for (const node of cluster.nodes) {
         expect((await whole(node, name)).equals(bytes)).toBe(true);
         expect(await node.blobs.stat(name)).toEqual({ size: bytes.length });
