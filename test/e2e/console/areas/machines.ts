@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import { type Area, HOSTILE } from '../../../support/console/area.ts';
+import { waitUntil } from '../../../support/wait-until.ts';
 
 const POOL = 'packaging';
 /** Only the jobs of this project get its machines. */
@@ -23,12 +24,10 @@ export const area: Area<{ readonly runner: string }> = {
       resources,
       isolation: 'process',
     });
-    let runner = '';
-    const find = async () => {
+    const runner = await waitUntil('the runner of the job', async () => {
       const { items } = await admin.call('GET /v1/runners');
-      return (runner = items.find(({ running }) => running.includes(id))?.id ?? '');
-    };
-    await expect.poll(find).not.toBe('');
+      return items.find(({ running }) => running.includes(id))?.id ?? null;
+    });
     return { runner };
   },
   pages: ({ runner }) => [
