@@ -9,8 +9,11 @@ export interface WaitOptions {
 
 const PAUSE = { minMs: 50, maxMs: 400, shareOfWait: 0.2 };
 
-/** Polls until `probe` gives something other than null, and returns that. A thrown error counts as null until the end. */
-export async function waitUntil<Value>(
+/**
+ * Polls until `probe` gives something other than null, and returns that. A thrown error counts as null until the end. The
+ * type refuses `false` and `undefined`, which would end the wait.
+ */
+export async function waitUntil<Value extends object | string | number | true>(
   what: string,
   probe: () => Promise<Value | null> | Value | null,
   { timeoutMs = 60_000, everyMs }: WaitOptions = {},

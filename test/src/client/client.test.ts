@@ -90,7 +90,7 @@ describe('a client of several nodes', () => {
   it('gives up on a node that never responds', async () => {
     const silent = await fake(() => undefined);
     const ready = await fake((_request, response) => answerJson(response, jobView()));
-    const client = clientOf([silent.url, ready.url], { answerTimeoutMs: 1000 });
+    const client = clientOf([silent.url, ready.url], { answerTimeoutMs: 1000, unreachableMs: 60_000 });
     expect((await client.jobs.get(JOB_ID)).id).toBe(JOB_ID);
   });
 });

@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { AttemptView, ExplanationView, JobView, Problem } from '../../../src/api/views/views.ts';
+import { freeAddress } from '../free-address.ts';
 
 /** A request as a test's handler sees it. */
 export interface FakeRequest {
@@ -68,10 +69,7 @@ export class FakeApi {
 
 /** An address where nobody listens. */
 export async function refusedUrl(): Promise<string> {
-  const api = await FakeApi.start(() => undefined);
-  const { url } = api;
-  await api.close();
-  return url;
+  return `http://${await freeAddress()}`;
 }
 
 export function answerJson(response: ServerResponse, value: unknown, status = 200): void {

@@ -13,6 +13,15 @@ import { WorkerProcess, type WorkerProcessOptions } from './worker-process.ts';
 /** With TEST_RUNNERS=workers, each node of a test is a member without a runner, and a worker on the same machine. */
 export const ON_WORKERS: boolean = process.env['TEST_RUNNERS'] === 'workers';
 
+/**
+ * For tests that need the leader to stay, or members to count as alive. With the default, a stall of 400 ms changes
+ * either.
+ */
+export const STEADY_LEADER = ['--election', '3s'] as const;
+
+/** For tests that restart a node whose jobs must survive, however long the start takes. */
+export const LONG_LEASE = ['--runner-lease', '2m'] as const;
+
 export interface ClusterOptions {
   readonly size: number;
   /** For every node, at the first start only. */

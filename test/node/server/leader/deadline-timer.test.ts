@@ -53,9 +53,10 @@ describe('the deadline timer', () => {
 
   it('pauses before it repeats a proposal that failed immediately', async () => {
     const { clock, proposals } = setUp({ propose: () => Promise.reject(new Fault('overloaded', 'too much')) });
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
     clock.start();
-    await new Promise((resolve) => setTimeout(resolve, 250));
-    expect(proposals()).toBeGreaterThan(1);
-    expect(proposals()).toBeLessThan(6);
+    await vi.advanceTimersByTimeAsync(250);
+    expect(proposals()).toBe(3);
   });
 });

@@ -46,8 +46,8 @@ describe('a member in another process', () => {
     await pause(500);
     expect(here.connected()).toEqual([]);
     there.thaw();
-    await eventually(() => here.connected().includes(id));
-    expect(await echo(here, id)).toBe('hello');
+    // With these limits, any short stall of the other process ends the connection again.
+    await expect.poll(() => echo(here, id)).toBe('hello');
   });
 
   test('reconnects after a restart with another port', async () => {

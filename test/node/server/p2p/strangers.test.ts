@@ -135,7 +135,7 @@ describe('a node with the cluster key that is not a member', () => {
   });
 
   test('stays connected if it becomes a member in time', async () => {
-    const limits = { strangerGraceMs: 400 };
+    const limits = { strangerGraceMs: 3000 };
     const [member, stranger] = [await cluster.start({ limits }), await cluster.start({ limits })];
     member.onJoin(async () => bytes('yes'));
     await stranger.join(member.addresses(), bytes('please'));
@@ -143,7 +143,7 @@ describe('a node with the cluster key that is not a member', () => {
     await connected([member, stranger]);
     const events: string[] = [];
     member.onConnectivity((_peer, state) => events.push(state));
-    await pause(800);
+    await pause(limits.strangerGraceMs + 400);
     expect(events).toEqual([]);
     expect(member.connected()).toEqual([stranger.self]);
   });

@@ -128,7 +128,7 @@ describe('a separate stream', () => {
   });
 
   test('uses a separate TCP connection, which is closed when it is idle', async () => {
-    const { first, second } = await pair({ bulkIdleMs: 150 });
+    const { first, second } = await pair({ bulkIdleMs: 150, politeDialMs: 60_000 });
     const sockets = (): number => process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap').length;
     const before = sockets();
     second.handleOpen(async function* () {

@@ -61,9 +61,10 @@ describe('a recorded test run', () => {
     const recorder = start();
     const cases = ['a', 'b', 'c'].map((name) => caseOf(name));
     recorder.noteResults({ decided: () => ({ cases, batches: [] }), open: () => 1 });
-    const { id } = (await waitUntil('the cases', async () =>
-      (await latest())?.counts.passed === 3 ? latest() : null,
-    )) ?? { id: '' };
+    const { id } = await waitUntil('the cases', async () => {
+      const run = await latest();
+      return run?.counts.passed === 3 ? run : null;
+    });
     expect(await latest()).toMatchObject({ state: 'running', openTests: 1 });
     const { nextCursor } = await client.testRuns.cases(id, { limit: 2 });
 

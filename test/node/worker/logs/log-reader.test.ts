@@ -169,11 +169,14 @@ describe('live output', () => {
     const { key, layout, reader } = setUp();
     writeFileSync(layout.stdout, 'old\n');
     const seen = collect(reader.read(key, { ...follow, tail: 0 }, never));
-    await new Promise((resolve) => setTimeout(resolve, 100));
-    appendFileSync(layout.stdout, 'new\n');
+    // It is not visible when the reader has found the end of the file.
+    await until(() => {
+      appendFileSync(layout.stdout, 'new\n');
+      return seen.text !== '';
+    });
     writeFileSync(layout.forgotten, '');
     await until(() => seen.over);
-    expect(seen.text).toBe('new\n');
+    expect(seen.text).toMatch(/^(new\n)+$/);
   });
 
   test('restarts when the job truncates its file', async () => {
@@ -218,8 +221,10 @@ describe('live output', () => {
   test('of a real job keeps the times and the order of both outputs', async () => {
     const dataDir = tempDataDir();
     const node = await connectNode(dataDir);
-    // Longer apart than the runner takes between two looks.
-    const key = node.start({ command: ['sh', '-c', 'echo 1 >&2; sleep 0.7; echo 2; sleep 0.7; echo 3 >&2'] });
+    const noted = (sizes: string) => `until grep -qs ' ${sizes}$' "$0"; do sleep 0.02; done`;
+    const key = { job: randomJob(), attempt: 1 };
+    const script = `echo 1 >&2; ${noted('0 2')}; echo 2; ${noted('2 2')}; sleep 0.6; echo 3 >&2`;
+    node.start({ command: ['sh', '-c', script, node.layout(key).times] }, key);
     await until(() => node.events.some(({ kind }) => kind === 'ended'));
     const pieces = await Array.fromAsync(createLogReader(dataDir).read(key, all, never));
     expect(pieces.map(({ stream, data }) => `${stream} ${Buffer.from(data).toString()}`)).toEqual([

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { readChunks } from '../../../../../node/server/http/requests/body.ts';
 
 async function receive(): Promise<{
@@ -28,21 +28,31 @@ async function receive(): Promise<{
   return { raw, response, answered, send: (text) => call.write(text), end: () => call.end('last') };
 }
 
+function useFakeTimeouts(): void {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+}
+
 describe('streaming a body', () => {
   it('times out when a client stops sending', async () => {
     const { raw, send } = await receive();
+    useFakeTimeouts();
     const chunks = readChunks(raw, 50);
     send('a');
     expect(String((await chunks.next()).value)).toBe('a');
-    await expect(chunks.next()).rejects.toMatchObject({ code: 'timedOut' });
+    await Promise.all([
+      expect(chunks.next()).rejects.toMatchObject({ code: 'timedOut' }),
+      vi.advanceTimersByTimeAsync(50),
+    ]);
   });
 
   it('does not count the time in which it is not reading', async () => {
     const { raw, send } = await receive();
+    useFakeTimeouts();
     const chunks = readChunks(raw, 200);
     send('a');
     await chunks.next();
-    await new Promise((resolve) => setTimeout(resolve, 500));
+    await vi.advanceTimersByTimeAsync(500);
     send('b');
     expect(String((await chunks.next()).value)).toBe('b');
   });
