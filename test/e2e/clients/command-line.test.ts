@@ -141,7 +141,8 @@ describe('the command line', () => {
     const { stdout } = await promisify(execFile)('bash', ['-c', script, QUORATE], { env });
     expect(stdout).toBe('y\ny\n141\n');
     const listed = await quorate(['jobs', '--name', 'endless', '--json']);
-    expect(JSON.parse(listed.stdout)).toMatchObject({ state: 'cancelled' });
+    const { id } = JSON.parse(listed.stdout) as { id: string };
+    expect(await cluster().node(0).api.waitFinal(id)).toMatchObject({ state: 'cancelled' });
   });
 
   it('suggests the next step when a request is refused', async () => {

@@ -8,8 +8,9 @@ import { startHere } from '../../support/command-line/command-here.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
+import { LONG_LEASE } from '../../support/nodes/cluster.ts';
 
-const cluster = useCluster({ size: 3, flags: ['--cpu', '2'] });
+const cluster = useCluster({ size: 3, flags: ['--cpu', '2', ...LONG_LEASE] });
 let env: Record<string, string>;
 let client: QuorateClient;
 

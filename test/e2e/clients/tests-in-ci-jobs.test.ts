@@ -8,8 +8,9 @@ import { GitlabServer } from '../../support/gitlab-server.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
+import { LONG_LEASE } from '../../support/nodes/cluster.ts';
 
-const cluster = useCluster({ size: 3, flags: ['--cpu', '1'] });
+const cluster = useCluster({ size: 3, flags: ['--cpu', '1', ...LONG_LEASE] });
 const PATIENCE = { timeoutMs: 120_000, everyMs: 200 };
 /** Each test waits for a file in the work folder of its worker. The last one fails. */
 const SCRIPT = [

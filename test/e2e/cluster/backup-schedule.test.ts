@@ -13,6 +13,7 @@ import { digestOf } from '../../support/digest-of.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
+import { STEADY_LEADER } from '../../support/nodes/cluster.ts';
 
 const PASSPHRASE = 'passphrase of the schedule';
 const SET = ['backup', 'schedule', 'set'];
@@ -23,7 +24,7 @@ describe.skipIf(!hasS3Server() && process.env['TEST_REQUIRE_S3'] === undefined)(
   // It starts beside the cluster.
   beforeAll(() => void (s3 = startS3Server()).catch(() => {}));
   afterAll(async () => (await s3)[Symbol.asyncDispose]());
-  const cluster = useCluster({ size: 3 });
+  const cluster = useCluster({ size: 3, flags: STEADY_LEADER });
 
   async function quorate(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
     const files = await Promise.all(cluster().nodes.flatMap((node) => (node.running ? [node.requireFile()] : [])));

@@ -53,7 +53,7 @@ describe('a node of three whose data is damaged', () => {
     // It compares the members more often than nodes that were restarted since.
     await cluster().transferTo(witness);
     const { id } = await witness.api.submit({ command: ['echo', 'right'] });
-    await witness.api.waitFinal(id);
+    await victim.api.waitFinal(id);
     await victim.stop();
     await changeState(victim, id);
 

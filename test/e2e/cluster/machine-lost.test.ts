@@ -8,10 +8,9 @@ describe('a lost machine', () => {
   const cluster = useCluster({ size: 3 });
 
   it('costs its job one lost attempt, and the job succeeds elsewhere', async () => {
-    const mark = `${cluster().folder}/first-attempt`;
     const { id } = await cluster()
       .node(0)
-      .api.submit({ command: ['sh', '-c', `mkdir '${mark}' 2>/dev/null && exec sleep 600; echo again`] });
+      .api.submit({ command: ['sh', '-c', '[ $QUORATE_ATTEMPT = 1 ] && exec sleep 600; echo again'] });
     const { victim, witness } = await running(id);
 
     await victim.killMachine();

@@ -3,9 +3,10 @@ import { expectStatus } from '../../support/nodes/node-api.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
+import { STEADY_LEADER } from '../../support/nodes/cluster.ts';
 
 describe('a voter that was down while the membership changed', () => {
-  const cluster = useCluster({ size: 3 });
+  const cluster = useCluster({ size: 3, flags: STEADY_LEADER });
 
   it('finds a leader that it does not know yet', async () => {
     const [gone, witness, away] = [cluster().node(0), cluster().node(1), cluster().node(2)];
@@ -16,7 +17,9 @@ describe('a voter that was down while the membership changed', () => {
     const joinerId = await idOf(joiner);
     await promote(witness, joinerId);
     await lead(witness, joinerId);
-    expectStatus(await witness.api.http.send('DELETE', `/v1/cluster/members/${goneId}`, {}), 200);
+    await waitUntil('the removal', async () =>
+      expectStatus(await witness.api.http.send('DELETE', `/v1/cluster/members/${goneId}`, {}), 200),
+    );
     await gone.killMachine();
     const { id } = await joiner.api.submit({ command: ['true'] });
 

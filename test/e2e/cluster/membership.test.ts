@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { ClusterView, InvitationView } from '../../../src/api/views/views.ts';
-import type { TestCluster } from '../../support/nodes/cluster.ts';
+import { STEADY_LEADER, type TestCluster } from '../../support/nodes/cluster.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
@@ -87,7 +87,7 @@ class Submitting {
 }
 
 describe('a cluster that grows from one to five and shrinks to three while jobs are submitted', () => {
-  const cluster = useCluster({ size: 1 });
+  const cluster = useCluster({ size: 1, flags: STEADY_LEADER });
 
   it(
     'promotes automatically, transfers leadership, removes even its leader, and loses no job',
@@ -109,7 +109,9 @@ describe('a cluster that grows from one to five and shrinks to three while jobs 
       // On a busy machine one may have been silent a moment ago.
       const five = await waitUntil('nothing to be warned of', async () => {
         const view = await read(first);
-        return view.warnings.length === 0 ? view : null;
+        return view.warnings.length === 0 && view.members.every(({ appliedIndex }) => appliedIndex !== null)
+          ? view
+          : null;
       });
       expect(five.faultTolerance).toBe(2);
       for (const member of five.members) {
@@ -156,7 +158,7 @@ describe('a cluster that grows from one to five and shrinks to three while jobs 
 });
 
 describe('a cluster of three that lost a voter', () => {
-  const cluster = useCluster({ size: 3 });
+  const cluster = useCluster({ size: 3, flags: STEADY_LEADER });
 
   it(
     'warns, refuses changes that would lose the quorum, and replaces the dead voter on request',
@@ -183,6 +185,11 @@ describe('a cluster of three that lost a voter', () => {
       const transfer = await leader.api.http.post('/v1/cluster/transfer', { to: deadId });
       expect(transfer.json()).toMatchObject({ code: 'memberUnreachable' });
 
+      // A new leader has not found out yet that the third voter is dead.
+      await cluster().transferTo(alive!);
+      const hasty = await alive!.api.http.send('DELETE', `/v1/cluster/members/${await idOf(leader)}`, {});
+      expect(hasty.json()).toMatchObject({ code: expect.stringMatching(/^(notLeader|quorumAtRisk)$/) });
+
       const joiner = await cluster().join();
       const joinerId = await idOf(joiner);
       expect(rolesOf(await read(leader))).toMatchObject({ [deadId]: 'voter', [joinerId]: 'learner' });
@@ -192,6 +199,7 @@ describe('a cluster of three that lost a voter', () => {
         return roles[deadId] === 'learner' && roles[joinerId] === 'voter' ? true : null;
       });
 
+      await set(leader, { replaceDeadAfter: '1h' });
       await cluster().restart(dead!);
       await waitUntil('the one that came back to be alive', async () => {
         const { members } = await read(leader);

@@ -4,10 +4,11 @@ import { runQuorate } from '../../support/command-line/command-line.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
+import { LONG_LEASE } from '../../support/nodes/cluster.ts';
 
 describe('a cluster of three that lost two nodes permanently', () => {
   // What runs outlasts the commands in between, on a slow machine too.
-  const cluster = useCluster({ size: 3, flags: ['--runner-lease', '2m'] });
+  const cluster = useCluster({ size: 3, flags: LONG_LEASE });
 
   it('is recovered from the remaining node with its jobs, and refuses its former members', async () => {
     const [left, old, gone] = [cluster().node(0), cluster().node(1), cluster().node(2)];

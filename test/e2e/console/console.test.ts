@@ -7,7 +7,7 @@ import { SKIP_BROWSER_TESTS } from '../../support/chromium.ts';
 import { type ActOptions, type Area, type PageCase, type Role, ROLES, type Site } from '../../support/console/area.ts';
 import { faultsOf, launchBrowser, logIn, NARROW, openTab, type Tab, WIDE } from '../../support/console/browser.ts';
 import { MACHINE_FLAGS, openSite } from '../../support/console/site.ts';
-import { TestCluster } from '../../support/nodes/cluster.ts';
+import { STEADY_LEADER, TestCluster } from '../../support/nodes/cluster.ts';
 import { unpackRelease } from '../../support/nodes/other-versions.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
@@ -37,7 +37,7 @@ const VIEWS = {
 describe.skipIf(SKIP_BROWSER_TESTS)('the console', () => {
   const cluster = useCluster({
     size: NODES,
-    flags: [...MACHINE_FLAGS, '--engine', 'local'],
+    flags: [...MACHINE_FLAGS, ...STEADY_LEADER, '--engine', 'local'],
   });
   const data = new Map<string, unknown>();
   const tabs = {} as Record<Role, Tab>;

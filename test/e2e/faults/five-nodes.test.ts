@@ -55,8 +55,7 @@ describeFaults('five nodes', () => {
     const { cluster } = faults();
     await faults().run('two killed', async (run) => {
       const leader = await cluster.leader();
-      const [other] = await cluster.followers();
-      const killed = [leader, other as NodeProcess];
+      const killed = [leader, cluster.nodes.find((node) => node !== leader) as NodeProcess];
       const since = performance.now();
       await Promise.all(killed.map((node) => node.killNode()));
       await run.servesAgain(since, 'two were killed');

@@ -190,7 +190,7 @@ describeFaults('the pods of the Kubernetes manifest', () => {
     await pods.start(first!);
     expect((await first!.api.cluster()).clusterId).toBe(clusterId);
     const path = `/v1/cluster/members/${former}`;
-    expectStatus(await second!.api.http.send('DELETE', path, {}), 200);
+    await waitUntil('the removal', async () => expectStatus(await second!.api.http.send('DELETE', path, {}), 200));
     await allVote();
   });
 });

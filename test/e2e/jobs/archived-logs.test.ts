@@ -6,7 +6,10 @@ import { logsArchivedAt } from '../../support/nodes/logs-archived.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const TALKING = 'for i in 1 2 3; do echo out $i; echo err $i >&2; sleep 0.4; done';
+/** The order of the streams is known only between two looks of the runner, so each round waits until it was noted. */
+const TALKING = `
+  noted() { until grep -qs " $1 $2$" "$QUORATE_OUTPUTS/../times"; do sleep 0.05; done; }
+  for i in 1 2 3; do echo out $i; echo err $i >&2; noted $((6 * i)) $((6 * i)); done`;
 const LONG_LINES = 300_000;
 
 // The log of a worker does not keep the order of lines between the two streams this exactly.
@@ -34,7 +37,6 @@ describe.skipIf(ON_WORKERS)('the logs of a machine that is lost permanently', ()
     for (const { api } of [asked, witness]) {
       for (const [n, id] of short.entries()) expect(await api.logs(id)).toBe(`job ${n}\n`);
       expect(await api.logs(silent)).toBe('');
-      // A quarter of a second is the resolution of the runner.
       expect(await api.logs(talking)).toBe('out 1\nerr 1\nout 2\nerr 2\nout 3\nerr 3\n');
       expect(await api.logs(talking, 'stream=stderr')).toBe('err 1\nerr 2\nerr 3\n');
       expect(await api.logs(talking, 'stream=stdout&tail=2')).toBe('out 2\nout 3\n');

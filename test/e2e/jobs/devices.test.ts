@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { Report } from '../../../src/testing/report.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
-import { ON_WORKERS } from '../../support/nodes/cluster.ts';
+import { LONG_LEASE, ON_WORKERS } from '../../support/nodes/cluster.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
@@ -13,7 +13,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 const EXAMPLE = join(import.meta.dirname, '../../../deploy/android');
 const FLAGS = ['--config', join(EXAMPLE, 'node.json'), '--cpu', '4', '--resource', 'license=2'];
 /** The jobs of a worker outlive the restart of the only member if its lease does. */
-const LEASE = ON_WORKERS ? ['--runner-lease', '2m'] : [];
+const LEASE = ON_WORKERS ? LONG_LEASE : [];
 const cluster = useCluster({ size: 1, flags: [...FLAGS, ...LEASE] });
 
 async function access(): Promise<Record<string, string>> {
@@ -29,7 +29,7 @@ it('never gives a device to two jobs, also after a crash of the node', async () 
   const node = cluster().node(0);
   const { jobs } = await cluster().client(node);
   const holder = await quorate('submit', '--resource', 'android=1', '--resource', 'license=2', '--', 'sleep', '600');
-  await waitUntil('the job to run', async () => (await jobs.get(holder)).state === 'running');
+  await waitUntil('the job to run', async () => (await jobs.get(holder)).state === 'running' || null);
   await node.killNode();
   await node.start('up', ON_WORKERS ? [] : FLAGS);
 

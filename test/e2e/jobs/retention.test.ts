@@ -9,9 +9,9 @@ const small = { resources: { cpu: 0.1 } };
 describe('a final job', () => {
   it('is purged at every node once its retention has ended, and others are kept', async () => {
     const [one, two, three] = [0, 1, 2].map((n) => cluster().node(n).api);
-    const short = await one!.submit({ command: ['true'], retention: '2s', ...small });
     const long = await two!.submit({ command: ['true'], retention: '1h', ...small });
     const usual = await three!.submit({ command: ['false'], ...small });
+    const short = await one!.submit({ command: ['true'], retention: '2s', ...small });
     await two!.waitFinal(short.id);
     for (const { id } of [long, usual]) await one!.waitFinal(id);
     for (const api of [one!, two!, three!]) {

@@ -115,6 +115,8 @@ const READERS: Readonly<Record<string, Reader>> = {
 /** `up` runs until it is stopped, in a terminal of its own. Here it continues in the background once it is ready. */
 const QUORATE_OF_READER = `#!/bin/bash
 [ "$1" = up ] || exec ${QUORATE} "$@"
+# A busy test machine must not change the leader between two commands of a page.
+export QUORATE_ELECTION=3s
 log=$(mktemp ./up-XXXXXX)
 ${QUORATE} "$@" > "$log" 2>&1 &
 until grep -q 'Quorate is up' "$log"; do

@@ -70,6 +70,7 @@ export const area: Area<Record<'failed' | 'long' | 'running', string>> = {
       await page.keyboard.press('/');
       await page.keyboard.type('PACKAGE 4');
       await expectShown(page, 5, 'fetched package 4');
+      await page.getByText('1 of 2').waitFor();
       await page.keyboard.press('Shift+Enter');
       await page.getByText('2 of 2').waitFor();
       await expectShown(page, 41, 'fetched package 40');

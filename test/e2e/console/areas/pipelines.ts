@@ -99,6 +99,9 @@ export const area: Area<{ readonly shop: string; readonly parent: string }> = {
           'the job to fail again',
           async () => ![null, finishedAt].includes((await migrate())?.finishedAt) || null,
         );
+        // A page that still shows the first failure would close the next dialog when it learns of the retry.
+        await until(site, id, 'failed');
+        await open(`pipelines/${id}`);
       }
     },
   },
