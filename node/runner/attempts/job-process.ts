@@ -96,6 +96,7 @@ export function startProcess(
   /** That of the first process. */
   let exit: ProcessExit | null = null;
   let timeout: NodeJS.Timeout | null = null;
+  let timeoutAt = Infinity;
   let kill: NodeJS.Timeout | null = null;
   let killAt = Infinity;
   let restCheck: NodeJS.Timeout | null = null;
@@ -112,6 +113,8 @@ export function startProcess(
     failed: (code) => finish({ kind: 'failed', code }),
     exited(first) {
       exit = first;
+      // After a stall of this process, the exit can come before the timer. When it happened is not known.
+      if (!isEnding && performance.now() > timeoutAt) cause = timedOut();
       const isTerminated = first.signal === 'SIGTERM' || first.exitCode === TERMINATED_SHELL;
       if (!isEnding && (isTerminated || limits.sameSignal === 'afterEveryExit')) awaitSameSignal();
       onExit();
@@ -172,16 +175,21 @@ export function startProcess(
     killAfter(exit === null ? graceMs : Math.min(graceMs, limits.graceMs));
   }
 
+  function timedOut(): EndCause {
+    return { outcome: 'timedOut', reason: `it ran longer than its timeout of ${limits.timeoutMs} ms` };
+  }
+
   function armTimeout(remainingMs: number): void {
     const step = Math.min(remainingMs, TIMER_MAX_MS);
     timeout = setTimeout(() => {
-      if (remainingMs > step) return armTimeout(remainingMs - step);
-      const reason = `it ran longer than its timeout of ${limits.timeoutMs} ms`;
-      // After a stall of this process, timers run before it learns of an exit that came in time.
-      setImmediate(() => end({ outcome: 'timedOut', reason }, limits.graceMs));
+      if (remainingMs > step) armTimeout(remainingMs - step);
+      else end(timedOut(), limits.graceMs);
     }, step);
   }
 
-  if (pid !== null && limits.timeoutMs !== null) armTimeout(limits.timeoutMs);
+  if (pid !== null && limits.timeoutMs !== null) {
+    timeoutAt = performance.now() + limits.timeoutMs;
+    armTimeout(limits.timeoutMs);
+  }
   return { pid, startedAt, hasExited: () => exit !== null, copyOutput: () => void output.drain(), end };
 }

@@ -46,9 +46,9 @@ function causeAfter(
   return cause();
 }
 
-it('counts an exit as in time if the runner learns of it in the same turn as of the timeout', () => {
+it('counts an exit before the timeout as in time', () => {
   const { exit, cause } = startFake({ timeoutMs: 100 });
-  vi.advanceTimersToNextTimer();
+  vi.advanceTimersByTime(99);
   exit({ exitCode: 0, signal: null });
   expect(cause()).toBeNull();
 });
@@ -57,6 +57,14 @@ it('counts a later exit as timed out, whatever its code', () => {
   const { exit, cause } = startFake({ timeoutMs: 100 });
   vi.advanceTimersByTime(101);
   exit({ exitCode: 0, signal: null });
+  expect(cause()).toMatchObject({ outcome: 'timedOut' });
+});
+
+it('counts a later exit as timed out also if a stalled runner sees it before its timer', () => {
+  const { exit, cause } = startFake({ timeoutMs: 100 });
+  const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 101);
+  exit({ exitCode: 0, signal: null });
+  now.mockRestore();
   expect(cause()).toMatchObject({ outcome: 'timedOut' });
 });
 
