@@ -171,7 +171,10 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
     meaning: 'The node has no known leader, probably because no majority of the voters is alive.',
     remedy: 'check that a majority of the voters is alive: quorate cluster status --stale',
   },
-  notLeader: { meaning: 'The leader changed during the request, which had no effect.', remedy: RETRY },
+  notLeader: {
+    meaning: 'The leader changed during the request or just before it. The request had no effect.',
+    remedy: RETRY,
+  },
   overloaded: { meaning: 'The node or the cluster has no capacity for the request.', remedy: RETRY },
   timedOut: {
     meaning: 'The request did not finish in time. It may have taken effect or still do so.',

@@ -148,6 +148,8 @@ export class MemberService {
     const { voters: wanted } = voterPolicyOf(replica.state);
     const living = voters.filter((voter) => isAlive(report, replica.leader, voter));
     if (voters.length < wanted || living.length < voters.length) return;
+    const unconfirmed = unconfirmedOf(report, this.#configuration);
+    if (unconfirmed.length > 0) throw awaitsResponse(unconfirmed);
     throw new Rejection(
       'enoughVoters',
       `the cluster already has the configured ${voters.length} voters, and all are alive: increase the number (quorate cluster set --voters), or demote one first`,
@@ -168,13 +170,10 @@ export class MemberService {
         'too many other voters are dead: without this one no majority would be alive, and the cluster would stop; start or remove the dead ones first',
       );
     }
-    // A new leader reports all members as alive until an election timeout has passed.
+    const unconfirmed = unconfirmedOf(report, this.#configuration);
     const isResponding = (voter: NodeId): boolean =>
-      voter === replica.leader ||
-      report.members.some(({ id, isAlive, heardMsAgo }) => id === voter && isAlive && heardMsAgo !== null);
-    if ((marginAfter(this.#configuration, change, isResponding) ?? -1) < 0) {
-      throw new Fault('notLeader', 'the leader was just elected, and too few voters have responded to it; try again');
-    }
+      isAlive(report, replica.leader, voter) && !unconfirmed.includes(voter);
+    if ((marginAfter(this.#configuration, change, isResponding) ?? -1) < 0) throw awaitsResponse(unconfirmed);
   }
 
   async #requireMember(id: NodeId): Promise<void> {
@@ -231,6 +230,20 @@ function isAlive(report: MemberReport, leader: NodeId | null, id: NodeId): boole
   return id === leader || report.members.some((member) => member.id === id && member.isAlive);
 }
 
+/** The voters that may be dead: a new leader reports all as alive until an election timeout has passed. */
+function unconfirmedOf(report: MemberReport, configuration: Configuration): NodeId[] {
+  return report.members
+    .filter((member) => isVoter(configuration, member.id) && member.isAlive && member.heardMsAgo === null)
+    .map(({ id }) => id);
+}
+
+function awaitsResponse(voters: readonly NodeId[]): Fault {
+  return new Fault(
+    'notLeader',
+    `the leader is new, and does not know yet whether ${voters.join(' and ')} can store its log: try again`,
+  );
+}
+
 /** @throws Rejection `memberUnreachable`, `memberBehind` */
 function requireReady(report: MemberReport, id: NodeId): void {
   const member = report.members.find((reported) => reported.id === id);
@@ -238,8 +251,11 @@ function requireReady(report: MemberReport, id: NodeId): void {
     throw new Rejection('memberUnreachable', `the leader cannot reach ${id}: start it, or check its network`);
   }
   if (member.isCaughtUp) return;
-  const behind = report.lastIndex - member.matchIndex;
-  throw new Rejection('memberBehind', `${id} is ${behind} entries behind: try again when it has caught up`);
+  const progress =
+    member.heardMsAgo === null
+      ? 'has not confirmed any entry to this leader yet'
+      : `is ${report.lastIndex - member.matchIndex} entries behind`;
+  throw new Rejection('memberBehind', `${id} ${progress}: try again when it has caught up`);
 }
 
 /** For changes that consensus makes without a command, where apply cannot check the principal. */

@@ -190,6 +190,8 @@ describe('giving a member a role', () => {
     [{ voters: 'ab', learners: 'd', dead: 'd' }, 'memberUnreachable', /start it/],
     [{ voters: 'ab', learners: 'd', behind: 'd' }, 'memberBehind', /60 entries behind/],
     [{ voters: 'abc', learners: 'd' }, 'enoughVoters', /--voters/],
+    [{ voters: 'abc', learners: 'd', unheard: 'c' }, 'notLeader', /whether c can store/],
+    [{ voters: 'abc', learners: 'd', unheard: 'd', behind: 'd' }, 'memberBehind', /d has not confirmed any entry/],
   ])('refuses %j with %s', async (some, code, message) => {
     const { members, proposed } = setUp(some);
     await expect(members.setRole(ADMIN, D, 'voter', 'safely')).rejects.toMatchObject({
