@@ -17,9 +17,7 @@ describe('a voter that was down while the membership changed', () => {
     const joinerId = await idOf(joiner);
     await promote(witness, joinerId);
     await lead(witness, joinerId);
-    await waitUntil('the removal', async () =>
-      expectStatus(await witness.api.http.send('DELETE', `/v1/cluster/members/${goneId}`, {}), 200),
-    );
+    expectStatus(await witness.api.removeMember(goneId), 200);
     await gone.killMachine();
     const { id } = await joiner.api.submit({ command: ['true'] });
 

@@ -3,7 +3,6 @@ import { partition } from '../../support/lab/links.ts';
 import { describeFaults, useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
-import { waitUntil } from '../../support/wait-until.ts';
 
 describeFaults('five nodes', () => {
   const faults = useFaultCluster({ size: 5 });
@@ -79,12 +78,7 @@ describeFaults('five nodes', () => {
       async function remove(node: NodeProcess, by: NodeProcess): Promise<void> {
         const { nodeId } = await node.requireFile();
         run.forget(node);
-        await waitUntil(`${node.name} to be removed`, async () => {
-          const answer = await by.api.http.send('DELETE', `/v1/cluster/members/${nodeId}`, {});
-          if (answer.status === 503) return null;
-          expectStatus(answer, 200, 404);
-          return true;
-        });
+        expectStatus(await by.api.removeMember(nodeId), 200, 404);
         await node.killMachine();
         cluster.nodes.splice(cluster.nodes.indexOf(node), 1);
       }

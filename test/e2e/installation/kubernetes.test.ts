@@ -189,8 +189,7 @@ describeFaults('the pods of the Kubernetes manifest', () => {
     await rm(first!.dataDir, { recursive: true });
     await pods.start(first!);
     expect((await first!.api.cluster()).clusterId).toBe(clusterId);
-    const path = `/v1/cluster/members/${former}`;
-    await waitUntil('the removal', async () => expectStatus(await second!.api.http.send('DELETE', path, {}), 200));
+    expectStatus(await second!.api.removeMember(former), 200);
     await allVote();
   });
 });

@@ -6,7 +6,7 @@ import { logsArchivedAt } from '../../support/nodes/logs-archived.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** The order of the streams is known only between two looks of the runner, so each round waits until it was noted. */
+/** The runner records the order of the streams only when it checks their sizes, so each round waits for that. */
 const TALKING = `
   noted() { until grep -qs " $1 $2$" "$QUORATE_OUTPUTS/../times"; do sleep 0.05; done; }
   for i in 1 2 3; do echo out $i; echo err $i >&2; noted $((6 * i)) $((6 * i)); done`;

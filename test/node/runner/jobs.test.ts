@@ -3,6 +3,7 @@ import {
   existsSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   statSync,
@@ -344,10 +345,17 @@ describe.each(['posixSpawn', 'node'] as const)('jobs started by %s', (launcher) 
 
   test('are not idle if they wrote while the runner stalled', async () => {
     const node = shared();
-    const stall = `kill -STOP ${node.pid}; sleep 0.7; echo during; kill -CONT ${node.pid}`;
-    const key = node.start(sh(`echo before; sleep 0.3; ${stall}; exec sleep 1000`), { idleTimeoutMs: 600 });
-    const { endedAt } = await node.ended(key);
-    expect(endedAt - statSync(node.layout(key).stdout).mtimeMs).toBeGreaterThanOrEqual(600);
+    const stall = `trap '' TERM; kill -STOP ${node.pid}; sleep 0.7; echo during; trap - TERM`;
+    const script = `echo before; sleep 0.3; ${stall}; kill -CONT ${node.pid}; exec sleep 1000`;
+    for (;;) {
+      const key = node.start(sh(script), { idleTimeoutMs: 600 });
+      const { endedAt } = await node.ended(key);
+      const { stdout } = node.layout(key);
+      // On a busy machine, the time can be over before the stall.
+      if (!existsSync(stdout) || !readFileSync(stdout, 'utf8').includes('during')) continue;
+      expect(endedAt - statSync(stdout).mtimeMs).toBeGreaterThanOrEqual(600);
+      break;
+    }
   });
 
   test('continue for their idle timeout after the last write to either output', async () => {

@@ -10,6 +10,7 @@ import type {
   RunnerView,
 } from '../../../src/api/views/views.ts';
 import { HttpClient, parseLines, type HttpAnswer } from '../http-client.ts';
+import { waitUntil } from '../wait-until.ts';
 
 /** The job API of one node, with the shapes of the contract; anything but the expected status throws. */
 export class NodeApi {
@@ -74,6 +75,14 @@ export class NodeApi {
 
   async cluster(): Promise<ClusterView> {
     return expectStatus(await this.http.get('/v1/cluster?consistency=stale'), 200).json<ClusterView>();
+  }
+
+  /** Repeats the request as the client does, while the node answers that it is unavailable. */
+  async removeMember(id: string): Promise<HttpAnswer> {
+    return waitUntil(`an answer to the removal of ${id}`, async () => {
+      const answer = await this.http.send('DELETE', `/v1/cluster/members/${id}`, {});
+      return answer.status === 503 ? null : answer;
+    });
   }
 
   async readiness(): Promise<{ readonly status: number; readonly body: Readiness }> {

@@ -252,7 +252,8 @@ describe('posix_spawn', () => {
     const orphan = Number(readFileSync(`${folder}/orphan`, 'utf8'));
     process.kill(orphan, 'SIGKILL');
     // The event loop does not turn meanwhile, so the dead orphan is still there when the next process starts.
-    while (readProcessStat(orphan)?.state !== 'Z');
+    while ((readProcessStat(orphan)?.state ?? 'Z') !== 'Z');
+    expect(readProcessStat(orphan)?.state).toBe('Z');
     expect((await launch('exit 3')).exitCode).toBe(3);
     expect(readProcessStat(orphan)).toBeNull();
   });

@@ -169,7 +169,7 @@ describe('live output', () => {
     const { key, layout, reader } = setUp();
     writeFileSync(layout.stdout, 'old\n');
     const seen = collect(reader.read(key, { ...follow, tail: 0 }, never));
-    // It is not visible when the reader has found the end of the file.
+    // The test cannot see when the reader has reached the end of the file.
     await until(() => {
       appendFileSync(layout.stdout, 'new\n');
       return seen.text !== '';
