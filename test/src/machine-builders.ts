@@ -1,3 +1,4 @@
+import packageJson from '../../package.json' with { type: 'json' };
 import type { NodeId } from '../../src/base/ids.ts';
 import { checkPoolFile, toPoolSettings } from '../../src/pools/settings.ts';
 import type { Command } from '../../src/state/proposal.ts';
@@ -11,5 +12,5 @@ export function setPool(some: object = {}, name = 'ci'): Command {
 
 export function announceEngines(node: NodeId, http = 'http://10.0.0.1:8750'): Command {
   const engines = { local: 'local', nomad: 'nomad' } as const;
-  return { kind: 'announceNode', node, addresses: [], http, version: '0.3.0', engines };
+  return { kind: 'announceNode', node, addresses: [], http, version: packageJson.version, engines };
 }

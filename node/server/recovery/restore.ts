@@ -5,7 +5,6 @@ import { newId } from '../../platform/new-id.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { ContentSource } from '../../../src/content/cas/lost-content.ts';
 import type { Succession } from '../../../src/state/content/detach-original.ts';
-import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import { createClusterKey } from '../../platform/libp2p/cluster-key.ts';
 import { loadNodeKey, nodeIdOf } from '../../platform/libp2p/identity.ts';
 import { type BackupHead, type BackupReader, readBackup } from '../storage/backup-codec.ts';
@@ -20,6 +19,8 @@ import { type NewCluster, onlyVoter, forkCluster } from './cluster-fork.ts';
 import { type Settled, settleState } from './settle-state.ts';
 
 const READ_BYTES = 1024 * 1024;
+/** Members of this level understand what a restore writes. */
+const RESTORE_LEVEL = 3;
 
 /** A backup that is about to be restored. */
 export interface RestoreSource {
@@ -160,11 +161,11 @@ async function build(
 }
 
 /**
- * Earlier versions must not join if they would misread the state: they cannot use the keys of restored secrets, and
+ * Versions before 0.3 must not join if they would misread the state: they cannot use the keys of restored secrets, and
  * from level 2 on they would subtract lost outputs from the storage of a project a second time.
  */
 function levelAfter(head: BackupHead, { keys }: RestoreSource): number {
-  return head.level === 1 && keys === null ? 1 : LATEST_LEVEL;
+  return head.level === 1 && keys === null ? 1 : Math.max(head.level, RESTORE_LEVEL);
 }
 
 async function writeState(folder: DataFolder, head: BackupHead, dump: AsyncIterable<Uint8Array>): Promise<StateStore> {

@@ -15,6 +15,7 @@ const LEVELS: readonly ClusterLevel[] = [
   { level: 1, version: '0.1.0' },
   { level: 2, version: '0.2.0' },
   { level: 3, version: '0.3.0' },
+  { level: 4, version: '0.4.0' },
 ];
 
 interface ClusterLevel {

@@ -56,8 +56,10 @@ describe('a restore', () => {
   });
 
   test.each([
-    [2, null, LATEST_LEVEL],
-    [1, [], LATEST_LEVEL],
+    [LATEST_LEVEL, null, LATEST_LEVEL],
+    [3, [], 3],
+    [2, null, 3],
+    [1, [], 3],
     [1, null, 1],
   ])('of level %i with the keys %j has level %i, which understands what it writes', async (from, keys, level) => {
     const { file, dataDir } = await setUp(from);

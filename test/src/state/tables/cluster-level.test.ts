@@ -18,6 +18,7 @@ describe('the level of a version', () => {
     ['0.2.0-rc.1', 2],
     ['0.2.9', 2],
     ['0.3.0', 3],
+    ['0.4.0', 4],
     ['0.10.0', LATEST_LEVEL],
     ['12.0', LATEST_LEVEL],
     ['unknown', 1],
