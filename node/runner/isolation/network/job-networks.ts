@@ -1,4 +1,4 @@
-import { closeSync, writeSync } from 'node:fs';
+import { closeSync, readlinkSync, writeSync } from 'node:fs';
 import type { Logger } from 'pino';
 import type { InputPipe } from '../../system/make-pipe.ts';
 import type { Assignment } from '../../protocol/ports.ts';
@@ -218,16 +218,21 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
       const options = this.#pastaOptions(reach, await this.#portOf(target));
       return [...this.#options.within, this.#options.pasta, ...options, '--', SHELL, '-c', HOLD];
     };
+    const ended = (problem: string): void => {
+      if (!namespace.isOver) {
+        logger.warn({ problem }, 'the network of a job has failed');
+        namespace.problem = problem;
+        namespace.end();
+      }
+      ready(null);
+    };
     const end = startHolder(this.#dependencies, command, {
-      ready,
-      ended(problem) {
-        if (!namespace.isOver) {
-          logger.warn({ problem }, 'the network of a job has failed');
-          namespace.problem = problem;
-          namespace.end();
-        }
-        ready(null);
+      ready(pid) {
+        const problem = whyNotSeparate(pid);
+        if (problem === null) ready(pid);
+        else ended(problem);
       },
+      ended,
     });
     const namespace: Namespace = {
       kind,
@@ -261,8 +266,21 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
   }
 }
 
-/** Writes the pid of this process as the machine sees it, and keeps the namespace until its input is closed. */
-const HOLD = 'read -r pid rest </proc/self/stat; echo "$pid"; exec cat';
+/**
+ * Writes the pid of this process as the runner sees it, and keeps the namespace until its input is closed. The path is
+ * relative to the runner's /proc, because newer versions of pasta mount another one, in which this process is number 1.
+ */
+const HOLD = 'read -r pid rest <self/stat && echo "$pid" && exec cat';
+
+/** Null if the process is in another network than this one. Only then may jobs join it. */
+function whyNotSeparate(pid: number): string | null {
+  try {
+    if (readlinkSync(`/proc/${pid}/ns/net`) !== readlinkSync('/proc/thread-self/ns/net')) return null;
+    return `pasta reported process ${pid}, which is in the network of this machine`;
+  } catch (error) {
+    return `the network of process ${pid}, which pasta reported, cannot be examined: ${String(error)}`;
+  }
+}
 
 interface ApiTarget {
   readonly url: string;

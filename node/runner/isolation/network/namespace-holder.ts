@@ -22,7 +22,7 @@ export interface HolderListener {
 
 /**
  * Starts a command that makes a namespace, writes the pid of a process in it, and keeps the namespace open until its
- * input is closed.
+ * input is closed. Its working directory is the /proc of this process, which stays usable if it mounts another one.
  * @param command the first element is the path of the program
  * @returns closes the input. To be called once
  * @throws Fault or a system error. Nothing is left open then
@@ -48,7 +48,7 @@ export function startHolder(
   const start = async () => {
     const argv = await command();
     const streams = { stdin: input.path, stdout: output.path, stderr: errors.path };
-    const request = { executable: argv[0] ?? '', argv, env: { PATH: DEFAULT_PATH }, cwd: '/', ...streams };
+    const request = { executable: argv[0] ?? '', argv, env: { PATH: DEFAULT_PATH }, cwd: '/proc', ...streams };
     const pid = launcher.launch(request, {
       failed: end,
       exited() {

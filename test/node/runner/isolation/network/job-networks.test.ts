@@ -1,5 +1,7 @@
+import { execFile } from 'node:child_process';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { chooseLauncher } from '../../../../../node/runner/launch/choose-launcher.ts';
 import { failureIn } from '../../../../../node/runner/isolation/container/container.ts';
@@ -8,6 +10,7 @@ import { chooseMakeInputPipe, chooseMakePipe } from '../../../../../node/runner/
 import { createMakeMemoryFile } from '../../../../../node/runner/system/memory-file.ts';
 import { tempFolder } from '../../../server/storage/temp-folder.ts';
 import { pidIn, runs, silent, until } from '../../support.ts';
+import { createInNetworkOf } from '../../../../../node/runner/isolation/network/enter-network.ts';
 
 /** @param filesMax how many pipes and files in memory can be made; `script`: the program that stands for pasta */
 async function setUp(filesMax: number, script = 'exec cat') {
@@ -75,4 +78,22 @@ test('a pasta that fails leaves no process behind', async () => {
   const child = await pidIn(file);
   onTestFinished(() => void (runs(child) && process.kill(child, 'SIGKILL')));
   await until(() => !runs(child));
+});
+
+test.each([
+  ['a process in the network of the runner', 'echo $$', /is in the network of this machine/],
+  ['something that is no pid', 'echo ready', /cannot be examined/],
+])('a job that waits for its network does not start if pasta reports %s', async (_, report, problem) => {
+  const { networks } = await setUp(Infinity, `${report}; exec cat`);
+  const network = networks.take({ reach: 'none', api: null });
+  const pipe = network.files[0]?.replace('self', String(process.pid));
+  const job = promisify(execFile)('sh', ['-c', `exec "$@" 3<${pipe}`, 'sh', ...network.enter(['echo', 'started'], 3)]);
+  await expect(job).rejects.toMatchObject({ stdout: '', stderr: 'its network could not be made\n' });
+  network.opened();
+  expect(network.problem()).toMatch(problem);
+});
+
+test('a runner of root does not start a job in its own network, as it would if a pid were used again', async () => {
+  const inNetworkOf = await createInNetworkOf();
+  expect(() => inNetworkOf(process.pid, () => 'started')).toThrow('is in the network of this machine');
 });
