@@ -124,7 +124,9 @@ function withoutWording(all: readonly StoredResults[], { proposals }: EntryPaylo
 }
 
 function expectSameEvents(actual: readonly StoredEvent[], expected: readonly StoredEvent[], at: string): void {
-  const withoutRecords = (events: readonly StoredEvent[]) => events.map(({ record: _, ...event }) => event);
+  // `waitedMs` is only for the metrics of a node.
+  const withoutRecords = (events: readonly StoredEvent[]) =>
+    events.map(({ record: _, waitedMs: __, ...event }) => event);
   expectSame(withoutRecords(actual), withoutRecords(expected), at);
   for (const [n, { record = null }] of expected.entries()) {
     expectSameRecord(actual[n]?.record ?? null, record, `${at}, the record of event ${n}`);
@@ -153,9 +155,8 @@ function encode(table: StateTable, value: unknown): StoredRecord {
 
 /** Most events hold a record under the name of their kind, which is compared as it is stored. */
 function storedEvent(event: ChangeEvent): StoredEvent {
-  if (event.kind === 'purged' || event.kind === 'contentName') return event;
-  // `waitedMs` is only for the metrics of this node, and the releases did not have it.
-  const { [event.kind]: value, waitedMs: _, ...rest } = event as ChangeEvent & Record<string, unknown>;
+  if (event.kind === 'purged' || event.kind === 'contentName' || event.kind === 'testRun') return event;
+  const { [event.kind]: value, ...rest } = event as ChangeEvent & Record<string, unknown>;
   return { ...rest, record: encode(event.kind, value) };
 }
 

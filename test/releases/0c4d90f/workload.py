@@ -220,6 +220,15 @@ class Jobs(Workload):
         for secret in state["/v1/secrets"]:
             secret["state"] = "lost"
             del secret["changedAt"]
+        self.forget_runners(state)
+
+    def adapt_to_complete_restore(self, state: Reads) -> None:
+        # No record refers to these blobs.
+        for sha256 in self.notes["blobs"]:
+            del self.notes["bytes"][f"/v1/blobs/sha256/{sha256}"]
+        self.forget_runners(state)
+
+    def forget_runners(self, state: Reads) -> None:
         for path, explanation in state.items():
             if path.endswith("/explain"):
                 # They describe the runners, which are not the same after a restore.

@@ -208,6 +208,9 @@ class Access(Workload):
         # The jobs of a connection end, because its token cannot be decrypted any more.
         state["/v1/gitlab-connections"] = without(state["/v1/gitlab-connections"], "jobs")
 
+    def adapt_to_complete_restore(self, state: Reads) -> None:
+        self.adapt_to_restore(state)
+
     def resume_restored(self) -> None:
         self.check_tokens()
 

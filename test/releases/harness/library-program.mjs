@@ -1,5 +1,5 @@
-// For programs that use a library of Quorate: `node PROGRAM MODULE` prints the names that MODULE exports, and then one
-// line for each expectation. session.py compares them.
+// For programs that use a library of Quorate: `node PROGRAM MODULE CLIENT` prints the names that MODULE exports, and
+// then one line for each expectation. session.py compares them. CLIENT is `quorate/client` of the same version.
 import { pathToFileURL } from 'node:url';
 
 export const library = await import(pathToFileURL(process.argv[2]).href);

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import importlib.util
 import json
 import re
 import socket
 import subprocess
+import sys
 import urllib.parse
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -18,7 +20,12 @@ from .releases import NODE, PROGRAM, ROOT, Release
 from .report import TIMEOUT, Failed, Json, expect, expect_none, has_failed, section
 from .surface import read_command, read_metrics
 
-LIBRARY_SOURCES = {"client": ROOT / "src/client/index.ts", "test": ROOT / "src/testing/index.ts"}
+LIBRARY_SOURCES = {
+    "client": ROOT / "src/client/index.ts",
+    "files": ROOT / "node/client/files.ts",
+    "test": ROOT / "src/testing/index.ts",
+    "python": ROOT / "clients/python",
+}
 COMMON_FLAGS = {"--help", "--url", "--token", "--json"}
 CONCURRENT_PROGRAMS = 3
 
@@ -68,15 +75,17 @@ class Session:
                 expect_none(f"missing labels of {name}", [one for one in labels if one not in current_labels])
 
     def run_library_program(self, library: str, command_line: CommandLine) -> None:
-        """Runs LIBRARY.mjs of the release with the library of each release since, and with that of this version."""
-        modules = {one.name: one.folder / f"surface/{library}.js" for one in [self.release, *self.release.later()]}
+        """Runs the release's program for a library with the library of each release since, and of this version."""
         exported: set[str] = set()
-        for version, module in {**modules, "this version": LIBRARY_SOURCES[library]}.items():
+        for release in [self.release, *self.release.later(), None]:
+            version = release.name if release else "this version"
             what = f"quorate/{library} of {version}"
             with section(what):
                 env = {**command_line.env, "RUN": version, "UNREACHABLE_URL": self.unreachable_url}
-                command = [NODE, str(self.release.folder / f"{library}.mjs"), str(module)]
-                done = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, env=env)
+                command = self._library_command(library, release)
+                done = subprocess.run(
+                    command, capture_output=True, text=True, timeout=TIMEOUT, env=env, cwd=self.folder
+                )
                 lines = [json.loads(line) for line in done.stdout.splitlines()]
                 for line in lines[1:]:
                     expect(f"{what}: {line['what']}", line["expected"], line["actual"])
@@ -84,6 +93,17 @@ class Session:
                     raise Failed(f"exit code {done.returncode}: {done.stderr[-300:]}")
                 expect_none(f"missing exports of {what}", sorted(exported - set(lines[0])))
                 exported |= set(lines[0])
+
+    def _library_command(self, library: str, release: Release | None) -> list[str | Path]:
+        """Without a release, the program gets the sources of this version."""
+        if library != "python":
+            names = [library, "client"]
+            modules = [release.folder / f"surface/{one}.js" if release else LIBRARY_SOURCES[one] for one in names]
+            return [NODE, self.release.folder / f"{library}.mjs", *modules]
+        folder = self.folder / f"python-{release.name}" if release else LIBRARY_SOURCES[library]
+        if release:
+            release.unpack("surface/python.tar.gz", folder)
+        return [_python_with_cloudpickle(), "-B", self.release.folder / "client.py", folder]
 
     def check_unused(self) -> None:
         """Checks the interfaces that the release added and its programs did not use."""
@@ -107,6 +127,12 @@ class Session:
         expect(f"quorate {name} exists", True, current["usage"].startswith(f"Usage: quorate {name}"))
         forms = {flag: _form_of(text) for flag, text in current["flags"].items()}
         expect(f"the flags of quorate {name}", {flag: _form_of(flags[flag]) for flag in unused}, forms)
+
+
+def _python_with_cloudpickle() -> str:
+    if importlib.util.find_spec("cloudpickle"):
+        return sys.executable
+    return f"{subprocess.check_output([ROOT / 'scripts/python-tools'], text=True).strip()}/python"
 
 
 def _form_of(flag: str) -> Json:

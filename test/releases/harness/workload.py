@@ -63,7 +63,7 @@ class Cluster:
         return self.nodes[n % len(self.nodes)].api()
 
     def runners_of_members(self) -> list[Json]:
-        return [one for one in self.api().all("/v1/runners") if "hosted" not in one]
+        return [one for one in self.api().all("/v1/runners") if "hosted" not in one and "worker" not in one]
 
     def command_line(self) -> CommandLine:
         (self.folder / "work").mkdir(exist_ok=True)
@@ -108,10 +108,16 @@ class Workload:
         return []
 
     def populate(self) -> None:
-        """Recording: creates data, and adds to `notes` what the other steps need to know of it."""
+        """Recording: creates data, and adds to `notes` what the other steps need to know of it.
+
+        `notes["files"]` names further files and folders in `cluster.folder` for data.tar.gz.
+        """
 
     def leave_unfinished(self) -> None:
         """Recording: starts the work that the stop of the nodes interrupts."""
+
+    def before_stop(self) -> None:
+        """Recording: acts after the expected state was read."""
 
     def after_stop(self) -> None:
         """Recording: acts while the nodes are stopped and their runner processes still run."""
@@ -135,6 +141,12 @@ class Workload:
 
     def resume_restored(self) -> None:
         """Checking: continues the unfinished work in a restored cluster."""
+
+    def adapt_to_complete_restore(self, state: Reads) -> None:
+        """Checking: as `adapt_to_restore`, for a backup with content and secrets."""
+
+    def use_restored_content(self) -> None:
+        """Checking: does work that needs the content and the secrets of a complete backup."""
 
 
 def _clock_at(stopped_at: int) -> dict[str, str]:

@@ -21,6 +21,8 @@ const { LATEST_LEVEL, levelOf } = await import(find('src/state/**/cluster-level.
 const { storedKind } = await import(find('src/state/**/stored-names.ts'));
 const { decodeEntry, encodeEntry, encodeRecord } = await import(CODEC);
 
+/** Only the last two apply loans, the end of a deadlock and the deletion of the backup schedule. */
+const TESTS = ['test/src/state/**/*.test.ts', 'test/**/lending.test.ts', 'test/**/backup-scheduler.test.ts'];
 /** Random histories that are stored as a whole, for what only combinations of commands show. */
 const RANDOM_HISTORIES = 5;
 const RANDOM_TEST = 'histories.test.ts';
@@ -92,14 +94,14 @@ async function logsOfNodes() {
   return logs;
 }
 
-/** Everything that the release's unit tests of src/state apply. */
+/** Everything that the release's `TESTS` apply. */
 async function historiesOfTests() {
   const HISTORIES = join(data, 'histories');
   const vitest = await startVitest('test', [], {
     config: false,
     watch: false,
     reporters: ['dot'],
-    include: ['test/src/state/**/*.test.ts'],
+    include: TESTS,
     setupFiles: [join(import.meta.dirname, 'record-histories.mjs')],
     env: { BUILDERS, CODEC, HISTORIES },
     testTimeout: 600_000,
