@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { CreatedJoinToken } from '../../../src/api/views/views.ts';
 import { TestCluster } from '../../support/nodes/cluster.ts';
@@ -40,10 +41,8 @@ describe('joining', () => {
   it('refuses a token that has expired', async () => {
     const token = await joinToken(cluster(), { uses: 1, ttl: '1s' });
     extra = cluster().add();
-    await waitUntil(
-      'the token to expire',
-      () => new Promise<true>((resolve) => setTimeout(() => resolve(true), 2_500)),
-    );
+    // The cluster has the clock of this machine, so a longer pause changes nothing.
+    await sleep(1_100);
     await expectRefused(extra, token, /\(tokenExpired\)/);
     cluster().nodes.pop();
   });

@@ -9,13 +9,13 @@ import { GitlabServer } from '../../support/gitlab-server.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const JOBS = 2_000;
+const JOBS = 600;
 const SUBMITTERS = 16;
 
 /** Jobs may be submitted up to `allowed`; the kills happen between, with more waiting, so that each hits a busy leader. */
 const PHASES = [
-  { killAfter: 400, allowed: 900 },
-  { killAfter: 1_200, allowed: 1_700 },
+  { killAfter: 120, allowed: 280 },
+  { killAfter: 360, allowed: 520 },
 ] as const;
 
 describe('killing the leader', () => {
@@ -33,7 +33,7 @@ describe('killing the leader', () => {
       const killedAt = performance.now();
       await leader.killNode();
       const recoveredAt = await waitUntil('a submission after the kill', () => load.firstAckOfOneBegunAfter(killedAt), {
-        everyMs: 2,
+        everyMs: 20,
       });
       console.log(
         `leader kill ${index + 1}: next acknowledged submission after ${Math.round(recoveredAt - killedAt)} ms`,

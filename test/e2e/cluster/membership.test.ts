@@ -136,11 +136,12 @@ describe('a cluster that grows from one to five and shrinks to three while jobs 
       }
       const three = await voters(leader, 3);
       expect(rolesOf(three)).not.toHaveProperty(nextId);
-      const runners = (await leader.api.runners()).map(({ id }) => id);
-      expect(runners.toSorted()).toEqual(three.members.map(({ id }) => id).toSorted());
+      // The leader forgets a runner one step after its member has left.
+      const runners = async () => (await leader.api.runners()).map(({ id }) => id).toSorted();
+      await expect.poll(runners).toEqual(three.members.map(({ id }) => id).toSorted());
 
+      await waitUntil('twenty jobs', () => submitting.acknowledged.length >= 20 || null);
       const ids = await submitting.stop();
-      expect(ids.length).toBeGreaterThan(20);
       for (const id of ids) expect((await leader.api.waitFinal(id)).state).toBe('succeeded');
 
       await next.launch('up', []);
@@ -210,7 +211,7 @@ describe('a cluster of three that lost a voter', () => {
   );
 
   it(
-    'notifies a member that was removed while it was down, and keeps a demoted one from voting',
+    'notifies a member that was removed while it was down, and demotes and promotes a voter on request',
     { timeout: 300_000 },
     async () => {
       const leader = await cluster().leader();
@@ -226,9 +227,7 @@ describe('a cluster of three that lost a voter', () => {
       const voterId = await idOf(voter);
       const body = { id: voterId, role: 'learner' };
       expectStatus(await voter.api.http.post('/v1/cluster/members', body), 200);
-      // The leader looks every half second: it has looked more than once by then.
-      await new Promise((resolve) => setTimeout(resolve, 1_600));
-      expect(rolesOf(await read(leader))[voterId]).toBe('learner');
+      await expect.poll(async () => rolesOf(await read(leader))[voterId]).toBe('learner');
       expectStatus(await leader.api.http.post('/v1/cluster/members', { id: voterId, role: 'automatic' }), 200);
       await waitUntil('it to vote again', async () => (rolesOf(await read(leader))[voterId] === 'voter' ? true : null));
     },

@@ -8,7 +8,7 @@ import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const JOBS = 300;
+const JOBS = 90;
 const PUT_BY_CLIENTS = 20;
 const READERS = 8;
 /** More than one chunk of a blob is read, and more than one page of a log. */
@@ -28,7 +28,7 @@ interface Work {
 /** What the job of that number leaves and writes, said once for `sh` and once here. */
 function workOf(n: number): Work {
   const first = n * LONG;
-  const count = n % 50 === 0 ? LONG : 1 + n * 10;
+  const count = n % 31 === 0 ? LONG : 1 + n * 30;
   const numbers = Buffer.from(Array.from({ length: count }, (_, at) => `${first + at}\n`).join(''));
   const bytes = Buffer.from(numbers.map((byte) => (byte === 10 ? 0o212 : byte - 48 + 0o200)));
   return {

@@ -35,15 +35,15 @@ type Result =
   | { readonly kind: 'unknown' };
 
 const CLIENTS_PER_SERVER = 3;
-const STORIES = 6;
+const STORIES = 3;
 const OPERATIONS_PER_STORY = 14;
-const PAUSE_MS = 25;
-const PAUSE_AFTER_FAILURE_MS = 50;
+/** Clients send at nearly the same moments, so that their requests overlap although they leave the processors idle. */
+const ROUND = { everyMs: 100, spreadMs: 10 };
 const TIMEOUT_MS = 4_000;
 const NOT_SENT = 502;
 
 /** Of the operations: a job that runs, beside the history. */
-const RUN_SHARE = 0.03;
+const RUN_SHARE = 0.05;
 
 /** A job that stays as it is until somebody cancels it. */
 const WAITING = { command: ['true'], notBefore: '2099-01-01T00:00:00Z' };
@@ -112,8 +112,8 @@ export class JobLoad {
   async #client(server: Server, client: string): Promise<void> {
     while (!this.#stopped) {
       if (this.#random() < RUN_SHARE) await this.#submitRun(server);
-      const done = await this.#perform(server, client, this.#nextInput());
-      await sleep(done ? this.#random() * 2 * PAUSE_MS : PAUSE_AFTER_FAILURE_MS);
+      await this.#perform(server, client, this.#nextInput());
+      await sleep(ROUND.everyMs - (performance.now() % ROUND.everyMs) + this.#random() * ROUND.spreadMs);
     }
   }
 

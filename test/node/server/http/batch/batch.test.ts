@@ -279,7 +279,7 @@ describe('streaming a batch', () => {
     call.write(`${spec('first')}\n`);
     while (submitted() === 0) await new Promise((resolve) => setTimeout(resolve, 5));
     await new Promise<void>((resolve) => call.write(`${spec('second')}\n`, () => resolve()));
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await letServerRead();
     release();
     for (const name of ['first', 'second']) {
       const { value } = await lines.next();
@@ -296,10 +296,10 @@ describe('streaming a batch', () => {
     call.write(`${spec('a')}\n{"command":["unfinished"`);
     while (submitted() === 0) await new Promise((resolve) => setTimeout(resolve, 5));
     call.write(`"]}\n${spec('read and not proposed')}\n`);
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await letServerRead();
     call.destroy();
     // The node has to see that it left before the submission under way ends.
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await letServerRead();
     release();
     while ((await served.registry.getSingleMetricAsString('quorate_http_requests_in_flight')).includes(' 1')) {
       await new Promise((resolve) => setTimeout(resolve, 5));
@@ -585,6 +585,11 @@ async function startBatch(
   call.flushHeaders();
   const response = await answer;
   return { call, response, lines: linesOf(response) };
+}
+
+/** The server is in this process, and loopback delivers at once. So it needs turns of the event loop, not time. */
+async function letServerRead(): Promise<void> {
+  for (let turn = 0; turn < 50; turn += 1) await new Promise(setImmediate);
 }
 
 /** A core whose submissions wait until they are released. */

@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { BatchLine, ExplanationView, GroupView, JobView } from '../../../src/api/views/views.ts';
+import type { BatchLine, ExplanationView, GroupView, JobView, Page, QueueView } from '../../../src/api/views/views.ts';
 import { parseLines } from '../../support/http-client.ts';
 import { expectStatus, type NodeApi } from '../../support/nodes/node-api.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { waitUntil } from '../../support/wait-until.ts';
 
+/** One case of each rule across real nodes. The rules themselves are tested in test/src/state. */
 const cluster = useCluster({ size: 3 });
 
 /** Each request goes to another node. */
@@ -115,15 +117,9 @@ describe('a group', () => {
 });
 
 describe('jobs of one resource group', () => {
-  it('run one at a time on three machines, and explain why they wait', async () => {
+  it('run one at a time on three machines', async () => {
     const spec = { command: ['sleep', '0.2'], resourceGroup: 'deploy', ...small };
     const jobs = await Promise.all(Array.from({ length: 4 }, () => anyNode().submit(spec)));
-    const last = jobs
-      .map(({ id }) => id)
-      .toSorted()
-      .at(-1);
-    const explanation = expectStatus(await anyNode().http.get(`/v1/jobs/${last}/explain`), 200).json<ExplanationView>();
-    expect(['waiting', 'queued', 'assigned', 'running', 'succeeded']).toContain(explanation.state);
     const ends = await Promise.all(jobs.map(({ id }) => anyNode().waitFinal(id)));
     const runs = ends.map(runOf).toSorted((a, b) => a.from - b.from);
     for (const [n, run] of runs.slice(1).entries()) expect(run.from).toBeGreaterThanOrEqual(runs[n]?.to ?? 0);
@@ -177,6 +173,76 @@ describe('a job that submits jobs', () => {
     for (const { api } of cluster().nodes) {
       expect((await api.http.post('/v1/jobs', { command: ['true'] }, { headers })).status).toBe(401);
     }
+  });
+});
+
+describe('a queue', () => {
+  const spec = { command: ['true'], queue: 'nightly', resources: { cpu: 0.1 } };
+
+  async function setQueue(request: object): Promise<QueueView> {
+    return expectStatus(
+      await anyNode().http.send('PUT', '/v1/queues/nightly', { body: JSON.stringify(request) }),
+      200,
+    ).json<QueueView>();
+  }
+
+  async function reasonsOf(id: string): Promise<readonly object[]> {
+    const answer = expectStatus(await anyNode().http.get(`/v1/jobs/${id}/explain`), 200);
+    return answer.json<Extract<ExplanationView, { state: 'queued' }>>().reasons;
+  }
+
+  it('is paused at one node, and starts its jobs once it is resumed at another', async () => {
+    expect(await setQueue({ paused: true })).toMatchObject({ paused: true, weight: 1 });
+    const job = await anyNode().submit(spec);
+    expect(await reasonsOf(job.id)).toMatchObject([{ kind: 'paused', queue: 'nightly' }]);
+    const page = expectStatus(await anyNode().http.get('/v1/queues'), 200).json<Page<QueueView>>();
+    expect(page.items).toMatchObject([{ name: 'nightly', paused: true, queued: 1, running: 0 }]);
+    await setQueue({ paused: false });
+    expect((await anyNode().waitFinal(job.id)).state).toBe('succeeded');
+  });
+
+  it('runs no more jobs at a time than its limit, and eventually all', async () => {
+    await setQueue({ limits: { running: 1 } });
+    const long = await anyNode().submit({ ...spec, command: ['sleep', '1000'] });
+    const jobs: JobView[] = [];
+    for (let n = 0; n < 4; n += 1) jobs.push(await anyNode().submit(spec));
+    expect(await reasonsOf(jobs[3]?.id ?? '')).toMatchObject([
+      { kind: 'limit', of: 'queue', limit: 'running', wanted: 1, used: 1, most: 1 },
+    ]);
+    expectStatus(await anyNode().http.post(`/v1/jobs/${long.id}/cancel`, {}), 200);
+    const ends = await Promise.all(jobs.map(({ id }) => anyNode().waitFinal(id)));
+    const runs = ends.map(({ attempts: [only] }) => ({
+      start: Date.parse(only?.startedAt ?? ''),
+      end: Date.parse(only?.endedAt ?? ''),
+    }));
+    const inOrder = runs.toSorted((a, b) => a.start - b.start);
+    for (const [i, { start }] of inOrder.entries()) {
+      if (i > 0) expect(start).toBeGreaterThanOrEqual(inOrder[i - 1]?.end ?? Infinity);
+    }
+    expectStatus(await anyNode().http.send('DELETE', '/v1/queues/nightly', {}), 200);
+  });
+});
+
+describe('a final job', () => {
+  it('is purged at every node once its retention has ended, and others are kept', async () => {
+    const [one, two, three] = [0, 1, 2].map((n) => cluster().node(n).api);
+    const labels = { of: 'retention' };
+    const long = await two!.submit({ labels, command: ['true'], retention: '1h', ...small });
+    const usual = await three!.submit({ labels, command: ['false'], ...small });
+    const short = await one!.submit({ labels, command: ['true'], retention: '2s', ...small });
+    await two!.waitFinal(short.id);
+    for (const { id } of [long, usual]) await one!.waitFinal(id);
+    for (const api of [one!, two!, three!]) {
+      await waitUntil('the job is gone', async () => {
+        const { status } = await api.http.get(`/v1/jobs/${short.id}`);
+        return status === 404 ? status : null;
+      });
+      expect((await api.jobs('label=of%3Dretention')).items.map(({ id }) => id).toSorted()).toEqual(
+        [long.id, usual.id].toSorted(),
+      );
+    }
+    const retried = await one!.http.post(`/v1/jobs/${short.id}/retry`, {});
+    expect(retried.status).toBe(404);
   });
 });
 
