@@ -27,27 +27,31 @@ sources:
   stage: check
   parallel:
     matrix:
-      - STEP: [format, lint, types, unused]
+      - STEP: [format, lint, types, unused, sim]
   script: scripts/test "$STEP"
 
-quick:
+unit:
   stage: test
   parallel: 2
   script:
     - sh scripts/install.sh
     - export PATH="$PWD/node_modules/.bin:$PATH"
-    - vitest run --project quick --maxWorkers 1 --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL"
+    - vitest run --project core:computing --project core:spawning --maxWorkers 1 --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL"
       --reporter default --reporter junit --outputFile junit.xml
   artifacts:
     reports: { junit: junit.xml }
 
-# These start clusters of their own, and install the programs of the system that they need.
-slow:
+e2e:
+  stage: test
+  script: scripts/test e2e
+
+# These need root, to install the programs that they use.
+system:
   stage: test
   parallel:
     matrix:
-      - STEP: [unit, sim, e2e, faults, releases]
-  script: .ci/run "$STEP"
+      - STEP: [clusters, slow, seeds]
+  script: [scripts/test install, scripts/test "$STEP"]
   rules:
     - if: $CI_COMMIT_TAG || $CI_PIPELINE_SOURCE == "schedule"
     - when: manual

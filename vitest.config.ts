@@ -1,104 +1,92 @@
-import { join } from 'node:path';
-import { defineConfig } from 'vitest/config';
+import { availableParallelism } from 'node:os';
+import { delimiter, join, matchesGlob } from 'node:path';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { basicPath } from './test/run/basic-path.ts';
+import { findTiers } from './test/run/tiers.ts';
+import { TOOLS_PATH } from './test/support/needs/tools-folder.ts';
 
-const env = {
+type Settings = NonNullable<TestProjectInlineConfiguration['test']>;
+
+const tiers = findTiers();
+
+const commonEnv = {
   // The example pipelines are plain folders: git would otherwise read the index of this repository for each of them.
   GIT_CEILING_DIRECTORIES: join(import.meta.dirname, 'test/pipelines'),
   // The tests, and the threads and processes that they start, load the sources in half the time.
   NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/quorate'),
 };
 
-/** Node runs the sources as it does in production. Vite would turn each use of an import into the call of a getter. */
-const experimental = { viteModuleRunner: false, nodeLoader: false };
-
-/** The limit only ends what hangs. With the default of one second, a short stall of the machine would fail a test. */
-const poll = { timeout: 60_000, interval: 10 };
-
-/**
- * Loading the modules again for each file would take a third of the time of the unit tests. So no test may leave
- * anything behind, and support modules register clean-ups with `onTestFinished`, not with hooks at their top.
- */
-const shared = { isolate: false, setupFiles: ['test/support/setup.ts'], env, experimental, expect: { poll } };
+const ENV = {
+  core: { ...commonEnv, PATH: basicPath(), TEST_TIER: 'core' },
+  system: { ...commonEnv, PATH: [...TOOLS_PATH, process.env['PATH']].join(delimiter) },
+};
 
 /** V8 otherwise collects the whole heap for every 64 MB of buffers, and compiles functions again after that. */
 const FEW_COLLECTIONS = ['--external-memory-accounted-in-global-limit', '--no-flush-bytecode'];
 
-const unit = {
-  ...shared,
-  include: ['test/{raft,src,node,parsers,tooling,sim,support,releases,differential,console}/**/*.test.ts'],
-  maxWorkers: '100%',
-  // Fewer garbage collections save a tenth of the time or more.
-  execArgv: [...FEW_COLLECTIONS, '--min-semi-space-size=64', '--initial-old-space-size=1024'],
-  // They only end what hangs: the slowest tests take 15 s on an idle machine, and four times as long on a busy one.
-  testTimeout: 120_000,
-  hookTimeout: 120_000,
-};
+const shared = {
+  // Loading the modules again for each file would take a third of the time of the unit tests. So no test may leave
+  // anything behind, and support modules register clean-ups with `onTestFinished`, not with hooks at their top.
+  isolate: false,
+  setupFiles: ['test/support/setup.ts'],
+  execArgv: FEW_COLLECTIONS,
+  // Node runs the sources as it does in production. Vite would turn each use of an import into the call of a getter.
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  // All limits only end what hangs. With the default of one second, a short stall of the machine would fail a test.
+  expect: { poll: { timeout: 60_000, interval: 10 } },
+} satisfies Settings;
 
-/** They start many processes, connect real networks or search for rare cases, which takes most of the time. */
-const slow = [
-  'test/node/{cli,runner}/**',
-  'test/node/blobs/{cluster,crash}.test.ts',
-  'test/node/server/{blobs,logs,p2p}/**',
-  'test/node/server/storage/*{crash,damage,model}*',
-  'test/node/blobs/{pieces,trees,network}/**',
-  'test/node/{pipelines/project,test-runs/frameworks,test-runs/workers,worker/files,worker/images}/**',
-  'test/node/backups/{engine,retention}/**',
-  'test/node/worker/{remote/files,logs/log-reader}.test.ts',
-  'test/node/server/{http/batch/batch,leader/schedule-timer,pools/pool-managers}.test.ts',
-  'test/src/{state/access/token-rights,scheduling/{place,preemption,nestings}}.test.ts',
-  'test/parsers/{test-reports,gitlab-formats}.test.ts',
-  'test/differential/**',
-  'test/sim/**',
-  'test/releases/**',
-  'test/**/{mutant,mutants,histories,promises,chaos,hostile}.test.ts',
-];
+/** The slowest tests take 15 s on an idle machine, and four times as long on a busy one. */
+const unit = { ...shared, maxWorkers: '100%', testTimeout: 120_000, hookTimeout: 120_000 } satisfies Settings;
+
+const clusters = {
+  ...shared,
+  setupFiles: [...shared.setupFiles, 'test/support/nodes/setup.ts'],
+  // With more clusters than that, nodes miss heartbeats and lose leases.
+  maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),
+  sequence: { groupOrder: 1 },
+  testTimeout: 300_000,
+  hookTimeout: 300_000,
+} satisfies Settings;
 
 /** Starting a process takes the longer, the more memory its parent has. So these tests get small workers of their own. */
-const spawning = [
-  'test/node/{cli,runner,pipelines,test-runs,pools,platform}/**/*.test.ts',
-  'test/node/worker/images/**/*.test.ts',
-  'test/node/layers/gitlab/**/*.test.ts',
-  'test/{differential,tooling,src/gitlab}/**/*.test.ts',
+function isSpawning(file: string): boolean {
+  const folders =
+    'node/{cli,runner,pipelines,test-runs,pools,platform,worker/images,layers/gitlab},differential,tooling,src/gitlab';
+  return matchesGlob(file, `test/{${folders}}/**`);
+}
+
+function projectsOf(tier: 'core' | 'system'): Settings[] {
+  const [files, env] = [tiers[tier], ENV[tier]];
+  // Fewer garbage collections save a tenth of the time or more.
+  const execArgv = [...FEW_COLLECTIONS, '--min-semi-space-size=64', '--initial-old-space-size=1024'];
+  return [
+    { ...unit, name: `${tier}:computing`, env, execArgv, include: files.unit.filter((file) => !isSpawning(file)) },
+    { ...unit, name: `${tier}:spawning`, env, include: files.unit.filter(isSpawning) },
+    { ...clusters, name: `${tier}:clusters`, env, include: [...files.clusters] },
+  ];
+}
+
+const projects: Settings[] = [
+  ...projectsOf('core'),
+  ...projectsOf('system'),
+  // These files run a second time, with workers and members that have no runner.
+  {
+    ...clusters,
+    name: 'system:workers',
+    env: { ...ENV.system, TEST_RUNNERS: 'workers' },
+    include: ['test/e2e/jobs/{files,devices}.test.ts'],
+  },
+  { ...clusters, name: 'extra', env: ENV.system, include: [...tiers.extra] },
 ];
 
-/** Generous: they only end what hangs. */
-const clusters = { ...shared, execArgv: FEW_COLLECTIONS, testTimeout: 300_000, hookTimeout: 300_000 };
+/** Only `scripts/test-engine` provides the engine, and the namespaces that these tests must stay in. */
+const engines: Settings = { ...clusters, name: 'engines', env: commonEnv, include: [...tiers.engines], maxWorkers: 1 };
 
-/**
- * `scripts/test` runs `unit` in its two parts, `computing` and `spawning`. `quick` is the part that a change of the code
- * is checked with every few minutes. `e2e` and `faults` start whole clusters and often wait for them, so more files run
- * at a time than there are processors. `workers` repeats some files of `e2e` with members that have no runner, and
- * workers.
- */
 export default defineConfig({
   test: {
     passWithNoTests: false,
-    projects: [
-      { test: { name: 'unit', ...unit } },
-      { test: { name: 'computing', ...unit, exclude: spawning } },
-      { test: { name: 'spawning', ...unit, include: spawning, execArgv: FEW_COLLECTIONS } },
-      { test: { name: 'quick', ...unit, exclude: slow } },
-      {
-        test: {
-          name: 'e2e',
-          include: ['test/{e2e,conformance}/**/*.test.ts'],
-          exclude: ['test/e2e/faults/**'],
-          maxWorkers: 3,
-          ...clusters,
-        },
-      },
-      {
-        test: {
-          name: 'workers',
-          include: ['test/e2e/jobs/{files,devices}.test.ts'],
-          maxWorkers: 3,
-          ...clusters,
-          env: { ...env, TEST_RUNNERS: 'workers' },
-        },
-      },
-      { test: { name: 'faults', include: ['test/e2e/faults/**/*.test.ts'], maxWorkers: 3, ...clusters } },
-      { test: { name: 'engines', include: ['test/engines/**/*.test.ts'], fileParallelism: false, ...clusters } },
-    ],
+    projects: (process.env['TEST_ENGINE'] ? [engines] : projects).map((test) => ({ test })),
     coverage: { provider: 'v8', include: ['raft/**/*.ts', 'src/**/*.ts', 'node/**/*.ts'] },
   },
 });

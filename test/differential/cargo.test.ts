@@ -1,6 +1,6 @@
 import { describe } from 'vitest';
-import { succeeds } from '../node/test-runs/frameworks/open-suite.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
+import { needs } from '../support/needs/needs.ts';
 
 const manifest = (name: string): string => `[package]\nname = "${name}"\nversion = "0.1.0"\nedition = "2021"\n`;
 
@@ -40,7 +40,7 @@ function read(_folder: string, output: string): readonly string[] {
 
 const WITH_PATHS = { 'Cargo.toml': manifest('two'), 'src/main.rs': 'fn main() {}', 'tests/paths.rs': PATHS };
 
-describe.skipIf(!succeeds('cargo --version'))('if Cargo is installed', () => {
+describe('with Cargo', needs('cargo'), () => {
   compareWithFramework('cargo test in a workspace with planted failures', {
     files: {
       'Cargo.toml': '[workspace]\nmembers = ["one"]\nresolver = "2"\n',
@@ -63,7 +63,7 @@ describe.skipIf(!succeeds('cargo --version'))('if Cargo is installed', () => {
   });
 });
 
-describe.skipIf(!succeeds('command -v cargo-nextest'))('if cargo-nextest is installed', () => {
+describe('with cargo-nextest', needs('cargo', 'nextest'), () => {
   compareWithFramework('cargo nextest with planted failures', {
     files: { ...WITH_PATHS, 'src/lib.rs': LIBRARY },
     command: ['cargo', 'nextest', 'run', '--no-fail-fast', '-P', 'default', '-E', 'not test(excluded)'],

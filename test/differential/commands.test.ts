@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { succeeds, suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
 import { coveredLibrary } from './javascript-suites.ts';
+import { needs } from '../support/needs/needs.ts';
 
-const lacks = (...programs: string[]): boolean => programs.some((program) => !succeeds(`command -v ${program}`));
 const matches = (pattern: RegExp) => (_: string, output: string) =>
   Array.from(output.matchAll(pattern), ([, name, status = '']) => `${name} ${STATUS[status] ?? 'failed'}`);
 const STATUS: Readonly<Record<string, string>> = {
@@ -55,8 +55,8 @@ describe.for([
   ['npm', 'test', '--workspaces'],
   ['pnpm', '-r', '--no-bail', 'test'],
   ['yarn', 'workspaces', 'run', 'test'],
-])('%s', (command) => {
-  describe.skipIf(lacks(command[0] ?? ''))('needs this package manager', () => {
+] as const)('%s', (command) => {
+  describe('as the command', command[0] === 'npm' ? {} : needs(command[0]), () => {
     compareWithFramework('a workspace', {
       files: WORKSPACE,
       command,
@@ -68,7 +68,7 @@ describe.for([
   });
 });
 
-describe.skipIf(lacks('make'))('make (needs make)', () => {
+describe('make', needs('make'), () => {
   compareWithFramework('a check that fails after the tests', {
     files: {
       Makefile: 'export MODE := a\n.PHONY: test\ntest: built\n\tnode --test\n\t./eslint\nbuilt:\n\ttouch $@\n',
@@ -83,7 +83,7 @@ describe.skipIf(lacks('make'))('make (needs make)', () => {
   });
 });
 
-describe.skipIf(lacks('make'))('JavaScript behind make (needs make)', () => {
+describe('JavaScript behind make', needs('make'), () => {
   compareWithFramework('a target that passes, with the name of its framework', {
     files: {
       Makefile: 'test:\n\tvitest run --globals\n',
@@ -100,22 +100,26 @@ describe.skipIf(lacks('make'))('JavaScript behind make (needs make)', () => {
     ['jest', 'jest', ''],
     ['playwright', 'playwright test', `const { test } = require('@playwright/test');`],
   ] as const)('a script that passes the flags of %s to make', ([name, command, start]) => {
-    test.skipIf(lacks(name)).for(['true', 'false'])('tells a failed test from `%s` after it', async (after) => {
-      const files = {
-        'package.json': '{}',
-        Makefile: `test:\n\t${command} $(FLAGS)\n\t@[ ! -e ran ] || { echo after; ${after}; }\n`,
-        run: `export NODE_PATH="$(dirname "$(command -v ${name})")/.."; make test FLAGS="$*"`,
-        'a.test.js': `${start} test('planted', () => { process.getBuiltinModule('fs').writeFileSync('ran', ''); throw new Error('no'); })`,
-      };
-      const { summary, error, output } = await (await suiteOf(files, ['sh', 'run'], { name })).run();
-      expect(summary, output).toEqual(['failed a.test.js#planted']);
-      expect([/^after$/m.test(output), error !== undefined], output).toEqual([true, after === 'false']);
-    });
+    test.for(['true', 'false'])(
+      'tells a failed test from `%s` after it',
+      name === 'vitest' ? {} : needs(name),
+      async (after) => {
+        const files = {
+          'package.json': '{}',
+          Makefile: `test:\n\t${command} $(FLAGS)\n\t@[ ! -e ran ] || { echo after; ${after}; }\n`,
+          run: `export NODE_PATH="$(dirname "$(command -v ${name})")/.."; make test FLAGS="$*"`,
+          'a.test.js': `${start} test('planted', () => { process.getBuiltinModule('fs').writeFileSync('ran', ''); throw new Error('no'); })`,
+        };
+        const { summary, error, output } = await (await suiteOf(files, ['sh', 'run'], { name })).run();
+        expect(summary, output).toEqual(['failed a.test.js#planted']);
+        expect([/^after$/m.test(output), error !== undefined], output).toEqual([true, after === 'false']);
+      },
+    );
   });
 });
 
-describe.for(['c8', 'nyc'])('%s', (tool) => {
-  describe.skipIf(lacks(tool))('needs this tool', () => {
+describe.for(['c8', 'nyc'] as const)('%s', (tool) => {
+  describe('in the script of a package', needs(tool), () => {
     const covers = (name: string, value: number) => nodeTests({ [name]: `require('./src/sign.js')(${value}) < 2` });
     const files = {
       ...coveredLibrary('module.exports ='),
@@ -136,7 +140,7 @@ describe.for(['c8', 'nyc'])('%s', (tool) => {
   });
 });
 
-describe.skipIf(lacks('tox'))('tox (needs tox 4)', () => {
+describe('tox', needs('tox'), () => {
   const files = {
     'tox.ini': `[tox]
 env_list = report, write, absent, planted
@@ -160,7 +164,7 @@ commands = python -c "exit(3)"
   compareWithFramework('only a skipped environment', { ...suite, command: ['tox', '-e', 'absent'] });
 });
 
-describe.skipIf(lacks('nox'))('nox (needs nox)', () => {
+describe('nox', needs('nox'), () => {
   compareWithFramework('sessions', {
     files: {
       'noxfile.py': `import nox

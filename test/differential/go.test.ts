@@ -1,6 +1,6 @@
 import { describe } from 'vitest';
-import { succeeds } from '../node/test-runs/frameworks/open-suite.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
+import { needs } from '../support/needs/needs.ts';
 
 function source(name: string, imports: string, body: string): string {
   return `package ${name}\nimport (${imports.replaceAll(/\S+/g, '"$&";')})\n${body}\n`;
@@ -52,7 +52,7 @@ function read(_folder: string, output: string): readonly string[] {
   ];
 }
 
-describe.skipIf(!succeeds('command -v go'))('if Go is installed', () => {
+describe('with Go', needs('go'), () => {
   const common = { env: { GOFLAGS: '-short', GOMAXPROCS: '2' }, reference: { args: ['-v'], read } };
   compareWithFramework('go test with planted failures', {
     ...common,

@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe } from 'vitest';
 import { readJunit } from '../../node/test-runs/results/read-junit.ts';
-import { succeeds } from '../node/test-runs/frameworks/open-suite.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
+import { needs } from '../support/needs/needs.ts';
 
 const SOURCE = `#include <gtest/gtest.h>
 bool dirty;
@@ -19,7 +19,7 @@ struct P : testing::TestWithParam<int> {};
 TEST_P(P, One) { EXPECT_EQ(GetParam(), 1); }
 INSTANTIATE_TEST_SUITE_P(N, P, testing::Values(1, 2));`;
 
-describe.skipIf(!succeeds('test -f "$(c++ -print-file-name=libgtest_main.a)"'))('if GoogleTest is installed', () => {
+describe('with GoogleTest', needs('googletest'), () => {
   let program: Buffer | undefined;
   compareWithFramework('GoogleTest with planted failures', {
     files: { 't.cc': SOURCE },

@@ -1,13 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { succeeds, suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
+import { suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
 import { coveredLibrary, expectSameThresholds, jsonReport, runAsThirdWorker } from './javascript-suites.ts';
+import { needs } from '../support/needs/needs.ts';
 
 const configOf = (options: object) => ({
   'package.json': JSON.stringify({ jest: { cacheDirectory: 'cache', ...options } }),
 });
 
-describe.skipIf(!succeeds('command -v jest'))('with jest installed', () => {
+describe('with jest', needs('jest'), () => {
   compareWithFramework('jest', {
     files: {
       ...configOf({ transform: {}, testSequencer: './backwards.js' }),

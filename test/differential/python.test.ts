@@ -1,18 +1,11 @@
-import { spawnSync } from 'node:child_process';
 import { describe } from 'vitest';
 import { compareWithFramework, type PlantedSuite } from './compare-with-framework.ts';
-
-/** TEST_PYTHON names a Python that has more plugins of pytest. */
-const PYTHON = process.env['TEST_PYTHON'] ?? 'python3';
-const FIND = 'import importlib.util as u, sys; print(*filter(u.find_spec, sys.argv[1:]))';
-const MODULES = ['pytest', 'pytest_cov', 'xdist', 'syrupy', 'pytest_dependency', 'pytest_order'];
-const INSTALLED = spawnSync(PYTHON, ['-c', FIND, 'unittest', ...MODULES], { encoding: 'utf8' }).stdout?.split(/\s/);
+import { needs } from '../support/needs/needs.ts';
+import { PYTHON } from '../support/needs/tools-folder.ts';
 
 function compare(title: string, modules: readonly string[], suite: PlantedSuite): void {
-  const missing = modules.filter((name) => !INSTALLED?.includes(name));
-  describe.skipIf(missing.length > 0)(missing.length > 0 ? `needs ${missing.join(', ')}` : modules.join(', '), () =>
-    compareWithFramework(title, suite),
-  );
+  const need = modules.length > 1 ? 'pytestPlugins' : modules[0] === 'pytest' ? 'pytest' : 'python';
+  describe(modules.join(', '), needs(need), () => compareWithFramework(title, suite));
 }
 
 const PYTEST_WORDS = { PASSED: 'passed', FAILED: 'failed', XPASS: 'passed', XFAIL: 'skipped', SKIPPED: 'skipped' };

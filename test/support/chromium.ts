@@ -5,9 +5,6 @@ export const CHROMIUM = spawnSync('sh', ['-c', 'command -v chromium-headless-she
   encoding: 'utf8',
 }).stdout.trim();
 
-/** Tests in a browser are skipped where Chromium is not installed. In CI they fail instead. */
-export const SKIP_BROWSER_TESTS = process.env['TEST_REQUIRE_BROWSER'] === undefined && CHROMIUM === '';
-
 /** The arguments that open a page without a window and without contacting other hosts. */
 export function chromiumArguments(profileFolder: string, url: string): string[] {
   return [

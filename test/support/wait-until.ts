@@ -9,6 +9,13 @@ export interface WaitOptions {
 
 const PAUSE = { minMs: 50, maxMs: 400, shareOfWait: 0.2 };
 
+let abandoned: GiveUp | null = null;
+
+/** Makes all waits throw this error, until it is called with null. */
+export function abandonWaits(error: GiveUp | null): void {
+  abandoned = error;
+}
+
 /**
  * Polls until `probe` gives something other than null, and returns that. A thrown error counts as null until the end. The
  * type refuses `false` and `undefined`, which would end the wait.
@@ -29,6 +36,7 @@ export async function waitUntil<Value extends object | string | number | true>(
       if (error instanceof GiveUp) throw error;
       lastError = error;
     }
+    if (abandoned !== null) throw abandoned;
     const waitedMs = performance.now() - began;
     if (waitedMs > timeoutMs) {
       throw new Error(`waited ${timeoutMs} ms in vain for ${what}`, { cause: lastError });

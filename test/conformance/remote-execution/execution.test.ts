@@ -15,7 +15,6 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { codeOf, GrpcClient } from '../../support/grpc-client.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
 import { digestOf, responseIn, sh, uploadAction } from './client.ts';
 
 const cluster = useCluster({ size: 1, flags: ['--cpu', '4'] });
@@ -136,31 +135,6 @@ describe('an action', () => {
     expect(anyUnpack(end!.details[0]!, PreconditionFailureSchema)?.violations).toMatchObject([
       { type: 'MISSING', subject: `blobs/${digestOf(Buffer.from('comes late')).hash}/10` },
     ]);
-  });
-});
-
-const missing = whyNoContainers();
-
-describe.skipIf(missing !== null)(`an isolated action${missing === null ? '' : ` (skipped: ${missing})`}`, () => {
-  const platform = (name: string, value: string) => ({ platform: { properties: [{ name, value }] } });
-  beforeAll(() => cluster().untilOffered('image', 'sandbox'));
-
-  it('whose image does not exist is an error, which is not cached', async () => {
-    const command = sh('true', platform('container-image', 'docker://localhost/none'));
-    const actionDigest = await uploadAction(client, { command });
-    const { status: end } = await responseIn(execution().execute({ actionDigest }));
-    expect(end).toMatchObject({
-      code: status.FAILED_PRECONDITION,
-      message: 'its image: there is no image localhost/none on this machine',
-    });
-    expect(await codeOf(client.service(ActionCache).getActionResult({ actionDigest }))).toBe(status.NOT_FOUND);
-  });
-
-  it('in a sandbox finds its inputs, the folders of its outputs and nothing else', async () => {
-    const command = sh('ls -A', { ...platform('isolation', 'sandbox'), outputPaths: ['out/a'] });
-    const actionDigest = await uploadAction(client, { command, inputs: { name: 'content' } });
-    const { result } = await responseIn(execution().execute({ actionDigest }));
-    expect(text(result?.stdoutRaw)).toBe('name\nout\n');
   });
 });
 

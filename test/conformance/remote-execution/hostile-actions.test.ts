@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
+  ActionCache,
   ActionSchema,
   CommandSchema,
   DirectorySchema,
@@ -11,6 +12,7 @@ import { Operations } from '../../../node/layers/bazel/protocol/gen/google/longr
 import { codeOf, GrpcClient } from '../../support/grpc-client.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { bytesOf, digestOf, responseIn, sh, upload, uploadAction } from './client.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const cluster = useCluster({ size: 1, flags: ['--cpu', '2'] });
 let client: GrpcClient;
@@ -49,4 +51,27 @@ it('invalid actions and unknown operations are refused', async () => {
   const name = 'operations/../../v1/jobs';
   expect(await codeOf(Array.fromAsync(client.service(Execution).waitExecution({ name })))).toBe(status.NOT_FOUND);
   expect(await codeOf(client.service(Operations).cancelOperation({ name }))).toBe(status.NOT_FOUND);
+});
+
+describe('an isolated action', needs('containers'), () => {
+  const platform = (name: string, value: string) => ({ platform: { properties: [{ name, value }] } });
+  beforeAll(() => cluster().untilOffered('image', 'sandbox'));
+
+  it('whose image does not exist is an error, which is not cached', async () => {
+    const command = sh('true', platform('container-image', 'docker://localhost/none'));
+    const actionDigest = await uploadAction(client, { command });
+    const { status: end } = await responseIn(client.service(Execution).execute({ actionDigest }));
+    expect(end).toMatchObject({
+      code: status.FAILED_PRECONDITION,
+      message: 'its image: there is no image localhost/none on this machine',
+    });
+    expect(await codeOf(client.service(ActionCache).getActionResult({ actionDigest }))).toBe(status.NOT_FOUND);
+  });
+
+  it('in a sandbox finds its inputs, the folders of its outputs and nothing else', async () => {
+    const command = sh('ls -A', { ...platform('isolation', 'sandbox'), outputPaths: ['out/a'] });
+    const actionDigest = await uploadAction(client, { command, inputs: { name: 'content' } });
+    const { result } = await responseIn(client.service(Execution).execute({ actionDigest }));
+    expect(Buffer.from(result?.stdoutRaw ?? []).toString()).toBe('name\nout\n');
+  });
 });

@@ -6,13 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { runnerLayout, runnerRoot } from '../../../node/platform/attempts/attempt-layout.ts';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { BAZEL } from '../../support/workloads/bazel-installation.ts';
-import {
-  BazelWorkspace,
-  processesOf,
-  remoteFlags,
-  remoteFlagsAt,
-  whyNoBazel,
-} from '../../support/workloads/bazel-workspace.ts';
+import { BazelWorkspace, processesOf, remoteFlags, remoteFlagsAt } from '../../support/workloads/bazel-workspace.ts';
 import { freePort } from '../../support/free-address.ts';
 import { startGrpcProxy } from '../../support/grpc-proxy.ts';
 import { copyCompiler, copyPrograms } from '../../support/host-system.ts';
@@ -22,15 +16,13 @@ import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { kill } from '../../support/processes.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
+import { needs } from '../../support/needs/needs.ts';
 
-const absent = whyNoBazel();
-const noContainers = whyNoContainers();
 /** Behind it are all nodes. */
 const NAME = 'builds.example';
 const PORT = await freePort();
 
-describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (${absent})`}`, () => {
+describe('an unchanged Bazel', needs('bazel'), () => {
   const cluster = useCluster({ size: 3, grpcPort: PORT });
   let bazel: BazelWorkspace;
 
@@ -120,41 +112,38 @@ describe.skipIf(absent !== null)(`an unchanged Bazel${absent === null ? '' : ` (
     expect(await client.invocations.get(id)).toMatchObject({ state: 'succeeded', cacheHits: 1 });
   });
 
-  describe.skipIf(noContainers !== null)(
-    `whose actions are isolated${noContainers === null ? '' : ` (skipped: ${noContainers})`}`,
-    () => {
-      const IMAGE = 'localhost/compiler';
+  describe('whose actions are isolated', needs('containers'), () => {
+    const IMAGE = 'localhost/compiler';
 
-      beforeAll(async () => {
-        const root = join(cluster().folder, 'compiler');
-        copyCompiler(root);
-        copyPrograms(['/bin/bash', '/bin/cat'], root);
-        importImage(cluster().runnerDataOf(cluster().node(0)), { name: IMAGE, root });
-        await cluster().untilOffered('image', 'sandbox');
-      });
+    beforeAll(async () => {
+      const root = join(cluster().folder, 'compiler');
+      copyCompiler(root);
+      copyPrograms(['/bin/bash', '/bin/cat'], root);
+      importImage(cluster().runnerDataOf(cluster().node(0)), { name: IMAGE, root });
+      await cluster().untilOffered('image', 'sandbox');
+    });
 
-      it.each([
-        [`container-image=docker://${IMAGE}`, { image: { name: IMAGE, entrypoint: [] } }],
-        ['isolation=sandbox', { isolation: 'sandbox' }],
-      ])('builds with %s, and fails if an input is not declared', async (property, spec) => {
-        const properties = [property, 'host=node-1'].map((one) => `--remote_default_exec_properties=${one}`);
-        const flags = [...(await at(0)), ...properties];
-        expect(await bazel.run('build', [...flags, '//:report'])).toMatchObject({ code: 0 });
-        expect(await readFile(bazel.built('reports/deep/report.txt'), 'utf8')).toMatch(/ 3\n$/);
-        const [job] = await jobsOf(cluster().node(0), 'report');
-        expect(job).toMatchObject({ state: 'succeeded', spec });
+    it.each([
+      [`container-image=docker://${IMAGE}`, { image: { name: IMAGE, entrypoint: [] } }],
+      ['isolation=sandbox', { isolation: 'sandbox' }],
+    ])('builds with %s, and fails if an input is not declared', async (property, spec) => {
+      const properties = [property, 'host=node-1'].map((one) => `--remote_default_exec_properties=${one}`);
+      const flags = [...(await at(0)), ...properties];
+      expect(await bazel.run('build', [...flags, '//:report'])).toMatchObject({ code: 0 });
+      expect(await readFile(bazel.built('reports/deep/report.txt'), 'utf8')).toMatch(/ 3\n$/);
+      const [job] = await jobsOf(cluster().node(0), 'report');
+      expect(job).toMatchObject({ state: 'succeeded', spec });
 
-        const file = join(bazel.folder, 'greeting.txt');
-        const rule = `genrule(name = "file", outs = ["copy.txt"], cmd = "cat ${file} > $@")`;
-        const load = 'load("@rules_cc//cc:defs.bzl", "cc_library")';
-        await bazel.write('undeclared/BUILD', `${load}\ncc_library(name = "header", srcs = ["a.cc"])\n${rule}\n`);
-        await bazel.write('undeclared/a.cc', '#include "parts/parts.h"\n');
-        const { code, stderr } = await bazel.run('build', [...flags, '--keep_going', '//undeclared:all']);
-        expect(code).toBe(1);
-        for (const path of ['parts/parts.h', file]) expect(stderr).toContain(`${path}: No such file or directory`);
-      });
-    },
-  );
+      const file = join(bazel.folder, 'greeting.txt');
+      const rule = `genrule(name = "file", outs = ["copy.txt"], cmd = "cat ${file} > $@")`;
+      const load = 'load("@rules_cc//cc:defs.bzl", "cc_library")';
+      await bazel.write('undeclared/BUILD', `${load}\ncc_library(name = "header", srcs = ["a.cc"])\n${rule}\n`);
+      await bazel.write('undeclared/a.cc', '#include "parts/parts.h"\n');
+      const { code, stderr } = await bazel.run('build', [...flags, '--keep_going', '//undeclared:all']);
+      expect(code).toBe(1);
+      for (const path of ['parts/parts.h', file]) expect(stderr).toContain(`${path}: No such file or directory`);
+    });
+  });
 
   it('leaves no orphaned action when it is interrupted', async () => {
     const run = bazel.start('build', [...(await at(2)), '//:endless']);

@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import { sizeDelimitedDecodeStream } from '@bufbuild/protobuf/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { BuildEventSchema } from '../../../node/layers/bazel/protocol/gen/build_event_stream/build_event_stream_pb.js';
-import { BazelWorkspace, remoteFlags, whyNoBazel } from '../../support/workloads/bazel-workspace.ts';
+import { BazelWorkspace, remoteFlags } from '../../support/workloads/bazel-workspace.ts';
 import { type GrpcProxy, startGrpcProxy } from '../../support/grpc-proxy.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
+import { needs } from '../../support/needs/needs.ts';
 
-const absent = whyNoBazel();
 const ID = '0d9a6c1e-0000-4000-8000-000000000001';
 
-describe.skipIf(absent !== null)(`the build events of Bazel${absent === null ? '' : ` (${absent})`}`, () => {
+describe('the build events of Bazel', needs('bazel'), () => {
   const cluster = useCluster({ size: 3 });
   let bazel: BazelWorkspace;
   /** Versions of Bazel before 5 send no token with events. */

@@ -5,8 +5,9 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CHROMIUM, chromiumArguments, SKIP_BROWSER_TESTS } from '../../support/chromium.ts';
+import { CHROMIUM, chromiumArguments } from '../../support/chromium.ts';
 import { installClient } from '../../support/packages/client-package.ts';
+import { needs } from '../../support/needs/needs.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 
 /** Submits jobs as a page's own script does, and reports the result to this test. */
@@ -83,7 +84,7 @@ async function open(host: string): Promise<unknown> {
   }
 }
 
-describe.skipIf(SKIP_BROWSER_TESTS)('the client in a web page', () => {
+describe('the client in a web page', needs('chromium'), () => {
   beforeAll(async () => {
     const folder = join(cluster().folder, 'program');
     await installClient(folder);

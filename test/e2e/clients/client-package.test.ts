@@ -1,4 +1,5 @@
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -11,14 +12,13 @@ const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../../..');
 const PAGE = join(ROOT, 'docs/reference/client.md');
 
-/** A Node of the machine's own, older than that of the project; null: there is none. */
-function olderNode(): string | null {
-  const found = spawnSync('which', ['-a', 'node'], { encoding: 'utf8' }).stdout.split('\n');
-  return found.find((path) => path !== '' && !path.startsWith(ROOT)) ?? null;
-}
+/** The Node of the machine, which the README requires, and which is usually older than that of the project. */
+const older = (process.env['PATH'] ?? '')
+  .split(':')
+  .map((folder) => join(folder, 'node'))
+  .find((path) => !path.startsWith(ROOT) && existsSync(path));
 
 const examples = await readExamples(PAGE);
-const older = olderNode();
 const cluster = useCluster({ size: 1 });
 let folder: string;
 
@@ -73,7 +73,7 @@ describe('the package of the client', () => {
     expect(await checkTypes(folder, ['wrong.ts'])).toContain('JobView');
   });
 
-  it.skipIf(older === null)('runs on the system version of Node', async () => {
+  it('runs on the system version of Node', async () => {
     for (const { name, code, output } of examples) {
       await writeFile(join(folder, 'older.js'), code);
       expect(await runProgram(older ?? '', 'older.js'), name).toBe(output);

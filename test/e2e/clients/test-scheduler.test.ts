@@ -3,7 +3,6 @@ import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { QuorateClient } from '../../../src/client/client.ts';
-import { succeeds } from '../../node/test-runs/frameworks/suite-of.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
@@ -12,6 +11,7 @@ import { shellSuite, UNTIL_GO } from '../../support/workloads/shell-suite.ts';
 import { expectCleanRetries } from '../../support/workloads/worker-files.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 describe('quorate test on three nodes', () => {
   const cluster = useCluster({ size: 3, flags: ['--cpu', '1'] });
@@ -59,7 +59,7 @@ describe('quorate test on three nodes', () => {
     });
   });
 
-  it.skipIf(!succeeds('command -v go'))('gives its workers what was compiled, and the sources', async () => {
+  it('gives its workers what was compiled, and the sources', needs('go'), async () => {
     const project = await projectFolder({
       'go.mod': 'module example.com/m\n',
       'testdata/input': '',

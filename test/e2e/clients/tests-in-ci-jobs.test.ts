@@ -2,13 +2,13 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { ROLES } from '../../../src/access/grants.ts';
 import type { TestRunView } from '../../../src/api/views/test-run-view.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
-import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { GitlabServer } from '../../support/gitlab-server.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { LONG_LEASE } from '../../support/nodes/cluster.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const cluster = useCluster({ size: 3, flags: ['--cpu', '1', ...LONG_LEASE] });
 const PATIENCE = { timeoutMs: 120_000, everyMs: 200 };
@@ -77,7 +77,7 @@ async function killLeaderDuringRun(): Promise<TestRunView> {
   return run;
 }
 
-describe.skipIf(whyNoContainers() !== null)('the CI job of a team distributes its tests while the leader dies', () => {
+describe('the CI job of a team distributes its tests while the leader dies', needs('sandboxes'), () => {
   it('in a detached pipeline', async () => {
     const config = { test: { script: SCRIPT }, after: { stage: 'deploy', when: 'on_failure', script: 'echo' } };
     const { path } = await projectFolder({ '.gitlab-ci.yml': JSON.stringify(config) });

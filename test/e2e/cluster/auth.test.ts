@@ -2,13 +2,13 @@ import { hash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
-import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
 import { leakToken } from '../../support/nodes/leak-token.ts';
 import { expectStatus, type NodeApi } from '../../support/nodes/node-api.ts';
 import { NodeProcess } from '../../support/nodes/node-process.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const GUARDED = [
   ['GET', '/v1/jobs'],
@@ -98,11 +98,10 @@ describe('a node started with up', () => {
     return { id, token, api: await connect(token) };
   }
 
-  it('lets a job of a team hand files to a child, if it has asked for access', async () => {
-    const isolation = whyNoContainers() === null ? 'sandbox' : 'process';
+  it('lets a job of a team hand files to a child, if it has asked for access', needs('sandboxes'), async () => {
     const team = await teamOf('team-a');
     await team.http.post('/v1/secrets', { name: 'KEY', value: 'a long value' });
-    const spec = { command: ['sh', '-ec', DISTRIBUTE], commandLine: true, isolation, resources: { cpu: 0 } };
+    const spec = { command: ['sh', '-ec', DISTRIBUTE], commandLine: true, isolation: 'sandbox', resources: { cpu: 0 } };
     const [plain, asking] = [await team.submit(spec), await team.submit({ ...spec, access: 'project' })];
     expect((await team.waitFinal(asking.id)).state, await team.logs(asking.id, 'stream=stderr')).toBe('succeeded');
     expect(await team.logs(asking.id, 'stream=stdout')).toBe('project\ninput\n');

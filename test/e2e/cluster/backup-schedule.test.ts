@@ -6,7 +6,7 @@ import { S3_RETRIES, S3Api } from '../../../node/backups/targets/s3-api.ts';
 import { readS3Settings } from '../../../node/backups/targets/s3-settings.ts';
 import { S3Target } from '../../../node/backups/targets/s3-target.ts';
 import type { BackupScheduleView } from '../../../src/api/backups/backup-view.ts';
-import { BUCKET, hasS3Server, type S3Server, startS3Server } from '../../support/backups/s3-server.ts';
+import { BUCKET, type S3Server, startS3Server } from '../../support/backups/s3-server.ts';
 import { itIsATarget, keysIn, SMALLEST_PART } from '../../support/backups/target-contract.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { digestOf } from '../../support/digest-of.ts';
@@ -14,12 +14,13 @@ import { expectStatus } from '../../support/nodes/node-api.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { STEADY_LEADER } from '../../support/nodes/cluster.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const PASSPHRASE = 'passphrase of the schedule';
 const SET = ['backup', 'schedule', 'set'];
 const YEARLY = ['--cron', '@yearly'];
 
-describe.skipIf(!hasS3Server() && process.env['TEST_REQUIRE_S3'] === undefined)('backups in S3 (needs weed)', () => {
+describe('backups in S3', needs('s3'), () => {
   let s3: Promise<S3Server>;
   // It starts beside the cluster.
   beforeAll(() => void (s3 = startS3Server()).catch(() => {}));

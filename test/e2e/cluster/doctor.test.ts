@@ -2,7 +2,6 @@ import { execFile } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
 import { ANY_PORTS, linesOf, runRepairs } from '../../support/doctor.ts';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
@@ -10,6 +9,7 @@ import { QUORATE } from '../../support/nodes/program.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { asUserWithoutRoot, USER } from '../../support/user-without-root.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const temp = await makeTempFolder('doctor');
 chmodSync(temp.path, 0o755);
@@ -22,9 +22,7 @@ function folder(name: string, mode = 0o755): string {
   return path;
 }
 
-const missing = whyNoContainers();
-
-describe.skipIf(missing !== null)(`a broken machine${missing === null ? '' : ` (skipped: ${missing})`}`, () => {
+describe('a broken machine', needs('containers'), () => {
   /** @param damage commands that root runs first, in a mount namespace that only the doctor has */
   function doctorAfter(damage: string, flags: readonly string[], user: readonly string[] = []): Promise<string> {
     const doctor = [QUORATE, 'doctor', '--json', ...ANY_PORTS, ...flags];

@@ -11,6 +11,7 @@ import { freeAddress } from '../../support/free-address.ts';
 import { membersHere } from '../../support/pools/members-here.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const SHIPPED = join(ROOT, 'deploy/monitoring');
@@ -28,9 +29,6 @@ interface Rule {
   annotations: { runbook: string };
 }
 
-const isMissing =
-  process.env['TEST_REQUIRE_PROMETHEUS'] === undefined && spawnSync('promtool', ['--version']).status !== 0;
-
 it('each alert has a runbook, and a test in which it fires', () => {
   const page = readFileSync(join(ROOT, 'docs/operations/monitoring.md'), 'utf8');
   expect(page.match(/(?<=^### )\w+$/gm)).toEqual(rules.map(({ alert }) => alert));
@@ -40,7 +38,7 @@ it('each alert has a runbook, and a test in which it fires', () => {
   }
 });
 
-describe.skipIf(isMissing)('with Prometheus (apt install prometheus)', () => {
+describe('with Prometheus', needs('prometheus'), () => {
   it('the alerts fire when they should', async () => {
     const { stdout } = await promisify(execFile)('promtool', ['test', 'rules', 'alerts.test.yml'], { cwd: SHIPPED });
     expect(stdout).toContain('SUCCESS');

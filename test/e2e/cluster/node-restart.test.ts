@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { access, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -7,6 +6,7 @@ import { isAlive } from '../../support/processes.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { NodeProcess } from '../../support/nodes/node-process.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 /** The command becomes the first process of a PID namespace, whose other processes the kernel kills when it exits. */
 const AS_CONTAINER = [
@@ -15,7 +15,6 @@ const AS_CONTAINER = [
   '--mount-proc',
   '--kill-child',
 ];
-const hasNamespaces = spawnSync('unshare', [...AS_CONTAINER, 'true']).status === 0;
 
 /** Ends when the test creates the file `go`, so that nothing here depends on speed. */
 function heldJob(go: string): object {
@@ -78,7 +77,7 @@ describe('a node that stops while a job runs', () => {
     expect(await node.api.runners()).toMatchObject([{ labels: { host: node.name } }]);
   });
 
-  it.skipIf(!hasNamespaces)('gives the job its grace period and queues it again if its container ends', async () => {
+  it('gives the job its grace period and queues it again if its container ends', needs('userNamespaces'), async () => {
     const node = cluster().node(0);
     const { nodeId } = await node.requireFile();
     await cluster().wantVoters(1);

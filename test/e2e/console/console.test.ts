@@ -3,14 +3,23 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
-import { SKIP_BROWSER_TESTS } from '../../support/chromium.ts';
 import { type ActOptions, type Area, type PageCase, type Role, ROLES, type Site } from '../../support/console/area.ts';
-import { faultsOf, launchBrowser, logIn, NARROW, openTab, type Tab, WIDE } from '../../support/console/browser.ts';
+import {
+  faultsOf,
+  launchBrowser,
+  logIn,
+  NARROW,
+  openTab,
+  overflowOf,
+  type Tab,
+  WIDE,
+} from '../../support/console/browser.ts';
 import { MACHINE_FLAGS, openSite } from '../../support/console/site.ts';
 import { STEADY_LEADER, TestCluster } from '../../support/nodes/cluster.ts';
 import { unpackRelease } from '../../support/nodes/other-versions.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 /** CONSOLE_AREA=jobs,logs runs only these areas, on one node unless it is `shell`. CONSOLE_SCREENSHOTS=FOLDER saves each view. */
 const { CONSOLE_AREA, CONSOLE_SCREENSHOTS } = process.env;
@@ -22,19 +31,22 @@ const areas = await Promise.all(
   names.map(async (name) => ({ name, area: ((await import(`./areas/${name}.ts`)) as { area: Area }).area })),
 );
 
-/** Each role is seen at both widths and in both themes, and each page in all four combinations. */
+/**
+ * Each role is seen at both widths, and each page in all four views. axe takes most of the time of these tests, so it
+ * examines only the first view of each role. Together, these have both widths and both themes.
+ */
 const VIEWS = {
   admin: [
     [WIDE, 'light'],
-    [NARROW, 'dark'],
+    [NARROW, 'light'],
   ],
   team: [
+    [NARROW, 'dark'],
     [WIDE, 'dark'],
-    [NARROW, 'light'],
   ],
 } as const;
 
-describe.skipIf(SKIP_BROWSER_TESTS)('the console', () => {
+describe('the console', needs('chromium'), () => {
   const cluster = useCluster({
     size: NODES,
     flags: [...MACHINE_FLAGS, ...STEADY_LEADER, '--engine', 'local'],
@@ -60,13 +72,13 @@ describe.skipIf(SKIP_BROWSER_TESTS)('the console', () => {
     await page.goto(`${site.url}/ui/${path}`);
     await page.locator('main').getByText(text).filter({ visible: true }).first().waitFor();
     await page.locator('[aria-busy=true]').first().waitFor({ state: 'detached' });
-    for (const [size, colorScheme] of isForAdmins ? [...VIEWS.admin, ...VIEWS.team] : VIEWS[role]) {
+    for (const [at, [size, colorScheme]] of (isForAdmins ? [...VIEWS.admin, ...VIEWS.team] : VIEWS[role]).entries()) {
       const view = `${name}-${size.width}-${colorScheme}`;
       await Promise.all([page.setViewportSize(size), page.emulateMedia({ colorScheme })]);
       await page.evaluate('new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))');
       if (CONSOLE_SCREENSHOTS)
         await page.screenshot({ path: join(CONSOLE_SCREENSHOTS, `${view}.png`), fullPage: true });
-      expect.soft(await faultsOf(page), view).toEqual([]);
+      expect.soft(await (at % 2 === 0 ? faultsOf(page) : overflowOf(page)), view).toEqual([]);
     }
     expect.soft(await page.locator('body img[src=x], body script').count(), `markup in ${name}`).toBe(0);
     expect.soft(errors.splice(0), `errors in ${name}`).toEqual([]);
@@ -104,7 +116,9 @@ describe.skipIf(SKIP_BROWSER_TESTS)('the console', () => {
     }
   }
 
-  it.skipIf(NODES === 1)('continues when the leader is killed, also where it has served the page', async () => {
+  if (NODES === 1) return;
+
+  it('continues when the leader is killed, also where it has served the page', async () => {
     const [leader, [follower]] = [await cluster().leader(), await cluster().followers()];
     const [atLeader = '', atFollower = ''] = await Promise.all(
       [leader, follower].map(async (node) => (await node?.requireFile())?.http),
@@ -132,7 +146,7 @@ describe.skipIf(SKIP_BROWSER_TESTS)('the console', () => {
     await waiting.getByText('This page continues at').waitFor();
   });
 
-  it.skipIf(NODES === 1)('removes a member', async () => {
+  it('removes a member', async () => {
     const { nodeId, http } = await cluster().node(2).requireFile();
     const { page } = await openTab(browser);
     await logIn(page, site.url, site.tokens.admin, 'members');
@@ -141,7 +155,7 @@ describe.skipIf(SKIP_BROWSER_TESTS)('the console', () => {
     expect((await cluster().node(0).api.cluster()).members.map(({ id }) => id)).not.toContain(nodeId);
   });
 
-  it.skipIf(NODES === 1)('shows a cluster of the previous level, and raises it', async () => {
+  it('shows a cluster of the previous level, and raises it', async () => {
     const program = await unpackRelease('71e57228', join(cluster().folder, 'release'));
     const old = await TestCluster.start({ size: 1, program });
     onTestFinished(() => old.close());
@@ -174,7 +188,7 @@ async function act(page: Page, button: string, { row, fields = {}, command, stay
     .getByText(command ?? /quorate /)
     .first()
     .waitFor();
-  expect.soft(await faultsOf(page), `the dialog of ${button}`).toEqual([]);
+  expect.soft(await faultsOf(page, 'dialog[open]'), `the dialog of ${button}`).toEqual([]);
   await dialog.locator('[type=submit]').click();
   if (staysOpen) return;
   await page.locator('dialog:not(:has([role=alert]))').waitFor({ state: 'detached' });

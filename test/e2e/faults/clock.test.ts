@@ -1,66 +1,63 @@
-import { writeFileSync } from 'node:fs';
+import { globSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 import type { ClusterView } from '../../../src/api/views/views.ts';
-import { FAKE_CLOCK_LIBRARY, lacksFakeClock } from '../../support/lab/requirements.ts';
-import { describeFaults, useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
+import { useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { waitUntil } from '../../support/wait-until.ts';
+import { needs } from '../../support/needs/needs.ts';
 
+const [FAKE_CLOCK_LIBRARY] = globSync('/usr/lib/*/faketime/libfaketime.so.1');
 const clocks = await makeTempFolder('clocks');
 
 afterAll(() => clocks.remove());
 
-describeFaults(
-  'three nodes whose clocks jump',
-  () => {
-    const faults = useFaultCluster({ size: 3, env: fakeClock });
+describe('three nodes whose clocks jump', needs('networks', 'faketime'), () => {
+  const faults = useFaultCluster({ size: 3, env: fakeClock });
 
-    it('stay available when the clock of the leader jumps ahead and back', async () => {
-      const { cluster } = faults();
-      await faults().run("the leader's clock jumps", async (run) => {
-        const leader = await cluster.leader();
-        for (const offset of ['+3600', '-1800', '+0']) {
-          const since = performance.now();
-          setClock(leader.name, offset);
-          await run.last(since, 2_000);
-          await run.servesAgain(performance.now(), `a jump to ${offset} s`);
-          await expectPunctual(leader, offset === '+0' ? [] : ['clockWrong']);
-        }
-      });
-    });
-
-    it('stay available when all clocks differ and the leader changes', async () => {
-      const { cluster } = faults();
-      await faults().run('all clocks differ', async (run) => {
+  it('stay available when the clock of the leader jumps ahead and back', async () => {
+    const { cluster } = faults();
+    await faults().run("the leader's clock jumps", async (run) => {
+      const leader = await cluster.leader();
+      for (const offset of ['+3600', '-1800', '+0']) {
         const since = performance.now();
-        for (const [index, { name }] of cluster.nodes.entries()) setClock(name, `${(index - 1) * 7200}`);
+        setClock(leader.name, offset);
         await run.last(since, 2_000);
-        for (const node of cluster.nodes) {
-          await cluster.transferTo(node);
-          await run.servesAgain(performance.now(), `${node.name} took the lead`);
-        }
-        for (const { name } of cluster.nodes) setClock(name, '+0');
-      });
+        await run.servesAgain(performance.now(), `a jump to ${offset} s`);
+        await expectPunctual(leader, offset === '+0' ? [] : ['clockWrong']);
+      }
     });
+  });
 
-    it('start with a clock that was set back by an hour', async () => {
-      const { cluster } = faults();
-      await faults().run('restart an hour before', async (run) => {
-        const leader = await cluster.leader();
-        await leader.killNode();
-        setClock(leader.name, '-3600');
-        await cluster.restart(leader);
-        await cluster.transferTo(leader);
-        await run.servesAgain(performance.now(), 'it leads with the old time');
-        setClock(leader.name, '+0');
-      });
+  it('stay available when all clocks differ and the leader changes', async () => {
+    const { cluster } = faults();
+    await faults().run('all clocks differ', async (run) => {
+      const since = performance.now();
+      for (const [index, { name }] of cluster.nodes.entries()) setClock(name, `${(index - 1) * 7200}`);
+      await run.last(since, 2_000);
+      for (const node of cluster.nodes) {
+        await cluster.transferTo(node);
+        await run.servesAgain(performance.now(), `${node.name} took the lead`);
+      }
+      for (const { name } of cluster.nodes) setClock(name, '+0');
     });
-  },
-  lacksFakeClock,
-);
+  });
+
+  it('start with a clock that was set back by an hour', async () => {
+    const { cluster } = faults();
+    await faults().run('restart an hour before', async (run) => {
+      const leader = await cluster.leader();
+      await leader.killNode();
+      setClock(leader.name, '-3600');
+      await cluster.restart(leader);
+      await cluster.transferTo(leader);
+      await run.servesAgain(performance.now(), 'it leads with the old time');
+      setClock(leader.name, '+0');
+    });
+  });
+});
 
 /** The leader writes the time of the other voters to the log, and jobs are due by it. */
 async function expectPunctual({ api }: NodeProcess, warnings: readonly string[]): Promise<void> {

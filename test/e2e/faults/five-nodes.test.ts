@@ -1,10 +1,11 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { partition } from '../../support/lab/links.ts';
-import { describeFaults, useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
+import { useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
+import { needs } from '../../support/needs/needs.ts';
 
-describeFaults('five nodes', () => {
+describe('five nodes', needs('networks'), () => {
   const faults = useFaultCluster({ size: 5 });
 
   it('stay available on the majority side when the leader is in the minority', async () => {

@@ -1,17 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { it } from 'vitest';
+import { describe, it } from 'vitest';
 import { seeded } from '../../raft/support/seeded.ts';
 import type { TestCluster } from '../../support/nodes/cluster.ts';
 import type { Lab } from '../../support/lab/lab.ts';
 import { cutOneWay, heal, partition } from '../../support/lab/links.ts';
-import { describeFaults, useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
+import { useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { SEED } from '../../support/random-runs.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const TURNS = 7;
 const TURN_MS = 1_500;
 
-describeFaults('three nodes under overlapping faults', () => {
+describe('three nodes under overlapping faults', needs('networks'), () => {
   const faults = useFaultCluster({ size: 3 });
 
   for (const seed of [SEED, SEED + 1]) {

@@ -1,8 +1,9 @@
-import { it } from 'vitest';
-import { cutOneWay, partition } from '../../support/lab/links.ts';
-import { describeFaults, useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
+import { describe, it } from 'vitest';
+import { lose, narrow, cutOneWay, partition } from '../../support/lab/links.ts';
+import { useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
+import { needs } from '../../support/needs/needs.ts';
 
-describeFaults('three nodes in a partitioned network', () => {
+describe('three nodes in a bad network', needs('networks'), () => {
   const faults = useFaultCluster({ size: 3 });
 
   it('elect another leader when theirs is isolated', async () => {
@@ -72,4 +73,9 @@ describeFaults('three nodes in a partitioned network', () => {
       await run.last(since);
     });
   });
+
+  it.each([
+    ['packets are lost', lose],
+    ['the bandwidth is low', narrow],
+  ])('stay available when %s', (name, treat) => faults().run(name, (run) => run.servesWithLinks(treat)));
 });

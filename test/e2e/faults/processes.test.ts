@@ -1,9 +1,10 @@
-import { it } from 'vitest';
-import { describeFaults, useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
+import { describe, it } from 'vitest';
+import { useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const BEYOND_THE_LEASE_MS = 5_000;
 
-describeFaults('three nodes whose processes are killed or suspended', () => {
+describe('three nodes whose processes are killed or suspended', needs('networks'), () => {
   const faults = useFaultCluster({ size: 3 });
 
   it('stay available when the leader is killed, and it catches up after its restart', async () => {

@@ -381,6 +381,8 @@ describe('quorate gitlab connect', () => {
   testRows(JOB_TABLE, (rows) => runFromServer(rows, connectCluster));
 });
 
-describe.runIf(GITLAB_RUNNER)('gitlab-runner', () => {
-  testRows(JOB_TABLE, (rows) => runFromServer(rows, startGitlabRunner));
-});
+if (GITLAB_RUNNER) {
+  describe('gitlab-runner', () => {
+    testRows(JOB_TABLE, (rows) => runFromServer(rows, startGitlabRunner));
+  });
+}

@@ -2,7 +2,6 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
 import { freePort } from '../../support/free-address.ts';
 import { copyPrograms } from '../../support/host-system.ts';
@@ -10,6 +9,7 @@ import { startImageRegistry } from '../../support/images/image-registry.ts';
 import { importImage } from '../../support/images/import-image.ts';
 import { NodeProcess } from '../../support/nodes/node-process.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 describe('quorate dev', () => {
   let temp: TempFolder;
@@ -79,8 +79,7 @@ describe('quorate dev', () => {
     }
   });
 
-  const missing = whyNoContainers();
-  it.skipIf(missing !== null)(`runs a job in an image${missing === null ? '' : ` (skipped: ${missing})`}`, async () => {
+  it('runs a job in an image', needs('containers'), async () => {
     const system = join(temp.path, 'system');
     copyPrograms(['/bin/sh', '/usr/bin/id', '/usr/bin/mkfifo', '/usr/bin/sleep'], system);
     mkdirSync(join(system, 'tmp'));

@@ -2,16 +2,14 @@ import { existsSync } from 'node:fs';
 import { chmod, chown, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
 import { copyPrograms } from '../../support/host-system.ts';
 import { startImageRegistry } from '../../support/images/image-registry.ts';
 import { NodeProcess } from '../../support/nodes/node-process.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
 import { asUserWithoutRoot, evaluateWithoutRoot, USER } from '../../support/user-without-root.ts';
+import { needs } from '../../support/needs/needs.ts';
 
-const missing = whyNoContainers();
-
-describe.skipIf(missing !== null)(`a node without root${missing === null ? '' : ` (skipped: ${missing})`}`, () => {
+describe('a node without root', needs('containers'), () => {
   let temp: TempFolder;
   let node: NodeProcess;
 

@@ -1,16 +1,16 @@
 import { chmod, mkdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { expandSizeUnit, parseSize } from '../../../src/base/units.ts';
 import { environmentOf, readStatefulSet } from '../../support/packages/kubernetes-manifest.ts';
 import { run } from '../../support/lab/commands.ts';
 import { Lab } from '../../support/lab/lab.ts';
-import { describeFaults } from '../../support/lab/use-fault-cluster.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';
 import { NodeProcess } from '../../support/nodes/node-process.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
 import { waitUntil } from '../../support/wait-until.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const { podManagementPolicy, template } = readStatefulSet().spec;
 const container = template.spec.containers[0];
@@ -98,7 +98,7 @@ class Pods {
   }
 }
 
-describeFaults('the pods of the Kubernetes manifest', () => {
+describe('the pods of the Kubernetes manifest', needs('networks'), () => {
   let temp: TempFolder;
   let lab: Lab;
   let pods: Pods;

@@ -6,8 +6,9 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { cleanEnvironment, NodeProcess } from '../../support/nodes/node-process.ts';
 import { followTutorial } from '../../support/packages/follow-tutorial.ts';
-import { lacksInstallation, lacksTool, tryInstallation } from '../../support/packages/package-installation.ts';
+import { tryInstallation } from '../../support/packages/package-installation.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../../..');
@@ -116,7 +117,7 @@ describe('the executable', () => {
   });
 });
 
-it.skipIf(lacksTool('dpkg-deb'))('the deb package names the libraries that Node needs', async () => {
+it('the deb package names the libraries that Node needs', needs('dpkg'), async () => {
   const { stdout: libraries } = await run('ldd', [process.execPath]);
   // That of the compiler comes with libstdc++6, the others are parts of libc6.
   const names = [...libraries.matchAll(/^\s*(\S+)\.so\.(\d+) =>/gm)].map(([, name, version]) => `${name}${version}`);
@@ -152,13 +153,10 @@ var/lib/quorate/admin.token
 `;
 
 describe.each([
-  { kind: 'deb', tool: 'dpkg-deb', from: 'dpkg' },
-  { kind: 'rpm', tool: 'rpmbuild', from: 'rpm' },
-])('the $kind package', ({ kind, tool, from }) => {
-  const reason = lacksInstallation(tool, from);
-  if (reason !== null) console.log(`skipped: the ${kind} package: ${reason}`);
-
-  it.skipIf(reason !== null)('runs jobs as its own user, and keeps settings and data', async () => {
+  { kind: 'deb', tool: 'dpkg' },
+  { kind: 'rpm', tool: 'rpm' },
+] as const)('the $kind package', ({ kind, tool }) => {
+  it('runs jobs as its own user, and keeps settings and data', needs(tool, 'mounts'), async () => {
     const folder = await mkdtemp(join(temp.path, 'installed-'));
     expect(await tryInstallation(await find(new RegExp(`\\.${kind}$`)), folder)).toBe(INSTALLATION);
   });

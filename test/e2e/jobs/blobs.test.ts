@@ -1,4 +1,4 @@
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { readdir, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
@@ -11,8 +11,8 @@ import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { copyPrograms } from '../../support/host-system.ts';
-import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const cluster = useCluster({ size: 3 });
 const MIB = 1024 * 1024;
@@ -91,11 +91,7 @@ describe('blobs of three nodes', () => {
   });
 });
 
-const missing = whyNoContainers();
-const lacksClients = ['skopeo', 'podman'].some((client) => spawnSync(client, ['--version']).status !== 0);
-if (lacksClients) console.log("skipped: images of three nodes: Debian's packages skopeo and podman are not installed");
-
-describe.skipIf(lacksClients)('images of three nodes', () => {
+describe('images of three nodes', needs('containers', 'skopeo'), () => {
   // This is the last test of the file, since it leaves one node stopped.
   it('are pushed to one node, and pulled and run by the others after the first has stopped', async () => {
     const [first, second] = cluster().nodes;
@@ -133,8 +129,7 @@ describe.skipIf(lacksClients)('images of three nodes', () => {
     await expect(skopeo('inspect', ...access, `${app}:1`)).rejects.toThrow(/manifest unknown/);
 
     await first!.stop();
-    if (missing !== null) console.log(`skipped: jobs in these images: ${missing}`);
-    const running = missing === null ? cluster().nodes.slice(1) : [];
+    const running = cluster().nodes.slice(1);
     for (const { name, api, image } of running.flatMap((node) =>
       ['team/copy:2', 'team/docker:1'].map((image) => ({ name: node.name, api: node.api, image })),
     )) {

@@ -7,6 +7,7 @@ import { jobsOf } from '../../support/workloads/c-program.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const PARTS = ['one', 'two', 'three', 'four', 'five'];
 const cluster = useCluster({ size: 3 });
@@ -28,7 +29,7 @@ async function writeProgram(folder: string): Promise<readonly string[]> {
   return [...PARTS.map((name) => `parts/${name}.c`), 'main.c'];
 }
 
-it('compiles a program on three nodes, one job per file, and links their outputs', { timeout: 120_000 }, async () => {
+it('compiles a program on three nodes, one job per file, and links their outputs', needs('gcc'), async () => {
   const temp = await makeTempFolder('program');
   onTestFinished(() => temp.remove());
   const sources = await writeProgram(temp.path);

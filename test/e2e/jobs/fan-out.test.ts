@@ -7,6 +7,7 @@ import { isAlive, processesOf } from '../../support/processes.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { GiveUp, waitUntil } from '../../support/wait-until.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const PATH = `${dirname(QUORATE)}:${process.env['PATH'] ?? ''}`;
 const PATIENCE_MS = 400_000;
@@ -44,7 +45,7 @@ wc -l < ids`;
 const BRANCHES = 12;
 const LEAVES = 8;
 
-describe('a tree of jobs', () => {
+describe('a tree of jobs', needs('curl'), () => {
   it('leaves no process on any machine when it is cancelled at its root', { timeout: PATIENCE_MS }, async () => {
     const mark = join(cluster().folder, 'tree');
     const job = (command: readonly string[]) => ({ command, env: { PATH, MARK: mark }, resources: { cpu: 0.01 } });
@@ -60,12 +61,8 @@ describe('a tree of jobs', () => {
       'leaves.ndjson': lines(LEAVES, job(['sh', '-c', 'sleep 601 & sleep 602'])),
       'branch.sh': `
 set -e
-if command -v curl > /dev/null; then
-  curl -fsS --retry 10 -H "Idempotency-Key: $QUORATE_JOB_ID" --data-binary "@$MARK/leaves.ndjson" -H "Authorization: Bearer $QUORATE_TOKEN" \\
+curl -fsS --retry 10 -H "Idempotency-Key: $QUORATE_JOB_ID" --data-binary "@$MARK/leaves.ndjson" -H "Authorization: Bearer $QUORATE_TOKEN" \\
     -H 'Content-Type: application/x-ndjson' "$QUORATE_URL/v1/jobs/batch"
-else
-  quorate batch "$MARK/leaves.ndjson"
-fi
 sleep 600`,
     });
     const root = await cluster()

@@ -2,14 +2,13 @@ import { chmod, chown, mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { OutputsView } from '../../../src/api/views/views.ts';
-import { whyNoContainers } from '../../node/runner/isolation/host-image.ts';
 import { copyPrograms } from '../../support/host-system.ts';
 import { startImageRegistry } from '../../support/images/image-registry.ts';
 import { NodeProcess } from '../../support/nodes/node-process.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
 import { asUserWithoutRoot, USER } from '../../support/user-without-root.ts';
+import { needs } from '../../support/needs/needs.ts';
 
-const missing = whyNoContainers();
 const LISTEN = ['--http', '127.0.0.1:0', '--p2p', '127.0.0.1:0', '--grpc', '127.0.0.1:0'];
 const PROGRAMS = ['/bin/sh', '/bin/cat', '/bin/chmod', '/bin/mv', '/bin/rm', '/usr/bin/stat'];
 const MAKE_FILES = 'mkdir d; cd d; for mode in 600 644 755; do echo old > $mode; chmod $mode $mode; done';
@@ -49,10 +48,10 @@ async function serveImage(): Promise<string> {
   return (await startImageRegistry([system])).image;
 }
 
-describe.skipIf(missing !== null).each([
+describe.each([
   { name: 'root', flags: ['--job-user', 'nobody'] },
   { name: 'rootless', flags: [] },
-] as const)(`a job of a $name node${missing === null ? '' : ` (skipped: ${missing})`}`, ({ name, flags }) => {
+] as const)('a job of a $name node', needs('containers'), ({ name, flags }) => {
   let node: NodeProcess;
   let files: object;
 

@@ -8,6 +8,7 @@ import { runQuorate } from '../../support/command-line/command-line.ts';
 import { expectStatus, NodeApi } from '../../support/nodes/node-api.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
+import { leakToken } from '../../support/nodes/leak-token.ts';
 
 const cluster = useCluster({ size: 3 });
 const SECOND = 1000;
@@ -154,14 +155,12 @@ describe('the owner of a schedule', () => {
   });
 
   it('cannot be a job', async () => {
-    const script = 'curl -s -o /dev/null -w "%{http_code}" -H "Authorization: Bearer $QUORATE_TOKEN"';
-    const body = JSON.stringify({ name: 'mine', cron: '@daily', spec: { command: ['true'] } });
-    const job = await anyNode().submit({
-      command: ['sh', '-c', `${script} -d "$BODY" "\${QUORATE_URL%%,*}/v1/schedules"`],
-      env: { BODY: body },
-    });
-    expect((await anyNode().waitFinal(job.id)).state).toBe('succeeded');
-    expect(await anyNode().logs(job.id, 'stream=stdout')).toBe('403');
+    const { id, token } = await leakToken(anyNode(), {});
+    const { http } = await cluster().node(0).withToken(token);
+    const answer = await http.post('/v1/schedules', { name: 'mine', cron: '@daily', spec: { command: ['true'] } });
+    http.close();
+    expect(answer.status).toBe(403);
+    await anyNode().cancel(id);
   });
 });
 

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -6,10 +5,10 @@ import type { JobView } from '../../../src/api/views/views.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { fencedBlocks } from '../../support/shell-blocks.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const PATH = `${dirname(QUORATE)}:${process.env['PATH'] ?? ''}`;
-const HAS_CURL = spawnSync('curl', ['--version']).status === 0;
 
 const cluster = useCluster({ size: 1 });
 
@@ -52,7 +51,7 @@ describe('the page about jobs that submit jobs', () => {
     expect(await statesOfChildren(id)).toEqual({ succeeded: 19, failed: 1 });
   });
 
-  it.skipIf(!HAS_CURL)('has a working example for curl', async () => {
+  it('has a working example for curl', needs('curl'), async () => {
     const { id, stdout } = await runAsJob(await example('With curl'), { cpu: 0.1 });
     expect(JSON.parse(stdout)).toMatchObject({ state: 'finished', counts: { succeeded: 19, failed: 1 } });
     expect(await statesOfChildren(id)).toEqual({ succeeded: 19, failed: 1 });

@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { Lab } from '../../support/lab/lab.ts';
-import { describeFaults } from '../../support/lab/use-fault-cluster.ts';
 import { NodeProcess, type NodePlace } from '../../support/nodes/node-process.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
 import { GiveUp, waitUntil } from '../../support/wait-until.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const README = join(import.meta.dirname, '../../../README.md');
 
@@ -18,7 +18,7 @@ async function commandsOf(section: string): Promise<readonly string[]> {
 }
 
 // In a network of its own, because the commands use the default ports.
-describeFaults('the section of the README about three nodes on one machine', () => {
+describe('the section of the README about three nodes on one machine', needs('networks'), () => {
   const nodes: NodeProcess[] = [];
   let temp: TempFolder;
   let lab: Lab;

@@ -163,7 +163,7 @@ describe('the runner process', () => {
     expect(statSync(file?.socket ?? '').mode & 0o777).toBe(0o600);
   });
 
-  test.skipIf(!existsSync('/dev/full'))('runs jobs although its log cannot be written', async () => {
+  test.runIf(process.platform === 'linux')('runs jobs although its log cannot be written', async () => {
     const dataDir = tempDataDir();
     const { root, logFile } = layoutOf(dataDir);
     mkdirSync(root);

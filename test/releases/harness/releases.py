@@ -15,7 +15,7 @@ from .report import Json
 RELEASES = Path(__file__).resolve().parents[1]
 ROOT = RELEASES.parents[1]
 NODE = str(ROOT / "node_modules/.bin/node")
-# scripts/test names a bundle of the program, which starts several times as fast as the sources.
+# The tests name a bundle of the program, which starts several times as fast as the sources.
 PROGRAM = os.environ.get("PROGRAM_UNDER_TEST") or str(ROOT / "scripts/quorate")
 
 

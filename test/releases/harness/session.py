@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib.util
 import json
 import re
 import socket
@@ -103,7 +102,7 @@ class Session:
         folder = self.folder / f"python-{release.name}" if release else LIBRARY_SOURCES[library]
         if release:
             release.unpack("surface/python.tar.gz", folder)
-        return [_python_with_cloudpickle(), "-B", self.release.folder / "client.py", folder]
+        return [sys.executable, "-B", self.release.folder / "client.py", folder]
 
     def check_unused(self) -> None:
         """Checks the interfaces that the release added and its programs did not use."""
@@ -127,12 +126,6 @@ class Session:
         expect(f"quorate {name} exists", True, current["usage"].startswith(f"Usage: quorate {name}"))
         forms = {flag: _form_of(text) for flag, text in current["flags"].items()}
         expect(f"the flags of quorate {name}", {flag: _form_of(flags[flag]) for flag in unused}, forms)
-
-
-def _python_with_cloudpickle() -> str:
-    if importlib.util.find_spec("cloudpickle"):
-        return sys.executable
-    return f"{subprocess.check_output([ROOT / 'scripts/python-tools'], text=True).strip()}/python"
 
 
 def _form_of(flag: str) -> Json:

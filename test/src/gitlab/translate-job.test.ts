@@ -6,6 +6,7 @@ import type { CiJob, KeptFiles } from '../../../src/gitlab/job/ci-job.ts';
 import { storedAt, UNMASKED_LINE } from '../../../src/gitlab/job/stored-values.ts';
 import { translateJob } from '../../../src/gitlab/translate-job.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const JOB: CiJob = {
   variables: [],
@@ -30,14 +31,14 @@ const JOB: CiJob = {
 
 /** It only ends a script that hangs. */
 const HANGS_MS = 20_000;
-const SHELLS = ['bash', 'dash', 'busybox'].filter((shell) => spawnSync(shell, ['--help']).error === undefined);
+const SHELLS = ['bash', 'dash', 'busybox'];
 
 function keeping(script: string, some: Partial<KeptFiles>): Partial<CiJob> {
   const files = { paths: [], exclude: [], untracked: false, when: 'always', ...some } as const;
   return { steps: [[script]], artifacts: new Map([['artifacts', files]]) };
 }
 
-describe.each(SHELLS)('the script of a job in %s', (shell) => {
+describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => {
   /** @param cp commands that run before each `cp` */
   async function run(some: Partial<CiJob>, { secret = '', cp = '' } = {}) {
     const folder = await makeTempFolder('gitlab');
@@ -103,16 +104,18 @@ describe.each(SHELLS)('the script of a job in %s', (shell) => {
   });
 
   // BusyBox may be built to prefer its own cp.
-  describe.skipIf(shell === 'busybox')('with another cp', () => {
-    it('publishes no excluded file if copying fails', async () => {
-      const job = keeping('mkdir out; touch out/key bad', { paths: ['out', 'bad'], exclude: ['out/key'] });
-      expect(await run(job, { cp: 'case $2 in ./bad) exit 1 ;; esac' })).toMatchObject({ status: 1, files: [] });
-    });
+  if (shell !== 'busybox') {
+    describe('with another cp', () => {
+      it('publishes no excluded file if copying fails', async () => {
+        const job = keeping('mkdir out; touch out/key bad', { paths: ['out', 'bad'], exclude: ['out/key'] });
+        expect(await run(job, { cp: 'case $2 in ./bad) exit 1 ;; esac' })).toMatchObject({ status: 1, files: [] });
+      });
 
-    it('copies many files with few processes, also without hard links', async () => {
-      const job = keeping('mkdir d; cd d; touch $(seq 250)', { paths: ['**/[0-9]*'] });
-      const { status, files, read } = await run(job, { cp: '[ "$1" = -RPp ] || exit 1; echo >>../calls' });
-      expect([status, files.length, read('calls').length]).toEqual([0, 251, 3]);
+      it('copies many files with few processes, also without hard links', async () => {
+        const job = keeping('mkdir d; cd d; touch $(seq 250)', { paths: ['**/[0-9]*'] });
+        const { status, files, read } = await run(job, { cp: '[ "$1" = -RPp ] || exit 1; echo >>../calls' });
+        expect([status, files.length, read('calls').length]).toEqual([0, 251, 3]);
+      });
     });
-  });
+  }
 });

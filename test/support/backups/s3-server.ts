@@ -1,4 +1,4 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,10 +13,6 @@ export const BUCKET = 'backups';
 export interface S3Server extends AsyncDisposable {
   readonly port: number;
   readonly env: Readonly<Record<'AWS_ACCESS_KEY_ID' | 'AWS_SECRET_ACCESS_KEY' | 'AWS_ENDPOINT_URL', string>>;
-}
-
-export function hasS3Server(): boolean {
-  return spawnSync('sh', ['-c', 'command -v weed']).status === 0;
 }
 
 /** SeaweedFS on loopback, with one bucket. It delays writes until 15 s after its start, so do other things first. */

@@ -42,12 +42,18 @@ export async function logIn(page: Page, url: string, token: string, path = ''): 
   await page.getByRole('navigation', { name: 'Main' }).waitFor({ state: 'attached' });
 }
 
-/** The violations that axe-core finds, and content that is wider than the window. */
-export async function faultsOf(page: Page): Promise<string[]> {
+/** The violations that axe-core finds in the part with this selector, and content that is wider than the window. */
+export async function faultsOf(page: Page, part?: string): Promise<string[]> {
   if (!(await page.evaluate<boolean>(`'axe' in window`))) await page.evaluate(AXE);
   const options = { resultTypes: ['violations'], rules: { 'target-size': { enabled: true } } };
-  const faults = await page.evaluate<string[]>(`axe.run(${JSON.stringify(options)}).then(({ violations }) =>
+  const faults = await page.evaluate<
+    string[]
+  >(`axe.run(${JSON.stringify(part) ?? 'document'}, ${JSON.stringify(options)}).then(({ violations }) =>
     violations.flatMap(({ id, nodes }) => nodes.slice(0, 3).map((node) => [id, node.html.slice(0, 200), node.failureSummary].join(' | '))))`);
+  return [...faults, ...(await overflowOf(page))];
+}
+
+export async function overflowOf(page: Page): Promise<string[]> {
   const isTooWide = await page.evaluate<boolean>('document.documentElement.scrollWidth > innerWidth');
-  return isTooWide ? [...faults, 'the page scrolls sideways'] : faults;
+  return isTooWide ? ['the page scrolls sideways'] : [];
 }

@@ -1,5 +1,4 @@
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { closeSync, mkdirSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { run, tryToRun } from './commands.ts';
 import { ownName } from './owner.ts';
@@ -50,20 +49,6 @@ function writeWhileThereIsRoom(file: number, chunk: Buffer): void {
       if ((error as NodeJS.ErrnoException).code === 'ENOSPC') return;
       throw error;
     }
-  }
-}
-
-export function lacksFailingDisk(): string | null {
-  const folder = join(tmpdir(), `${ownName()}-probe`);
-  const path = join(folder, 'data');
-  try {
-    mountFailingDisk(path, 8);
-    return null;
-  } catch (error) {
-    return `no failing disk: ${error instanceof Error ? error.message : String(error)}`;
-  } finally {
-    removeDisk(path);
-    rmSync(folder, { recursive: true, force: true });
   }
 }
 

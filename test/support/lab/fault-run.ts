@@ -7,7 +7,7 @@ import { waitUntil } from '../wait-until.ts';
 import type { TestCluster } from '../nodes/cluster.ts';
 import { JobLoad, type Ack, type Server } from './job-load.ts';
 import { JOBS } from './job-model.ts';
-import type { Lab } from './lab.ts';
+import type { Host, Lab } from './lab.ts';
 import { heal } from './links.ts';
 
 /** A fault lasts at least so long, so that what comes after the first reaction is seen too. */
@@ -68,7 +68,7 @@ export class FaultRun {
         const acks = among.flatMap((node) => this.load.firstAckSince(since, node.name) ?? []);
         return acks.toSorted((a, b) => a.at - b.at)[0] ?? null;
       },
-      { timeoutMs: HEAL_TIMEOUT_MS, everyMs: 10 },
+      { timeoutMs: HEAL_TIMEOUT_MS, everyMs: 50 },
     );
     this.#note(`after ${what}`, ack, since);
   }
@@ -78,13 +78,22 @@ export class FaultRun {
     await waitUntil('the fault to last', () => (performance.now() - since >= ms ? true : null), { timeoutMs: ms * 2 });
   }
 
+  /** Treats the link of every host so, and expects all nodes to go on serving. */
+  async servesWithLinks(treat: (host: Host) => void): Promise<void> {
+    const since = performance.now();
+    for (const host of this.lab.hosts) treat(host);
+    await this.last(since);
+    await this.servesAgain(performance.now(), 'the network had been bad for a while');
+    await this.everyNodeServes(since);
+  }
+
   async everyNodeServes(since: number): Promise<Ack> {
     const acks: Ack[] = [];
     for (const { name } of this.#servers) {
       acks.push(
         await waitUntil(`${name} to acknowledge`, () => this.load.firstAckSince(since, name), {
           timeoutMs: HEAL_TIMEOUT_MS,
-          everyMs: 10,
+          everyMs: 50,
         }),
       );
     }

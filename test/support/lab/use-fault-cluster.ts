@@ -1,8 +1,7 @@
-import { afterAll, afterEach, beforeAll, describe } from 'vitest';
+import { afterAll, afterEach, beforeAll } from 'vitest';
 import { TestCluster, type NodeSite } from '../nodes/cluster.ts';
 import { FaultRun } from './fault-run.ts';
 import { Lab, type Host, type LabOptions } from './lab.ts';
-import { lacksNamespaces } from './requirements.ts';
 import type { NodeProcess } from '../nodes/node-process.ts';
 
 export interface FaultClusterOptions extends LabOptions {
@@ -23,13 +22,6 @@ export interface FaultCluster {
 
 /** Short, so that a fault outlasts them: the leader then declares the runner lost, and its jobs run elsewhere. */
 const LEASE = ['--runner-lease', '2s', '--runner-lost-after', '3s'];
-
-/** The reason, if there is one, is printed: a machine that cannot run these tests must not look as if it had. */
-export function describeFaults(name: string, tests: () => void, ...lacks: readonly (() => string | null)[]): void {
-  const reason = [lacksNamespaces, ...lacks].reduce<string | null>((found, lack) => found ?? lack(), null);
-  if (reason !== null) console.log(`skipped: ${name}: ${reason}`);
-  describe.skipIf(reason !== null)(name, tests);
-}
 
 /** A cluster in a lab of its own for the tests of a file. */
 export function useFaultCluster(options: FaultClusterOptions): () => FaultCluster {

@@ -35,7 +35,8 @@ export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): 
     if (/^(QUORATE_|OTEL_|TRACEPARENT$)/.test(name) && !(name in extra)) delete env[name];
     if (name.startsWith('VITEST') || name === 'NODE_OPTIONS') delete env[name];
   }
-  return env;
+  // Nodes also look for bubblewrap and podman outside of the PATH. No core test may depend on what they find.
+  return process.env['TEST_TIER'] === 'core' ? { QUORATE_ISOLATION: 'process', ...env } : env;
 }
 
 export function logTailOf(name: string, path: string): string {
@@ -47,6 +48,9 @@ export function logTailOf(name: string, path: string): string {
   }
   return `--- the end of ${name}'s log\n${text.trimEnd().split('\n').slice(-LOG_TAIL_LINES).join('\n')}\n---`;
 }
+
+/** Those that have been ready, and still run. */
+export const readyNodes = new Set<NodeProcess>();
 
 /** One node of a test: started through the command line as a user would, found through its `node.json`. */
 export class NodeProcess {
@@ -94,7 +98,9 @@ export class NodeProcess {
     }
     const child = this.#child;
     child.once('exit', (code, signal) => {
-      if (this.#child === child) this.#exit = { code, signal };
+      if (this.#child !== child) return;
+      this.#exit = { code, signal };
+      readyNodes.delete(this);
     });
     child.once('error', () => {
       if (this.#child === child) this.#exit = { code: 127, signal: null };
@@ -117,6 +123,7 @@ export class NodeProcess {
     } catch (error) {
       throw new Error(`${this.name} did not become ready\n${this.logTail()}`, { cause: error });
     }
+    readyNodes.add(this);
   }
 
   async start(command: 'up' | 'dev', flags: readonly string[]): Promise<void> {

@@ -1,10 +1,11 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { cp, mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { CommandResult } from '../command-line/command-line.ts';
 import type { NodeProcess } from '../nodes/node-process.ts';
 import { makeTempFolder, type TempFolder } from '../temp-folder.ts';
 import { BAZEL } from './bazel-installation.ts';
+import { describeNeed, isMet } from '../needs/requirements.ts';
 
 /** Its server keeps to this, and ends soon when nobody ends it. */
 const STARTUP = [
@@ -23,15 +24,8 @@ const BUILD = [
 ];
 const REMOTE = ['--spawn_strategy=remote', '--genrule_strategy=remote', '--noremote_local_fallback'];
 
-/** Null: it is there, or it was chosen with a variable, so that its absence is a failure. */
 export function whyNoBazel(): string | null {
-  if (BAZEL.hasModules) return null;
-  try {
-    execFileSync(BAZEL.program, ['--version'], { stdio: 'ignore' });
-    return null;
-  } catch {
-    return 'there is no bazel on this machine: apt-get install --no-install-recommends bazel-bootstrap bazel-rules-java';
-  }
+  return isMet('bazel') ? null : `there is no Bazel on this machine (${describeNeed('bazel')})`;
 }
 
 export interface BazelRun {

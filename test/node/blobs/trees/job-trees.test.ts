@@ -13,6 +13,7 @@ import { readDirectory, readListed } from '../../../../node/blobs/trees/read-dir
 import type { KeepOptions, TreeBlobs } from '../../../../node/blobs/api/job-trees.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';
+import { needs } from '../../../support/needs/needs.ts';
 
 /** Blobs in memory, in the order in which they were put. */
 class MemoryBlobs implements TreeBlobs {
@@ -100,7 +101,7 @@ describe('the files of jobs', () => {
     expect((await lstat(path('made/600'))).nlink).toBe(1);
   });
 
-  it.runIf(process.getuid?.() === 0)('are stored from hard links only if their user may read them', async () => {
+  it('are stored from hard links only if their user may read them', needs('root'), async () => {
     await writeFile(path('cached'), 'module');
     await chmod(path('cached'), 0o644);
     await writeFile(path('secret'), 'key', { mode: 0o600 });

@@ -11,6 +11,7 @@ import { runnerOf } from '../../../../node/server/config/runner-settings.ts';
 import { isolationLabels } from '../../../../node/worker/machine/isolation-here.ts';
 import { lineOf } from '../../../support/doctor.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
+import { needs } from '../../../support/needs/needs.ts';
 
 const WORKS = { isolations: ['process', 'sandbox'], missing: {} } as const;
 const FAILS = { isolations: ['process'], missing: { sandbox: 'install bubblewrap' } } as const;
@@ -50,20 +51,17 @@ it('the repair depends on the system', () => {
   expect(failing('bwrap: No permissions to create new namespace', '/.dockerenv')).toMatch(/--privileged …$/);
 });
 
-it.runIf(process.getuid?.() === 0)(
-  'one repair lets the user of jobs reach a data folder in a private home',
-  async () => {
-    const home = await makeTempFolder('home');
-    onTestFinished(() => home.remove());
-    chmodSync(home.path, 0o700);
-    const machine = { start: 'quorate up', dataDir: join(home.path, 'state/quorate'), keyFiles: [] } as const;
-    const trial = mkdtempSync(join(home.path, 'trial-'));
-    const lines = async (settings: { jobUser?: string }): Promise<string[]> =>
-      (await checkJobSettings(runnerOf(settings), machine, trial)).map(lineOf);
-    const opening = `${home.path} $ install -d -m 755 ${home.path}/state`;
-    expect(await lines({})).toEqual([expect.stringContaining(`${opening} $ quorate up … --job-user nobody`)]);
-    expect(await lines({ jobUser: 'nobody' })).toEqual([expect.stringContaining(opening)]);
-    chmodSync(home.path, 0o701);
-    expect(await lines({ jobUser: 'nobody' })).toEqual([expect.stringMatching(/^problem: .* \$ install -d/)]);
-  },
-);
+it('one repair lets the user of jobs reach a data folder in a private home', needs('root'), async () => {
+  const home = await makeTempFolder('home');
+  onTestFinished(() => home.remove());
+  chmodSync(home.path, 0o700);
+  const machine = { start: 'quorate up', dataDir: join(home.path, 'state/quorate'), keyFiles: [] } as const;
+  const trial = mkdtempSync(join(home.path, 'trial-'));
+  const lines = async (settings: { jobUser?: string }): Promise<string[]> =>
+    (await checkJobSettings(runnerOf(settings), machine, trial)).map(lineOf);
+  const opening = `${home.path} $ install -d -m 755 ${home.path}/state`;
+  expect(await lines({})).toEqual([expect.stringContaining(`${opening} $ quorate up … --job-user nobody`)]);
+  expect(await lines({ jobUser: 'nobody' })).toEqual([expect.stringContaining(opening)]);
+  chmodSync(home.path, 0o701);
+  expect(await lines({ jobUser: 'nobody' })).toEqual([expect.stringMatching(/^problem: .* \$ install -d/)]);
+});

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { codeCacheFolder } from '../../../../node/platform/threads/code-cache.ts';
+import { needs } from '../../../support/needs/needs.ts';
 
 function createHome(): string {
   const home = mkdtempSync(join(realpathSync(tmpdir()), 'quorate-home-'));
@@ -43,7 +44,7 @@ describe('the cache of compiled code', () => {
     expect(ofReadOnlyProgram({ HOME })).toBeNull();
   });
 
-  it.runIf(process.getuid?.() === 0)('is not used in a folder of root in the home of another user', () => {
+  it('is not used in a folder of root in the home of another user', needs('root'), () => {
     const HOME = createHome();
     mkdirSync(join(HOME, '.cache'), 0o700);
     chownSync(HOME, 65_534, 65_534);
@@ -64,7 +65,7 @@ describe('the cache of compiled code', () => {
     expect(ofReadOnlyProgram({ HOME })).toBeNull();
   });
 
-  it.runIf(process.getuid?.() === 0)('leaves nothing in the home of another user, as after sudo -E', () => {
+  it('leaves nothing in the home of another user, as after sudo -E', needs('root'), () => {
     const HOME = createHome();
     chownSync(HOME, 65_534, 65_534);
     expect(ofReadOnlyProgram({ HOME })).toBeNull();

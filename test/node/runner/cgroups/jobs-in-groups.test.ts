@@ -7,6 +7,7 @@ import { findGroups } from '../../../../node/runner/cgroups/find-groups.ts';
 import { type AttemptLimits, USUAL_LIMITS } from '../../../../src/jobs/attempt-limits.ts';
 import { ExecClient } from '../exec/exec-client.ts';
 import { connectNode, pidIn, runs, tempDataDir, until, useSharedNode } from '../support.ts';
+import { needs } from '../../../support/needs/needs.ts';
 
 const MIB = 2 ** 20;
 const sh = (script: string) => ({ command: ['sh', '-c', script] });
@@ -21,10 +22,7 @@ const LIMITED = `
   until grep -qsx ${16 * MIB} "/sys/fs/cgroup/memory$(group memory)/memory.limit_in_bytes" \\
     "/sys/fs/cgroup$(group '')/memory.max"; do sleep 0.01; done`;
 
-/** Root may always create groups in version 1. In version 2 a developer's terminal has no group of its own. */
-const canCreateGroups = process.getuid?.() === 0 && findGroups('self').byController.has('memory');
-
-describe.skipIf(!canCreateGroups && process.env['CI'] === undefined)('jobs with limits', () => {
+describe('jobs with limits', needs('memoryLimits'), () => {
   const shared = useSharedNode({ graceMs: 60_000, openOutputMs: 50 });
 
   test('fail when they exceed their memory, with both numbers, while others succeed', async () => {
@@ -41,9 +39,9 @@ describe.skipIf(!canCreateGroups && process.env['CI'] === undefined)('jobs with 
     }
   });
 
-  test('can read them in a sandbox, as runtimes do to adapt to them', async ({ skip }) => {
+  test('can read them in a sandbox, as runtimes do to adapt to them', needs('sandboxes'), async () => {
     const node = shared();
-    skip(!(await node.offered).includes('sandbox'), 'this machine offers no sandboxes');
+    expect(await node.offered).toContain('sandbox');
     const more = { ...limited({ memoryBytes: 16 * MIB }), isolation: 'sandbox', timeoutMs: 10_000 } as const;
     expect((await node.run(sh(LIMITED), more)).end).toMatchObject({ outcome: 'succeeded' });
   });
@@ -130,7 +128,7 @@ describe.skipIf(!canCreateGroups && process.env['CI'] === undefined)('jobs with 
   });
 });
 
-test.skipIf(!canCreateGroups)('groups are removed whose runner process and data folder are gone', async () => {
+test('groups are removed whose runner process and data folder are gone', needs('memoryLimits'), async () => {
   const own = findGroups('self').byController.get('pids');
   const namespace = /\d+/.exec(readlinkSync('/proc/self/ns/pid'))?.[0];
   const groupOf = (pid: number) => `${own}/quorate-${namespace}-${pid}-0abc-1`;

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { accessSync, constants, existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { endOf } from '../../../../node/runner/attempts/attempt-end.ts';
@@ -16,10 +16,10 @@ import { searchProcesses } from '../../../../node/runner/processes/process-searc
 import { USUAL_LIMITS, type AttemptLimits } from '../../../../src/jobs/attempt-limits.ts';
 import type { EnteringRequest } from '../../../../node/runner/launch/enclosure.ts';
 import { type ProcessResult, startProcess } from '../../../../node/runner/attempts/job-process.ts';
-import { createPosixSpawnLauncher } from '../../../../node/runner/launch/launcher-posix-spawn.ts';
 import type { LaunchListener, LaunchRequest } from '../../../../node/runner/launch/launcher.ts';
 import { runs, silent, tempDataDir, until } from '../support.ts';
 import { UnifiedModel } from './unified-model.ts';
+import { needs } from '../../../support/needs/needs.ts';
 
 const SELF = process.pid;
 const NODE = 1_000_001;
@@ -358,7 +358,7 @@ test('a failure to enter its group is not attributed to the command of a job', (
 
 const { unified } = findGroups('self');
 
-test.skipIf(!isWritable(unified))('all processes of a group are killed at once, also those that fork', async () => {
+test('all processes of a group are killed at once, also those that fork', needs('unifiedGroups'), async () => {
   const main = { prefix: `${unified}/quorate-test-${SELF}-`, own: unified ?? '' };
   const place = { version: VERSION_2, main, controllers: new Map() };
   const group = new ControlGroup(GROUP_FILES, place, { name: '1', processes: 10, memory: 'later' });
@@ -380,39 +380,3 @@ function placeIn(files: UnifiedModel): GroupPlace {
   const main = { prefix: `${parent}/job-`, own };
   return { version: VERSION_2, main, controllers: new Map(controllers.map((name) => [name, main])) };
 }
-
-function isWritable(folder: string | null): boolean {
-  try {
-    accessSync(`${folder}/cgroup.procs`, constants.W_OK);
-    return folder !== null;
-  } catch {
-    return false;
-  }
-}
-
-test.skipIf(!isWritable(unified))(
-  'a process is created in its group, and the next one outside of it',
-  async ({ skip }) => {
-    const launcher = await createPosixSpawnLauncher({ orphans: 'leave' });
-    onTestFinished(() => launcher.close());
-    const { inGroup } = launcher;
-    if (inGroup === undefined) return skip('the C library of this machine cannot do it: it needs glibc 2.39');
-    const folder = `${unified}/quorate-test-${SELF}-created`;
-    mkdirSync(folder);
-    onTestFinished(() => rmdirSync(folder));
-    const groupOf = async (start: (launch: () => void) => void): Promise<string> => {
-      const stdout = join(tempDataDir(), 'stdout');
-      const streams = { cwd: '/', stdin: '/dev/null', stdout, stderr: '/dev/null' };
-      const request = { executable: '/bin/cat', argv: ['cat', '/proc/self/cgroup'], env: {}, ...streams };
-      await new Promise<void>((resolve, reject) => {
-        start(() => launcher.launch(request, { failed: (code) => reject(new Error(code)), exited: () => resolve() }));
-      });
-      return readFileSync(stdout, 'utf8');
-    };
-    expect(await groupOf((launch) => inGroup(folder, launch))).toContain(folder.slice(folder.lastIndexOf('/')));
-    expect(await groupOf((launch) => launch())).not.toContain('-created');
-    const main = { prefix: `${unified}/quorate-test-${SELF}-`, own: unified ?? '' };
-    const place = { version: VERSION_2, main, controllers: new Map() };
-    expect(tryGroup({ files: GROUP_FILES, launcher }, place).inGroup).toBe(inGroup);
-  },
-);

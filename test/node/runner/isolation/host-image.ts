@@ -3,9 +3,7 @@ import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
-import { findCommand } from '../../../../node/runner/system/find-command.ts';
 import type { ContainerImage } from '../../../../node/runner/protocol/container-image.ts';
-import { DEFAULT_PATH } from '../../../../node/runner/launch/job-environment.ts';
 import { copyPrograms } from '../../../support/host-system.ts';
 
 /** Part of every Debian system. It opens and uses ports. */
@@ -51,15 +49,4 @@ export function imageOf(system: string, more: Partial<ContainerImage> = {}): Con
     workdir: '',
   };
   return { id: 'test', layers: [system], ...process, ports: [], ...more };
-}
-
-/** Null if jobs can run in containers here. In CI they must, so nothing is skipped there. */
-export function whyNoContainers(): string | null {
-  if (process.env['CI'] === 'true') return null;
-  if (process.getuid?.() !== 0) return 'it needs root';
-  const path = `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}`;
-  const missing = ['podman', 'crun', 'pasta', 'newuidmap'].filter(
-    (name) => findCommand(name, { path, cwd: '/' }).kind !== 'found',
-  );
-  return missing.length === 0 ? null : `${missing.join(', ')} not installed`;
 }

@@ -3,10 +3,9 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { ExecClient } from '../exec/exec-client.ts';
 import { pidIn, useSharedNode } from '../support.ts';
+import { needs } from '../../../support/needs/needs.ts';
 
-const isRoot = process.getuid?.() === 0;
-
-describe.skipIf(!isRoot)(`a job as another user${isRoot ? '' : ' (skipped: only root can do that)'}`, () => {
+describe('a job as another user', needs('root'), () => {
   const shared = useSharedNode({ graceMs: 300 });
   const user = 'daemon';
 

@@ -106,28 +106,30 @@ describe.each(['posixSpawn', 'node'] as const)('the launcher %s', (prefer) => {
     expect(fields[3]).toBe(fields[2]);
   });
 
-  test.runIf(prefer === 'posixSpawn')('passes no file descriptors other than the standard streams', async () => {
-    const { folder, launch, output } = await setUp();
-    const open = openSync(folder, 'r');
-    onTestFinished(() => closeSync(open));
-    const inherited = await duplicateForChildren(open);
-    onTestFinished(() => closeSync(inherited));
-    await launch(['/bin/ls', '-l', '/proc/self/fd']);
-    const targets = output()
-      .split('\n')
-      .flatMap((line) => / (\d+) -> (.*)$/.exec(line)?.slice(1).join(' ') ?? []);
-    expect(targets.slice(0, 3)).toEqual(['0 /dev/null', `1 ${folder}/stdout`, `2 ${folder}/stderr`]);
-    expect(targets.slice(3)).toEqual([expect.stringMatching(/^3 \/proc\/\d+\/fd$/)]);
-  });
+  if (prefer === 'posixSpawn') {
+    test('passes no file descriptors other than the standard streams', async () => {
+      const { folder, launch, output } = await setUp();
+      const open = openSync(folder, 'r');
+      onTestFinished(() => closeSync(open));
+      const inherited = await duplicateForChildren(open);
+      onTestFinished(() => closeSync(inherited));
+      await launch(['/bin/ls', '-l', '/proc/self/fd']);
+      const targets = output()
+        .split('\n')
+        .flatMap((line) => / (\d+) -> (.*)$/.exec(line)?.slice(1).join(' ') ?? []);
+      expect(targets.slice(0, 3)).toEqual(['0 /dev/null', `1 ${folder}/stdout`, `2 ${folder}/stderr`]);
+      expect(targets.slice(3)).toEqual([expect.stringMatching(/^3 \/proc\/\d+\/fd$/)]);
+    });
 
-  test.runIf(prefer === 'posixSpawn')('limits open files so that select works, and keeps its own limit', async () => {
-    const { launch, output } = await setUp();
-    const own = readFileSync('/proc/self/limits', 'utf8');
-    await launch(['/bin/sh', '-c', 'ulimit -Sn; ulimit -Hn']);
-    const [, soft = '', hard = ''] = /^Max open files +(\d+) +(\d+)/m.exec(own) ?? [];
-    expect(output()).toBe(`${Math.min(1024, Number(soft))}\n${hard}\n`);
-    expect(readFileSync('/proc/self/limits', 'utf8')).toBe(own);
-  });
+    test('limits open files so that select works, and keeps its own limit', async () => {
+      const { launch, output } = await setUp();
+      const own = readFileSync('/proc/self/limits', 'utf8');
+      await launch(['/bin/sh', '-c', 'ulimit -Sn; ulimit -Hn']);
+      const [, soft = '', hard = ''] = /^Max open files +(\d+) +(\d+)/m.exec(own) ?? [];
+      expect(output()).toBe(`${Math.min(1024, Number(soft))}\n${hard}\n`);
+      expect(readFileSync('/proc/self/limits', 'utf8')).toBe(own);
+    });
+  }
 
   test('sets default signal dispositions and an empty mask', async () => {
     const { launch, output } = await setUp();

@@ -8,6 +8,7 @@ import type { Entry } from '../../../../raft/types.ts';
 import { decodeEntry } from '../../../../src/state/codec.ts';
 import { configuration } from '../storage/log-builders.ts';
 import { survivorFolder } from './survivor-folder.ts';
+import { needs } from '../../../support/needs/needs.ts';
 
 async function logOf(path: string) {
   const folder = await openDataFolder(path);
@@ -86,7 +87,7 @@ describe('a recovery', () => {
     expect(await logOf(path)).toEqual(before);
   });
 
-  test.runIf(process.getuid?.() === 0)('is refused for the folder of another user', async () => {
+  test('is refused for the folder of another user', needs('root'), async () => {
     const { path } = await survivorFolder();
     await chown(join(path, 'format.json'), 12345, 12345);
     await expect(openSurvivor(path)).rejects.toMatchObject({

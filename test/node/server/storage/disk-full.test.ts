@@ -4,7 +4,7 @@ import { closeSync, mkdtempSync, openSync, rmdirSync } from 'node:fs';
 import { readdir, rm, statfs, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeEach, describe, expect, test } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { openLocalStore } from '../../../../node/blobs/local/open-local-store.ts';
 import { blobName } from '../../../../src/content/cas/digest.ts';
 import { openDataFolder } from '../../../../node/server/storage/data-folder.ts';
@@ -12,39 +12,38 @@ import { openLogStore } from '../../../../node/server/storage/log-store.ts';
 import { openStateStore } from '../../../../node/server/storage/state-store.ts';
 import { data, hardState, range, request } from './log-builders.ts';
 import { contents, nodeRecord } from './state-builders.ts';
+import { needs } from '../../../support/needs/needs.ts';
 
 const MEGABYTES = 8;
-const disk = mount();
-const folder = disk === null ? '' : `/proc/self/fd/${disk}`;
+let folder: string;
 
 /**
  * A disk of its own, so that it can be filled; that needs root. It is reached through an open descriptor only, so that
  * it goes with the process, however that ends.
  */
-function mount(): number | null {
+function mount(): number {
   const at = mkdtempSync(join(tmpdir(), 'quorate-full-'));
   try {
     execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${MEGABYTES}m`, 'tmpfs', at], { stdio: 'pipe' });
     const descriptor = openSync(at, 'r');
     execFileSync('umount', ['--lazy', at], { stdio: 'pipe' });
     return descriptor;
-  } catch (error) {
-    console.log(`tests of a full disk are skipped: ${String(error)}`);
-    return null;
   } finally {
     rmdirSync(at);
   }
 }
 
-afterAll(() => {
-  if (disk !== null) closeSync(disk);
-});
-
 function sha256Of(bytes: Uint8Array) {
   return blobName('sha256', createHash('sha256').update(bytes).digest('hex'));
 }
 
-describe.skipIf(disk === null)('on a full disk', () => {
+describe('on a full disk', needs('mounts'), () => {
+  beforeAll(() => {
+    const disk = mount();
+    folder = `/proc/self/fd/${disk}`;
+    return () => closeSync(disk);
+  });
+
   beforeEach(async () => {
     for (const name of await readdir(folder)) await rm(join(folder, name), { recursive: true });
   });

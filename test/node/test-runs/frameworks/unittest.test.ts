@@ -1,51 +1,51 @@
-import { beforeEach, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { succeeds, suiteOf } from './suite-of.ts';
+import { needs } from '../../../support/needs/needs.ts';
+import { PYTHON } from '../../../support/needs/tools-folder.ts';
 
-const PYTHON = process.env['TEST_PYTHON'] ?? 'python3';
 const UNITTEST = [PYTHON, '-m', 'unittest'];
-const isInstalled = succeeds(`${PYTHON} -V`);
 const classWith = (body: string): string => `import os, unittest\nclass A(unittest.TestCase):\n    ${body}\n`;
 const PASSES = classWith('def test_a(self): pass');
 
-beforeEach(({ skip }) => skip(!isInstalled, 'Python is not installed'));
-
-test('gives the outcome of a failed import or set-up to the tests that it prevents', async () => {
-  const files = {
-    'test_broken.py': 'import missing',
-    'test_class.py': `${PASSES}    @classmethod\n    def setUpClass(cls): raise OSError("no database")`,
-    'test_module.py': `${PASSES}def setUpModule(): raise OSError("no server")`,
-    'test_skipped.py': `${PASSES}def setUpModule(): raise unittest.SkipTest("not here")`,
-  };
-  const { cases, error } = await (await suiteOf(files, [...UNITTEST, '-f'])).run();
-  expect(cases.map(({ status, selector, message }) => [status, selector?.join(), message])).toEqual([
-    ['failed', 'test_broken', "ModuleNotFoundError: No module named 'missing'"],
-    ['failed', 'test_class.A.test_a', 'setUpClass (test_class.A): OSError: no database'],
-    ['failed', 'test_module.A.test_a', 'setUpModule (test_module): OSError: no server'],
-    ['skipped', 'test_skipped.A.test_a', 'not here'],
-  ]);
-  expect(error).toBeUndefined();
-});
-
-test('runs the named modules up to the one that another worker has taken', async () => {
-  const takes = classWith('def test_a(self): os.mkdir(os.environ["QUORATE_TEST_IN"] + "/claim-1")');
-  const suite = await suiteOf({ 'a.py': takes, 'b.py': PASSES, 'c.py': PASSES }, [...UNITTEST, 'a', 'b.A']);
-  const tests = await suite.list();
-  expect(tests.map(({ id, unit }) => `${id} in ${unit}`)).toEqual(['a.A.test_a in a', 'b.A.test_a in b']);
-  expect(await suite.run(tests)).toMatchObject({ summary: ['passed a.A#test_a'], exitCode: 0 });
-});
-
-test('names the test that has crashed', async () => {
-  const suite = await suiteOf({ 'test_a.py': `${PASSES}    def test_b(self): os._exit(0)` }, UNITTEST);
-  expect(await suite.run()).toMatchObject({
-    summary: ['passed test_a.A#test_a'],
-    unfinished: { test: 'test_a.A.test_b' },
+describe('with unittest', needs('python'), () => {
+  test('gives the outcome of a failed import or set-up to the tests that it prevents', async () => {
+    const files = {
+      'test_broken.py': 'import missing',
+      'test_class.py': `${PASSES}    @classmethod\n    def setUpClass(cls): raise OSError("no database")`,
+      'test_module.py': `${PASSES}def setUpModule(): raise OSError("no server")`,
+      'test_skipped.py': `${PASSES}def setUpModule(): raise unittest.SkipTest("not here")`,
+    };
+    const { cases, error } = await (await suiteOf(files, [...UNITTEST, '-f'])).run();
+    expect(cases.map(({ status, selector, message }) => [status, selector?.join(), message])).toEqual([
+      ['failed', 'test_broken', "ModuleNotFoundError: No module named 'missing'"],
+      ['failed', 'test_class.A.test_a', 'setUpClass (test_class.A): OSError: no database'],
+      ['failed', 'test_module.A.test_a', 'setUpModule (test_module): OSError: no server'],
+      ['skipped', 'test_skipped.A.test_a', 'not here'],
+    ]);
+    expect(error).toBeUndefined();
   });
-});
 
-test('allows an empty suite if this version of Python does', async () => {
-  const suite = await suiteOf({}, UNITTEST);
-  expect(await suite.list()).toEqual([]);
-  expect(suite.framework.configured?.().allowsEmpty ?? false).toBe(
-    succeeds(`cd ${suite.root} && ${UNITTEST.join(' ')}`),
-  );
+  test('runs the named modules up to the one that another worker has taken', async () => {
+    const takes = classWith('def test_a(self): os.mkdir(os.environ["QUORATE_TEST_IN"] + "/claim-1")');
+    const suite = await suiteOf({ 'a.py': takes, 'b.py': PASSES, 'c.py': PASSES }, [...UNITTEST, 'a', 'b.A']);
+    const tests = await suite.list();
+    expect(tests.map(({ id, unit }) => `${id} in ${unit}`)).toEqual(['a.A.test_a in a', 'b.A.test_a in b']);
+    expect(await suite.run(tests)).toMatchObject({ summary: ['passed a.A#test_a'], exitCode: 0 });
+  });
+
+  test('names the test that has crashed', async () => {
+    const suite = await suiteOf({ 'test_a.py': `${PASSES}    def test_b(self): os._exit(0)` }, UNITTEST);
+    expect(await suite.run()).toMatchObject({
+      summary: ['passed test_a.A#test_a'],
+      unfinished: { test: 'test_a.A.test_b' },
+    });
+  });
+
+  test('allows an empty suite if this version of Python does', async () => {
+    const suite = await suiteOf({}, UNITTEST);
+    expect(await suite.list()).toEqual([]);
+    expect(suite.framework.configured?.().allowsEmpty ?? false).toBe(
+      succeeds(`cd ${suite.root} && ${UNITTEST.join(' ')}`),
+    );
+  });
 });

@@ -9,10 +9,9 @@ import { UnpackedImages } from '../../../../node/worker/images/unpacked-images.t
 import { openImageEngine, tryImageEngine } from '../../../../node/worker/images/open-image-engine.ts';
 import { imageOf, startImageRegistry } from '../../../support/images/image-registry.ts';
 import { clusterWith } from './cluster-with-image.ts';
-import { whyNoContainers } from '../../runner/isolation/host-image.ts';
 import { removeFolder } from '../../../support/temp-folder.ts';
+import { needs } from '../../../support/needs/needs.ts';
 
-const missing = whyNoContainers();
 const pull = { credentials: null, signal: new AbortController().signal };
 
 interface SetUp {
@@ -79,7 +78,7 @@ it.each([
   expect(fullName(name)).toBe(full);
 });
 
-describe.skipIf(missing !== null)(`podman${missing === null ? '' : ` (skipped: ${missing})`}`, () => {
+describe('podman', needs('containers'), () => {
   it('pulls and removes images', async () => {
     const { engine, layer, stored } = await setUp();
     const registry = await startImageRegistry([layer('a'), layer('b')], { credentials: 'me:secret' });

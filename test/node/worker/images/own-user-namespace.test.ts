@@ -5,9 +5,9 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { attemptLayout, runnerLayout } from '../../../../node/platform/attempts/attempt-layout.ts';
 import { evaluateWithoutRoot, USER } from '../../../support/user-without-root.ts';
-import { whyNoContainers } from '../../runner/isolation/host-image.ts';
 import { randomJob } from '../../runner/support.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
+import { needs } from '../../../support/needs/needs.ts';
 
 const NODE = join(import.meta.dirname, '../../../../node');
 
@@ -18,7 +18,7 @@ async function openFolder(): Promise<string> {
   return folder;
 }
 
-describe.skipIf(whyNoContainers() !== null)('a node without root', () => {
+describe('a node without root', needs('containers'), () => {
   it('opens one user namespace, however often it needs one', async () => {
     const module = `
 const { asContainerRoot } = await import('${NODE}/worker/images/own-user-namespace.ts');

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { NodeWarnings } from '../../../../node/platform/node-warnings.ts';
 import { type CheckedSettings, checkSettings } from '../../../../node/worker/machine/check-settings.ts';
 import { silent, tempDataDir } from '../../runner/support.ts';
+import { needs } from '../../../support/needs/needs.ts';
 
 function setUp() {
   const base = tempDataDir();
@@ -35,7 +36,7 @@ it('warns about a folder for sandboxes that is missing, or that has a key which 
   ]);
 });
 
-it.skipIf(process.getuid?.() !== 0)('warns if the user of jobs cannot reach the data folder', async () => {
+it('warns if the user of jobs cannot reach the data folder', needs('root'), async () => {
   const { base, check } = setUp();
   chmodSync(base, 0o700);
   expect(await check({ jobUser: '54321' }, 0)).toMatchObject([{ code: 'jobUserBlocked' }]);

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { TOP } from '../../../../../node/cli/commands/top/top-commands.ts';
@@ -19,6 +19,7 @@ import { cleanEnvironment } from '../../../../support/nodes/node-process.ts';
 import { QUORATE } from '../../../../support/nodes/program.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
 import { clusterView, memberView, queueView, runnerView, statsView } from './builders.ts';
+import { needs } from '../../../../support/needs/needs.ts';
 
 let api: FakeApi;
 let looks: number;
@@ -112,8 +113,7 @@ describe('quorate top', () => {
     await over;
   });
 
-  // A terminal of the system's, where there is what makes one.
-  it.skipIf(spawnSync('script', ['--version']).status !== 0)('restores a real terminal', async () => {
+  it('restores a real terminal', needs('script'), async () => {
     const command = `stty cols 80 rows 24; ${QUORATE} top --interval 100ms; stty -a`;
     const person = spawn('script', ['--quiet', '--flush', '--command', command, '/dev/null'], {
       env: cleanEnvironment({ QUORATE_URL: api.url, TERM: 'xterm', SHELL: '/bin/sh' }),

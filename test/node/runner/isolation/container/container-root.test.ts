@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { evaluateWithoutRoot, USER } from '../../../../support/user-without-root.ts';
 import { tempFolder } from '../../../server/storage/temp-folder.ts';
-import { whyNoContainers } from '../host-image.ts';
+import { needs } from '../../../../support/needs/needs.ts';
 
 const MIB = 1024 * 1024;
 const ROOT = join(import.meta.dirname, '../../../../..');
@@ -18,7 +18,7 @@ console.log(await diskUsageAsRoot(root, '${folder}', performance.now() + 2000));
 clearInterval(waiting);
 launcher.close();`;
 
-test.skipIf(whyNoContainers() !== null)('files that only a user of a container can read are counted', async () => {
+test('files that only a user of a container can read are counted', needs('containers'), async () => {
   const temp = await tempFolder();
   chmodSync(temp, 0o755);
   const [place, folder] = [join(temp, 'place'), join(temp, 'folder')];

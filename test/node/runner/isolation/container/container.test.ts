@@ -11,14 +11,11 @@ import type { Assignment } from '../../../../../node/runner/protocol/ports.ts';
 import { ExecClient } from '../../exec/exec-client.ts';
 import { USER } from '../../../../support/user-without-root.ts';
 import { connectNode, runs, tempDataDir, until, useSharedNode } from '../../support.ts';
-import { hostSystem, imageOf, whyNoContainers } from '../host-image.ts';
+import { hostSystem, imageOf } from '../host-image.ts';
 import { startRunnerOfUser } from '../start-runner-of-user.ts';
+import { needs } from '../../../../support/needs/needs.ts';
 
-const missing = whyNoContainers();
-
-const title = `a job in an image${missing === null ? '' : ` (skipped: ${missing})`}, of a node %s root`;
-
-describe.skipIf(missing !== null).each(['with', 'without'])(title, (root) => {
+describe.each(['with', 'without'])('a job in an image, of a node %s root', needs('containers'), (root) => {
   const options = { graceMs: 3_000 };
   const uid = root === 'with' ? 0 : USER.uid;
   const startRunner = async (dataDir: string) => {
@@ -27,7 +24,7 @@ describe.skipIf(missing !== null).each(['with', 'without'])(title, (root) => {
   const shared = useSharedNode(options, startRunner);
   /** By which the processes of this run are found. */
   const seconds = String(randomInt(1e6, 1e9));
-  const system = missing === null ? hostSystem(uid) : '';
+  const system = needs('containers').skip ? '' : hostSystem(uid);
 
   function within(more: Partial<ContainerImage> = {}): Partial<Assignment> {
     return { isolation: 'image', images: { job: imageOf(system, more), services: [] } };
@@ -173,11 +170,16 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
   });
 
   // Without root, limits need version 2 of control groups.
-  test.runIf(root === 'with')('fails when it exceeds its memory limit', async () => {
-    const limits = { cpuShareMilli: 1000, cpuQuotaMilli: null, memoryBytes: 64 * 1024 * 1024, processes: 100 };
-    const { end } = await run({ command: ['perl', '-e', '$x = "x" x 2e8; print length $x'] }, { ...within(), limits });
-    expect(end).toMatchObject({ outcome: 'failed', reason: expect.stringMatching(/^outOfMemory: /) });
-  });
+  if (root === 'with') {
+    test('fails when it exceeds its memory limit', async () => {
+      const limits = { cpuShareMilli: 1000, cpuQuotaMilli: null, memoryBytes: 64 * 1024 * 1024, processes: 100 };
+      const { end } = await run(
+        { command: ['perl', '-e', '$x = "x" x 2e8; print length $x'] },
+        { ...within(), limits },
+      );
+      expect(end).toMatchObject({ outcome: 'failed', reason: expect.stringMatching(/^outOfMemory: /) });
+    });
+  }
 
   test('reaches its services by name, and they end with it', async () => {
     const [db, cache] = [serving('data', 5432), serving('fast', 6379)];

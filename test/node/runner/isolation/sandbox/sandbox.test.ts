@@ -1,4 +1,4 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import {
   chmodSync,
   chownSync,
@@ -16,31 +16,21 @@ import type { AddressInfo } from 'node:net';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { runnerLayout, runnerRoot } from '../../../../../node/platform/attempts/attempt-layout.ts';
 import { DEFAULT_PATH } from '../../../../../node/runner/launch/job-environment.ts';
-import { findCommand } from '../../../../../node/runner/system/find-command.ts';
 import { enterSandbox } from '../../../../../node/runner/isolation/sandbox/enter-sandbox.ts';
 import type { JobAccount } from '../../../../../node/runner/isolation/users/job-account.ts';
-import { SETPRIV } from '../../../../../node/runner/isolation/users/switch-user.ts';
 import type { Assignment } from '../../../../../node/runner/protocol/ports.ts';
 import { ExecClient } from '../../exec/exec-client.ts';
 import { connectNode, type ConnectedNode, pidIn, tempDataDir, until, useSharedNode } from '../../support.ts';
-
-/** In CI a missing program is a failure. */
-const isMissing =
-  process.env['CI'] === undefined && findCommand('bwrap', { path: DEFAULT_PATH, cwd: '/' }).kind !== 'found';
+import { needs } from '../../../../support/needs/needs.ts';
+import { asUserWithoutRoot, USER } from '../../../../support/user-without-root.ts';
 
 const RUNNER = join(import.meta.dirname, '../../../../../node/runner/main.ts');
 /** Where a test replaces folders of the machine, except for one that has the checkout or Node. */
 const SHARED = ['/usr/local/etc', '/opt'].filter(
   (path) => ![RUNNER, process.execPath].some((own) => own.startsWith(path)),
 );
-/** A user without a name. */
-const OTHER = 54_321;
-const become = (user: number) => [`--reuid=${user}`, `--regid=${user}`, '--clear-groups'];
-/** Only root can become another user, who must be able to read the sources and to create namespaces. */
-const check = ['unshare', '--user', '--map-root-user', process.execPath, '--check', RUNNER];
-const canBeOther = spawnSync(SETPRIV, [...become(OTHER), ...check]).status === 0;
 
-describe.skipIf(isMissing)(`a job in a sandbox${isMissing ? ' (skipped: bubblewrap is not installed)' : ''}`, () => {
+describe('a job in a sandbox', needs('sandboxes'), () => {
   const shared = useSharedNode({ graceMs: 60_000 });
 
   beforeAll(async () => {
@@ -145,35 +135,32 @@ describe.skipIf(isMissing)(`a job in a sandbox${isMissing ? ' (skipped: bubblewr
     expect([added.lines, added.stderr]).toEqual([['works'], expect.stringContaining('Read-only')]);
   });
 
-  test.skipIf(!canBeOther)(
-    'of a node without root reads none of its private files, and lets others enter it',
-    async () => {
-      const folder = tempDataDir();
-      chmodSync(folder, 0o755);
-      function write(name: string, text: string, mode: number): void {
-        writeFileSync(`${folder}/new`, `${text}\n`, { mode });
-        chownSync(`${folder}/new`, OTHER, OTHER);
-        renameSync(`${folder}/new`, `${folder}/${name}`);
-      }
-      write('settings', 'public', 0o644);
-      write('key', 'first key', 0o600);
-      const node = await connectNode(await startRunnerAs(OTHER, folder));
-      expect(await node.offered).toContain('sandbox');
-      const read = `cat ${SHARED.map((path) => `${path}/*`).join(' ')}`;
-      const wait = 'echo > $QUORATE_OUTPUTS/ready; until test -e go; do sleep 0.01; done';
-      const running = node.start(script(`${wait}; ${read}`), { isolation: 'sandbox' });
-      await until(() => existsSync(join(node.layout(running).outputs, 'ready')));
-      write('key', 'renewed key', 0o600);
-      write('token', 'later token', 0o600);
-      writeFileSync(join(node.layout(running).work, 'go'), '');
-      const later = node.start(script(read), { isolation: 'sandbox' });
-      await Promise.all([node.ended(running), node.ended(later)]);
-      expect([node.output(running), node.output(later)]).toEqual(['public\n', 'public\n']);
-      await expectSameInside(node);
-    },
-  );
+  test('of a node without root reads none of its private files, and lets others enter it', needs('root'), async () => {
+    const folder = tempDataDir();
+    chmodSync(folder, 0o755);
+    function write(name: string, text: string, mode: number): void {
+      writeFileSync(`${folder}/new`, `${text}\n`, { mode });
+      chownSync(`${folder}/new`, USER.uid, USER.uid);
+      renameSync(`${folder}/new`, `${folder}/${name}`);
+    }
+    write('settings', 'public', 0o644);
+    write('key', 'first key', 0o600);
+    const node = await connectNode(await startRunnerWithoutRoot(folder));
+    expect(await node.offered).toContain('sandbox');
+    const read = `cat ${SHARED.map((path) => `${path}/*`).join(' ')}`;
+    const wait = 'echo > $QUORATE_OUTPUTS/ready; until test -e go; do sleep 0.01; done';
+    const running = node.start(script(`${wait}; ${read}`), { isolation: 'sandbox' });
+    await until(() => existsSync(join(node.layout(running).outputs, 'ready')));
+    write('key', 'renewed key', 0o600);
+    write('token', 'later token', 0o600);
+    writeFileSync(join(node.layout(running).work, 'go'), '');
+    const later = node.start(script(read), { isolation: 'sandbox' });
+    await Promise.all([node.ended(running), node.ended(later)]);
+    expect([node.output(running), node.output(later)]).toEqual(['public\n', 'public\n']);
+    await expectSameInside(node);
+  });
 
-  test.skipIf(process.getuid?.() !== 0)('runs as a different user from plain jobs', async () => {
+  test('runs as a different user from plain jobs', needs('root'), async () => {
     const look = script('id -u; id -g; echo > x; cat');
     const users = ['daemon', 'nobody'].map(async (user) => (await run({ ...look, stdin: 'in' }, { user })).lines);
     expect(await Promise.all(users)).toEqual([
@@ -239,21 +226,20 @@ async function expectSameInside(node: ConnectedNode): Promise<void> {
  * @param shared a folder that it sees in the place of each of `SHARED`
  * @returns its data folder
  */
-async function startRunnerAs(user: number, shared: string): Promise<string> {
+async function startRunnerWithoutRoot(shared: string): Promise<string> {
   const dataDir = tempDataDir();
   const { root, lockFile } = runnerLayout(runnerRoot(dataDir));
-  const programs = join(dataDir, 'programs');
-  for (const folder of [root, programs]) mkdirSync(folder);
-  for (const folder of [dataDir, root]) chownSync(folder, user, user);
+  const [programs, place] = [join(dataDir, 'programs'), join(dataDir, 'user')];
+  for (const folder of [root, programs, place]) mkdirSync(folder);
+  for (const folder of [dataDir, root]) chownSync(folder, USER.uid, USER.uid);
+  // As newer versions of pasta do, it gives its command another /proc.
   const pasta =
-    '#!/bin/sh\nuntil [ "$1" = -- ]; do shift; done\nshift\nexec unshare --user --map-root-user --net "$@"\n';
+    '#!/bin/sh\nuntil [ "$1" = -- ]; do shift; done\nshift\nexec unshare --user --map-root-user --net --pid --fork --mount-proc "$@"\n';
   writeFileSync(join(programs, 'pasta'), pasta, { mode: 0o755 });
   const program = [process.execPath, '--disable-warning=ExperimentalWarning', RUNNER, '--dir', root];
-  const mount = `for path in ${SHARED.join(' ')}; do mount --bind "$0" $path || exit; done; exec "$@"`;
-  spawn('unshare', ['--mount', 'sh', '-c', mount, shared, SETPRIV, ...become(user), ...program], {
-    env: { PATH: `${programs}:${DEFAULT_PATH}` },
-    stdio: 'ignore',
-  });
+  const mounts = SHARED.map((path) => `mount --bind ${shared} ${path}`).join('\n');
+  const [first = '', ...rest] = [...asUserWithoutRoot(place, mounts), ...program];
+  spawn(first, rest, { env: { PATH: `${programs}:${DEFAULT_PATH}` }, stdio: 'ignore' });
   await until(() => existsSync(lockFile));
   return dataDir;
 }

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { findUser } from '../../../../../node/runner/isolation/users/container-user.ts';
+import { needs } from '../../../../support/needs/needs.ts';
 
 /** The root of a system whose `etc` is empty. */
 function emptySystem(): string {
@@ -60,7 +61,7 @@ describe('the users of an image', () => {
     expect(() => findUser(system, 'app')).toThrow('the image has no user "app"');
   });
 
-  it.runIf(process.getuid?.() === 0)('are not those of a file that an upper layer has removed', () => {
+  it('are not those of a file that an upper layer has removed', needs('root'), () => {
     const [top, lowest] = [emptySystem(), emptySystem()];
     writeFileSync(join(lowest, 'etc/passwd'), 'app:x:1:1::/:\n');
     execFileSync('mknod', [join(top, 'etc/passwd'), 'c', '0', '0']);

@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { giveInputs } from '../../../../../node/runner/isolation/users/give-folders.ts';
 import { makeTempFolder } from '../../../../support/temp-folder.ts';
-
-const isRoot = process.getuid?.() === 0;
+import { needs } from '../../../../support/needs/needs.ts';
 
 const temporary = async (): Promise<string> => {
   const temp = await makeTempFolder('give-folders');
@@ -13,7 +12,7 @@ const temporary = async (): Promise<string> => {
   return temp.path;
 };
 
-test.skipIf(!isRoot)('a job gets the files of its caches, and no inputs that others use too', async () => {
+test('a job gets the files of its caches, and no inputs that others use too', needs('root'), async () => {
   const work = join(await temporary(), 'attempt/work');
   mkdirSync(join(work, 'deps'), { recursive: true });
   writeFileSync(join(work, 'deps/cached'), '', { mode: 0o644 });
@@ -23,7 +22,7 @@ test.skipIf(!isRoot)('a job gets the files of its caches, and no inputs that oth
   expect(['deps', 'deps/cached', 'input'].map((path) => statSync(join(work, path)).uid)).toEqual([1, 1, 0]);
 });
 
-test.skipIf(!isRoot)('a link among the inputs of a job leads to no file that is changed or given away', async () => {
+test('a link among the inputs of a job leads to no file that is changed or given away', needs('root'), async () => {
   const folder = await temporary();
   const [work, victim] = [join(folder, 'attempt/work'), join(folder, 'victim')];
   mkdirSync(work, { recursive: true });
@@ -43,7 +42,7 @@ test.skipIf(!isRoot)('a link among the inputs of a job leads to no file that is 
   expect(statSync(join(folder, 'cached')).uid).toBe(0);
 });
 
-test.skipIf(!isRoot)('costs: a private file that only this job has is not copied', async () => {
+test('costs: a private file that only this job has is not copied', needs('root'), async () => {
   const work = join(await temporary(), 'attempt/work');
   mkdirSync(work, { recursive: true });
   writeFileSync(join(work, 'key'), 'key', { mode: 0o400 });

@@ -5,6 +5,7 @@ import { detectGo } from '../../../../../node/test-runs/frameworks/go/go.ts';
 import { quote } from '../../../../../src/base/quote.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 import { casesOf, frameworkFor, openSuite, recorded, requestFor, succeeds } from '../open-suite.ts';
+import { needs } from '../../../../support/needs/needs.ts';
 
 const MODULE = {
   'go.mod': 'module m\ngo 1.20\n',
@@ -37,7 +38,7 @@ func TestLeak(t *testing.T) { ran = true }`,
 
 const testOf = (name: string) => ({ id: `m.${name}`, suite: 'm', name, group: 'm' });
 
-describe.skipIf(!succeeds('command -v go'))('if Go is installed', { timeout: 300_000 }, () => {
+describe('with Go', { ...needs('go'), timeout: 300_000 }, () => {
   const open = async (command: string) => openSuite(detectGo, command, (await projectFolder(MODULE)).path);
 
   test('runs exactly the tests of a batch, and reports how each has ended', async () => {

@@ -1,5 +1,6 @@
-import { beforeEach, expect, test } from 'vitest';
-import { succeeds, suiteOf } from '../suite-of.ts';
+import { describe, expect, test } from 'vitest';
+import { suiteOf } from '../suite-of.ts';
+import { needs } from '../../../../support/needs/needs.ts';
 
 const SOURCE = `describe('d', () => {
   test('fails', () => { console.log('a clue'); expect(1).toBe(2); });
@@ -7,34 +8,34 @@ const SOURCE = `describe('d', () => {
   test.todo('later');
 });`;
 
-beforeEach(({ skip }) => skip(!succeeds('command -v jest'), 'jest is not installed'));
+describe('with jest', needs('jest'), () => {
+  test('runs exactly the files of the batch, continuing after failures', async () => {
+    const jest = { bail: 1, cacheDirectory: 'cache', transform: {} };
+    const files = {
+      'package.json': JSON.stringify({ scripts: { test: 'jest --watchAll --max-workers 2' }, jest }),
+      't/a.test.js': SOURCE,
+      't/a.test.jsx': SOURCE,
+      't/b.test.js': 'missing()',
+      'c.test.js': SOURCE,
+    };
+    const suite = await suiteOf(files, ['npm', 'test', '--', '/t/']);
+    const tests = await suite.list();
+    expect(tests.map(({ id }) => id)).toEqual(['t/a.test.js', 't/a.test.jsx', 't/b.test.js']);
+    const { summary, cases, output } = await suite.run(tests.toSpliced(1, 1));
+    expect(summary).toEqual([
+      'failed t/a.test.js#d fails',
+      'passed t/a.test.js#d reads "ü',
+      'skipped t/a.test.js#d later',
+      'failed t/b.test.js#t/b.test.js',
+    ]);
+    expect(cases[0]?.output).toMatch(/Expected: 2.*a clue/s);
+    expect(cases[3]).toMatchObject({ outside: true, message: 'missing is not defined' });
+    expect(output.match(/d fails/g)).toEqual(['d fails']);
+  });
 
-test('runs exactly the files of the batch, continuing after failures', async () => {
-  const jest = { bail: 1, cacheDirectory: 'cache', transform: {} };
-  const files = {
-    'package.json': JSON.stringify({ scripts: { test: 'jest --watchAll --max-workers 2' }, jest }),
-    't/a.test.js': SOURCE,
-    't/a.test.jsx': SOURCE,
-    't/b.test.js': 'missing()',
-    'c.test.js': SOURCE,
-  };
-  const suite = await suiteOf(files, ['npm', 'test', '--', '/t/']);
-  const tests = await suite.list();
-  expect(tests.map(({ id }) => id)).toEqual(['t/a.test.js', 't/a.test.jsx', 't/b.test.js']);
-  const { summary, cases, output } = await suite.run(tests.toSpliced(1, 1));
-  expect(summary).toEqual([
-    'failed t/a.test.js#d fails',
-    'passed t/a.test.js#d reads "ü',
-    'skipped t/a.test.js#d later',
-    'failed t/b.test.js#t/b.test.js',
-  ]);
-  expect(cases[0]?.output).toMatch(/Expected: 2.*a clue/s);
-  expect(cases[3]).toMatchObject({ outside: true, message: 'missing is not defined' });
-  expect(output.match(/d fails/g)).toEqual(['d fails']);
-});
-
-test('does not add a path to the list before a flag that it overrides', async () => {
-  const files = { 'package.json': '{}', 'wanted.test.js': '', 'other.test.js': '' };
-  const flags = ['--cacheDirectory=cache', '--testPathIgnorePatterns', 'ignored', '--verbose', 'wanted'];
-  expect(await (await suiteOf(files, ['jest', ...flags])).list()).toMatchObject([{ id: 'wanted.test.js' }]);
+  test('does not add a path to the list before a flag that it overrides', async () => {
+    const files = { 'package.json': '{}', 'wanted.test.js': '', 'other.test.js': '' };
+    const flags = ['--cacheDirectory=cache', '--testPathIgnorePatterns', 'ignored', '--verbose', 'wanted'];
+    expect(await (await suiteOf(files, ['jest', ...flags])).list()).toMatchObject([{ id: 'wanted.test.js' }]);
+  });
 });

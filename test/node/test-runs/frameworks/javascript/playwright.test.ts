@@ -1,5 +1,6 @@
-import { beforeEach, expect, test, vi } from 'vitest';
-import { succeeds, suiteOf } from '../suite-of.ts';
+import { describe, expect, test, vi } from 'vitest';
+import { suiteOf } from '../suite-of.ts';
+import { needs } from '../../../../support/needs/needs.ts';
 
 /** The project has no packages, so it imports the Playwright that runs it. */
 const IMPORT = `const { test } = require.main.require('playwright/test');`;
@@ -23,42 +24,40 @@ function suiteWith(setup: string) {
 // Playwright starts a process for each project and after each failure, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 120_000 });
 
-beforeEach(({ skip }) =>
-  skip(!succeeds('grep -q "env node" "$(command -v playwright)"'), 'Playwright for Node is not installed'),
-);
-
-test('splits the files that allow it, and runs exactly the batch', async () => {
-  const suite = await suiteWith('');
-  const tests = await suite.list();
-  expect(tests.map(({ id }) => id)).toEqual([
-    '[web] › a.spec.js › other',
-    '[web] › a.spec.js › d › "ü" > fails',
-    '[web] › b.spec.js',
-    '[web] › c.spec.js',
-  ]);
-  const { summary, cases, output, error } = await suite.run(tests.slice(1, 3));
-  expect(summary).toEqual([
-    'failed a.spec.js#d › "ü" > fails',
-    'passed b.spec.js#two\nlines',
-    'skipped b.spec.js#later',
-  ]);
-  expect(cases[0]).toMatchObject({
-    file: 't/a.spec.js',
-    message: 'Error: no',
-    output: expect.stringMatching(/^a clue/m),
+describe('with Playwright', needs('playwright'), () => {
+  test('splits the files that allow it, and runs exactly the batch', async () => {
+    const suite = await suiteWith('');
+    const tests = await suite.list();
+    expect(tests.map(({ id }) => id)).toEqual([
+      '[web] › a.spec.js › other',
+      '[web] › a.spec.js › d › "ü" > fails',
+      '[web] › b.spec.js',
+      '[web] › c.spec.js',
+    ]);
+    const { summary, cases, output, error } = await suite.run(tests.slice(1, 3));
+    expect(summary).toEqual([
+      'failed a.spec.js#d › "ü" > fails',
+      'passed b.spec.js#two\nlines',
+      'skipped b.spec.js#later',
+    ]);
+    expect(cases[0]).toMatchObject({
+      file: 't/a.spec.js',
+      message: 'Error: no',
+      output: expect.stringMatching(/^a clue/m),
+    });
+    expect(output).not.toContain('other');
+    expect(error).toBeUndefined();
   });
-  expect(output).not.toContain('other');
-  expect(error).toBeUndefined();
-});
 
-test('fails the tests whose setup project fails', async () => {
-  const { cases } = await (await suiteWith('throw new Error("no login")')).run();
-  expect(cases[0]).toMatchObject({ status: 'failed', output: expect.stringContaining('no login') });
-});
+  test('fails the tests whose setup project fails', async () => {
+    const { cases } = await (await suiteWith('throw new Error("no login")')).run();
+    expect(cases[0]).toMatchObject({ status: 'failed', output: expect.stringContaining('no login') });
+  });
 
-test('reports no result for a test that was left out after the failure of another', async () => {
-  const source = `${IMPORT} test.beforeAll(() => { throw new Error('no'); }); test('a', () => {}); test('b', () => {});
+  test('reports no result for a test that was left out after the failure of another', async () => {
+    const source = `${IMPORT} test.beforeAll(() => { throw new Error('no'); }); test('a', () => {}); test('b', () => {});
     test.skip('c', () => {});`;
-  const suite = await suiteOf({ 'a.spec.js': source }, ['playwright', 'test'], { split: 'test' });
-  expect((await suite.run()).summary).toEqual(['failed a.spec.js#a', 'skipped a.spec.js#c']);
+    const suite = await suiteOf({ 'a.spec.js': source }, ['playwright', 'test'], { split: 'test' });
+    expect((await suite.run()).summary).toEqual(['failed a.spec.js#a', 'skipped a.spec.js#c']);
+  });
 });

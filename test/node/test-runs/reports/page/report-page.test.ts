@@ -3,9 +3,10 @@ import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { reportPage } from '../../../../../node/test-runs/reports/page/report-page.ts';
 import type { RunReport } from '../../../../../node/test-runs/results/run-report.ts';
-import { CHROMIUM, chromiumArguments, SKIP_BROWSER_TESTS } from '../../../../support/chromium.ts';
+import { CHROMIUM, chromiumArguments } from '../../../../support/chromium.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 import { BATCH, caseOf, EACH_VERDICT, failure, PASS, runOf } from '../../results/report-builders.ts';
+import { needs } from '../../../../support/needs/needs.ts';
 
 const MARKUP = '</script><!--"><img src=x>';
 
@@ -98,7 +99,7 @@ it('limits failures, attempts and bars, and reports what it omitted', () => {
   expect(page.match(/60 tests in 10ms/g)).toHaveLength(200);
 });
 
-it.skipIf(SKIP_BROWSER_TESTS)('searches 5,000 tests in a browser, and shows an image without running it', async () => {
+it('searches 5,000 tests in a browser, and shows an image without running it', needs('chromium'), async () => {
   const batch = { ...BATCH, attachments: [{ name: 'drawing', path: 'a #.svg' }] };
   const cases = Array.from({ length: 5000 }, (_, at) => caseOf(at === 0 ? MARKUP : `t${at}`, 'passed', PASS));
   const { path } = await projectFolder({

@@ -1,25 +1,15 @@
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
-import { cleanEnvironment } from '../../support/nodes/node-process.ts';
-import { makeTempFolder } from '../../support/temp-folder.ts';
+import { cleanEnvironment } from '../support/nodes/node-process.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+import { needs } from '../support/needs/needs.ts';
 
 const run = promisify(execFile);
-const ROOT = join(import.meta.dirname, '../../..');
-const [, base = ''] = /^FROM (\S+)$/m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8')) ?? [];
+const ROOT = join(import.meta.dirname, '../..');
 const ISOLATED = ['--mount', '--pid', '--net', '--fork', '--kill-child'];
-
-function lacksImages(): string | null {
-  if (process.getuid?.() !== 0) return 'needs root';
-  if (spawnSync('buildah', ['--version']).status !== 0) return "Debian's package buildah is not installed";
-  if (spawnSync('buildah', ['images', base]).status !== 0) return `needs the image ${base}: buildah pull ${base}`;
-  return null;
-}
-
-const reason = lacksImages();
-if (reason !== null) console.log(`skipped: the image: ${reason}`);
 
 interface ImageConfig {
   readonly User: string;
@@ -28,7 +18,7 @@ interface ImageConfig {
   readonly Cmd: readonly string[];
 }
 
-it.skipIf(reason !== null)('the image starts a node that runs jobs as an unprivileged user', async () => {
+it('the image starts a node that runs jobs as an unprivileged user', needs('buildah'), async () => {
   const temp = await makeTempFolder('image');
   onTestFinished(() => temp.remove());
   const env = cleanEnvironment({ BUILDAH_ISOLATION: 'chroot' });

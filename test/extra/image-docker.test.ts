@@ -4,23 +4,11 @@ import { mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { findCommand } from '../../../../node/runner/system/find-command.ts';
-import { DEFAULT_PATH } from '../../../../node/runner/launch/job-environment.ts';
-import { callsOf } from '../../../../node/worker/images/image-calls.ts';
-import { openDocker } from '../../../../node/worker/images/image-docker.ts';
-import { startImageRegistry } from '../../../support/images/image-registry.ts';
-import { removeFolder } from '../../../support/temp-folder.ts';
-
-const missing = whyNoDaemon();
-
-/** Null if a docker daemon can be started here. */
-function whyNoDaemon(): string | null {
-  if (process.getuid?.() !== 0) return 'it needs root';
-  const absent = ['docker', 'dockerd'].filter(
-    (name) => findCommand(name, { path: DEFAULT_PATH, cwd: '/' }).kind !== 'found',
-  );
-  return absent.length === 0 ? null : `${absent.join(', ')} not installed`;
-}
+import { callsOf } from '../../node/worker/images/image-calls.ts';
+import { openDocker } from '../../node/worker/images/image-docker.ts';
+import { startImageRegistry } from '../support/images/image-registry.ts';
+import { removeFolder } from '../support/temp-folder.ts';
+import { needs } from '../support/needs/needs.ts';
 
 /** Starts a daemon of its own, without any network, that keeps images as folders. */
 async function startDaemon() {
@@ -48,7 +36,7 @@ async function startDaemon() {
   return { engine: await openDocker(options), docker, folder };
 }
 
-describe.skipIf(missing !== null)(`docker${missing === null ? '' : ` (skipped: ${missing})`}`, () => {
+describe('docker', needs('docker'), () => {
   it('pulls images for jobs, and removes only what it has pulled', async () => {
     const { engine, docker, folder } = await startDaemon();
     mkdirSync(join(folder, 'layer'));

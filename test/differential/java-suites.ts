@@ -1,0 +1,66 @@
+import { globSync } from 'node:fs';
+import { join } from 'node:path';
+import { readJunit } from '../../node/test-runs/results/read-junit.ts';
+import type { PlantedSuite } from './compare-with-framework.ts';
+
+/** It is kept between runs, so that the plugins are downloaded only once. */
+const REPOSITORY = join(import.meta.dirname, '../../node_modules/.cache/maven');
+const MAVEN = ['mvn', '-q', `-Dmaven.repo.local=${REPOSITORY}`];
+/** Each JVM lives for seconds, so the optimizing compiler and parallel collectors would double its processor time. */
+const env = { JAVA_TOOL_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' };
+const POM = `<project>
+  <modelVersion>4.0.0</modelVersion><groupId>g</groupId><artifactId>a</artifactId><version>1</version>
+  <properties><maven.compiler.source>8</maven.compiler.source><maven.compiler.target>8</maven.compiler.target></properties>
+  <dependencies><dependency>
+    <groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><version>5.11.4</version>
+  </dependency></dependencies>
+  <build><plugins><plugin><artifactId>maven-surefire-plugin</artifactId><version>3.5.2</version><configuration>
+    <rerunFailingTestsCount>1</rerunFailingTestsCount>
+    <systemPropertyVariables><database>db\${surefire.forkNumber}</database></systemPropertyVariables>
+  </configuration></plugin></plugins></build>
+</project>`;
+/** It uses what Maven has downloaded. */
+const BUILD_GRADLE = `plugins { id 'java' }
+dependencies { testImplementation fileTree(${JSON.stringify(REPOSITORY)}) {
+  include 'org/junit/**/*11.4.jar', 'org/opentest4j/**/1.3.0/*.jar', 'org/apiguardian/**/*.jar'
+} }
+test { useJUnitPlatform() }`;
+
+function classOf(folder: string, name: string, body: string): Readonly<Record<string, string>> {
+  const source = `package ${folder}; import org.junit.jupiter.api.*; class ${name} { ${body} }`;
+  return { [`src/test/java/${folder}/${name}.java`]: source };
+}
+
+const NUMBERED = `@Test void numbered() {
+  String worker = System.getenv().getOrDefault("QUORATE_TEST_WORKER", "1");
+  Assertions.assertEquals("db" + worker, System.getProperty("database"));
+}`;
+const CLASSES = {
+  ...classOf('p', 'ATest', `${NUMBERED} static int runs; @Test void second() { Assertions.assertTrue(runs++ > 0); }`),
+  ...classOf('p', 'BTest', '@Nested class In { @Test void nested() { throw new Error("wrong"); } }'),
+  ...classOf('p', 'Helper', ''),
+  ...classOf('q', 'ATest', `${NUMBERED} @Disabled @Test void off() {}`),
+};
+
+function reportsIn(pattern: string) {
+  return async (cwd: string): Promise<readonly string[]> => {
+    const reports = await Array.fromAsync(globSync(pattern, { cwd }), (file) => readJunit(join(cwd, file)));
+    return reports.flatMap(({ cases }) => cases.map(({ name, status }) => `${name} ${status}`));
+  };
+}
+
+export const MAVEN_SUITE: PlantedSuite = {
+  files: { 'pom.xml': POM, ...CLASSES },
+  command: [...MAVEN, 'test'],
+  env,
+  reference: { read: reportsIn('target/surefire-reports/TEST-*.xml') },
+  ends: 'failed',
+};
+
+export const GRADLE_SUITE: PlantedSuite = {
+  files: { 'build.gradle': BUILD_GRADLE, ...CLASSES },
+  command: ['gradle', '--no-daemon', 'test'],
+  env,
+  reference: { read: reportsIn('build/test-results/test/TEST-*.xml') },
+  ends: 'failed',
+};

@@ -1,0 +1,8 @@
+import { describe } from 'vitest';
+import { compareWithFramework } from '../differential/compare-with-framework.ts';
+import { GRADLE_SUITE } from '../differential/java-suites.ts';
+import { needs } from '../support/needs/needs.ts';
+
+describe('with Gradle, and the libraries that the test of Maven has downloaded', needs('gradle'), () =>
+  compareWithFramework('gradle test with planted failures', GRADLE_SUITE),
+);

@@ -1,0 +1,76 @@
+import { spawnSync } from 'node:child_process';
+import { randomInt } from 'node:crypto';
+import { installPrograms } from './install-programs.ts';
+import { type Step, vitest } from './run-step.ts';
+import { runSteps } from './run-steps.ts';
+import { filesWithRandomInputs } from './tiers.ts';
+
+const LOG_FOLDER = 'node_modules/.cache/test-logs';
+
+/** The simulator's heap is mostly short-lived objects. */
+const simulate = (flags: string) => `node --min-semi-space-size=64 test/sim/main.ts ${flags} --workers 2`;
+
+/** For steps that only compute. They get the processor time that the tests leave while they wait. */
+const whenIdle = (command: string) => `nice -n 19 ${command}`;
+
+const CORE: readonly Step[] = [
+  { name: 'e2e', lane: 'tests', command: vitest('core:clusters') },
+  { name: 'unit', lane: 'tests', command: vitest('core:computing', 'core:spawning') },
+  { name: 'format', lane: 'sources', command: whenIdle('oxfmt --check') },
+  // One thread each: every further one checks the shared types again.
+  { name: 'types', lane: 'sources', command: whenIdle(`sh -c 'tsc --checkers 1 && tsc -p console --checkers 1'`) },
+  { name: 'unused', lane: 'sources', command: whenIdle('knip') },
+  { name: 'sim', lane: 'sources', command: whenIdle(simulate('--fixed 20 --minutes 0')) },
+  { name: 'lint', lane: 'lint', command: `GOMAXPROCS=1 ${whenIdle('oxlint --type-aware --deny-warnings')}` },
+];
+
+const SYSTEM: readonly Step[] = [
+  { name: 'clusters', lane: 'tests', command: vitest('system:clusters', 'system:workers') },
+  { name: 'slow', lane: 'tests', command: vitest('system:computing', 'system:spawning') },
+  { name: 'seeds', lane: 'seeds', command: whenIdle(simulate('--fixed 400 --minutes 0')) },
+];
+
+const EXTRA: readonly Step[] = [{ name: 'extra', lane: 'tests', command: vitest('extra') }];
+
+const USAGE = `scripts/test           the core tests, which need only Node, npm and git
+scripts/test system    the tests that need other programs, root or much time
+scripts/test install   install the programs for these (Debian's packages need root)
+scripts/test extra     the tests that need what CI does not have
+scripts/test search    the tests with random inputs, with a new seed; TEST_SEED=N repeats a search
+scripts/test STEP…     some steps: ${[...CORE, ...SYSTEM].map(({ name }) => name).join(' ')}
+scripts/test test/PATH [FLAG…]    some files or folders, with the output and the flags of vitest`;
+
+/** All other steps use fixed seeds, so that a rare case cannot fail an unrelated change. */
+function searchSteps(): readonly Step[] {
+  const seed = (process.env['TEST_SEED'] ??= String(randomInt(2 ** 30)));
+  process.env['TEST_RUNS'] ??= '3';
+  process.env['TEST_WORKERS'] ??= '1,2,5';
+  console.log(
+    `To repeat this search or one of its failures, set TEST_SEED=${seed} TEST_RUNS=${process.env['TEST_RUNS']}.`,
+  );
+  const files = [...filesWithRandomInputs(), 'test/differential'].join(' ');
+  const command = `${vitest()} --testTimeout 0 ${files} && ${simulate(`--from ${seed} --minutes 2`)}`;
+  return [{ name: 'search', lane: 'tests', command }];
+}
+
+function stepsNamed(name: string): readonly Step[] {
+  if (name === 'system') return SYSTEM;
+  if (name === 'search') return searchSteps();
+  return [...CORE, ...SYSTEM, ...EXTRA].filter((step) => step.name === name);
+}
+
+/** @returns the exit code */
+async function main(args: readonly string[]): Promise<number> {
+  const [first] = args;
+  if (first?.includes('/')) return spawnSync('vitest', ['run', ...args], { stdio: 'inherit' }).status ?? 1;
+  if (first === 'install' && args.length === 1) return installPrograms() ? 0 : 1;
+  const chosen = first === undefined ? [CORE] : args.map(stepsNamed);
+  if (chosen.some((steps) => steps.length === 0)) {
+    console.log(USAGE);
+    return first === '--help' ? 0 : 2;
+  }
+  const skips = process.env['CI'] ? 'fail' : 'allowed';
+  return (await runSteps([...new Set(chosen.flat())], { logFolder: LOG_FOLDER, skips }, process.stdout)) ? 0 : 1;
+}
+
+process.exitCode = await main(process.argv.slice(2));

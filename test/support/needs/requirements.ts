@@ -1,0 +1,132 @@
+import { spawnSync } from 'node:child_process';
+import { DEFAULT_PATH } from '../../../node/runner/launch/job-environment.ts';
+import { PYTHON } from './tools-folder.ts';
+
+export type Source = 'apt' | 'npm' | 'pip' | 'conda';
+
+/** Something that a test needs of its machine. */
+export interface Requirement {
+  /** A shell command that succeeds if the machine has it. */
+  readonly probe: string;
+  /** What `scripts/test install` installs for it. */
+  readonly packages?: { readonly [source in Source]?: string };
+  /** What is needed besides these packages. */
+  readonly also?: string;
+}
+
+const has = (programs: string) => `for program in ${programs}; do command -v $program || exit; done`;
+const program = (name: string, source: Source, packages = name): Requirement => ({
+  probe: has(name),
+  packages: { [source]: packages },
+});
+const python = (modules: string, pip: string): Requirement => ({
+  probe: `for name in ${modules}; do "$PYTHON" -c "import importlib.util as u; u.find_spec('$name').name" || exit; done`,
+  packages: { apt: 'python3-venv', pip },
+});
+
+const IS_ROOT = '[ "$(id -u)" = 0 ]';
+const IN_NETWORK = (script: string) => `${IS_ROOT} && unshare --net --mount --pid --fork sh -ec '${script}'`;
+const IN_MOUNTS = (script: string) =>
+  `${IS_ROOT} && unshare --mount --pid --fork sh -ec 'mount -t tmpfs tmpfs /tmp; cd /tmp; ${script}'`;
+const OWN_GROUP = (pattern: string) => `$(sed -n 's/${pattern}//p' /proc/self/cgroup)`;
+
+export const REQUIREMENTS = {
+  root: { probe: IS_ROOT, also: 'root' },
+  mounts: {
+    probe: IN_MOUNTS('mkdir u w m; mount -t overlay overlay -o lowerdir=/,upperdir=u,workdir=w m'),
+    also: 'root that may mount file systems',
+  },
+  loopDevices: {
+    probe: `${IS_ROOT} && losetup --find && ${has('mkfs.ext4')}`,
+    packages: { apt: 'e2fsprogs' },
+    also: 'root that may use loop devices',
+  },
+  networks: {
+    probe: IN_NETWORK('ip link add one type veth peer name other; ip link add hub type bridge'),
+    packages: { apt: 'iproute2' },
+    also: 'root that may create network namespaces',
+  },
+  /** In version 2, a developer's terminal has no group of its own. */
+  memoryLimits: {
+    probe: `${IS_ROOT} && { test -w /sys/fs/cgroup/memory || grep -w memory /sys/fs/cgroup/cgroup.controllers; }`,
+    also: 'root that may create control groups',
+  },
+  unifiedGroups: {
+    probe: `test -w "$(awk '$3 == "cgroup2" { print $2; exit }' /proc/mounts)${OWN_GROUP('^0::')}/cgroup.procs"`,
+    also: 'a writable control group of version 2',
+  },
+  userNamespaces: { probe: 'unshare --user --map-root-user --pid --fork --mount-proc true', also: 'user namespaces' },
+  sandboxes: {
+    probe: `bwrap --unshare-all --ro-bind / / true && ${has('pasta pgrep perl')} && test -w /dev/net/tun`,
+    packages: { apt: 'bubblewrap passt procps' },
+    also: 'user namespaces',
+  },
+  containers: {
+    probe: `${IS_ROOT} && ${has('podman crun newuidmap bwrap pasta pgrep perl')}`,
+    packages: { apt: 'podman crun uidmap bubblewrap passt procps' },
+    also: 'root',
+  },
+
+  bazel: { probe: `[ -n "$TEST_BAZEL" ] || ${has('bazel')}`, packages: { apt: 'bazel-bootstrap bazel-rules-java' } },
+  busybox: program('busybox', 'apt', 'busybox-static'),
+  chromium: {
+    probe: `command -v chromium || ${has('chromium-headless-shell')}`,
+    packages: { apt: 'chromium-headless-shell' },
+  },
+  curl: program('curl', 'apt'),
+  dpkg: program('dpkg-deb', 'apt', 'dpkg'),
+  faketime: { probe: 'ls /usr/lib/*/faketime/libfaketime.so.1', packages: { apt: 'libfaketime' } },
+  gcc: program('gcc c++', 'apt', 'g++'),
+  make: program('make', 'apt'),
+  prometheus: program('prometheus promtool', 'apt', 'prometheus'),
+  rpm: program('rpmbuild', 'apt', 'rpm'),
+  s3: program('weed', 'conda', 'seaweedfs=4.18'),
+  script: { probe: 'script --version', packages: { apt: 'bsdutils' } },
+  skopeo: program('skopeo', 'apt'),
+  slurm: program('slurmctld slurmd sbatch munged', 'apt', 'slurm-wlm munge'),
+
+  c8: program('c8', 'npm', 'c8@12.0.0'),
+  cargo: { probe: 'cargo --version', packages: { apt: 'cargo' } },
+  go: program('go', 'apt', 'golang-go'),
+  googletest: { probe: 'test -f "$(c++ -print-file-name=libgtest_main.a)"', packages: { apt: 'g++ libgtest-dev' } },
+  jest: program('jest', 'npm', 'jest@30.5.2'),
+  maven: program('mvn javac', 'apt', 'maven default-jdk-headless'),
+  nextest: program('cargo-nextest', 'conda', 'cargo-nextest=0.9.132'),
+  nyc: program('nyc', 'npm', 'nyc@18.0.0'),
+  playwright: { probe: 'grep -q "env node" "$(command -v playwright)"', packages: { npm: '@playwright/test@1.66.1' } },
+  pnpm: program('pnpm', 'npm', 'pnpm@10.34.10'),
+  yarn: program('yarn', 'npm', 'yarn@1.22.22'),
+  python: program('python3', 'apt'),
+  pytest: python('pytest', 'pytest==9.2.0'),
+  pytestPlugins: python(
+    'pytest_cov xdist syrupy pytest_dependency pytest_order pytest_randomly',
+    'pytest-cov==7.1.0 pytest-xdist==3.9.0 syrupy==7.0.4 pytest-dependency==0.6.1 pytest-order==1.5.0 pytest-randomly==5.1.0',
+  ),
+  pythonTools: python(
+    'cloudpickle flit_core mypy ruff',
+    'cloudpickle==3.1.3 flit_core==4.2.0 mypy==2.5.0 ruff==0.17.8',
+  ),
+  tox: python('tox', 'tox==4.71.1'),
+  nox: python('nox', 'nox==2026.12.24'),
+
+  // Only tests of the tier `extra` may need these.
+  buildah: { probe: `${IS_ROOT} && ${has('buildah')}`, also: 'root, buildah and an image registry' },
+  docker: { probe: `${IS_ROOT} && ${has('docker dockerd')}`, also: 'root and a Docker engine' },
+  gradle: { probe: has('gradle'), also: 'Gradle' },
+  netem: { probe: IN_NETWORK('tc qdisc add dev lo root netem delay 1ms'), also: 'root, and a kernel with netem' },
+  newGlibc: { probe: '[ "$(getconf GNU_LIBC_VERSION | cut -d. -f2)" -ge 39 ]', also: 'glibc 2.39 or newer' },
+} as const satisfies Record<string, Requirement>;
+
+export type Need = keyof typeof REQUIREMENTS;
+
+export function isMet(need: Need): boolean {
+  const env = { ...process.env, PYTHON, PATH: `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}` };
+  return spawnSync('/bin/sh', ['-c', REQUIREMENTS[need].probe], { env, stdio: 'ignore' }).status === 0;
+}
+
+/** What a user must provide, as in `root; apt: podman crun`. */
+export function describeNeed(need: Need): string {
+  const { packages = {}, also }: Requirement = REQUIREMENTS[need];
+  const lists = Object.entries(packages).map(([source, names]) => `${source}: ${names}`);
+  return [...(also === undefined ? [] : [also]), ...lists].join('; ');
+}

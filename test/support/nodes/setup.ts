@@ -1,0 +1,10 @@
+import { beforeEach } from 'vitest';
+import { StuckJobWatch } from './stuck-jobs.ts';
+
+/** Runs before each file that starts nodes. */
+
+beforeEach(({ task, onTestFinished }) => {
+  if (task.meta.hasStuckJobs) return;
+  const watch = new StuckJobWatch();
+  onTestFinished(() => watch.end());
+});
