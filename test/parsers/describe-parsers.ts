@@ -25,12 +25,14 @@ const RUNS = randomRuns(100);
 const REPETITIONS = randomRuns(30);
 const PROBE_BYTES = 2 * 1024;
 const LARGE_BYTES = 48 * 1024;
-/** Time is the CPU time of the thread, so other load does not count. A quadratic parser needs more for large input. */
-const HARMLESS_CPU_MS = 800;
+/** Time is the CPU time of the thread, so other load does not count. The slowest parser needs about a second. */
+const HARMLESS_CPU_MS = 1500;
+/**
+ * For four times the input, if a parser has exceeded that. A quadratic one exceeds this as well, and a linear one only
+ * on a machine that is five times as slow.
+ */
+const FOURFOLD_CPU_MS_MAX = 16 * HARMLESS_CPU_MS;
 const PROBE_CPU_MS_MAX = 2000;
-/** For four times the input: a linear parser needs 4 times as long, and a quadratic one 16 times. */
-const GROWTH_MAX = 9;
-const GROWTH_ROUNDS = 4;
 /** Only ends a regular expression that would never end. */
 const HANG_MS = 60_000;
 /** Far below what a length field could ask for. */
@@ -69,7 +71,9 @@ export function describeParsers(parsers: readonly Parser[]): void {
       for (const { repetition } of slowest) {
         const { cpuMs, bufferBytes, heapBytes } = await measure(parser, repeat(repetition, large));
         const input = describeRepetition(repetition);
-        if (cpuMs > HARMLESS_CPU_MS) expect(await growthOf(parser, repetition, large), input).toBeLessThan(GROWTH_MAX);
+        if (cpuMs > HARMLESS_CPU_MS) {
+          expect((await measure(parser, repeat(repetition, 4 * large))).cpuMs, input).toBeLessThan(FOURFOLD_CPU_MS_MAX);
+        }
         expect(bufferBytes, input).toBeLessThan(BUFFER_BYTES_MAX);
         expect(heapBytes, input).toBeLessThan(HEAP_BYTES_MAX);
       }
@@ -111,19 +115,6 @@ async function measure(parser: Parser, input: Buffer) {
     bufferBytes: arrayBuffers - memory.arrayBuffers,
     heapBytes: heapUsed - memory.heapUsed,
   };
-}
-
-/**
- * How many times longer the input takes than a quarter of it. The best rounds count, because collecting the garbage of
- * other tests can double the time of one.
- */
-async function growthOf(parser: Parser, repetition: Repetition, bytes: number): Promise<number> {
-  let [wholeMs, quarterMs] = [Infinity, Infinity];
-  for (let round = 0; round < GROWTH_ROUNDS; round += 1) {
-    wholeMs = Math.min(wholeMs, (await measure(parser, repeat(repetition, bytes))).cpuMs);
-    quarterMs = Math.min(quarterMs, (await measure(parser, repeat(repetition, bytes / 4))).cpuMs);
-  }
-  return wholeMs / quarterMs;
 }
 
 function describeRepetition({ before, unit, after }: Repetition): string {

@@ -6,7 +6,7 @@ const MODULES = join(import.meta.dirname, '../../node_modules');
 
 /** What the README requires besides Node, and programs that even a minimal system has. */
 const PROGRAMS = `git npm npx
-  awk base64 basename bash cat chmod cmp cp cut date dd diff dirname du echo env expr false find grep gzip head hostname id
+  awk base64 basename bash cat chmod cmp cp cut date dd diff dirname du echo env expr false find fold grep gzip head hostname id
   kill ln ls mkdir mkfifo mktemp mv nice nohup od printenv printf pwd readlink realpath rm rmdir sed seq setsid sh sha256sum
   sleep sort stat stty tail tar tee test timeout touch tr true uname uniq wc xargs yes`.split(/\s+/);
 

@@ -25,8 +25,9 @@ const CORE: readonly Step[] = [
 ];
 
 const SYSTEM: readonly Step[] = [
-  { name: 'clusters', lane: 'tests', command: vitest('system:clusters', 'system:workers') },
-  { name: 'slow', lane: 'tests', command: vitest('system:computing', 'system:spawning') },
+  { name: 'clusters', lane: 'clusters', command: vitest('system:clusters', 'system:workers') },
+  // The clusters leave about a third of the processors idle.
+  { name: 'slow', lane: 'slow', command: `${vitest('system:computing', 'system:spawning')} --maxWorkers 50%` },
   { name: 'seeds', lane: 'seeds', command: whenIdle(simulate('--fixed 400 --minutes 0')) },
 ];
 

@@ -29,7 +29,9 @@ test.each([
 test('detects the `npm test` of this project', async () => {
   const folder = join(import.meta.dirname, '../../..');
   const { framework } = await suiteOf({}, ['npm', 'test'], { folder });
-  expect(framework.list.script).toContain("'vitest' 'run' '--project' 'unit' --run");
+  expect(framework.list.script).toContain(
+    "'vitest' 'run' '--project' 'core:computing' '--project' 'core:spawning' --run",
+  );
 });
 
 test('uploads the virtual environment that the command names', async () => {

@@ -79,6 +79,7 @@ export const REQUIREMENTS = {
   gcc: program('gcc c++', 'apt', 'g++'),
   make: program('make', 'apt'),
   prometheus: program('prometheus promtool', 'apt', 'prometheus'),
+  ps: program('ps pgrep', 'apt', 'procps'),
   rpm: program('rpmbuild', 'apt', 'rpm'),
   s3: program('weed', 'conda', 'seaweedfs=4.18'),
   script: { probe: 'script --version', packages: { apt: 'bsdutils' } },

@@ -6,6 +6,7 @@ import type { Driver } from '../../../../node/pools/driver.ts';
 import { commandOptions } from '../../../../src/pools/drivers/command.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { NEVER, programContext, programFolder, REQUEST } from '../common/program-context.ts';
+import { needs } from '../../../support/needs/needs.ts';
 
 const EXAMPLE = join(import.meta.dirname, '../../../../examples/pool-command/processes.ts');
 
@@ -64,7 +65,7 @@ it('refuses a parameter that should name a secret and does not', () => {
   expect(commandOptions.safeParse({ parameters: { apiSecret: 5 } }).success).toBe(false);
 });
 
-it('starts, lists and stops a machine with the example', async () => {
+it('starts, lists and stops a machine with the example', needs('ps'), async () => {
   const quorate = ['sh', '-c', 'while :; do sleep 0.1; done', 'quorate'];
   const { driver } = await open([process.execPath, EXAMPLE, ...quorate], { limit: 1 });
   const one = { id: 'ci-1', name: 'ci-1' };
