@@ -1,6 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { delimiter, join, matchesGlob } from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { basicPath } from './test/run/basic-path.ts';
 import { findTiers } from './test/run/tiers.ts';
 import { TOOLS_PATH } from './test/support/needs/tools-folder.ts';
@@ -83,8 +84,18 @@ const projects: Settings[] = [
 /** Only `scripts/test-engine` provides the engine, and the namespaces that these tests must stay in. */
 const engines: Settings = { ...clusters, name: 'engines', env: commonEnv, include: [...tiers.engines], maxWorkers: 1 };
 
+/** Without earlier times, vitest starts with the largest files. These are small but take long, and would end last. */
+class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const isLong = ({ moduleId }: TestSpecification) =>
+      Number(/\/e2e\/(console|faults|pools|releases)\//.test(moduleId));
+    return (await super.sort(files)).toSorted((a, b) => isLong(b) - isLong(a));
+  }
+}
+
 export default defineConfig({
   test: {
+    sequence: { sequencer: LongestFirst },
     passWithNoTests: false,
     projects: (process.env['TEST_ENGINE'] ? [engines] : projects).map((test) => ({ test })),
     coverage: { provider: 'v8', include: ['raft/**/*.ts', 'src/**/*.ts', 'node/**/*.ts'] },

@@ -35,7 +35,7 @@ const EXTRA: readonly Step[] = [{ name: 'extra', lane: 'tests', command: vitest(
 
 const USAGE = `scripts/test           the core tests, which need only Node, npm and git
 scripts/test system    the tests that need other programs, root or much time
-scripts/test install   install the programs for these (Debian's packages need root)
+scripts/test install   install the programs for these (needs Debian, root and micromamba)
 scripts/test extra     the tests that need what CI does not have
 scripts/test search    the tests with random inputs, with a new seed; TEST_SEED=N repeats a search
 scripts/test STEP…     some steps: ${[...CORE, ...SYSTEM].map(({ name }) => name).join(' ')}

@@ -11,6 +11,7 @@ import { cleanEnvironment } from '../../support/nodes/node-process.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const EXECUTOR = join(import.meta.dirname, '../../../deploy/gitlab-runner/quorate-executor');
 
@@ -98,7 +99,7 @@ describe('the command line', () => {
     };
   }
 
-  it('runs the steps of a GitLab job, through the custom executor of gitlab-runner', async () => {
+  it('runs the steps of a GitLab job, through the custom executor of gitlab-runner', needs('sandboxes'), async () => {
     const { folder } = cluster();
     const env = await executorEnvironment('42');
     const call = async (...args: readonly string[]) =>
@@ -116,7 +117,7 @@ describe('the command line', () => {
     expect(await step('true')).toMatchObject({ code: 12 });
   });
 
-  it('ends the job of the custom executor when gitlab-runner is gone', async () => {
+  it('ends the job of the custom executor when gitlab-runner is gone', needs('sandboxes'), async () => {
     const env = await executorEnvironment('43');
     const step = join(cluster().folder, 'endless-step');
     await writeFile(step, 'echo started; sleep 1000');

@@ -19,6 +19,7 @@ import { QUORATE } from '../../support/nodes/program.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
+import { needs } from '../../support/needs/needs.ts';
 
 const cluster = useCluster({ size: 3, flags: ['--cpu', '2'] });
 let env: Record<string, string>;
@@ -431,7 +432,7 @@ generated: {trigger: {include: [{artifact: g.yml, job: write}], strategy: depend
     expect((await pipeline('resume', id).ended).code).toBe(0);
   });
 
-  it('gets the stored settings of its project, also when a schedule starts it', async () => {
+  it('gets the stored settings of its project, also when a schedule starts it', needs('sandboxes'), async () => {
     const script = 'echo $CI_PIPELINE_SOURCE $REGION $TOKEN ${#TOKEN} $(wc -c < $KEY) $(env | grep -c ^PIPELINE_)';
     const { args, path, commit, git } = await project(`a: {script: '${script}', rules: [if: $REGION]}`);
     commit();

@@ -15,6 +15,6 @@ it(
     const explanation = /can never run.*os == plan9/s;
     await expect(waitUntil('something else', () => null)).rejects.toThrow(explanation);
     expect(await api.waitFinal(id)).toMatchObject({ state: 'cancelled' });
-    expect(() => watch.end()).toThrow(explanation);
+    expect(watch.end()?.message).toMatch(explanation);
   },
 );

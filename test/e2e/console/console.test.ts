@@ -46,7 +46,7 @@ const VIEWS = {
   ],
 } as const;
 
-describe('the console', needs('chromium'), () => {
+describe('the console', { meta: { hasStuckJobs: true }, ...needs('chromium') }, () => {
   const cluster = useCluster({
     size: NODES,
     flags: [...MACHINE_FLAGS, ...STEADY_LEADER, '--engine', 'local'],

@@ -1,18 +1,21 @@
 import { globSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterView } from '../../../src/api/views/views.ts';
 import { useFaultCluster } from '../../support/lab/use-fault-cluster.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
-import { makeTempFolder } from '../../support/temp-folder.ts';
+import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { needs } from '../../support/needs/needs.ts';
 
 const [FAKE_CLOCK_LIBRARY] = globSync('/usr/lib/*/faketime/libfaketime.so.1');
-const clocks = await makeTempFolder('clocks');
+let clocks: TempFolder;
 
-afterAll(() => clocks.remove());
+beforeAll(async () => {
+  clocks = await makeTempFolder('clocks');
+  return () => clocks.remove();
+});
 
 describe('three nodes whose clocks jump', needs('networks', 'faketime'), () => {
   const faults = useFaultCluster({ size: 3, env: fakeClock });

@@ -77,5 +77,7 @@ describe('three nodes in a bad network', needs('networks'), () => {
   it.each([
     ['packets are lost', lose],
     ['the bandwidth is low', narrow],
-  ])('stay available when %s', (name, treat) => faults().run(name, (run) => run.servesWithLinks(treat)));
+  ])('stay available when %s', needs('trafficControl'), (name, treat) =>
+    faults().run(name, (run) => run.servesWithLinks(treat)),
+  );
 });

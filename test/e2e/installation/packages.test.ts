@@ -87,7 +87,7 @@ describe('the packages for npm', () => {
     await expectRunsJob(join(folder, 'node_modules/.bin/quorate'));
   });
 
-  it('run the tutorial as written', async () => {
+  it('run the tutorial as written', needs('curl'), async () => {
     await followTutorial(join(folder, 'node_modules/.bin/quorate'), await mkdtemp(join(temp.path, 'tutorial-')));
   });
 

@@ -7,12 +7,16 @@ import { killAllOf } from '../../support/processes.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { commandsOf, PAGES } from '../../support/shell-blocks.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
+import { needs } from '../../support/needs/needs.ts';
+import type { Need } from '../../support/needs/requirements.ts';
 
 /** A page runs up to forty commands, which takes minutes on a busy machine. */
 vi.setConfig({ testTimeout: 600_000 });
 
 /** What the commands of a page need and do. */
 interface Reader {
+  /** Besides curl. */
+  readonly needs?: readonly Need[];
   /** Creates what the page assumes. Each line that it prints, `WORD=TEXT`, gives a placeholder of the page its value. */
   readonly before?: string;
   /** What a reader would replace as well. */
@@ -50,6 +54,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   },
   'docs/guides/blobs.md': { before: 'echo bytes > FILE; echo "HASH=$(quorate blob put FILE)"' },
   'docs/reference/command-line.md': {
+    needs: ['make'],
     before: `
       printf 'all test:\\n\\ttrue\\n' > Makefile
       echo '{"command":["true"]}' > jobs.ndjson
@@ -78,6 +83,7 @@ const READERS: Readonly<Record<string, Reader>> = {
     prints: ['installed\n', 'npm-'],
   },
   'docs/guides/files.md': {
+    needs: ['make', 'gcc'],
     before: `
       git init --quiet
       printf 'all:\\n\\tmkdir dist && echo app > dist/app\\n' > Makefile
@@ -105,6 +111,7 @@ const READERS: Readonly<Record<string, Reader>> = {
     replace: { 'npm publish': `sh -c 'test "$NPM_TOKEN" = "typed by a user"'` },
   },
   'docs/operations/tokens.md': {
+    needs: ['sandboxes'],
     before: `
       quorate token create --name old --scope jobs:read > token
       echo "ID=$(quorate token list --json | sed -n 's/.*"id":"\\([^"]*\\)","name":"old".*/\\1/p')"`,
@@ -178,21 +185,25 @@ const TOGETHER = ['README.md', 'docs/operations/running-a-cluster.md'];
 const ELSEWHERE = ['docs/guides/fan-out.md', 'docs/tutorial.md'];
 const others = PAGES.filter((page) => commandsOf(page) !== '' && ![...TOGETHER, ...ELSEWHERE].includes(page));
 
+const needsOf = (page: string) =>
+  needs(...(READERS[page]?.needs ?? []), ...(/\bcurl /.test(commandsOf(page)) ? (['curl'] as const) : []));
+
 /** Pages for users need no administrator, and no `--project`. */
 const isForUsers = (page: string): boolean => page.startsWith('docs/guides/') || page === 'docs/reference/api.md';
 
-it.concurrent.each(others.filter(isForUsers))("the commands of %s work with a team's token", async (page) => {
-  await follow(page, { QUORATE_TOKEN: teamToken });
-});
+for (const page of others) {
+  const title = `the commands of ${page} work${isForUsers(page) ? " with a team's token" : ''}`;
+  it.concurrent(title, needsOf(page), () => follow(page, isForUsers(page) ? { QUORATE_TOKEN: teamToken } : {}));
+}
 
-it.concurrent.each(others.filter((page) => !isForUsers(page)))('the commands of %s work', async (page) => {
-  await follow(page);
-});
-
-it.concurrent('the commands of README.md start three nodes, which those of running-a-cluster.md manage', async () => {
-  await follow('README.md');
-  const folder = join(temp.path, 'README.md/q1');
-  const { http } = JSON.parse(await readFile(join(folder, 'node.json'), 'utf8')) as { readonly http: string };
-  const token = (await readFile(join(folder, 'admin.token'), 'utf8')).trim();
-  await follow('docs/operations/running-a-cluster.md', { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: token });
-});
+it.concurrent(
+  'the commands of README.md start three nodes, which those of running-a-cluster.md manage',
+  needsOf('README.md'),
+  async () => {
+    await follow('README.md');
+    const folder = join(temp.path, 'README.md/q1');
+    const { http } = JSON.parse(await readFile(join(folder, 'node.json'), 'utf8')) as { readonly http: string };
+    const token = (await readFile(join(folder, 'admin.token'), 'utf8')).trim();
+    await follow('docs/operations/running-a-cluster.md', { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: token });
+  },
+);

@@ -28,7 +28,8 @@ const IS_ROOT = '[ "$(id -u)" = 0 ]';
 const IN_NETWORK = (script: string) => `${IS_ROOT} && unshare --net --mount --pid --fork sh -ec '${script}'`;
 const IN_MOUNTS = (script: string) =>
   `${IS_ROOT} && unshare --mount --pid --fork sh -ec 'mount -t tmpfs tmpfs /tmp; cd /tmp; ${script}'`;
-const OWN_GROUP = (pattern: string) => `$(sed -n 's/${pattern}//p' /proc/self/cgroup)`;
+const SANDBOXES = `bwrap --unshare-all --ro-bind / / true && test -w /dev/net/tun && ${has('pasta pgrep perl')}`;
+const PROBE_MS = 60_000;
 
 export const REQUIREMENTS = {
   root: { probe: IS_ROOT, also: 'root' },
@@ -46,23 +47,29 @@ export const REQUIREMENTS = {
     packages: { apt: 'iproute2' },
     also: 'root that may create network namespaces',
   },
+  trafficControl: {
+    probe: IN_NETWORK(
+      'tc qdisc add dev lo root tbf rate 1mbit burst 16kb latency 1ms; tc qdisc add dev lo clsact; tc filter add dev lo egress bpf da bytecode "1,6 0 0 2"',
+    ),
+    also: 'root, and a kernel with tbf and BPF filters',
+  },
   /** In version 2, a developer's terminal has no group of its own. */
   memoryLimits: {
     probe: `${IS_ROOT} && { test -w /sys/fs/cgroup/memory || grep -w memory /sys/fs/cgroup/cgroup.controllers; }`,
     also: 'root that may create control groups',
   },
   unifiedGroups: {
-    probe: `test -w "$(awk '$3 == "cgroup2" { print $2; exit }' /proc/mounts)${OWN_GROUP('^0::')}/cgroup.procs"`,
+    probe: `test -w "$(awk '$3 == "cgroup2" { print $2; exit }' /proc/mounts)$(sed -n 's/^0:://p' /proc/self/cgroup)/cgroup.procs"`,
     also: 'a writable control group of version 2',
   },
   userNamespaces: { probe: 'unshare --user --map-root-user --pid --fork --mount-proc true', also: 'user namespaces' },
   sandboxes: {
-    probe: `bwrap --unshare-all --ro-bind / / true && ${has('pasta pgrep perl')} && test -w /dev/net/tun`,
+    probe: SANDBOXES,
     packages: { apt: 'bubblewrap passt procps' },
     also: 'user namespaces',
   },
   containers: {
-    probe: `${IS_ROOT} && ${has('podman crun newuidmap bwrap pasta pgrep perl')}`,
+    probe: `${IS_ROOT} && ${SANDBOXES} && ${has('podman crun newuidmap')}`,
     packages: { apt: 'podman crun uidmap bubblewrap passt procps' },
     also: 'root',
   },
@@ -122,7 +129,9 @@ export type Need = keyof typeof REQUIREMENTS;
 
 export function isMet(need: Need): boolean {
   const env = { ...process.env, PYTHON, PATH: `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}` };
-  return spawnSync('/bin/sh', ['-c', REQUIREMENTS[need].probe], { env, stdio: 'ignore' }).status === 0;
+  return (
+    spawnSync('/bin/sh', ['-c', REQUIREMENTS[need].probe], { env, stdio: 'ignore', timeout: PROBE_MS }).status === 0
+  );
 }
 
 /** What a user must provide, as in `root; apt: podman crun`. */

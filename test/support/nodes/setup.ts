@@ -6,5 +6,8 @@ import { StuckJobWatch } from './stuck-jobs.ts';
 beforeEach(({ task, onTestFinished }) => {
   if (task.meta.hasStuckJobs) return;
   const watch = new StuckJobWatch();
-  onTestFinished(() => watch.end());
+  onTestFinished(() => {
+    const stuck = watch.end();
+    if (stuck !== null && task.result?.state === 'fail') throw stuck;
+  });
 });

@@ -31,11 +31,11 @@ export class StuckJobWatch {
     this.#watch(everyMs).catch(() => {});
   }
 
-  /** @throws GiveUp if a job was stuck */
-  end(): void {
+  /** @returns the report about the first job that was stuck */
+  end(): GiveUp | null {
     this.#ended.abort();
     abandonWaits(null);
-    if (this.#error !== null) throw this.#error;
+    return this.#error;
   }
 
   async #watch(everyMs: number): Promise<void> {
@@ -62,11 +62,6 @@ export class StuckJobWatch {
       const answer = expectStatus(await api.http.get(`/v1/jobs/${id}/explain?consistency=stale`), 200);
       const explanation = answer.json<ExplanationView>();
       if (!canNeverRun(explanation)) continue;
-      if (process.env['STUCK_LOG'])
-        (await import('node:fs')).appendFileSync(
-          process.env['STUCK_LOG'],
-          `${(await import('vitest')).expect.getState().testPath} ${(await import('vitest')).expect.getState().currentTestName} ${this.#checks.get(id)} ${answer.text.slice(0, 200)}\n`,
-        );
       const command = (await api.job(id)).spec.command.join(' ').slice(0, 100);
       const lines = [`job ${id} (${command}) can never run. Its explanation:`, ...describeExplanation(explanation)];
       stuck.push({ id, api, description: lines.join('\n') });
