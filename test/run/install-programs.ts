@@ -38,6 +38,10 @@ function install(source: Source, script: string): boolean {
   const wanted = source === 'apt' ? all.filter(([need]) => !isMet(need as Need)) : all;
   const names = [...new Set(wanted.flatMap(({ 1: { packages } }) => packages?.[source]?.split(' ') ?? []))];
   if (names.length === 0) return true;
+  if (source === 'apt' && process.getuid?.() !== 0) {
+    console.log(`Run as root: apt-get install --no-install-recommends ${names.join(' ')}`);
+    return false;
+  }
   console.log(`Installing with ${source}: ${names.join(' ')}`);
   const options = { cwd: TOOLS, encoding: 'utf8', timeout: INSTALL_MS, maxBuffer: Infinity } as const;
   const { status, stdout, stderr } = spawnSync('/bin/sh', ['-c', script, 'sh', ...names], options);

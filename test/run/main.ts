@@ -10,25 +10,25 @@ const LOG_FOLDER = 'node_modules/.cache/test-logs';
 /** The simulator's heap is mostly short-lived objects. */
 const simulate = (flags: string) => `node --min-semi-space-size=64 test/sim/main.ts ${flags} --workers 2`;
 
-/** For steps that only compute. They get the processor time that the tests leave while they wait. */
-const whenIdle = (command: string) => `nice -n 19 ${command}`;
+/** For steps that only compute, so that the tests come first. With 19, they would starve beside other busy programs. */
+const atLowPriority = (command: string) => `nice -n 4 ${command}`;
 
 const CORE: readonly Step[] = [
   { name: 'e2e', lane: 'tests', command: vitest('core:clusters') },
   { name: 'unit', lane: 'tests', command: vitest('core:computing', 'core:spawning') },
-  { name: 'format', lane: 'sources', command: whenIdle('oxfmt --check') },
+  { name: 'format', lane: 'sources', command: atLowPriority('oxfmt --check') },
   // One thread each: every further one checks the shared types again.
-  { name: 'types', lane: 'sources', command: whenIdle(`sh -c 'tsc --checkers 1 && tsc -p console --checkers 1'`) },
-  { name: 'unused', lane: 'sources', command: whenIdle('knip') },
-  { name: 'sim', lane: 'sources', command: whenIdle(simulate('--fixed 20 --minutes 0')) },
-  { name: 'lint', lane: 'lint', command: `GOMAXPROCS=1 ${whenIdle('oxlint --type-aware --deny-warnings')}` },
+  { name: 'types', lane: 'sources', command: atLowPriority(`sh -c 'tsc --checkers 1 && tsc -p console --checkers 1'`) },
+  { name: 'unused', lane: 'sources', command: atLowPriority('knip') },
+  { name: 'sim', lane: 'sources', command: atLowPriority(simulate('--fixed 20 --minutes 0')) },
+  { name: 'lint', lane: 'lint', command: `GOMAXPROCS=1 ${atLowPriority('oxlint --type-aware --deny-warnings')}` },
 ];
 
 const SYSTEM: readonly Step[] = [
   { name: 'clusters', lane: 'clusters', command: vitest('system:clusters', 'system:workers') },
   // The clusters leave about a third of the processors idle.
   { name: 'slow', lane: 'slow', command: `${vitest('system:computing', 'system:spawning')} --maxWorkers 50%` },
-  { name: 'seeds', lane: 'seeds', command: whenIdle(simulate('--fixed 400 --minutes 0')) },
+  { name: 'seeds', lane: 'seeds', command: atLowPriority(simulate('--fixed 400 --minutes 0')) },
 ];
 
 const EXTRA: readonly Step[] = [{ name: 'extra', lane: 'tests', command: vitest('extra') }];
@@ -67,7 +67,7 @@ async function main(args: readonly string[]): Promise<number> {
   if (first === 'install' && args.length === 1) return installPrograms() ? 0 : 1;
   const chosen = first === undefined ? [CORE] : args.map(stepsNamed);
   if (chosen.some((steps) => steps.length === 0)) {
-    console.log(USAGE);
+    console.log(first === '--help' ? USAGE : `Unknown step in: ${args.join(' ')}\n\n${USAGE}`);
     return first === '--help' ? 0 : 2;
   }
   const skips = process.env['CI'] ? 'fail' : 'allowed';
