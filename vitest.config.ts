@@ -84,6 +84,23 @@ const projects: Settings[] = [
 /** Only `scripts/test-engine` provides the engine, and the namespaces that these tests must stay in. */
 const engines: Settings = { ...clusters, name: 'engines', env: commonEnv, include: [...tiers.engines], maxWorkers: 1 };
 
+/** `scripts/test-machine` runs these. Emulation is slow, and the first hook may have to build a disk. */
+const machines: Settings = {
+  ...shared,
+  name: 'machines',
+  env: commonEnv,
+  include: [...tiers.machines],
+  maxWorkers: 1,
+  expect: { poll: { timeout: 600_000, interval: 3000 } },
+  testTimeout: 1_800_000,
+  hookTimeout: 3_600_000,
+};
+
+function selectProjects(): Settings[] {
+  if (process.env['TEST_ENGINE']) return [engines];
+  return process.env['TEST_MACHINE'] ? [machines] : projects;
+}
+
 /** Without earlier times, vitest starts with the largest files. These are small but take long, and would end last. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -97,7 +114,7 @@ export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     passWithNoTests: false,
-    projects: (process.env['TEST_ENGINE'] ? [engines] : projects).map((test) => ({ test })),
+    projects: selectProjects().map((test) => ({ test })),
     coverage: { provider: 'v8', include: ['raft/**/*.ts', 'src/**/*.ts', 'node/**/*.ts'] },
   },
 });

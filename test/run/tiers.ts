@@ -35,9 +35,10 @@ const SLOW_UNIT = [
 export interface Tiers {
   readonly core: { readonly unit: readonly string[]; readonly clusters: readonly string[] };
   readonly system: { readonly unit: readonly string[]; readonly clusters: readonly string[] };
-  /** CI does not have what they need. `scripts/test extra` and `scripts/test-engine` run them. */
+  /** CI does not have what they need. `scripts/test extra`, `scripts/test-engine` and `scripts/test-machine` run them. */
   readonly extra: readonly string[];
   readonly engines: readonly string[];
+  readonly machines: readonly string[];
 }
 
 function testsIn(folders: string): string[] {
@@ -60,6 +61,7 @@ export function findTiers(): Tiers {
     system: { unit: unit.system ?? [], clusters: clusters.system ?? [] },
     extra: testsIn('extra'),
     engines: testsIn('engines'),
+    machines: testsIn('machines'),
   };
 }
 

@@ -87,8 +87,8 @@ describe('scripts/test', () => {
 
 describe('the tiers', () => {
   it('have every test file exactly once', () => {
-    const { core, system, extra, engines } = findTiers();
-    const assigned = [core.unit, core.clusters, system.unit, system.clusters, extra, engines].flat();
+    const { core, system, extra, engines, machines } = findTiers();
+    const assigned = [core.unit, core.clusters, system.unit, system.clusters, extra, engines, machines].flat();
     const all = globSync('**/*.{test,spec}.{ts,tsx}', { cwd: ROOT, exclude: ['**/node_modules', 'dist'] });
     expect(assigned.toSorted()).toEqual(all.toSorted());
   });
