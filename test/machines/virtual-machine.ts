@@ -12,7 +12,9 @@ import { type DebianDisk, debianDisk, type Suite } from './debian-disk.ts';
 export const EMULATED = { timeoutMs: 600_000, everyMs: 3000 } as const;
 
 /** A connection that was opened during a shutdown may never be closed. */
-const PROBE_TIMEOUT_MS = 60_000;
+const PROBE_TIMEOUT_MS = 180_000;
+/** On a busy host, a reboot can take ten minutes. */
+const BOOT = { ...EMULATED, timeoutMs: 1_500_000 } as const;
 const SHOWN_CONSOLE_CHARACTERS = 4000;
 
 const SSH_OPTIONS = [
@@ -123,7 +125,7 @@ export class VirtualMachine {
       return id === this.#bootId ? null : id;
     };
     try {
-      this.#bootId = await waitUntil('the machine to boot', nextBootId, EMULATED);
+      this.#bootId = await waitUntil('the machine to boot', nextBootId, BOOT);
     } catch (error) {
       const log = await readFile(join(this.#folder, 'console.log'), 'utf8');
       throw new Error(`the machine did not boot:\n${log.slice(-SHOWN_CONSOLE_CHARACTERS)}`, { cause: error });
