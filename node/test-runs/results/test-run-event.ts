@@ -1,4 +1,4 @@
-import type { ExplanationView } from '../../../src/api/views/views.ts';
+import type { WaitNotice } from '../../../src/api/wording/wait-notices.ts';
 import type { Batch } from '../../../src/testing/scheduler.ts';
 import type { CaseResult } from '../../../src/testing/test.ts';
 import type { RunReport } from './run-report.ts';
@@ -13,8 +13,8 @@ export type TestRunEvent =
   | { readonly kind: 'uploading'; readonly phase: 'read' | 'sent'; readonly done: number; readonly total: number }
   /** `job` is null in a local run. */
   | { readonly kind: 'stepStarted'; readonly step: BuildStep; readonly job: string | null }
-  /** No job of the run is running. Each job is explained at most once. */
-  | { readonly kind: 'waiting'; readonly explanation: ExplanationView }
+  /** A job of the run does not start. Each reason is reported once. */
+  | { readonly kind: 'waiting'; readonly notice: WaitNotice }
   /** `tests` counts each selected test once for each pool. */
   | { readonly kind: 'listed'; readonly framework: string; readonly tests: number; readonly site: 'local' | 'cluster' }
   /** `open` is the number of tests that have no verdict yet. */

@@ -9,6 +9,7 @@ import { holderOf, untilRunning } from '../../client/held-job.ts';
 import { describeEnd } from '../../client/job-exit.ts';
 import { isTemporary } from '../../client/retry-request.ts';
 import { awaitedHere } from '../../client/waiting-job.ts';
+import { awaitedGroup, watchWaits } from '../../client/watch-waits.ts';
 import { inheritedFrom } from '../project/enclosing-job.ts';
 import { ToolVersions } from '../project/tool-versions.ts';
 import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
@@ -31,7 +32,6 @@ const QUEUE_TIMEOUT = '30m';
 const RETENTION = '1d';
 /** How long workers may take to end by themselves, so that they count as succeeded. */
 const END_MS = 300;
-const EXPLAIN_EVERY_MS = 5_000;
 
 /** Runs tests in the jobs of one group. Each worker is a job that holds its resources and its files for many batches. */
 export async function openClusterSite(client: QuorateClient, request: SiteRequest): Promise<Site> {
@@ -49,7 +49,9 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const inputs = await ClusterInputs.upload(client, request);
   const { id: group } = await client.groups.create({ name: `test ${suite}`, project });
   cleanup.defer(() => endGroup(client, group));
-  cleanup.use(explainWaits(client, group, request));
+  cleanup.use(
+    watchWaits(client, awaitedGroup(client, group), { onNotice: (notice) => onEvent({ kind: 'waiting', notice }) }),
+  );
   onEvent({ kind: 'groupCreated', group });
   // A machine that was added for this run is not in the list.
   const runnerOf = async (id: string): Promise<RunnerView | undefined> =>
@@ -125,29 +127,6 @@ function templateOf({ project, workers, files, job }: SiteRequest): JobTemplate 
   });
   const container = image === undefined ? {} : { image: { name: image, entrypoint: [] } };
   return { ...checked, ...inheritedFrom(job, workers), ...container, retention: RETENTION, infeasible: 'refuse' };
-}
-
-/** While no job of the group is running, reports why one of them waits. */
-function explainWaits({ groups, jobs }: QuorateClient, group: string, { onEvent, signal }: SiteRequest): Disposable {
-  const explained = new Set<string>();
-  let isOver = false;
-  const poll = async (): Promise<void> => {
-    if ((await groups.get(group, { signal })).counts.running > 0) return;
-    const job = (await jobs.list({ group }, { signal })).items.findLast((one) => !isFinalView(one));
-    if (job === undefined || explained.has(job.id)) return;
-    explained.add(job.id);
-    const explanation = await jobs.explain(job.id, { signal });
-    // It may have started meanwhile.
-    if (explanation.state !== 'running' && !isOver) onEvent({ kind: 'waiting', explanation });
-  };
-  // This is only a hint. The run itself reports the errors.
-  const timer = setInterval(() => void poll().catch(() => undefined), EXPLAIN_EVERY_MS);
-  return {
-    [Symbol.dispose]() {
-      isOver = true;
-      clearInterval(timer);
-    },
-  };
 }
 
 /** Reports how the tools of each machine differ from those of the user. */

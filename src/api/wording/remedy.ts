@@ -1,5 +1,6 @@
 import type { ExplanationView } from '../views/views.ts';
 import { unitOf } from './describe-explanation.ts';
+import { formatCommand } from './format.ts';
 
 /** The one change that would do most to start a job. */
 export interface Remedy {
@@ -26,6 +27,31 @@ export function remedyFor(explanation: ExplanationView): Remedy | null {
   const [name] = explanation.why === 'dependencies' ? explanation.missing : [];
   if (name === undefined) return null;
   return { text: 'check the job that it depends on', command: ['explain', name], subject: { kind: 'job', name } };
+}
+
+export function describeRemedy({ text, command }: Remedy): string {
+  return command === undefined ? text : `${text}: ${formatCommand(['quorate', ...command])}`;
+}
+
+/** Whether the job cannot start until something is changed, as opposed to waiting for its turn or for a new machine. */
+export function isBlocked(explanation: ExplanationView): boolean {
+  if ('deadlock' in explanation) return true;
+  if (explanation.state !== 'queued') return false;
+  const { reasons, fitting, pools = [] } = explanation;
+  if (reasons.some((one) => one.kind === 'paused' || (one.kind === 'limit' && one.wanted > one.most))) return true;
+  const isBusy = ({ outlook, problem }: Pool): boolean =>
+    problem === undefined && (outlook === 'full' || outlook === 'held');
+  return fitting === 0 && !pools.some((pool) => isProviding(pool) || isBusy(pool)) && suitsNoReadyRunner(explanation);
+}
+
+/** `able` alone does not show this, because it includes lost and draining runners. */
+function suitsNoReadyRunner({ runners, able, reasons, workers }: Queued): boolean {
+  const absent = reasons.filter(({ kind }) => kind === 'lost' || kind === 'draining' || kind === 'executor');
+  const excluded = (workers?.otherProjects ?? 0) + (workers?.endingSoon ?? 0);
+  const ready = absent.reduce((rest, reason) => rest - reason.runners, runners - excluded);
+  const lasts = (one: Reason): boolean =>
+    one.kind === 'constraint' || (one.kind === 'resource' && one.wanted > one.mostTotal);
+  return able === 0 || ready === 0 || reasons.some((reason) => lasts(reason) && reason.runners >= ready);
 }
 
 /** Pauses and limits come first, because no machine helps against them. */
@@ -77,7 +103,9 @@ function forPool({ name, outlook, problem }: Pool): Remedy | null {
   return outlook === 'full' ? remedy(`raise the maximum of pool ${name}`) : null;
 }
 
-function forRunners({ runners, able, reasons }: Queued): Remedy {
+function forRunners(queued: Queued): Remedy {
+  const { runners, able, reasons } = queued;
+  const isUnsuited = suitsNoReadyRunner(queued);
   const excludesAll = (reason: Reason): boolean => reason.runners >= runners;
   const unmatched = reasons.filter((reason) => reason.kind === 'constraint').find(excludesAll);
   if (unmatched !== undefined) {
@@ -91,7 +119,7 @@ function forRunners({ runners, able, reasons }: Queued): Remedy {
   if (reasons.some(({ kind }) => kind === 'draining') && able > 0) {
     return { text: 'undrain a runner that suits the job, or add a machine', ...RUNNERS };
   }
-  if (reasons.some((reason) => reason.kind === 'lost' && excludesAll(reason))) {
+  if (reasons.some((reason) => reason.kind === 'lost' && (excludesAll(reason) || (able > 0 && isUnsuited)))) {
     return { text: 'start a lost runner again, or add a machine', ...RUNNERS };
   }
   const short = reasons.filter((reason) => reason.kind === 'resource');
@@ -101,6 +129,6 @@ function forRunners({ runners, able, reasons }: Queued): Remedy {
     const less = tooLarge.mostTotal === 0 ? '' : `request at most ${format(tooLarge.mostTotal)} ${name}, or `;
     return { text: `${less}add a machine with ${format(tooLarge.wanted)} ${name}`, ...RUNNERS };
   }
-  const text = able === 0 ? 'add a machine that suits the job' : 'wait until running jobs end, or add a machine';
+  const text = isUnsuited ? 'add a machine that suits the job' : 'wait until running jobs end, or add a machine';
   return { text, ...RUNNERS };
 }

@@ -285,6 +285,14 @@ describe('a pipeline', () => {
     expect([code, await statusOf(idIn(stdout))]).toEqual([1, { a: 'success', b: 'failed' }]);
   });
 
+  it('says on standard error why a job waits for a runner', { meta: { hasStuckJobs: true } }, async () => {
+    const { run } = await project('a: {script: echo, tags: [docker]}');
+    const command = run('--wait-for-runners');
+    await expect.poll(() => command.written.stderr).toMatch(/job a cannot start[^]*next: add a machine.*docker/);
+    command.interrupt();
+    expect((await command.ended).stdout).not.toContain('cannot start');
+  });
+
   it('holds the resource group of a trigger job until its child has ended', async () => {
     const { run, write } = await project(
       't: {trigger: {include: child.yml, strategy: depend, forward: {pipeline_variables: true}}, resource_group: the site}',

@@ -2,9 +2,7 @@ import { spawn, type ChildProcess, type ChildProcessByStdio } from 'node:child_p
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import { runJob } from '../../../node/cli/commands/jobs/run.ts';
 import {
   answerJson,
   END_EVENT,
@@ -13,7 +11,6 @@ import {
   jobView,
   logEvent,
 } from '../../support/command-line/fake-api.ts';
-import { fakeContext, FakeTerminal } from '../../support/command-line/fake-terminal.ts';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { useFakeCommandLine } from '../../support/command-line/use-fake-command-line.ts';
@@ -182,63 +179,6 @@ describe('a command whose reader goes away while there is nothing more to write'
     const { stdout, stderr } = await beforeHead(['events']);
     expect(stdout).toMatch(/r {2}was removed\n0\n$/);
     expect(stderr).toBe('');
-  });
-});
-
-describe('quorate run at a terminal', () => {
-  const waiting = { state: 'waiting', why: 'notBefore', until: '2030-01-01T00:00:00.000Z' };
-
-  it.each<[string, object, boolean]>([
-    ['shows once why the job has not started', waiting, true],
-    [
-      'says once that its image is being pulled',
-      {
-        state: 'assigned',
-        runner: 'r',
-        attempt: 1,
-        waitsFor: 'its image',
-        makesRoomFor: null,
-        preempted: { times: 0 },
-      },
-      true,
-    ],
-    ['shows nothing for a job that runs', { state: 'running', runner: 'r', attempt: 1 }, false],
-  ])('%s', async (_what, explanation, isShown) => {
-    const explained = Promise.withResolvers<void>();
-    cli.api.handler = async ({ method, path }, response) => {
-      if (path.endsWith('/explain')) {
-        response.on('close', () => explained.resolve());
-        return answerJson(response, explanation);
-      }
-      if (path.endsWith('/logs')) {
-        await explained.promise;
-        await sleep(50);
-        return response.end(END_EVENT);
-      }
-      return answerJson(response, jobView(), method === 'POST' ? 201 : 200);
-    };
-    const context = fakeContext({ QUORATE_URL: cli.api.url }, new FakeTerminal({ columns: 200 }));
-    expect(await runJob(context, ['true'], {}, 1)).toBe(0);
-    const shown = context.terminal.lines.join('\n');
-    if (isShown)
-      expect(shown).toMatch(
-        /not started yet, (waiting until 2030|assigned.*\n {2}waits: its image).*\n {2}next: .*quorate explain/,
-      );
-    else expect(shown).toBe(`quorate: in the console: ${cli.api.url}/ui/jobs/${JOB_ID}`);
-  });
-
-  it('says why an interactive job has not started', async () => {
-    let isExplained = false;
-    cli.api.handler = ({ method, path }, response) => {
-      if (path.endsWith('/explain')) {
-        isExplained = true;
-        return answerJson(response, waiting);
-      }
-      return answerJson(response, jobView({ state: isExplained ? 'lost' : 'waiting' }), method === 'POST' ? 201 : 200);
-    };
-    const context = fakeContext({ QUORATE_URL: cli.api.url }, new FakeTerminal({ columns: 200 }));
-    expect(await runJob(context, ['true'], { interactive: true }, 1)).not.toBe(0);
-    await expect.poll(() => context.terminal.lines.join('\n')).toMatch(/not started yet, waiting until 2030/);
   });
 });
 

@@ -9,13 +9,14 @@ import { durationOf } from '../../flags/duration-flag.ts';
 import { omitUndefined } from '../../flags/omit-undefined.ts';
 import { groupIdOf } from '../../flags/resolve-id.ts';
 import { labelsOf } from '../../flags/spec-from-flags.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
 import { formatCounts } from '../../terminal/format-values.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { pageResult } from '../../terminal/list-result.ts';
 import { Progress } from '../../terminal/progress.ts';
 import { printReport } from '../../terminal/report-error.ts';
-import type { Result } from '../../terminal/result.ts';
+import { awaitedGroup } from '../../../client/watch-waits.ts';
+import { reportWaits } from '../../terminal/report-waits.ts';
+import type { ActionContext, Result } from '../../terminal/result.ts';
 import { fields } from '../../terminal/table.ts';
 import type { GROUP } from './group-commands.ts';
 
@@ -73,12 +74,13 @@ interface WaitOptions {
 }
 
 async function waitForGroup(
-  context: CommandContext,
-  { groups }: QuorateClient,
+  context: ActionContext,
+  client: QuorateClient,
   first: GroupView,
   { quiet, endsAt, signal }: WaitOptions,
 ): Promise<GroupView> {
   using progress = new Progress(context, { what: 'ended', total: null, quiet });
+  using _ = reportWaits(context, client, awaitedGroup(client, first.id), progress);
   let view = first;
   while (view.state !== 'finished' && performance.now() < endsAt) {
     const { counts } = view;
@@ -86,7 +88,7 @@ async function waitForGroup(
     const unfinished = counts.waiting + counts.queued + counts.assigned + counts.running;
     progress.set(total - unfinished, { total, detail: formatCounts(counts) });
     const timeoutMs = Math.min(POLL_MS, Math.max(0, endsAt - performance.now()));
-    view = await groups.wait(view.id, { timeoutMs, signal });
+    view = await client.groups.wait(view.id, { timeoutMs, signal });
   }
   return view;
 }

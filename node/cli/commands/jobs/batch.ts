@@ -118,7 +118,11 @@ class BatchSubmission {
     this.#state = 'waiting';
     const ids = [...this.#unfinished];
     using progress = new Progress(this.#context, { what: 'ended', total: ids.length, quiet: this.#options.quiet });
-    await waitForAll(this.#client, ids, { signal, progress, onEnd: (job) => this.#printEnd(job, progress) });
+    await waitForAll(this.#context, this.#client, ids, {
+      signal,
+      progress,
+      onEnd: (job) => this.#printEnd(job, progress),
+    });
     progress.stop();
     if (this.#failed === 0) return;
     const what = `${this.#failed} of ${formatCount(ids.length, 'job')} did not succeed`;

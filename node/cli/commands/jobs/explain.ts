@@ -1,7 +1,6 @@
 import type { ExplanationView } from '../../../../src/api/views/views.ts';
 import { describeExplanation } from '../../../../src/api/wording/describe-explanation.ts';
-import { formatCommand } from '../../../../src/api/wording/format.ts';
-import { remedyFor } from '../../../../src/api/wording/remedy.ts';
+import { describeRemedy, remedyFor } from '../../../../src/api/wording/remedy.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
@@ -16,6 +15,5 @@ export const explain: Action<typeof EXPLAIN> = async (context, { id }, options) 
 
 function linesOf(explanation: ExplanationView): readonly string[] {
   const remedy = remedyFor(explanation);
-  const command = remedy?.command === undefined ? '' : `: ${formatCommand(['quorate', ...remedy.command])}`;
-  return [...describeExplanation(explanation), ...(remedy === null ? [] : [`  next: ${remedy.text}${command}`])];
+  return [...describeExplanation(explanation), ...(remedy === null ? [] : [`  next: ${describeRemedy(remedy)}`])];
 }

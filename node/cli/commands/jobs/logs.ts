@@ -9,6 +9,8 @@ import { groupIdOf, jobIdOf } from '../../flags/resolve-id.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import type { Output } from '../../terminal/output.ts';
 import { printReport, reportError } from '../../terminal/report-error.ts';
+import { awaitedGroup, awaitedJobs } from '../../../client/watch-waits.ts';
+import { reportWaits } from '../../terminal/report-waits.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import { followGroup, type StartedJob } from './follow-group.ts';
 import type { LOGS } from './job-commands.ts';
@@ -27,7 +29,8 @@ export const logs: Action<typeof LOGS> = async (context, { id: text }, options) 
       ? followLogsOfGroup(context, client, options)
       : logsOfGroup(context, client, options);
   const id = await jobIdOf(client, text);
-  return untilInterrupted(
+  using _ = options.follow === true ? reportWaits(context, client, awaitedJobs([id])) : null;
+  return await untilInterrupted(
     context,
     (signal) => untilClosed(context.stdout, signal, (either) => show(context, client, id, options, either)),
     async (exitCode) => {
@@ -71,6 +74,7 @@ async function followLogsOfGroup(context: ActionContext, client: QuorateClient, 
   let last: string | null = null;
   let lineIsOpen = false;
   const work = async (signal: AbortSignal): Promise<number> => {
+    using _ = reportWaits(context, client, awaitedGroup(client, group));
     await followGroup(client, group, signal, async (job) => {
       const beforeChunk = async (data: Uint8Array): Promise<void> => {
         const heading = last === job.id ? '' : `${lineIsOpen ? '\n' : ''}${headingOf(job)}`;

@@ -9,9 +9,10 @@ import { printConsoleLink } from '../../terminal/console-link.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { awaitedJobs } from '../../../client/watch-waits.ts';
+import { reportWaits } from '../../terminal/report-waits.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import { execInJob, type Streams } from './exec.ts';
-import { scheduleWaitingHint } from './waiting-hint.ts';
 
 /**
  * In an image, the runner process adds the words of its entrypoint and of its command as variables. Ctrl-C is for the
@@ -39,15 +40,15 @@ export async function runInteractive(
   context: ActionContext,
   client: QuorateClient,
   spec: JobSpec,
-  { streams, hintAfterMs }: { readonly streams: Streams; readonly hintAfterMs: number },
+  streams: Streams,
 ): Promise<number> {
   const { command } = spec;
   const { id } = await client.jobs.submit(holderOf({ name: titleOf(spec), ...spec }));
   printConsoleLink(context, client, `jobs/${id}`);
   const cancel = (): Promise<unknown> => client.jobs.cancel(id).catch(() => undefined);
   const work = async (signal: AbortSignal): Promise<number> => {
-    const stopHint = scheduleWaitingHint(context, client, id, { afterMs: hintAfterMs, signal });
-    const job = await untilRunning(client, id, signal).finally(stopHint);
+    const waits = reportWaits(context, client, awaitedJobs([id]));
+    const job = await untilRunning(client, id, signal).finally(() => waits[Symbol.dispose]());
     if (isFinalView(job)) {
       await reportEnd(context, job);
       return exitCodeOfJob(job);

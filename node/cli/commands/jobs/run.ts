@@ -9,25 +9,18 @@ import { randomKeyOption } from '../../flags/random-key.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { awaitedHere } from '../../../client/waiting-job.ts';
 import { connect } from '../../flags/connect.ts';
-import type { Action, OptionsOf } from '../../flags/define-command.ts';
+import type { Action } from '../../flags/define-command.ts';
 import { filesFromFlags, withFiles } from '../../flags/files-from-flags.ts';
 import { specFromFlags } from '../../flags/spec-from-flags.ts';
 import type { StopSignal } from '../../terminal/command-context.ts';
 import { interruptExitCode } from '../../terminal/interrupt.ts';
 import { printReport, reportError } from '../../terminal/report-error.ts';
-import type { ActionContext, Result } from '../../terminal/result.ts';
+import { awaitedJobs } from '../../../client/watch-waits.ts';
+import { reportWaits } from '../../terminal/report-waits.ts';
+import type { ActionContext } from '../../terminal/result.ts';
 import type { RUN } from './job-commands.ts';
-import { HINT_AFTER_MS, scheduleWaitingHint } from './waiting-hint.ts';
 
-export const run: Action<typeof RUN> = (context, { command }, options) =>
-  runJob(context, command, options, HINT_AFTER_MS);
-
-export async function runJob(
-  context: ActionContext,
-  command: readonly string[],
-  options: OptionsOf<typeof RUN>,
-  hintAfterMs: number,
-): Promise<Result | number> {
+export const run: Action<typeof RUN> = async (context, { command }, options) => {
   if (command.length === 0 && options.image === undefined) {
     throw new UsageError('nothing to run', 'quorate run -- COMMAND, or --image NAME');
   }
@@ -38,30 +31,28 @@ export async function runJob(
   if (options.interactive === true || options.tty === true) {
     const { runInteractive } = await import('./run-interactive.ts');
     const { streamsOf } = await import('./exec.ts');
-    return runInteractive(context, client, spec, { streams: streamsOf(context, options), hintAfterMs });
+    return runInteractive(context, client, spec, streamsOf(context, options));
   }
   if (options.detach === true) {
     const job = await client.jobs.submit(spec, randomKeyOption());
     printConsoleLink(context, client, `jobs/${job.id}`);
     return { value: job, text: job.id };
   }
-  return new ForegroundJob(context, client, hintAfterMs).run(spec);
-}
+  return new ForegroundJob(context, client).run(spec);
+};
 
 /** A job whose output is shown here, and which an interrupt cancels. */
 class ForegroundJob {
   readonly #context: ActionContext;
   readonly #client: QuorateClient;
-  readonly #hintAfterMs: number;
   readonly #detach = new AbortController();
   #id: string | null = null;
   /** SIGPIPE: standard output was closed. */
   #interruptedBy: StopSignal | 'SIGPIPE' | null = null;
 
-  constructor(context: ActionContext, client: QuorateClient, hintAfterMs: number) {
+  constructor(context: ActionContext, client: QuorateClient) {
     this.#context = context;
     this.#client = client;
-    this.#hintAfterMs = hintAfterMs;
   }
 
   async run(spec: JobSpec): Promise<number> {
@@ -85,13 +76,9 @@ class ForegroundJob {
     this.#id = id;
     printConsoleLink(this.#context, this.#client, `jobs/${id}`);
     if (this.#interruptedBy !== null) void this.#cancel(id);
-    if (this.#context.format === 'json') return await this.#client.jobs.wait(id, { signal });
-    const cancelHint = scheduleWaitingHint(this.#context, this.#client, id, { afterMs: this.#hintAfterMs, signal });
-    try {
-      return (await this.#showOutput(id)) ?? (await this.#client.jobs.wait(id, { signal }));
-    } finally {
-      cancelHint();
-    }
+    using _ = reportWaits(this.#context, this.#client, awaitedJobs([id]));
+    const final = this.#context.format === 'json' ? null : await this.#showOutput(id);
+    return final ?? (await this.#client.jobs.wait(id, { signal }));
   }
 
   /** If the output is unavailable, this is reported and the job is still awaited. @returns the final job, if known */

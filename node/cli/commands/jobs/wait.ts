@@ -35,7 +35,7 @@ export const wait: Action<typeof WAIT> = async (context, { id: texts }, options)
     try {
       // The first request fails at once if no node is reachable. The later ones are repeated for a while.
       await client.jobs.get(ids[0] ?? '', { signal });
-      await waitForAll(client, [...new Set(ids)], {
+      await waitForAll(context, client, [...new Set(ids)], {
         ...endsAt,
         signal,
         progress,

@@ -1,3 +1,5 @@
+import { isFinalView } from '../../../../src/api/views/views.ts';
+import type { Awaited } from '../../../../src/api/wording/wait-notices.ts';
 import { printConsoleLink } from '../../terminal/console-link.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
 import { plain } from '../../terminal/plain-text.ts';
@@ -6,11 +8,12 @@ import { followPipeline, hasPassed } from '../../../pipelines/follow-pipeline.ts
 import { saveArtifacts } from '../../../pipelines/results/save-artifacts.ts';
 import type { ActivePipeline } from '../../../pipelines/run/job-starter.ts';
 import type { PipelineEvent, PipelineListener, PipelineOptions } from '../../../pipelines/run/pipeline-event.ts';
-import type { PipelineState } from '../../../pipelines/run/pipeline-state.ts';
+import { allJobs, fullName, type PipelineState } from '../../../pipelines/run/pipeline-state.ts';
 import type { Driver } from '../../../pipelines/start-pipeline.ts';
 import { unattendedWarnings } from '../../../pipelines/unattended.ts';
 import { type Watched, watchPipeline } from '../../../pipelines/watch-pipeline.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { reportWaits } from '../../terminal/report-waits.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import { LiveOutput } from './live-output.ts';
 import type { ResumeOptions } from './read-settings.ts';
@@ -103,12 +106,25 @@ async function showOutput(
     driver === 'cluster'
       ? watchPipeline({ run, starter }, { signal, onEvent: listener })
       : { state: await followPipeline(pipeline, { signal, onEvent: listener }), problem: null };
-  if (context.format === 'json' || options.detach) return wait(onEvent);
+  using _ = reportWaits(context, run.client, () => awaitedIn(run.state()));
+  if (context.format === 'json' || options.detach) return await wait(onEvent);
   using output = new LiveOutput(run.client, context.stdout, { logs: options.quiet ? 'failed' : 'all', before });
   const watched = await wait((event) => (event.kind === 'state' ? output.show(event.state) : onEvent(event)));
   await output.flush();
   await context.stdout.line('');
   return watched;
+}
+
+function awaitedIn(state: PipelineState): Awaited {
+  const live = allJobs(state).flatMap((job) => {
+    const { view, child } = job;
+    if (view === null || isFinalView(view)) return [];
+    // Once a trigger job has its turn, the jobs of its child pipeline stand for it.
+    if (child !== null && view.state !== 'queued' && view.waitsFor?.why !== 'resourceGroup') return [];
+    return [{ id: view.id, name: fullName(job), state: view.state }];
+  });
+  const jobs = live.filter((job) => job.state !== 'running');
+  return { jobs, running: live.length - jobs.length };
 }
 
 function describeEvent(event: Exclude<PipelineEvent, { readonly kind: 'state' }>): string {

@@ -11,14 +11,11 @@ import { LABELS } from '../../../pipelines/run/record.ts';
 import { hasEnded } from '../../../pipelines/run/status.ts';
 import type { Output } from '../../terminal/output.ts';
 import { padEnd, widthOf } from '../../terminal/text-width.ts';
-import { describeExplanation } from '../../../../src/api/wording/describe-explanation.ts';
 import { statusOf, timeOf } from './results.ts';
 
 /** The logs of further jobs are shown when one of these has ended. */
 const MAX_FOLLOWED_LOGS = 128;
 const NAME_COLUMNS = 32;
-/** If no job runs for this long, the reason is shown. */
-const EXPLAIN_AFTER_MS = 5_000;
 
 interface Shown {
   attempts: number;
@@ -38,7 +35,6 @@ export class LiveOutput implements Disposable {
   /** Each write that waits for a slow reader adds listeners to the stream, and Node warns about more than ten. */
   readonly #writing = new Semaphore(1);
   readonly #stop = new AbortController();
-  #explaining: NodeJS.Timeout | undefined;
 
   /** @param before jobs that have ended in this state are not shown */
   constructor(
@@ -58,14 +54,7 @@ export class LiveOutput implements Disposable {
   }
 
   show(state: PipelineState): void {
-    const jobs = allJobs(state);
-    for (const job of jobs) if (job.view !== null) this.#showJob(job, job.view);
-    clearTimeout(this.#explaining);
-    const live = jobs.filter(({ status, child }) => status === 'running' && child === null);
-    const [first] = live;
-    if (first === undefined || live.some(({ view }) => view?.state === 'running')) return;
-    // This is only a hint. The run itself reports the errors.
-    this.#explaining = setTimeout(() => void this.#explain(first).catch(() => undefined), EXPLAIN_AFTER_MS);
+    for (const job of allJobs(state)) if (job.view !== null) this.#showJob(job, job.view);
   }
 
   async flush(): Promise<void> {
@@ -73,7 +62,6 @@ export class LiveOutput implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    clearTimeout(this.#explaining);
     this.#stop.abort();
   }
 
@@ -124,11 +112,6 @@ export class LiveOutput implements Disposable {
     return (
       this.#output.paint(job.status === 'failed' ? 'red' : 'bold', time === '' ? end : `${end} after ${time}`) + note
     );
-  }
-
-  async #explain(job: JobState): Promise<void> {
-    const explanation = await this.#client.jobs.explain(job.view?.id ?? '', { signal: this.#stop.signal });
-    await this.#write(job, describeExplanation(explanation).map(plain));
   }
 
   /** A carriage return would overwrite the name of the job. GitLab's markers of sections end with one, too. */

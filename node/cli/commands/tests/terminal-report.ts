@@ -19,7 +19,7 @@ import type { QuietOption } from '../../flags/options.ts';
 import type { Output } from '../../terminal/output.ts';
 import { Progress } from '../../terminal/progress.ts';
 import type { ActionContext } from '../../terminal/result.ts';
-import { describeExplanation } from '../../../../src/api/wording/describe-explanation.ts';
+import { printWaitNotice } from '../../terminal/report-waits.ts';
 
 /** The report page has the rest. */
 const SHOWN = { failures: 100, lines: 60, names: 500 };
@@ -56,6 +56,9 @@ export class TerminalReport implements Disposable {
     } else if (event.kind === 'batchEnded') {
       this.#progress?.set(this.#total - event.open);
       this.#showFailures(event.batch, event.failures);
+    } else if (event.kind === 'waiting') {
+      this.#progress?.clear();
+      printWaitNotice(this.#context, event.notice);
     } else if (event.kind === 'finished') {
       const { report, page } = event;
       this.#progress?.stop();
@@ -133,7 +136,7 @@ export class TerminalReport implements Disposable {
 }
 
 export function describeEvent(
-  event: Exclude<TestRunEvent, { readonly kind: 'uploading' | 'batchEnded' | 'finished' }>,
+  event: Exclude<TestRunEvent, { readonly kind: 'uploading' | 'batchEnded' | 'waiting' | 'finished' }>,
 ): string {
   switch (event.kind) {
     case 'groupCreated':
@@ -142,8 +145,6 @@ export function describeEvent(
       return `to see the results from anywhere: quorate tests show ${event.run}`;
     case 'stepStarted':
       return event.job === null ? event.step : `${event.step}; to watch: quorate logs -f ${event.job}`;
-    case 'waiting':
-      return `no job is running; ${describeExplanation(event.explanation).join('; ')}`;
     case 'listed':
       return `${event.framework}: ${formatCount(event.tests, 'test')} to run on ${event.site === 'local' ? 'this machine' : 'the cluster'}`;
     case 'batchSplit':

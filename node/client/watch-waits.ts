@@ -1,0 +1,59 @@
+import { type Awaited, CHECK_EVERY_MS, type WaitNotice, WaitNotices } from '../../src/api/wording/wait-notices.ts';
+import type { QuorateClient } from '../../src/client/client.ts';
+
+/** How many jobs of a group are listed for each state. */
+const LISTED_JOBS = 16;
+
+export type FindAwaited = (signal: AbortSignal) => Awaited | Promise<Awaited>;
+
+interface WatchOptions {
+  /** As for `WaitNotices`. By default, a delay is reported when it is seen for the second time. */
+  readonly patienceMs?: number;
+  readonly onNotice: (notice: WaitNotice) => void;
+}
+
+/** Reports why jobs do not start, until it is disposed. It ignores errors, which the wait itself reports. */
+export function watchWaits(
+  { jobs }: QuorateClient,
+  find: FindAwaited,
+  { patienceMs = 1, onNotice }: WatchOptions,
+): Disposable {
+  const stop = new AbortController();
+  const { signal } = stop;
+  const notices = new WaitNotices((id) => jobs.explain(id, { signal }).catch(() => null), { patienceMs });
+  let checking: Promise<void> | null = null;
+  const check = async (): Promise<void> => {
+    for (const notice of await notices.check(await find(signal), performance.now())) {
+      if (!signal.aborted) onNotice(notice);
+    }
+  };
+  const timer = setInterval(() => {
+    checking ??= check()
+      .catch(() => undefined)
+      .finally(() => (checking = null));
+  }, CHECK_EVERY_MS);
+  return {
+    [Symbol.dispose]() {
+      clearInterval(timer);
+      stop.abort();
+    },
+  };
+}
+
+/** @param ids read again for each check */
+export function awaitedJobs(ids: Iterable<string>): FindAwaited {
+  return () => ({ jobs: Array.from(ids, (id) => ({ id })) });
+}
+
+export function awaitedGroup({ groups, jobs }: QuorateClient, group: string): FindAwaited {
+  return async (signal) => {
+    const { counts } = await groups.get(group, { signal });
+    const states = counts.running > 0 ? (['queued'] as const) : (['queued', 'assigned', 'waiting'] as const);
+    const pages = await Promise.all(
+      states
+        .filter((state) => counts[state] > 0)
+        .map((state) => jobs.list({ group, state, limit: LISTED_JOBS }, { signal })),
+    );
+    return { jobs: pages.flatMap(({ items }) => items.map(({ id }) => ({ id }))), running: counts.running };
+  };
+}

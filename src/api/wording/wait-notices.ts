@@ -1,0 +1,128 @@
+import type { ExplanationView } from '../views/views.ts';
+import { describeExplanation } from './describe-explanation.ts';
+import { describeRemedy, isBlocked, remedyFor } from './remedy.ts';
+
+/** Shorter waits cause no request. */
+export const CHECK_EVERY_MS = 5_000;
+/** The patience for logs, in which ordinary queueing would be noise. */
+export const LOG_PATIENCE_MS = 30_000;
+/** The interval for one job grows to this many checks, because many clients may wait at once. */
+const INTERVAL_MAX_CHECKS = 3;
+/** The other jobs get their turn in later checks. */
+const JOBS_PER_CHECK = 4;
+const DEPENDENCY_DEPTH = 4;
+
+/** Why a job has not started. */
+export interface WaitNotice {
+  /** `blocked`: it cannot start until something is changed. `delayed`: it may start by itself. */
+  readonly kind: 'blocked' | 'delayed';
+  readonly job: string;
+  /** A summary, followed by indented details. */
+  readonly lines: readonly string[];
+  readonly next: string;
+}
+
+export interface Awaited {
+  /** Those that may not have started. */
+  readonly jobs: readonly { readonly id: string; readonly name?: string }[];
+  /** While other jobs of the same work run, only blocked jobs are reported. */
+  readonly running?: number;
+}
+
+interface Watched {
+  checks: number;
+  dueAtCheck: number;
+  reason: string | null;
+  since: number;
+}
+
+/** Null: the job is unknown, hidden from the caller, or cannot be explained now. */
+type Explain = (id: string) => Promise<ExplanationView | null>;
+
+/** Decides what to report to a user who waits for jobs. Each reason is reported once, however many jobs have it. */
+export class WaitNotices {
+  readonly #explain: Explain;
+  readonly #patienceMs: number;
+  readonly #reported = new Set<string>();
+  #watched = new Map<string, Watched>();
+  #checks = 0;
+
+  /** @param patienceMs how long a job must have been seen with the same delay */
+  constructor(explain: Explain, { patienceMs }: { readonly patienceMs: number }) {
+    this.#explain = explain;
+    this.#patienceMs = patienceMs;
+  }
+
+  /** To be called every `CHECK_EVERY_MS`. @param now milliseconds of a monotonic clock */
+  async check({ jobs, running = 0 }: Awaited, now: number): Promise<readonly WaitNotice[]> {
+    const notices: WaitNotice[] = [];
+    for (const { id, name = id, watched } of this.#takeDue(jobs)) {
+      const own = await this.#explain(id);
+      if (own === null) continue;
+      const { job, explanation } = (await this.#blockedDependency(own)) ?? { job: id, explanation: own };
+      const reason = reasonOf(explanation);
+      if (reason !== watched.reason || running > 0) watched.since = now;
+      watched.reason = reason;
+      if (reason === null || this.#reported.has(reason)) continue;
+      if (!isBlocked(explanation) && now - watched.since < this.#patienceMs) continue;
+      this.#reported.add(reason);
+      notices.push(noticeOf(job, job === id ? `job ${name}` : `job ${name} depends on job ${job}, which`, explanation));
+    }
+    return notices;
+  }
+
+  #takeDue(jobs: Awaited['jobs']) {
+    const check = (this.#checks += 1);
+    const all = jobs.map((job) => ({
+      ...job,
+      watched: this.#watched.get(job.id) ?? { checks: 0, dueAtCheck: check, reason: null, since: 0 },
+    }));
+    this.#watched = new Map(all.map(({ id, watched }) => [id, watched]));
+    const due = all.filter(({ watched }) => watched.dueAtCheck <= check);
+    // The first job does not wait for its turn, so that a delay is also noticed among thousands of jobs.
+    const rank = (job: (typeof all)[number]): number => (job === all[0] ? 0 : job.watched.dueAtCheck);
+    const taken = due.sort((a, b) => rank(a) - rank(b)).slice(0, JOBS_PER_CHECK);
+    for (const { watched } of taken) {
+      watched.checks += 1;
+      watched.dueAtCheck = check + Math.min(watched.checks, INTERVAL_MAX_CHECKS);
+    }
+    return taken;
+  }
+
+  async #blockedDependency(own: ExplanationView): Promise<{ job: string; explanation: ExplanationView } | null> {
+    let explanation: ExplanationView | null = own;
+    for (let depth = 0; depth < DEPENDENCY_DEPTH; depth += 1) {
+      const job: string | undefined = explanation && 'missing' in explanation ? explanation.missing[0] : undefined;
+      if (job === undefined) break;
+      explanation = await this.#explain(job);
+      if (explanation !== null && isBlocked(explanation)) return { job, explanation };
+    }
+    return null;
+  }
+}
+
+export function describeNotice({ lines: [summary, ...details], next }: WaitNotice): readonly string[] {
+  return [`quorate: ${summary}`, ...details, `  next: ${next}`];
+}
+
+/** Identifies a reason without the amounts that change while it lasts. Null: the job does not wait. */
+function reasonOf(explanation: ExplanationView): string | null {
+  if (isBlocked(explanation)) return remedyFor(explanation)?.text.replaceAll(/ \d\S*/g, '') ?? 'blocked';
+  if (explanation.state === 'waiting') return explanation.why;
+  // An assigned job starts within milliseconds, unless it needs something first, such as its image.
+  return explanation.state === 'queued' || 'waitsFor' in explanation ? explanation.state : null;
+}
+
+function noticeOf(job: string, subject: string, explanation: ExplanationView): WaitNotice {
+  const kind = isBlocked(explanation) ? 'blocked' : 'delayed';
+  const [state, ...details] = describeExplanation(explanation);
+  const remedy = remedyFor(explanation) ?? { text: 'wait' };
+  // The token of a team may not list the runners.
+  const change = remedy.subject?.kind === 'runner' ? remedy.text : describeRemedy(remedy);
+  return {
+    kind,
+    job,
+    lines: [`${subject} ${kind === 'blocked' ? 'cannot start' : 'has not started yet'}; it is ${state}`, ...details],
+    next: `${change}; to check again: quorate explain ${job}`,
+  };
+}
