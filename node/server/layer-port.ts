@@ -71,7 +71,7 @@ export interface HttpContext {
 /** The context of what a layer does on its own, without a request. */
 export interface WorkContext {
   readonly self: NodeId;
-  readonly core: { readonly jobs: Pick<Core['jobs'], 'get' | 'wait'>; readonly logs: Core['logs'] };
+  readonly core: { readonly jobs: Pick<Core['jobs'], 'get' | 'wait' | 'explain'>; readonly logs: Core['logs'] };
   readonly blobs: Pick<BlobStore, 'open' | 'put'>;
   readonly replica: Pick<Replica, 'isLeader' | 'state' | 'propose' | 'barrier'>;
   readonly sealer: Pick<SecretSealer, 'seal' | 'open'>;

@@ -1,4 +1,5 @@
 import type { JobView } from '../../../../src/api/views/views.ts';
+import { describeNotice, LOG_PATIENCE_MS, WaitNotices } from '../../../../src/api/wording/wait-notices.ts';
 import { SYSTEM } from '../../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { GitlabJob, LogStart } from '../../../../src/gitlab/connection.ts';
@@ -27,13 +28,17 @@ export class JobLog {
   readonly #context: WorkContext;
   readonly #job: GitlabJob;
   readonly #options: JobLogOptions;
+  readonly #notices: WaitNotices;
   #log: LogStart;
+  #explainedAt = performance.now();
 
   constructor(context: WorkContext, job: GitlabJob, options: JobLogOptions) {
     this.#context = context;
     this.#job = job;
     this.#options = options;
     this.#log = job.log ?? { attempt: 1, start: 0 };
+    const explain = (id: string) => context.core.jobs.explain(id as JobId, 'stale').catch(() => null);
+    this.#notices = new WaitNotices(explain, { patienceMs: LOG_PATIENCE_MS });
   }
 
   /** Sends the logs of all attempts, as far as GitLab lacks them, and returns once the job is final. */
@@ -49,6 +54,7 @@ export class JobLog {
       const current = attempts.find(({ attempt }) => attempt >= this.#log.attempt)?.attempt;
       if (current === undefined) {
         if (finalAt !== null) return;
+        await this.#explainWait(this.#log.attempt);
         await calls.keepAlive();
         await core.jobs.wait(this.#job.job, calls.intervalMs, signal);
         continue;
@@ -61,10 +67,44 @@ export class JobLog {
       } catch (error) {
         if (!(error instanceof LogLost) && !(error instanceof Fault)) throw error;
         logger.debug({ err: error, job: this.#job.job }, 'the log of a GitLab job is read again');
-        // GitLab has lost what was before this attempt.
-        if (trace.known < this.#log.start) await this.#beginLog({ attempt: current, start: trace.known });
+        // GitLab has lost what was before this attempt. After a notice, the start is already that of the next one.
+        if (trace.known < this.#log.start && this.#log.attempt <= current)
+          await this.#beginLog({ attempt: current, start: trace.known });
         await calls.pause();
         await calls.keepAlive();
+      }
+    }
+  }
+
+  /** @throws LogLost */
+  async sendLastLine(line: Uint8Array): Promise<void> {
+    const { trace } = this.#options;
+    const hasOutput = trace.end > this.#log.start;
+    try {
+      await trace.write(line);
+    } catch (error) {
+      if (!(error instanceof LogLost) || hasOutput) throw error;
+      // GitLab lacks a notice, which cannot be read again.
+      await trace.append(line);
+    }
+  }
+
+  /** Writes why the job gets no machine for this attempt. */
+  async #explainWait(attempt: number): Promise<void> {
+    const { trace, times } = this.#options;
+    const now = performance.now();
+    if (now - this.#explainedAt < times.explainMs) return;
+    this.#explainedAt = now;
+    for (const notice of await this.#notices.check({ jobs: [{ id: this.#job.job }] }, now)) {
+      const text = Buffer.from(`${describeNotice(notice).join('\n')}\n`);
+      // In the other order, the next leader could mistake the notice for output, and omit as much of that.
+      await this.#beginLog({ attempt, start: trace.end + text.length });
+      try {
+        await trace.write(text);
+      } catch (error) {
+        if (!(error instanceof LogLost)) throw error;
+        await this.#beginLog({ attempt, start: trace.known + text.length });
+        await trace.append(text);
       }
     }
   }
@@ -95,6 +135,7 @@ export class JobLog {
       const next = attempts.find(({ attempt }) => attempt > last);
       if (next !== undefined) return next.attempt;
       if (finalAt !== null) return null;
+      await this.#explainWait(last + 1);
       await calls.keepAlive();
     }
   }

@@ -98,7 +98,7 @@ export class JobReport {
     const result = hasLog ? await this.#resultOf(facts, calls) : facts;
     const { message, ...update } = result;
     const lastLine = Buffer.from(`${message}\n`);
-    await trace.write(lastLine);
+    await log.sendLastLine(lastLine);
     const giveUpAt = performance.now() + this.#times.giveUpMs;
     for (;;) {
       const sum = trace.sum;
@@ -109,7 +109,7 @@ export class JobReport {
       if (status === 202) continue;
       trace.reset();
       await sendLog();
-      await trace.write(lastLine);
+      await log.sendLastLine(lastLine);
     }
   }
 

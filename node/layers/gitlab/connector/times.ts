@@ -1,3 +1,5 @@
+import { CHECK_EVERY_MS } from '../../../../src/api/wording/wait-notices.ts';
+
 /** How patient the cluster is with GitLab servers. */
 export interface GitlabTimes {
   /** How soon the leader notices a new server, and that there is room for another job. */
@@ -6,6 +8,8 @@ export interface GitlabTimes {
   readonly intervalMs: number;
   /** GitLab hears of a job that writes nothing at least this often. */
   readonly keepAliveMs: number;
+  /** Between two checks of why a job has no machine. */
+  readonly explainMs: number;
   /** The first pause after a failed request. It doubles up to the longest. */
   readonly retryMs: number;
   readonly retryMaxMs: number;
@@ -19,6 +23,7 @@ export const GITLAB_TIMES: GitlabTimes = {
   reviewMs: 500,
   intervalMs: 3_000,
   keepAliveMs: 30_000,
+  explainMs: CHECK_EVERY_MS,
   retryMs: 1_000,
   retryMaxMs: 60_000,
   stallMs: 30_000,

@@ -8,6 +8,7 @@ import type { GitlabTimes } from '../../../../../node/layers/gitlab/connector/ti
 import type { WorkContext } from '../../../../../node/server/layer-port.ts';
 import { SecretSealer } from '../../../../../node/server/secrets/sealer.ts';
 import { Fault } from '../../../../../src/base/errors.ts';
+import { toExplanationView } from '../../../../../src/api/views/explanation-view.ts';
 import { toJobView } from '../../../../../src/api/views/job-view.ts';
 import { runnerTokenName } from '../../../../../src/gitlab/connection.ts';
 import type { JobId, NodeId, TokenId } from '../../../../../src/base/ids.ts';
@@ -34,6 +35,7 @@ const TIMES: GitlabTimes = {
   reviewMs: 2,
   intervalMs: 5,
   keepAliveMs: 10,
+  explainMs: Infinity,
   retryMs: 2,
   retryMaxMs: 10,
   stallMs: 10_000,
@@ -100,6 +102,7 @@ class Cluster {
       core: {
         jobs: {
           get: async (id) => toJobView(this.#find(id)),
+          explain: async (id) => toExplanationView(replica.state, this.#find(id)) ?? expect.fail('no job'),
           wait: async (id) => {
             await pause(1);
             return toJobView(this.#find(id));
@@ -190,6 +193,41 @@ it('lets another node continue, which neither repeats nor omits a part of the lo
   const { state } = cluster.replica;
   await waitUntil('a clean state', () => (state.gitlab.jobs.size === 0 ? true : null));
   expect(state.secrets.size).toBe(0);
+});
+
+it.each([
+  { attempt: 1, notice: 'kept', end: 'runs' },
+  { attempt: 2, notice: 'kept', end: 'runs' },
+  { attempt: 1, notice: 'lost', end: 'runs' },
+  { attempt: 1, notice: 'lost', end: 'cancelled' },
+])('writes why a job cannot start, and the next leader continues the log: %j', async ({ attempt, notice, end }) => {
+  const gitlab = await GitlabServer.start();
+  const cluster = new Cluster(gitlab);
+  const { replica } = cluster;
+  const job = gitlab.add(['true']);
+  const stop = cluster.lead('first', { ...TIMES, explainMs: 0 });
+  const { id } = await waitUntil('a job', () => [...replica.state.queue.all()][0] ?? null, { everyMs: 1 });
+  if (attempt === 2) {
+    await cluster.begin();
+    cluster.write('one\n');
+    cluster.end(id, ending({ outcome: 'lost', exitCode: null }));
+  }
+  replica.propose(LOCAL, [{ kind: 'setQueue', name: 'default', change: { state: 'paused' } }]);
+  await expect.poll(() => job.log.toString()).toMatch(/^(one\n)?quorate: job \S+ cannot start[^]*next: resume queue/);
+  await stop();
+  if (notice === 'lost') job.log = Buffer.alloc(0);
+  const before = job.log.toString();
+  replica.propose(LOCAL, [{ kind: 'setQueue', name: 'default', change: { state: 'open' } }]);
+  if (end === 'runs') {
+    await cluster.begin(attempt);
+    cluster.write('two\n', attempt);
+    cluster.end(id, ending(), attempt);
+  } else replica.system({ kind: 'endGitlabJob', connection: 'gitlab', id: job.id, mode: 'cancel' });
+  cluster.lead('second');
+  await reported(job);
+  expect(job.log.toString().slice(before.length)).toMatch(
+    end === 'runs' ? /^two\nJob succeeded\n$/ : /^Job .*cancel.*\n$/,
+  );
 });
 
 it.each([false, true])(
