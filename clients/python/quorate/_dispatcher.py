@@ -1,4 +1,4 @@
-"""The threads of an executor: one submits and cancels jobs, one follows their events, and some fetch results."""
+"""The threads of an executor: they submit and cancel jobs, follow their events, explain waits and fetch results."""
 
 from __future__ import annotations
 
@@ -18,9 +18,11 @@ from ._errors import ApiError, QuorateError
 from ._future import Call
 from ._jobs import BATCH_JOBS, FINAL_STATES
 from ._packing import Packer, read_result
+from ._waits import why_blocked
 from .types import Group, JobSpec
 
 FETCHERS = 4
+EXPLAIN_SECONDS = 5.0
 # The thread that follows events ends with the group, which a job that is being stopped can delay.
 THREAD_END_SECONDS = 1.0
 STARTED_STATES = ("assigned", "running")
@@ -57,7 +59,8 @@ class Dispatcher:
         self._is_terminated = False
         self._broken: BaseException | None = None
         self._finished = threading.Event()
-        self._threads = [self._thread_for(work) for work in (self._send, self._follow, *[self._fetch] * FETCHERS)]
+        works = (self._send, self._follow, self._explain, *[self._fetch] * FETCHERS)
+        self._threads = [self._thread_for(work) for work in works]
         # All threads start now, because Python refuses new ones while it exits.
         for thread in self._threads:
             thread.start()
@@ -291,6 +294,19 @@ class Dispatcher:
                 self._on_state(job["id"], job["state"])
         for id in unseen:
             self._on_state(id, "purged")
+
+    def _explain(self) -> None:
+        reported: set[str] = set()
+        while not self._finished.wait(EXPLAIN_SECONDS):
+            with self._changed:
+                # All calls request the same, so the oldest stands for the others.
+                job = next(iter(self._live), None)
+            # The other threads report an unreachable cluster.
+            with suppress(QuorateError):
+                reason = None if job is None else why_blocked(self._client.jobs.explain(job))
+                if reason is not None and reason not in reported:
+                    reported.add(reason)
+                    log.warning("job %s cannot start: %s; to see what to change: quorate explain %s", job, reason, job)
 
     def _fetch(self) -> None:
         while ended := self._ended.get():

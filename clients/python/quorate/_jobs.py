@@ -115,6 +115,10 @@ class Jobs:
     def get(self, id: str) -> Job:
         return cast(Job, call(self._transport, "GET", f"/v1/jobs/{segment(id)}"))
 
+    def explain(self, id: str) -> dict[str, Any]:
+        """Returns why the job is in its state."""
+        return cast("dict[str, Any]", call(self._transport, "GET", f"/v1/jobs/{segment(id)}/explain"))
+
     def all(self, *, labels: Mapping[str, str] | None = None, **filters: str) -> Iterator[Job]:
         """Yields jobs, newest first. The filters are those of `GET /v1/jobs`, such as `state` and `group`."""
         return pages(self._transport, "/v1/jobs", {**filters, "label": label_filter(labels)})

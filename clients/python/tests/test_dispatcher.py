@@ -32,6 +32,7 @@ class FakeCluster:
         self.job: dict[str, object] = {}
         self.listed: list[dict[str, str]] = []
         self.read_jobs: list[str] = []
+        self.explanations: queue.Queue[dict[str, object]] = queue.Queue()
         fake = cast(Any, self)
         self.dispatcher = Dispatcher(fake, fake, cast(Any, {"id": "group", "index": 1}))
 
@@ -75,6 +76,12 @@ class FakeCluster:
     def get(self, id: str) -> dict[str, object]:
         return {"state": "open"} if id == "group" else self.job
 
+    def explain(self, _id: str) -> dict[str, object]:
+        if self.explanations.empty():
+            return {"state": "running"}
+        self.explanations.task_done()
+        return self.explanations.get()
+
     def cancel(self, id: str, mode: str = "any") -> None:
         assert mode == "queued" or id == "group"
         self.on_cancel(id)
@@ -104,6 +111,23 @@ def test_a_job_may_end_before_its_batch_is_answered_and_other_jobs_are_not_read(
     cluster.answers.release()
     assert call.result(60) == "own"
     assert cluster.read_jobs == ["own"]
+
+
+def test_warns_once_why_calls_cannot_start(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
+    monkeypatch.setattr(_dispatcher, "EXPLAIN_SECONDS", 0.001)
+    cluster = FakeCluster()
+    busy = {"state": "queued", "runners": 1, "able": 1, "fitting": 0, "reasons": [{"kind": "attempts", "runners": 1}]}
+    blocked = {**busy, "able": 0, "reasons": [{"kind": "constraint", "constraint": "os == plan9", "runners": 1}]}
+    growing = {**blocked, "pools": [{"name": "ci", "outlook": "open"}]}
+    for explanation in (busy, growing, blocked, blocked, busy):
+        cluster.explanations.put(explanation)
+    cluster.start("a")
+    cluster.answers.release()
+    cluster.explanations.join()
+    cluster.dispatcher.terminate()
+    assert caplog.messages == [
+        'job a cannot start: no ready runner matches "os == plan9"; to see what to change: quorate explain a'
+    ]
 
 
 def test_reads_the_jobs_after_a_gap(cluster: FakeCluster) -> None:
