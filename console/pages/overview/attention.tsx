@@ -41,7 +41,8 @@ function* ofMembers({ cluster }: Situation): Generator<Concern> {
     yield { tone: 'bad', subject: subjectOf(id), text: 'is unreachable', href, isOfCluster: true };
   }
   for (const [text, alike] of Map.groupBy(cluster.nodeWarnings ?? [], ({ detail }) => detail)) {
-    const subject = alike.length === 1 ? subjectOf(alike[0]?.member ?? null) : countOf(alike.length, 'member');
+    const member = alike[0]?.code === 'noMachineForTeams' ? null : (alike[0]?.member ?? null);
+    const subject = alike.length === 1 ? subjectOf(member) : countOf(alike.length, 'member');
     yield { tone: 'warn', subject, text, href };
   }
 }

@@ -2,7 +2,7 @@ import type { AdviceView, NodeWarningView, WarningView } from '../../../src/api/
 import type { NodeWarningCode } from '../../platform/node-warnings.ts';
 import { either, type Repair, repair, type Severity, word } from './finding.ts';
 
-type Code = WarningView['code'] | AdviceView['code'] | NodeWarningCode;
+type Code = WarningView['code'] | AdviceView['code'] | NodeWarningCode | 'noMachineForTeams';
 type Treatment = readonly [Severity, Repair];
 
 const DOCTOR_THERE = 'quorate doctor --data FOLDER';
@@ -47,6 +47,7 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   runnerPaused: ['problem', repair('check its machine; it continues by itself after the repair', DOCTOR_THERE)],
   heldByParents: ['problem', repair('see what a child waits for, and cancel a parent', 'quorate explain JOB')],
   clockWrong: ['problem', repair('synchronise the clock of that machine', 'sudo timedatectl set-ntp true')],
+  noMachineForTeams: ['warning', repair('see what a machine lacks for this isolation', DOCTOR_THERE)],
   rootJobs: ['warning', ASK_ITS_DOCTOR],
   limitsNotEnforced: ['warning', ASK_ITS_DOCTOR],
   isolationMissing: ['problem', ASK_ITS_DOCTOR],

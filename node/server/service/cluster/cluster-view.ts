@@ -15,6 +15,7 @@ import type { MemberPosition, MemberReport } from '../../p2p/member-messages.ts'
 import type { Replica } from '../../replica/replica.ts';
 import { clockWarnings } from './clock-warnings.ts';
 import { clusterWarnings, faultTolerance, type MemberPicture } from './cluster-warnings.ts';
+import { teamWarnings } from './team-warnings.ts';
 
 export interface ClusterSources {
   readonly self: NodeId;
@@ -95,8 +96,10 @@ function clocksOf({ self, positions, now, monotonic }: ClusterSources): Readonly
 }
 
 /** Sorted by member, so that the order does not depend on who responded first. */
-function nodeWarningsOf({ self, warnings, positions }: ClusterSources): NodeWarningView[] {
-  return [[self, { warnings }] as const, ...positions]
+function nodeWarningsOf({ self, warnings, positions, replica, now }: ClusterSources): NodeWarningView[] {
+  // The warnings about teams concern the whole cluster, but released clients accept new codes only in this list.
+  const own = [...teamWarnings(replica.state, now), ...warnings];
+  return [[self, { warnings: own }] as const, ...positions]
     .toSorted(([one], [other]) => (one < other ? -1 : 1))
     .flatMap(([member, reported]) => reported.warnings.map((warning) => ({ ...warning, member })));
 }
