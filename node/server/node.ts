@@ -5,6 +5,7 @@ import { Fault } from '../../src/base/errors.ts';
 import { LATEST_LEVEL } from '../../src/state/tables/cluster-level.ts';
 import type { ReportCertificate } from '../platform/net/certificate-watch.ts';
 import { answerDispatch } from './answer-dispatch.ts';
+import { portOf } from '../platform/libp2p/addresses.ts';
 import { formatAddress } from '../platform/net/address.ts';
 import { sharedSettingsOf } from './cluster/setting-comparison.ts';
 import type { NodeConfig } from './config/config.ts';
@@ -108,7 +109,7 @@ async function compose(
   foundation.reactions.connectBackups(shutdown.adopt(backups, (layer) => layer.stop()));
   services.pools.manage(http.localUrl, shutdown);
   void services.membership.announce({ http: http.url, version: VERSION, ...enginesOf(config) });
-  const p2p = `${config.p2p.host}:${portOf(foundation.network)}`;
+  const p2p = formatAddress({ host: config.p2p.host, port: config.p2p.port || announcedPort(foundation.network) });
   await foundation.folder.writeNodeFile({
     nodeId: foundation.network.self,
     http: formatAddress(http.address),
@@ -224,13 +225,7 @@ async function foundIfNew(foundation: Foundation, replica: Replica): Promise<Cre
   return createCluster({ ...foundation, replica }, authOf(foundation, replica));
 }
 
-function portOf(network: PeerNetwork): number {
+function announcedPort(network: PeerNetwork): number {
   const [address] = network.addresses();
-  return address === undefined
-    ? 0
-    : Number(
-        multiaddr(address)
-          .getComponents()
-          .find(({ name }) => name === 'tcp')?.value,
-      );
+  return address === undefined ? 0 : portOf(multiaddr(address));
 }

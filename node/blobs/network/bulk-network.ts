@@ -6,12 +6,13 @@ import type { Logger } from 'pino';
 import type { Address } from '../../platform/net/address.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { multiaddrOf, parseAddress, preferReachable, withPeer } from '../../platform/libp2p/addresses.ts';
+import { parseAddress, withPeer } from '../../platform/libp2p/addresses.ts';
 import { BytesResponder, type OpenHandler, readBytes } from '../../platform/libp2p/bytes-channel.ts';
 import { BulkRequests, type RequestHandler } from './bulk-requests.ts';
 import { asError } from '../../platform/libp2p/frame-stream.ts';
 import type { ClusterKeySource } from '../../platform/libp2p/cluster-key.ts';
 import { Gate } from '../../platform/libp2p/gate.ts';
+import { tcpOptions } from '../../platform/libp2p/tcp-options.ts';
 import { startListening, transportOptions } from '../../platform/libp2p/transport.ts';
 import { type NetworkLimits, withLimits } from '../../platform/libp2p/limits.ts';
 import { type ClusterProtocols, clusterProtocols } from '../../platform/libp2p/protocols.ts';
@@ -112,7 +113,7 @@ export class BulkNetwork {
 
   /** The multiaddrs at which members reach this host. */
   addresses(): readonly string[] {
-    const bound = preferReachable(this.#host.getMultiaddrs());
+    const bound = this.#host.getMultiaddrs();
     const port = /\/tcp\/(\d+)/.exec(bound[0]?.toString() ?? '')?.[1] ?? '0';
     const advertised = this.#advertise.map((text) =>
       parseAddress(text)
@@ -224,7 +225,7 @@ async function listen(
 ): Promise<Libp2p> {
   const host = await createLibp2p({
     ...transportOptions({ ...dependencies, gate }, limits),
-    addresses: { listen: [multiaddrOf(address).toString()] },
+    ...tcpOptions(address, []),
   });
   await startListening(host, 'bulk', address);
   return host;

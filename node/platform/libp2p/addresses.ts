@@ -7,6 +7,9 @@ const HOST_PORT = /^(?:\[(?<v6>[0-9a-fA-F:.]+)\]|(?<host>[^/:[\]\s]+)):(?<port>\
 const DNS_NAME = /^[a-zA-Z0-9_](?:[a-zA-Z0-9_.-]{0,251}[a-zA-Z0-9_])?$/;
 const PORT_MAX = 65535;
 
+/** How many addresses a node may name when it joins. */
+export const OWN_ADDRESSES_MAX = 16;
+
 /**
  * A multiaddr (`/ip4/10.0.0.1/tcp/7001/p2p/12D3…`) or `HOST:PORT` (`node1:7001`, `[::1]:7001`).
  * @throws Rejection `invalidRequest`
@@ -31,6 +34,10 @@ export function multiaddrOf({ host, port }: Address): Multiaddr {
 /** The peer id at the end of a multiaddr; null when it has none. */
 export function peerOf(address: Multiaddr): string | null {
   return address.getComponents().findLast((component) => component.name === 'p2p')?.value ?? null;
+}
+
+export function portOf(address: Multiaddr): number {
+  return Number(address.getComponents().find(({ name }) => name === 'tcp')?.value);
 }
 
 /** Adds the peer id to an address, so that the handshake fails if another peer answers there. */

@@ -6,8 +6,8 @@ import { ping } from '@libp2p/ping';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
 import type { Address } from '../net/address.ts';
-import { multiaddrOf, preferReachable } from './addresses.ts';
 import type { Gate, ProtocolRegistrar } from './gate.ts';
+import { tcpOptions } from './tcp-options.ts';
 import { startListening, type TransportDependencies, transportOptions } from './transport.ts';
 import type { NetworkLimits } from './limits.ts';
 import type { ClusterProtocols } from './protocols.ts';
@@ -33,12 +33,7 @@ export async function startHost(dependencies: HostDependencies, options: HostOpt
   const { limits } = options;
   const host = await createLibp2p({
     ...transportOptions(dependencies, limits),
-    addresses: {
-      listen: [multiaddrOf(options.listen).toString()],
-      announce: options.announce.map(String),
-      // Addresses at which other peers claim to observe this node are never announced.
-      announceFilter: (addresses) => (options.announce.length > 0 ? [...options.announce] : preferReachable(addresses)),
-    },
+    ...tcpOptions(options.listen, options.announce),
     services: services(dependencies, limits),
   });
   await startListening(host, 'p2p', options.listen);

@@ -1,8 +1,7 @@
 import type { Libp2p, PrivateKey } from '@libp2p/interface';
-import { tcp } from '@libp2p/tcp';
 import type { Libp2pOptions } from 'libp2p';
 import type { Logger } from 'pino';
-import type { Address } from '../net/address.ts';
+import { type Address, formatAddress } from '../net/address.ts';
 import { listenError } from '../net/listen-error.ts';
 import type { ClusterKeySource } from './cluster-key.ts';
 import { encryption } from './encryption.ts';
@@ -27,7 +26,6 @@ export function transportOptions(
     privateKey,
     logger: libp2pLogger(logger),
     nodeInfo: { name: 'quorate', version: '1', userAgent: 'quorate' },
-    transports: [tcp()],
     ...encryption(clusterKey),
     streamMuxers: [muxer(limits)],
     connectionGater: gate.connectionGater(),
@@ -44,7 +42,7 @@ export async function startListening(host: Libp2p, purpose: 'p2p' | 'bulk', addr
     await host.start();
   } catch (error) {
     await Promise.resolve(host.stop()).catch(() => {});
-    throw listenError(purpose, `${address.host}:${address.port}`, error);
+    throw listenError(purpose, formatAddress(address), error);
   }
 }
 

@@ -14,6 +14,7 @@ import type { AccessNotes } from '../identity/access-notes.ts';
 import { formatOtherKeys, otherKeysSchema } from '../keys/key-ring.ts';
 import type { ClusterKeys, OtherKey } from '../secrets/cluster-keys.ts';
 import type { KnownMembers } from './membership.ts';
+import { OWN_ADDRESSES_MAX } from '../../platform/libp2p/addresses.ts';
 import { count, members, nodeId, text } from '../../platform/messages/message-shapes.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import { checkSuccession } from '../recovery/succession.ts';
@@ -29,7 +30,6 @@ const CHANGE_PAUSE_MS = 200;
 const JOIN_RETRIES = { count: 4, minMs: 500, maxMs: 2000 } as const;
 
 const SECRET_MAX = 256;
-const OWN_ADDRESSES_MAX = 16;
 
 const joinRequest = z.object({
   token: text.transform((id) => id as TokenId),

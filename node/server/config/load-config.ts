@@ -3,6 +3,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
 import { formatAddress, isLoopback, sameAddress, type Address } from '../../platform/net/address.ts';
+import { interfaceAddresses } from '../../platform/net/interface-addresses.ts';
 import { namedEngines } from '../../pools/kinds/engines.ts';
 import { SETTINGS_FILE } from '../storage/node-files.ts';
 import { DEFAULT_TIMING, type NodeConfig, type SettingsHistory, type TimingConfig, DEFAULT_COPIES } from './config.ts';
@@ -69,7 +70,7 @@ async function configOf(
     ...addresses,
     httpTls: await readTls(settings, 'http'),
     grpcTls: await readTls(settings, 'grpc'),
-    bulk: settings.bulk ?? defaultBulkAddress(addresses.p2p),
+    bulk: withIpv4Fallback(settings.bulk ?? defaultBulkAddress(addresses.p2p)),
     advertise: settings.advertise ?? [],
     httpUrl: settings.advertiseUrl ?? null,
     allowedHosts: settings.allowHosts ?? [],
@@ -101,11 +102,19 @@ async function configOf(
 
 async function addressesOf(settings: Settings, dataDir: string): Promise<Pick<NodeConfig, ServiceName>> {
   const last = await readLastStart(dataDir);
-  return {
-    http: await resolveAddress(settings.http, last.http, DEFAULT_ADDRESSES.http),
-    p2p: await resolveAddress(settings.p2p, last.p2p, DEFAULT_ADDRESSES.p2p),
-    grpc: await resolveAddress(settings.grpc, last.grpc, DEFAULT_ADDRESSES.grpc),
+  const addressOf = async (name: ServiceName) => {
+    const wanted = settings[name] && withIpv4Fallback(settings[name]);
+    return await resolveAddress(wanted, last[name] && withIpv4Fallback(last[name]), DEFAULT_ADDRESSES[name]);
   };
+  return { http: await addressOf('http'), p2p: await addressOf('p2p'), grpc: await addressOf('grpc') };
+}
+
+/** `::` means all addresses, also where IPv6 is disabled and the system may refuse to bind it. */
+function withIpv4Fallback(address: Address): Address {
+  if (address.host !== '::') return address;
+  const found = interfaceAddresses();
+  const lacksIpv6 = found.length > 0 && !found.some(({ family, scopeid }) => family === 'IPv6' && scopeid === 0);
+  return lacksIpv6 ? { ...address, host: '0.0.0.0' } : address;
 }
 
 /** Uses the host of the p2p address. Members learn the port from this node, so it may change at each start. */

@@ -2,10 +2,10 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import type { Server } from 'node:http';
 import { createServer, isIP, type Server as Listener } from 'node:net';
-import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { assert, Rejection } from '../../../src/base/errors.ts';
 import { type Address, formatAddress } from '../../platform/net/address.ts';
 import type { ReportCertificate } from '../../platform/net/certificate-watch.ts';
+import { interfaceAddresses } from '../../platform/net/interface-addresses.ts';
 import { listenError } from '../../platform/net/listen-error.ts';
 import { isOnLoopback } from '../../platform/net/loopback.ts';
 import type { TlsConfig } from '../../platform/net/tls-config.ts';
@@ -129,14 +129,7 @@ async function listenAtOtherAddresses(server: Server, { host, port }: Address): 
 
 /** An address at which other machines probably reach a server that is bound to all addresses. */
 function machineAddress(wildcard: string): string {
-  let found: readonly NetworkInterfaceInfo[] = [];
-  try {
-    found = Object.values(networkInterfaces()).flatMap((addresses = []) =>
-      addresses.filter(({ internal }) => !internal),
-    );
-  } catch {
-    // Some sandboxes deny the list of interfaces.
-  }
+  const found = interfaceAddresses().filter(({ internal }) => !internal);
   const ipv6 = wildcard === '::' ? found.find(({ scopeid }) => scopeid === 0) : undefined;
   return (found.find(({ family }) => family === 'IPv4') ?? ipv6)?.address ?? LOOPBACK;
 }
@@ -160,5 +153,5 @@ function hostnameOf(url: string): string {
 }
 
 function hostOf(options: HttpOptions): string {
-  return `${options.address.host}:${options.address.port}`;
+  return formatAddress(options.address);
 }
