@@ -8,8 +8,9 @@ COPY . .
 RUN node scripts/bundle-program.ts /opt/quorate && rm /opt/quorate/node_modules
 
 FROM node:26-trixie-slim
+# Pipelines need git, which clones with HTTPS or SSH. Jobs call the API with curl.
 RUN apt-get update \
-  && apt-get install --yes --no-install-recommends tini \
+  && apt-get install --yes --no-install-recommends ca-certificates curl git openssh-client tini \
   && rm -rf /var/lib/apt/lists/* \
   && groupadd --gid 10001 quorate \
   && useradd --uid 10001 --gid quorate --home-dir /data --shell /usr/sbin/nologin quorate \
@@ -20,7 +21,8 @@ RUN ln -s /opt/quorate/scripts/quorate /usr/local/bin/quorate
 
 # By number, so that Kubernetes can see that it is not root.
 USER 10001:10001
-ENV QUORATE_DATA=/data QUORATE_HTTP=0.0.0.0:8750 QUORATE_P2P=0.0.0.0:8751 QUORATE_GRPC=0.0.0.0:8752
+# All addresses of IPv4, and of IPv6 where it is enabled.
+ENV QUORATE_DATA=/data QUORATE_HTTP=[::]:8750 QUORATE_P2P=[::]:8751 QUORATE_GRPC=[::]:8752
 # The output of a container is a log.
 ENV QUORATE_NO_PRINT_TOKENS=true
 VOLUME /data
@@ -28,8 +30,10 @@ VOLUME /data
 EXPOSE 8750 8751 8752 8753
 STOPSIGNAL SIGTERM
 # A worker has no port, and exits by itself when it reaches no member.
-HEALTHCHECK --interval=10s --timeout=3s --start-period=30s --retries=3 \
-  CMD ["node", "-e", "fs.readFileSync('/proc/1/cmdline', 'utf8').includes('quorate\\0worker\\0') || fetch('http://127.0.0.1:8750/healthz').then((answer) => process.exit(answer.ok ? 0 : 1), () => process.exit(1))"]
+# Compose gives up on a container that is unhealthy once, so the start period allows for a slow machine.
+HEALTHCHECK --interval=10s --timeout=10s --start-period=5m --retries=3 \
+  CMD tr '\0' ' ' </proc/1/cmdline | grep -q 'quorate worker ' \
+  || curl --fail --silent --show-error --noproxy '*' "http://127.0.0.1:${QUORATE_HTTP##*:}/healthz" || exit 1
 
 # Jobs are children of children: tini reaps what they leave behind.
 ENTRYPOINT ["tini", "--", "quorate"]

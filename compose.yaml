@@ -1,9 +1,9 @@
 # Three nodes on one machine: docker compose up --build
 # The admin token is in the first node's volume: docker compose exec node-1 cat /data/admin.token
 
-x-node: &node
-  build: .
+x-node: &node # The first node builds it for all three.
   image: quorate:local
+  pull_policy: never
   restart: unless-stopped
   stop_grace_period: 30s
   cap_drop: [ALL]
@@ -18,6 +18,7 @@ x-joiner: &joiner
 services:
   node-1:
     <<: *node
+    build: .
     environment:
       # Makes a cluster in an empty folder, and changes nothing in one that has its cluster.
       QUORATE_BOOTSTRAP: 'true'
