@@ -12,6 +12,7 @@ import type { Incarnation } from '../../src/base/ids.ts';
 import { STOPPED_RUNNER } from './attempts/job-process.ts';
 import { createTryEnclosure } from './attempts/try-enclosure.ts';
 import { openJobGroups } from './cgroups/open-job-groups.ts';
+import { enterOwnScope } from './cgroups/own-scope.ts';
 import { closeInheritedDescriptors } from './system/close-inherited.ts';
 import { chooseLauncher } from './launch/choose-launcher.ts';
 import { runnerLayout, type RunnerLayout } from '../platform/attempts/attempt-layout.ts';
@@ -99,6 +100,9 @@ async function startRunner(
   own: RunnerFile,
   options: RunnerOptions,
 ): Promise<{ readonly runner: Runner; readonly server: RunnerServer; readonly close: () => Promise<void> }> {
+  if (options.processes === 'groups') {
+    await enterOwnScope().catch((err: unknown) => logger.info({ err }, 'systemd has not created a scope for jobs'));
+  }
   const launcher = await chooseLauncher({ logger }, { prefer: options.launcher, orphans: 'adopt' });
   const makePipe = await chooseMakePipe();
   const makeInputPipe = await chooseMakeInputPipe();

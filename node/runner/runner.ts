@@ -144,6 +144,7 @@ export class Runner {
   receive(message: ToRunner): void {
     switch (message.kind) {
       case 'hello':
+        this.#dependencies.processes.nodeConnected?.();
         return this.#welcome();
       case 'start':
         return this.#start(message.assignment, message.after);

@@ -55,12 +55,13 @@ export async function writeFiles(parts: Parts, root: string): Promise<void> {
     await mkdir(dirname(join(root, file)), { recursive: true });
     await writeFile(
       join(root, file),
-      unit.replaceAll('/opt/quorate/docs/', `${MANUAL}/`).replaceAll('/opt/quorate', PROGRAM),
+      unit.replaceAll('/opt/quorate/docs/', `${MANUAL}/`).replaceAll(/\/opt\/quorate(?:\/deploy\/systemd)?/g, PROGRAM),
     );
   }
   for (const dropIn of ['images.conf', 'devices.conf']) {
     await add(root, `${PROGRAM}/${dropIn}`, join(ROOT, 'deploy/systemd', dropIn), 0o644);
   }
+  await add(root, `${PROGRAM}/subgroup`, join(ROOT, 'deploy/systemd/subgroup'), 0o755);
   await add(root, `${PROGRAM}/apparmor-profile`, join(SOURCES, 'apparmor-profile'), 0o644);
   for (const file of SETTINGS) await add(root, file, join(SOURCES, basename(file)), 0o640);
   await add(root, `${MANUAL}/copyright`, join(ROOT, 'LICENSE'), 0o644);

@@ -38,7 +38,7 @@ Summary: ${summary}
 License: ${license}
 AutoProv: no
 Requires(post): /bin/sh, /usr/bin/getent, /usr/sbin/useradd
-Recommends: bubblewrap, passt
+Recommends: bubblewrap, passt, iproute
 
 %description
 ${summary}.

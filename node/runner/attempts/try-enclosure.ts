@@ -10,7 +10,7 @@ import type { Assignment } from '../protocol/ports.ts';
 import { type AttemptResult, startAttempt, type StartDependencies } from './start-attempt.ts';
 
 /** Long enough for a machine that is starting and has much else to do. */
-const TRIAL_MS = 30_000;
+const TRIAL_MS = 90_000;
 const KEY = { job: '00000000-0000-7000-8000-000000000000' as JobId, attempt: 1 };
 const START = { path: null, graceMs: 0, openOutputMs: 1_000 };
 
@@ -27,15 +27,21 @@ export function createTryEnclosure(dependencies: TrialDependencies, root: string
   // The remover starts a thread, which most runner processes do not need yet.
   const remove = (folder: string) =>
     rm(folder, { recursive: true, force: true }).catch(() => void dependencies.remover.remove(folder));
-  return async (isolation, enclose, describe) => {
-    const folder = `${root}/trial-${isolation}`;
+  return async (name, enclose, describe) => {
+    const folder = `${root}/trial-${name}`;
     const layout = attemptLayout(folder, KEY);
     await remove(folder);
     try {
       mkdirSync(layout.root, { recursive: true, mode: OWN_FOLDER_MODE });
       completeFolder(layout, 'bare', 'wanted');
-      const assignment = { ...KEY, isolation, env: {}, timeoutMs: null, idleTimeoutMs: null, ...describe(folder) };
-      return await run({ ...dependencies, enclosures: new Map([[isolation, enclose]]) }, assignment, layout);
+      const assignment = { ...KEY, timeoutMs: null, idleTimeoutMs: null, ...describe(folder) };
+      const problem = await run(
+        { ...dependencies, enclosures: new Map([[assignment.isolation, enclose]]) },
+        assignment,
+        layout,
+      );
+      if (problem !== null) return { kind: 'failed', problem };
+      return { kind: 'succeeded', output: readFileSync(layout.stdout, 'utf8') };
     } finally {
       await remove(folder);
     }

@@ -1,6 +1,6 @@
 import { type AttemptLimits, type LimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
 import { signalProcess } from '../processes/process-group.ts';
-import type { GroupFiles } from './group-files.ts';
+import { type GroupFiles, moveProcess } from './group-files.ts';
 import type { Controller, Counters, GroupVersion, Setting } from './group-version.ts';
 
 /** Where groups are created. */
@@ -117,7 +117,7 @@ export class ControlGroup {
       const moved = new Set(pidsIn(this.#files, this.#in(last)));
       const found = all.filter((pid) => !moved.has(pid));
       if (found.length === 0) return 'all';
-      for (const pid of found) for (const hierarchy of this.#later) this.#move(pid, this.#in(hierarchy));
+      for (const pid of found) for (const hierarchy of this.#later) moveProcess(this.#files, pid, this.#in(hierarchy));
     }
     return 'some';
   }
@@ -136,6 +136,12 @@ export class ControlGroup {
       const error = errors.get(CONTROLLER_OF[name]) ?? null;
       return error === null && this.#place.controllers.has(CONTROLLER_OF[name]) ? [] : [{ name, error }];
     });
+  }
+
+  /** Sets its share and limits again, after its controllers were off. @throws a system error */
+  restore(limits: AttemptLimits): void {
+    const { version } = this.#place;
+    for (const setting of [...version.limits(limits), version.cpuShare(limits.cpuShareMilli)]) this.#apply(setting);
   }
 
   /** Writing `0` to all of them moves the process that does it into the group. */
@@ -158,6 +164,19 @@ export class ControlGroup {
   /** The folder of a group of version 2, in which the system can create a process; null for version 1. */
   get unifiedFolder(): string | null {
     return this.#place.version.version === 2 ? this.#in(this.#place.main) : null;
+  }
+
+  /** When the node's service stops, systemd removes the groups in it that have no processes. */
+  get isGone(): boolean {
+    return !this.#files.exists(this.#in(this.#place.main));
+  }
+
+  /** See `restoreControllers`. */
+  get hasControllers(): boolean {
+    const folder = this.unifiedFolder;
+    return (
+      folder === null || ['memory.max', 'cpu.max', 'pids.max'].some((file) => this.#files.exists(`${folder}/${file}`))
+    );
   }
 
   /** Whether it counts what its processes use also before `spread`, as groups of version 2 do. */
@@ -210,15 +229,6 @@ export class ControlGroup {
 
   #enter(folder: string): void {
     this.#files.write(`${folder}/${this.#place.version.enter}`, '0');
-  }
-
-  #move(pid: number, folder: string): void {
-    try {
-      this.#files.write(`${folder}/cgroup.procs`, String(pid));
-    } catch (error) {
-      // The process has ended.
-      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-    }
   }
 
   #apply({ controller, file, value, optional }: Setting): void {

@@ -1,6 +1,7 @@
 import {
   closeSync,
   constants,
+  existsSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -16,6 +17,7 @@ export interface GroupFiles {
   create(folder: string): void;
   /** Removes a group without processes and groups in it. */
   remove(folder: string): void;
+  exists(path: string): boolean;
   /** The groups in a group. */
   childrenOf(folder: string): readonly string[];
   /** Opens the file each time: version 1 repeats an old list of processes to those who keep it open. */
@@ -26,6 +28,7 @@ export interface GroupFiles {
 export const GROUP_FILES: GroupFiles = {
   create: (folder) => mkdirSync(folder),
   remove: (folder) => rmdirSync(folder),
+  exists: (path) => existsSync(path),
   childrenOf(folder) {
     // The kernel counts them as links, which saves reading the folder.
     if (statSync(folder).nlink === 2) return [];
@@ -42,3 +45,12 @@ export const GROUP_FILES: GroupFiles = {
     }
   },
 };
+
+/** Does nothing if the process has ended. */
+export function moveProcess(files: GroupFiles, pid: number, folder: string): void {
+  try {
+    files.write(`${folder}/cgroup.procs`, String(pid));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+  }
+}

@@ -1,11 +1,11 @@
 import type { Logger } from 'pino';
 import type { EnteringRequest } from '../launch/enclosure.ts';
 import type { JobProcesses, OutOfMemory, ProcessesReport, CombinedUsage } from '../launch/job-processes.ts';
-import type { AttemptLimits, LimitName } from '../../../src/jobs/attempt-limits.ts';
+import { type AttemptLimits, type LimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
 import { signalProcess } from '../processes/process-group.ts';
 import type { Launcher } from '../launch/launcher.ts';
 import type { ControlGroup } from './control-group.ts';
-import type { Counters } from './group-version.ts';
+import { type Counters, NOTHING_COUNTED } from './group-version.ts';
 import { joinGroups } from './join-groups.ts';
 
 /** Most short jobs end before this delay. Without limits of their own, one hierarchy is enough for them. */
@@ -44,6 +44,7 @@ export class GroupedProcesses implements JobProcesses {
   /** The processes needed more memory than the limit before it was set. */
   #isLimitTooLow = false;
   readonly #unenforced: LimitName[] = [];
+  #wasRestored = false;
 
   constructor(dependencies: GroupedProcessesDependencies, options: GroupedProcessesOptions) {
     this.#dependencies = dependencies;
@@ -102,12 +103,24 @@ export class GroupedProcesses implements JobProcesses {
     return !this.#isEmpty;
   }
 
+  /** Sets the limits again after the controllers were off. The end reports that they did not hold all the time. */
+  restore(): void {
+    this.#wasRestored = true;
+    try {
+      this.#dependencies.group.restore(this.#options.limits);
+    } catch (err) {
+      this.#dependencies.logger.error({ err }, 'a limit of a job could not be set');
+    }
+  }
+
   close(): ProcessesReport {
     const { group, release } = this.#dependencies;
     this.#isClosed = true;
     if (this.#settleTimer !== null) clearTimeout(this.#settleTimer);
     const isOutside = this.#leave();
-    const { before } = this.#options;
+    const { kind, limits } = this.#options;
+    const before = this.#wasRestored ? withoutControllers(this.#options.before) : this.#options.before;
+    const hadGap = this.#wasRestored || (kind === 'own' && !group.hasControllers);
     const hasCounted = this.#isSpread || group.countsFromStart;
     // Read after each attempt, since the next one in this group must not report it.
     const after = hasCounted ? group.counters() : before;
@@ -116,7 +129,7 @@ export class GroupedProcesses implements JobProcesses {
     return {
       used: usedBetween(before, after),
       outOfMemory: this.#outOfMemory(before, after),
-      unenforced: this.#unenforced,
+      unenforced: hadGap ? limitNames(limits) : this.#unenforced,
     };
   }
 
@@ -215,6 +228,11 @@ export class GroupedProcesses implements JobProcesses {
     const isOwnLimit = after.memoryLimitHits > before.memoryLimitHits;
     return { peakBytes, limitBytes: isOwnLimit ? limitBytes : null, processes };
   }
+}
+
+/** A group that loses its controllers keeps only its processor time. */
+function withoutControllers({ cpuUserMs, cpuSystemMs }: Counters): Counters {
+  return { ...NOTHING_COUNTED, cpuUserMs, cpuSystemMs };
 }
 
 function usedBetween(before: Counters, after: Counters): CombinedUsage {

@@ -8,6 +8,7 @@ import { ControlGroup, type GroupPlace } from './control-group.ts';
 import type { GroupFiles } from './group-files.ts';
 import { type Counters, NOTHING_COUNTED } from './group-version.ts';
 import { GroupedProcesses } from './grouped-processes.ts';
+import { restoreControllers } from './unified-place.ts';
 
 /** Creating and removing a group takes a part of the time of a short job, so free ones are kept for further jobs. */
 const FREE_MAX = 64;
@@ -41,6 +42,8 @@ export class JobGroups implements JobProcessesFactory {
   readonly #free: FreeGroup[] = [];
   /** Groups whose processes were killed and have not ended yet. */
   readonly #ending = new Set<ControlGroup>();
+  readonly #running = new Set<GroupedProcesses>();
+  #isRestoreDue = false;
   #created = 0;
 
   constructor({ logger, launcher, files }: JobGroupsDependencies, place: GroupPlace) {
@@ -53,17 +56,28 @@ export class JobGroups implements JobProcessesFactory {
   create({ limits = USUAL_LIMITS }: Pick<Assignment, 'limits'>): JobProcesses {
     // Groups with limits are used only once.
     const kind = limitNames(limits).length === 0 ? 'usual' : 'own';
-    const free = kind === 'usual' ? this.#free.pop() : undefined;
+    const free = kind === 'usual' ? this.#takeFree() : undefined;
     const group = free?.group ?? this.#createGroup(limits.processes, kind === 'usual' ? 'later' : 'atOnce');
-    const release = (counters: Counters | null) => this.#release(group, kind === 'usual' ? counters : null);
+    const release = (counters: Counters | null): void => {
+      this.#running.delete(processes);
+      this.#release(group, kind === 'usual' ? counters : null);
+    };
     const before = free?.counters ?? NOTHING_COUNTED;
-    return new GroupedProcesses(
+    const processes = new GroupedProcesses(
       { logger: this.#logger, launcher: this.#launcher, group, release },
       { limits, kind, before },
     );
+    this.#running.add(processes);
+    return processes;
+  }
+
+  nodeConnected(): void {
+    this.#isRestoreDue = this.#place.version.version === 2;
+    this.#restore();
   }
 
   check(): void {
+    this.#restore();
     for (const group of this.#ending) {
       try {
         group.kill();
@@ -82,6 +96,24 @@ export class JobGroups implements JobProcessesFactory {
     const { size } = this.#ending;
     if (size > 0)
       this.#logger.warn({ groups: size }, 'control groups could not be removed, because their processes do not exit');
+  }
+
+  #restore(): void {
+    if (!this.#isRestoreDue) return;
+    try {
+      const wereOff = restoreControllers(this.#files, this.#place.main.own);
+      this.#isRestoreDue = false;
+      if (!wereOff) return;
+      for (const { group } of this.#free.splice(0)) this.#ending.add(group);
+      for (const processes of this.#running) processes.restore();
+    } catch (err) {
+      this.#logger.error({ err }, 'the controllers for the limits of jobs could not be turned on; it will be retried');
+    }
+  }
+
+  #takeFree(): FreeGroup | undefined {
+    while (this.#free.at(-1)?.group.isGone === true) this.#free.pop()?.group.remove();
+    return this.#free.pop();
   }
 
   #createGroup(processes: number | null, memory: 'atOnce' | 'later'): ControlGroup {

@@ -1,6 +1,6 @@
 import { basename, dirname, join } from 'node:path';
 import { Fault } from '../../../src/base/errors.ts';
-import type { GroupFiles } from './group-files.ts';
+import { type GroupFiles, moveProcess } from './group-files.ts';
 import type { Controller } from './group-version.ts';
 
 /** Where groups can be created in version 2, and which controllers they have. */
@@ -14,13 +14,15 @@ export interface UnifiedPlace {
 const WANTED: readonly Controller[] = ['memory', 'cpu', 'pids', 'io'];
 /** The group for the node and its runner process, beside those of jobs. */
 const NODE_GROUP = 'quorate-node';
+/** Processes may fork while they are moved. */
+const MOVE_ROUNDS_MAX = 100;
 /** The one that systemd creates for `DelegateSubgroup=node`. Others in a service may be those of jobs. */
 const SERVICE_GROUP = /\.(service|scope)\/node$/;
 
 /**
  * A group that contains processes cannot have controllers for the groups in it. So this process must be in a group of
  * its own, inside one that was delegated to it: systemd creates both if a service has `DelegateSubgroup`. In a
- * container, this process creates the group and moves the others there.
+ * container, a scope or a service of an older systemd, this process moves itself and the node there.
  * @param parentPid the node, which has started this process
  * @throws Fault `runnerUnavailable` with the reason why no groups can be created; system errors
  */
@@ -29,28 +31,53 @@ export function prepareUnified(files: GroupFiles, own: string, parentPid: number
   return { parent, own: leaf, controllers: enableControllers(files, parent) };
 }
 
+/**
+ * Before version 254, systemd restarts the node in the group of its service, whose controllers deploy/systemd/subgroup
+ * has turned off for that. This moves the node out again, and turns them on.
+ * @param own as in `UnifiedPlace`
+ * @returns whether they were off, so that the groups of jobs have lost their settings
+ * @throws system errors
+ */
+export function restoreControllers(files: GroupFiles, own: string): boolean {
+  const parent = dirname(own);
+  if (basename(own) !== NODE_GROUP || wordsIn(files, join(parent, 'cgroup.subtree_control')).length > 0) return false;
+  moveAll(files, parent, own);
+  return enableControllers(files, parent).length > 0;
+}
+
 function findDelegated(
   files: GroupFiles,
   own: string,
   parentPid: number,
 ): { readonly parent: string; readonly leaf: string } {
   // Only the root has no type. It may contain processes and have controllers.
-  if (!has(files, join(own, 'cgroup.type'))) return { parent: own, leaf: own };
+  if (!files.exists(join(own, 'cgroup.type'))) return { parent: own, leaf: own };
   const above = dirname(own);
   const isInside = basename(own) === NODE_GROUP || SERVICE_GROUP.test(own);
   if (isInside && pidsOf(files, above).length === 0) return { parent: above, leaf: own };
   if (isInside)
     throw unavailable(`processes of an earlier version run in ${above}; restart the node once they have exited`);
-  // The next start of a service fails if its group has controllers and systemd puts the node directly into it.
-  if (own.endsWith('.service')) throw unavailable('its service needs Delegate=yes and DelegateSubgroup=node');
-  const pids = pidsOf(files, own);
-  if (pids.some((pid) => ![process.pid, parentPid, 1].includes(pid))) {
-    throw unavailable('other programs run in its control group; start it as a service, or in a scope of its own');
-  }
   const leaf = join(own, NODE_GROUP);
-  if (!files.childrenOf(own).includes(leaf)) files.create(leaf);
-  for (const pid of pids) files.write(join(leaf, 'cgroup.procs'), String(pid));
+  // A unit that has created the group also prepares the next start, which would otherwise fail.
+  if (!files.exists(leaf)) {
+    if (own.endsWith('.service')) {
+      throw unavailable('its service needs Delegate=yes and a subgroup, as in the unit of the packages');
+    }
+    if (pidsOf(files, own).some((pid) => ![process.pid, parentPid, 1].includes(pid))) {
+      throw unavailable('other programs run in its control group; start it as a service, or in a scope of its own');
+    }
+    files.create(leaf);
+  }
+  moveAll(files, own, leaf);
   return { parent: own, leaf };
+}
+
+function moveAll(files: GroupFiles, from: string, to: string): void {
+  for (let round = 0; round < MOVE_ROUNDS_MAX; round += 1) {
+    const pids = pidsOf(files, from);
+    if (pids.length === 0) return;
+    for (const pid of pids) moveProcess(files, pid, to);
+  }
 }
 
 /** @returns those that the groups inside have now */
@@ -72,16 +99,6 @@ function pidsOf(files: GroupFiles, group: string): readonly number[] {
 
 function wordsIn(files: GroupFiles, path: string): readonly string[] {
   return files.read(path).split(/\s+/).filter(Boolean);
-}
-
-function has(files: GroupFiles, path: string): boolean {
-  try {
-    files.read(path);
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw error;
-  }
 }
 
 function unavailable(reason: string): Fault {

@@ -79,17 +79,23 @@ export type Preparation =
 /** Prepares what the launcher starts, so that the job runs in one of the ways of `ISOLATIONS`. */
 export type Enclose = (assignment: Assignment, layout: AttemptLayout, wanted: WantedProcess) => Preparation;
 
+export type TrialJob = Pick<Assignment, 'spec' | 'env' | 'images'> & { readonly isolation: Isolation };
+
+export type TrialResult =
+  | { readonly kind: 'succeeded'; readonly output: string }
+  | { readonly kind: 'failed'; readonly problem: string };
+
 /**
  * Runs a short job in this way.
- * @param describe gets a folder for files that the job needs
- * @returns why it failed, or null
+ * @param name differs for each trial, since the files of an earlier one may still be in the process of being removed
+ * @param describe gets a folder in the data folder, for files that the job needs
  * @throws a system error
  */
 export type TryEnclosure = (
-  isolation: Isolation,
+  name: string,
   enclose: Enclose,
-  describe: (folder: string) => Pick<Assignment, 'spec' | 'images'>,
-) => Promise<string | null>;
+  describe: (folder: string) => TrialJob,
+) => Promise<TrialResult>;
 
 /** The ways to run jobs that this machine offers. */
 export type Enclosures = ReadonlyMap<Isolation, Enclose>;

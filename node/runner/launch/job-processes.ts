@@ -49,6 +49,8 @@ export interface OutOfMemory {
 export interface JobProcessesFactory {
   /** @throws a system error if the machine cannot keep the processes of another attempt together */
   create(assignment: Pick<Assignment, 'limits'>, layout: Pick<AttemptLayout, 'root'>): JobProcesses;
+  /** Called when a node has connected, which may have been restarted. */
+  nodeConnected?(): void;
   /** Called several times per second. */
   check(): void;
   /** Called before this process exits. Waits a moment for killed processes to end. */

@@ -54,7 +54,11 @@ export function callsOf(
   return async (args, options = {}) => {
     const limits = { env, timeout: timeoutMs, maxBuffer: OUTPUT_BYTES_MAX };
     try {
-      return (await execute(program, [...before, ...args], { ...limits, ...options })).stdout;
+      const running = execute(program, [...before, ...args], { ...limits, ...options });
+      const { stdout, stderr } = await running;
+      // Podman 4 exits with 0 when it receives TERM.
+      if (running.child.killed) throw Object.assign(new Error('it was stopped'), { stderr, killed: true });
+      return stdout;
     } catch (error) {
       options.signal?.throwIfAborted();
       throw errorOf(error);

@@ -7,7 +7,8 @@ import { type ImageEngine, temporaryImages } from './image-engine.ts';
 import { openPodman, openStorage } from './image-podman.ts';
 import { asContainerRoot } from './own-user-namespace.ts';
 
-const TRIAL_MS = 10_000;
+/** Long enough for a slow machine that is starting. */
+const TRIAL_MS = 60_000;
 
 /**
  * With these, podman uses the user namespace in which it runs, as if it had made it. Otherwise it would leave a process

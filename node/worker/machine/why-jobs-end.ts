@@ -4,7 +4,8 @@ import { join } from 'node:path';
 
 /** Programs that start one command as the first process of a container, and exit with it. */
 const CONTAINER_INITS = /^(tini(-static)?|dumb-init|docker-init|podman-init|catatonit)$/;
-const SYSTEMCTL_MS = 2_000;
+/** systemd is busiest during a shutdown. This is half of the time that the unit gives the node to stop. */
+const SYSTEMCTL_MS = 30_000;
 
 /** What this process can see of the system around it. */
 export interface Surroundings {

@@ -144,9 +144,10 @@ systemctl try-restart quorate-worker.service
 etc/apparmor.d/quorate
 usr/libexec/quorate/devices.conf
 usr/libexec/quorate/images.conf
+usr/libexec/quorate/subgroup
 == removal
 systemctl disable --now quorate-worker.service
-systemctl kill --kill-whom=all quorate.service
+systemctl kill quorate.service
 systemctl disable --now quorate.service
 apparmor_parser --remove /etc/apparmor.d/quorate
 var/lib/quorate/admin.token

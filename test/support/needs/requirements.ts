@@ -28,7 +28,7 @@ const IS_ROOT = '[ "$(id -u)" = 0 ]';
 const IN_NETWORK = (script: string) => `${IS_ROOT} && unshare --net --mount --pid --fork sh -ec '${script}'`;
 const IN_MOUNTS = (script: string) =>
   `${IS_ROOT} && unshare --mount --pid --fork sh -ec 'mount -t tmpfs tmpfs /tmp; cd /tmp; ${script}'`;
-const SANDBOXES = `bwrap --unshare-all --ro-bind / / true && test -w /dev/net/tun && ${has('pasta pgrep perl')}`;
+const SANDBOXES = `bwrap --unshare-all --ro-bind / / true && test -w /dev/net/tun && ${has('pasta ip pgrep perl')}`;
 const PROBE_MS = 60_000;
 
 export const REQUIREMENTS = {
@@ -65,12 +65,12 @@ export const REQUIREMENTS = {
   userNamespaces: { probe: 'unshare --user --map-root-user --pid --fork --mount-proc true', also: 'user namespaces' },
   sandboxes: {
     probe: SANDBOXES,
-    packages: { apt: 'bubblewrap passt procps' },
+    packages: { apt: 'bubblewrap passt iproute2 procps' },
     also: 'user namespaces',
   },
   containers: {
     probe: `${IS_ROOT} && ${SANDBOXES} && ${has('podman crun newuidmap')}`,
-    packages: { apt: 'podman crun uidmap bubblewrap passt procps' },
+    packages: { apt: 'podman crun uidmap bubblewrap passt iproute2 procps' },
     also: 'root',
   },
 

@@ -22,10 +22,10 @@ mount -t tmpfs tmpfs ".$checkout"
 rm -f usr/bin/systemctl
 printf '#!/bin/sh\necho "systemctl $*"\n' >usr/bin/systemctl
 chmod +x usr/bin/systemctl
-# Nor its kernel. For the upgrade, AppArmor is new enough to accept the profile.
+# Nor its kernel. For the upgrade, AppArmor has version 3, which accepts the profile without the rules of version 4.
 rm -f usr/sbin/apparmor_parser usr/bin/aa-enabled
 mkdir -p etc/apparmor.d
-printf '#!/bin/sh\n[ -e /apparmor-4 ] && echo "apparmor_parser $*"\n' >usr/sbin/apparmor_parser
+printf '#!/bin/sh\n[ -e /apparmor-3 ] && { [ $# = 3 ] || ! grep -qE "abi/4|userns,"; } && echo "apparmor_parser $*"\n' >usr/sbin/apparmor_parser
 printf '#!/bin/sh\n' >usr/bin/aa-enabled
 chmod +x usr/sbin/apparmor_parser usr/bin/aa-enabled
 # Other packages matter neither to the time nor to the result.
@@ -93,10 +93,10 @@ wait $node || true
 COMMANDS
 
 echo '== upgrade'
-touch apparmor-4
+touch apparmor-3
 install_package | calls
 grep --count ^QUORATE_BOOTSTRAP=true etc/quorate/environment
-ls etc/apparmor.d/quorate usr/libexec/quorate/*.conf
+ls etc/apparmor.d/quorate usr/libexec/quorate/*.conf "$(sed -n 's|^ExecStopPost=-/\([^ ]*\).*|\1|p' usr/lib/systemd/system/quorate.service)"
 echo '== removal'
 remove_package | calls
 find etc/apparmor.d/quorate usr/bin/quorate usr/libexec/quorate usr/share/doc/quorate 2>/dev/null || true

@@ -3,20 +3,25 @@ import type { ContainerImage } from '../../protocol/container-image.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
 import type { ContainerUser } from '../users/container-user.ts';
 
-/** As podman's defaults: enough for package managers and for servers that drop the privileges they start with. */
-export const CAPABILITIES = [
-  'CAP_CHOWN',
-  'CAP_DAC_OVERRIDE',
-  'CAP_FOWNER',
-  'CAP_FSETID',
-  'CAP_KILL',
-  'CAP_NET_BIND_SERVICE',
-  'CAP_SETFCAP',
-  'CAP_SETGID',
-  'CAP_SETPCAP',
-  'CAP_SETUID',
-  'CAP_SYS_CHROOT',
-] as const;
+/**
+ * As podman's defaults: enough for package managers and for servers that drop the privileges they start with. The
+ * numbers are those of linux/capability.h.
+ */
+const CAPABILITY_NUMBERS = {
+  CAP_CHOWN: 0n,
+  CAP_DAC_OVERRIDE: 1n,
+  CAP_FOWNER: 3n,
+  CAP_FSETID: 4n,
+  CAP_KILL: 5n,
+  CAP_NET_BIND_SERVICE: 10n,
+  CAP_SETFCAP: 31n,
+  CAP_SETGID: 6n,
+  CAP_SETPCAP: 8n,
+  CAP_SETUID: 7n,
+  CAP_SYS_CHROOT: 18n,
+};
+export const CAPABILITIES: readonly string[] = Object.keys(CAPABILITY_NUMBERS);
+export const CAPABILITY_BITS = Object.values(CAPABILITY_NUMBERS).reduce((bits, number) => bits | (1n << number), 0n);
 
 /** What a container must not read: these files describe the machine or control its hardware. */
 const MASKED_PATHS = [

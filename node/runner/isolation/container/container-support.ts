@@ -1,12 +1,12 @@
-import { readFileSync, statfsSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, statfsSync } from 'node:fs';
 import type { Logger } from 'pino';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { Remover } from '../../folders/remover.ts';
 import { createAllocator, createArena, loadLibrary } from '../../system/libc.ts';
-import { CAPABILITIES } from './container-config.ts';
+import { CAPABILITIES, CAPABILITY_BITS } from './container-config.ts';
 import { findRuntime } from './container-runtime.ts';
 import { prepareSeccomp } from './container-seccomp.ts';
-import { createRootStages } from './container-stage.ts';
+import { createRootStages, type MakeStage } from './container-stage.ts';
 import { type ContainerDependencies, createContainers } from './container.ts';
 import type { Enclose, TryEnclosure } from '../../launch/enclosure.ts';
 import { findEngine } from './find-engine.ts';
@@ -14,7 +14,8 @@ import { GpuPool } from './gpu-devices.ts';
 import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
 import { createMountPrivately, MEMORY } from './mount-namespace.ts';
 import { sealProgram } from './sealed-program.ts';
-import { writeTrialImage } from './trial-image.ts';
+import { tryPromises } from '../../launch/isolation-promises.ts';
+import type { ContainerImages } from '../../protocol/container-image.ts';
 import { createUserNamespaceStages } from './user-namespace-stage.ts';
 import type { ContainerRoot } from './container-root.ts';
 
@@ -22,6 +23,8 @@ import type { ContainerRoot } from './container-root.ts';
 const CAP_SYS_ADMIN = 21n;
 /** As `statfs` reports it. */
 const OVERLAY_FILE_SYSTEM = 0x794c7630;
+/** The image of a trial is empty, and gets its programs from these folders of the machine. */
+const TRIAL_PROGRAMS = ['/bin', '/lib', '/lib64', '/usr/bin', '/usr/lib', '/usr/lib64'];
 
 export interface ContainerSupportDependencies {
   readonly logger: Logger;
@@ -77,14 +80,28 @@ export async function detectContainers(
 async function ifWorking(dependencies: ContainerDependencies, tryEnclosure: TryEnclosure): Promise<Enclose | string> {
   // The whole folder of a trial is removed afterwards.
   const remover = { remove: () => true };
-  const trial = createContainers({ ...dependencies, networks: usedOnce(dependencies.networks), remover });
-  const problem = await tryEnclosure('image', trial, (folder) => ({
-    spec: { command: [] },
-    images: { job: writeTrialImage(`${folder}/image`), services: [] },
-  }));
+  const programs = TRIAL_PROGRAMS.filter((path) => existsSync(path)).map(
+    (path) => ({ source: path, destination: path, access: 'readOnly' }) as const,
+  );
+  const makeStage: MakeStage = ({ job, ...rest }) =>
+    dependencies.makeStage({ ...rest, job: { ...job, shared: [...job.shared, ...programs] } });
+  const enclose = createContainers({ ...dependencies, networks: usedOnce(dependencies.networks), remover, makeStage });
+  const problem = await tryPromises(tryEnclosure, {
+    isolation: 'image',
+    enclose,
+    capabilities: CAPABILITY_BITS,
+    images: emptyImage,
+  });
   return problem === null
     ? createContainers(dependencies)
     : `a trial failed, see docs/operations/isolation-setup.md (${problem})`;
+}
+
+function emptyImage(folder: string): ContainerImages {
+  const layer = `${folder}/image`;
+  mkdirSync(layer);
+  const job = { id: 'trial', layers: [layer], env: [], entrypoint: [], command: [], user: '', workdir: '', ports: [] };
+  return { job, services: [] };
 }
 
 function canMount(): boolean {

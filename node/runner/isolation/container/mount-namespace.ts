@@ -120,6 +120,8 @@ export async function createMountPrivately(): Promise<MountPrivately | string> {
 /** The options of a mount must fit into 4 KiB, so the layers get short names, relative to the folder `layers`. */
 export function makeOverlayFolders({ layers, folder }: Pick<Overlay, 'layers' | 'folder'>): void {
   for (const part of ['upper', 'work', 'rootfs', 'layers']) mkdirSync(`${folder}/${part}`, { mode: 0o755 });
+  // This hides a link of that name in the image, which crun and runc would follow on the machine (CVE-2026-47766).
+  mkdirSync(`${folder}/upper/dev`, { mode: 0o755 });
   layers.forEach((layer, index) => symlinkSync(layer, `${folder}/layers/${index}`));
 }
 

@@ -9,7 +9,7 @@ import type { ContainerSeccomp } from './container-seccomp.ts';
 import { type ContainerStage, folderIn, type MakeStage, type StagedContainers } from './container-stage.ts';
 import type { ContainerUser } from '../users/container-user.ts';
 import { makeOverlayFolders, MEMORY, MEMORY_OPTIONS } from './mount-namespace.ts';
-import type { RunHelper } from './run-helper.ts';
+import type { RunHelper } from '../../launch/run-helper.ts';
 
 const SHELL = '/bin/sh';
 /** Where version 2 of control groups is mounted, if version 1 is not used. */

@@ -6,10 +6,13 @@ import { NSENTER } from '../users/switch-user.ts';
 import { type HolderDependencies, startHolder } from './namespace-holder.ts';
 import type { OpenApiPort } from './api-relay.ts';
 import type { InNetworkOf } from './enter-network.ts';
+import type { LoopbackGuard } from './loopback-guard.ts';
 
 const SHELL = '/bin/sh';
 /** Where jobs find a name server that listens on the loopback interface of their machine. */
 export const RESOLVER_ADDRESS = '169.254.0.53';
+/** What the command of `JobNetwork.enter` prints if it cannot start the other one. */
+export const NO_NETWORK = 'its network could not be made';
 /** Unused networks are kept for the next jobs, since making one takes longer than starting a job. */
 const UNUSED_MAX = 8;
 const UNUSED_MS = 60_000;
@@ -64,6 +67,7 @@ export interface JobNetworksDependencies extends HolderDependencies {
   readonly openApiPort: OpenApiPort;
   /** Null for a process without root. */
   readonly inNetworkOf: InNetworkOf | null;
+  readonly guardLoopback: LoopbackGuard | null;
 }
 
 export interface JobNetworksOptions {
@@ -125,7 +129,7 @@ export class JobNetworks {
     const target = api === null ? null : targetOf(api);
     const kind = `${reach} ${target?.url ?? ''}`;
     const namespace = this.#reuse(kind) ?? this.#make(kind, reach, target);
-    const options = this.#options.isRoot ? ['--net'] : ['--user', '--net', '--preserve-credentials'];
+    const options = this.#enterOptions;
     const common = {
       api: target?.inside ?? null,
       problem: () => namespace.problem,
@@ -158,7 +162,7 @@ export class JobNetworks {
       ...common,
       files: [pipe.path],
       enter(command, fd) {
-        const script = `read -r pid <&${fd} || { echo "its network could not be made" >&2; exit 1; }
+        const script = `read -r pid <&${fd} || { echo "${NO_NETWORK}" >&2; exit 1; }
 exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
         return [SHELL, '-c', script, SHELL, ...command];
       },
@@ -227,10 +231,13 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
       ready(null);
     };
     const end = startHolder(this.#dependencies, command, {
-      ready(pid) {
-        const problem = whyNotSeparate(pid);
-        if (problem === null) ready(pid);
-        else ended(problem);
+      ready: (pid) => {
+        void this.#secure(pid, reach)
+          .catch(String)
+          .then((problem) => {
+            if (problem !== null) ended(problem);
+            else if (!namespace.isOver) ready(pid);
+          });
       },
       ended,
     });
@@ -246,6 +253,25 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
       },
     };
     return namespace;
+  }
+
+  /** @returns why jobs must not join the network of this process, or null */
+  async #secure(pid: number, reach: Reach): Promise<string | null> {
+    const { guardLoopback } = this.#dependencies;
+    const problem = whyNotSeparate(pid);
+    if (problem !== null || reach === 'none' || guardLoopback === null) return problem;
+    return await guardLoopback([
+      ...this.#options.within,
+      NSENTER,
+      '--target',
+      String(pid),
+      ...this.#enterOptions,
+      '--',
+    ]);
+  }
+
+  get #enterOptions(): readonly string[] {
+    return this.#options.isRoot ? ['--net'] : ['--user', '--net', '--preserve-credentials'];
   }
 
   /** As pasta names it: the port inside, and that of the machine. */

@@ -2,11 +2,13 @@ import type { Logger } from 'pino';
 import { findCommand } from '../../system/find-command.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { Launcher } from '../../launch/launcher.ts';
+import { createRunHelper } from '../../launch/run-helper.ts';
 import { chooseMakeInputPipe, chooseMakePipe } from '../../system/make-pipe.ts';
 import { createMakeMemoryFile } from '../../system/memory-file.ts';
 import { createApiRelays } from './api-relay.ts';
 import { createInNetworkOf } from './enter-network.ts';
 import { JobNetworks } from './job-networks.ts';
+import { findLoopbackGuard } from './loopback-guard.ts';
 
 /**
  * The networks are shared by all ways to isolate jobs. @returns what is missing if there can be none here
@@ -23,6 +25,9 @@ export async function openJobNetworks({
   const path = `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}`;
   const pasta = findCommand('pasta', { path, cwd: '/' });
   if (pasta.kind !== 'found') return 'install passt, which provides pasta';
+  const makeMemoryFile = await createMakeMemoryFile();
+  const guardLoopback = await findLoopbackGuard(createRunHelper({ launcher, makeMemoryFile }), pasta.executable);
+  if (typeof guardLoopback === 'string') return guardLoopback;
   const isRoot = process.getuid?.() === 0;
   return new JobNetworks(
     {
@@ -30,7 +35,8 @@ export async function openJobNetworks({
       launcher,
       makePipe: await chooseMakePipe(),
       makeInputPipe: await chooseMakeInputPipe(),
-      makeMemoryFile: await createMakeMemoryFile(),
+      makeMemoryFile,
+      guardLoopback,
       openApiPort: createApiRelays({ logger }),
       inNetworkOf: isRoot ? await createInNetworkOf() : null,
     },

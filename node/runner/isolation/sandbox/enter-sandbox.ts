@@ -62,9 +62,16 @@ export function enterSandbox(
  * the one before: that of the network, that in which bwrap has made the sandbox, and that of the job.
  */
 function enterAsOwner(inside: string): readonly string[] {
-  const enter = [NSENTER, '--target', inside, '--preserve-credentials'];
-  const network = [...enter, `--user=/proc/self/fd/${NETWORK_FD}`, '--net', '--'];
-  return [...network, ...enter, `--user=/proc/self/fd/${SANDBOX_FD}`, ...INSIDE, '--'];
+  // With `--target`, nsenter 2.41 would enter them before the user namespace.
+  const withFile = (option: string) => `${option}=/proc/${inside}/ns/${option === '--mount' ? 'mnt' : option.slice(2)}`;
+  const enter = (owner: string, options: readonly string[]) => [
+    NSENTER,
+    '--preserve-credentials',
+    `--user=/proc/self/fd/${owner}`,
+    ...options.map(withFile),
+    '--',
+  ];
+  return [...enter(NETWORK_FD, ['--net']), ...enter(SANDBOX_FD, INSIDE)];
 }
 
 /**

@@ -3,6 +3,7 @@ import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import { createMakeMemoryFile } from '../../system/memory-file.ts';
 import type { Enclose, TryEnclosure } from '../../launch/enclosure.ts';
 import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
+import { tryPromises } from '../../launch/isolation-promises.ts';
 import { findJobAccount } from '../users/job-account.ts';
 import { createOpenOwner } from './namespace-owner.ts';
 import { seccompProgram } from './sandbox-seccomp.ts';
@@ -40,8 +41,8 @@ export async function detectSandboxes(
     networks,
     account,
   };
-  const trial = createSandboxes({ ...dependencies, networks: usedOnce(networks) });
-  const problem = await tryEnclosure('sandbox', trial, () => ({ spec: { command: ['true'] } }));
+  const enclose = createSandboxes({ ...dependencies, networks: usedOnce(networks) });
+  const problem = await tryPromises(tryEnclosure, { isolation: 'sandbox', enclose, capabilities: 0n });
   return problem === null ? createSandboxes(dependencies) : explain(problem);
 }
 
@@ -49,7 +50,8 @@ export async function detectSandboxes(
 function explain(message: string): string {
   const text = message.split('\n').at(-1) ?? '';
   if (text.includes('Unknown option')) return `install bubblewrap 0.8 or newer (${text})`;
-  if (text.includes('network')) return 'pasta could not create a network; see runner/runner.log in the data folder';
+  const network = message.split('could not create its network: ')[1];
+  if (network !== undefined) return `pasta could not create a network (${network.split('\n').at(-1)})`;
   const what = text.includes('bwrap') ? 'this machine does not let the node create namespaces' : 'a trial failed';
   return `${what}, see docs/operations/isolation-setup.md (${text})`;
 }

@@ -11,7 +11,7 @@ import { enterSandbox } from './enter-sandbox.ts';
 import { giveFolders, giveInputs } from '../users/give-folders.ts';
 import { accountVariables, findJobAccount } from '../users/job-account.ts';
 import { capabilityOptions, type SandboxAccount, startCommand } from './sandbox-command.ts';
-import { type JobNetwork, type JobNetworks, wantedNetwork, withApi } from '../network/job-networks.ts';
+import { type JobNetwork, type JobNetworks, NO_NETWORK, wantedNetwork, withApi } from '../network/job-networks.ts';
 import type { OpenOwner } from './namespace-owner.ts';
 import { type DescribeSystem, parentFolders, words, type SandboxSystem } from './sandbox-system.ts';
 import { isWithin } from './shown-folders.ts';
@@ -161,6 +161,8 @@ export function prepare(
       enterSandbox({ executable, seccomp, account, openOwner }, { command, env: { ...env, ...more }, cwd }, first),
     failure() {
       const output = errors.read();
+      const problem = output.includes(NO_NETWORK) ? network.problem() : null;
+      if (problem !== null) return machineUnable(`this machine could not create its network: ${problem}`);
       return failureIn(output) ?? (output.includes(NOT_FOUND) ? whyNotFound() : null);
     },
     start(launch) {

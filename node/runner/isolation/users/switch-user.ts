@@ -1,6 +1,9 @@
+import { existsSync } from 'node:fs';
 import type { JobAccount } from './job-account.ts';
 
-export const ENV = '/usr/bin/env';
+/** Since 25.10, Ubuntu's `env` is that of uutils, which does not unblock signals, and in some versions ignores `-S`. */
+const GNU_ENV = '/usr/bin/gnuenv';
+export const ENV = existsSync(GNU_ENV) ? GNU_ENV : '/usr/bin/env';
 export const NSENTER = '/usr/bin/nsenter';
 export const SETPRIV = '/usr/bin/setpriv';
 const SHELL = '/bin/sh';

@@ -8,7 +8,7 @@ import { chooseMakePipe } from '../../../../node/runner/system/make-pipe.ts';
 import { silent as logger, tempDataDir } from '../support.ts';
 
 it.each([
-  [['sh', '-c', 'echo > $QUORATE_OUTPUTS/file'], null],
+  [['sh', '-c', 'echo seen | tee $QUORATE_OUTPUTS/file'], null],
   [['sh', '-c', 'echo no mounts >&2; exit 1'], 'no mounts'],
   [['sh', '-c', 'kill -KILL $$'], 'it ended with SIGKILL'],
   [['no-such-program'], 'command not found: no-such-program'],
@@ -23,8 +23,9 @@ it.each([
     processes: searchProcesses({ launcher }),
     makePipe: await chooseMakePipe(),
   };
-  expect(await createTryEnclosure(dependencies, root)('process', plainProcess, () => ({ spec: { command } }))).toBe(
-    problem,
+  const job = { isolation: 'process', spec: { command }, env: {} } as const;
+  expect(await createTryEnclosure(dependencies, root)('plain', plainProcess, () => job)).toEqual(
+    problem === null ? { kind: 'succeeded', output: 'seen\n' } : { kind: 'failed', problem },
   );
   expect(readdirSync(root)).toEqual([]);
 });

@@ -30,6 +30,23 @@ export class UnifiedModel implements GroupFiles {
     this.groups.delete(folder);
   }
 
+  exists(path: string): boolean {
+    if (this.groups.has(path)) return true;
+    const [controller = ''] = basename(path).split('.');
+    const group = dirname(path) === '/' ? undefined : this.groups.get(dirname(path));
+    return group !== undefined && (controller === 'cgroup' || group.controllers.includes(controller));
+  }
+
+  /** What a restart of the node does to its service before systemd 254. */
+  restartService(service: string, node: number): void {
+    this.#group(service).enabled.splice(0);
+    for (const child of this.childrenOf(service)) {
+      this.#group(child).controllers.splice(0);
+      this.#group(child).written.clear();
+    }
+    this.#move(node, service);
+  }
+
   childrenOf(folder: string): readonly string[] {
     return [...this.groups.keys()].filter((other) => dirname(other) === folder && other !== folder);
   }
@@ -37,9 +54,6 @@ export class UnifiedModel implements GroupFiles {
   read(path: string): string {
     const { controllers, enabled, pids, written } = this.#group(dirname(path));
     switch (basename(path)) {
-      case 'cgroup.type':
-        if (dirname(path) === '/') throw systemError('ENOENT');
-        return 'domain\n';
       case 'cgroup.controllers':
         return `${controllers.join(' ')}\n`;
       case 'cgroup.subtree_control':

@@ -56,7 +56,7 @@ describe('the place for groups in version 2', () => {
   });
 
   test.each([
-    ['a service whose next start would fail', { '/a.slice/q.service': [NODE, SELF] }, /DelegateSubgroup/],
+    ['a service whose next start would fail', { '/a.slice/q.service': [NODE, SELF] }, /Delegate=yes and a subgroup/],
     [
       'the session of a user with other programs',
       { '/a.slice/session-1.scope': [NODE, SELF, OTHER] },

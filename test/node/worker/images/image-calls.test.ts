@@ -31,3 +31,8 @@ it('a program that does not end in time is a fault', async () => {
   const sleep = callsOf({ executable: '/bin/sleep', env: {} }, []);
   await expect(sleep(['60'], { timeout: 1 })).rejects.toThrow('did not finish in time');
 });
+
+it('a program that exits with 0 when its time is over has not succeeded', async () => {
+  const polite = callsOf({ executable: '/bin/sh', env: {} }, ['-c', 'trap "exit 0" TERM; read -r never']);
+  await expect(polite([], { timeout: 200 })).rejects.toMatchObject({ code: 'timedOut' });
+});

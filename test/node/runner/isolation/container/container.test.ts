@@ -1,5 +1,14 @@
 import { randomInt } from 'node:crypto';
-import { chownSync, existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
@@ -53,6 +62,15 @@ describe.each(['with', 'without'])('a job in an image, of a node %s root', needs
     const groups = 'uid=1234(app) gid=1235(app) groups=1235(app),1300(more)';
     expect([stderr, ...lines]).toEqual(['', 'job image /srv', '/srv', groups, 'outputs', 'work', '1', '0', '1', '2']);
     expect(readdirSync(outputs)).toEqual(['mine']);
+  });
+
+  test('has a folder at /dev even if its image has a link to a folder of the machine there', async () => {
+    const [layer, outside] = [tempDataDir(), tempDataDir()];
+    for (const folder of [layer, outside]) chownSync(folder, uid, uid);
+    mkdirSync(join(layer, outside), { recursive: true });
+    symlinkSync(outside, join(layer, 'dev'));
+    const { lines } = await run({ command: ['ls', '-dF', '/dev'] }, within({ layers: [layer, system] }));
+    expect([lines, readdirSync(outside)]).toEqual([['/dev/'], []]);
   });
 
   test('has the volumes of its image and its host name, also with an entrypoint that was reset', async () => {

@@ -36,6 +36,7 @@ async function setUp(filesMax: number, script = 'exec cat') {
       makeMemoryFile: limited(await createMakeMemoryFile()),
       openApiPort: () => Promise.reject(new Error('no port is free')),
       inNetworkOf: null,
+      guardLoopback: null,
     },
     { pasta, isRoot: true, within: [] },
   );

@@ -1,4 +1,6 @@
 import { spawn } from 'node:child_process';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import {
   chmodSync,
   chownSync,
@@ -21,6 +23,7 @@ import type { JobAccount } from '../../../../../node/runner/isolation/users/job-
 import type { Assignment } from '../../../../../node/runner/protocol/ports.ts';
 import { ExecClient } from '../../exec/exec-client.ts';
 import { connectNode, type ConnectedNode, pidIn, tempDataDir, until, useSharedNode } from '../../support.ts';
+import { LOOPBACK_PROBE } from '../../../../support/loopback-probe.ts';
 import { needs } from '../../../../support/needs/needs.ts';
 import { asUserWithoutRoot, USER } from '../../../../support/user-without-root.ts';
 
@@ -46,6 +49,17 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
   }
 
   const script = (text: string, ...more: readonly string[]) => ({ command: ['sh', '-c', text, ...more] });
+
+  test("does not reach the machine's loopback interface through its outer one", async () => {
+    await using service = createSocket('udp4');
+    await once(service.bind(0, '127.0.0.1'), 'listening');
+    const { port } = service.address();
+    const first = once(service, 'message');
+    const { end, stderr } = await run({ command: ['perl', '-e', LOOPBACK_PROBE, String(port)] });
+    expect([end.outcome, stderr]).toEqual(['succeeded', '']);
+    service.send('from the machine', port, '127.0.0.1');
+    expect(String((await first)[0])).toBe('from the machine');
+  });
 
   test('sees neither the data of the node nor the files and processes of other jobs', async () => {
     const node = shared();
@@ -233,8 +247,13 @@ async function startRunnerWithoutRoot(shared: string): Promise<string> {
   for (const folder of [root, programs, place]) mkdirSync(folder);
   for (const folder of [dataDir, root]) chownSync(folder, USER.uid, USER.uid);
   // As newer versions of pasta do, it gives its command another /proc.
-  const pasta =
-    '#!/bin/sh\nuntil [ "$1" = -- ]; do shift; done\nshift\nexec unshare --user --map-root-user --net --pid --fork --mount-proc "$@"\n';
+  const pasta = `#!/bin/sh
+for word; do
+  shift
+  set -- "$@" "$word"
+  [ "$word" != -- ] || set -- "$@" unshare --pid --fork --mount-proc
+done
+exec pasta "$@"`;
   writeFileSync(join(programs, 'pasta'), pasta, { mode: 0o755 });
   const program = [process.execPath, '--disable-warning=ExperimentalWarning', RUNNER, '--dir', root];
   const mounts = SHARED.map((path) => `mount --bind ${shared} ${path}`).join('\n');

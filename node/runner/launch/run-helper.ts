@@ -1,6 +1,6 @@
-import { DEFAULT_PATH } from '../../launch/job-environment.ts';
-import type { Launcher } from '../../launch/launcher.ts';
-import type { MakeMemoryFile, MemoryFile } from '../../system/memory-file.ts';
+import { DEFAULT_PATH } from './job-environment.ts';
+import type { Launcher } from './launcher.ts';
+import type { MakeMemoryFile, MemoryFile } from '../system/memory-file.ts';
 
 export interface HelperResult {
   /** Null if it succeeded. */

@@ -1,0 +1,51 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { sleep } from '../../../src/async/sleep.ts';
+import { findGroups } from './find-groups.ts';
+import { GROUP_FILES, type GroupFiles } from './group-files.ts';
+
+const SCOPE_MS = 20_000;
+const POLL_MS = 10;
+/** That of a login or a terminal window. Those named `run-…` come from `systemd-run`, so the user has chosen them. */
+const SESSION = /^\/sys\/fs\/cgroup\/user\.slice\/(user-\d+\.slice)\/(?:.+\/)?(?!run-)[^/]+\.scope$/;
+const LIMIT_FILES = ['memory.max', 'memory.high', 'cpu.max'];
+const MANAGER = ['org.freedesktop.systemd1', '/org/freedesktop/systemd1', 'org.freedesktop.systemd1.Manager'];
+
+/**
+ * Moves this process from a user's session, whose control group it may not divide, into a scope that systemd delegates
+ * to it. Does nothing elsewhere. The node stays in the session, which keeps the user's systemd running after a logout.
+ * @throws Error if systemd refuses
+ */
+export async function enterOwnScope(): Promise<void> {
+  const group = findGroups('self').unified;
+  const uid = process.getuid?.() ?? 0;
+  const request = group === null ? null : scopeRequest(GROUP_FILES, { group, uid, pid: process.pid });
+  if (request === null) return;
+  const signal = AbortSignal.timeout(SCOPE_MS);
+  const env = { PATH: process.env['PATH'], XDG_RUNTIME_DIR: `/run/user/${uid}` };
+  await promisify(execFile)('busctl', request, { env, signal });
+  // systemd answers before it has moved the process.
+  while (findGroups('self').unified === group) {
+    signal.throwIfAborted();
+    await sleep(POLL_MS);
+  }
+}
+
+/** The arguments of `busctl`; null if the process is not in a session, or would escape from the limits of one. */
+export function scopeRequest(
+  files: GroupFiles,
+  { group, uid, pid }: { readonly group: string; readonly uid: number; readonly pid: number },
+): readonly string[] | null {
+  const slice = SESSION.exec(group)?.[1];
+  if (slice === undefined) return null;
+  const isLimit = (path: string): boolean => files.exists(path) && /^\d/.test(files.read(path));
+  if (LIMIT_FILES.some((file) => isLimit(`${group}/${file}`))) return null;
+  const properties = [
+    ['PIDs', 'au', '1', String(pid)],
+    ['Delegate', 'b', 'true'],
+    ['CollectMode', 's', 'inactive-or-failed'],
+    ...(uid === 0 ? [['Slice', 's', slice]] : []),
+  ];
+  const values = [`quorate-jobs-${pid}.scope`, 'fail', String(properties.length), ...properties.flat(), '0'];
+  return [uid === 0 ? '--system' : '--user', 'call', ...MANAGER, 'StartTransientUnit', 'ssa(sv)a(sa(sv))', ...values];
+}

@@ -1,0 +1,98 @@
+import { once } from 'node:events';
+import { readlinkSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import type { Enclose, TrialJob, TryEnclosure } from './enclosure.ts';
+import { DEFAULT_PATH } from './job-environment.ts';
+
+const NAMESPACES = { net: 'network', pid: 'processes', mnt: 'mounts', ipc: 'shared memory' } as const;
+
+/**
+ * Prints what a job sees, as lines of `NAME: VALUE`. It connects only to this machine.
+ * Arguments: the port of the job API, that of another service on the loopback interface, and a file in the data folder.
+ */
+const PROBE = `
+fact() { if "\${@:2}"; then echo "$1: yes"; else echo "$1: no"; fi; }
+connects() { true 2>/dev/null <>"/dev/tcp/127.0.0.1/$1"; }
+has_route() { grep -qsvwE 'Iface|lo' /proc/net/route /proc/net/ipv6_route; }
+read -r pid _ </proc/self/stat
+fact ownProc test "$pid" = $$
+fact api connects "$1"
+fact loopback connects "$2"
+fact route has_route
+fact data test -e "$3"
+fact writable test -w /usr/bin -o -w /sys/fs/cgroup/cgroup.procs
+grep -E '^(Uid|Cap|NoNewPrivs|Seccomp|SigBlk)' /proc/self/status
+readlink /proc/self/ns/{${Object.keys(NAMESPACES).join(',')}}`;
+
+export interface Trial {
+  readonly isolation: 'sandbox' | 'image';
+  readonly enclose: Enclose;
+  /** Those that the job may have, as a set of bits. */
+  readonly capabilities: bigint;
+  /** @param folder for the files of the image */
+  readonly images?: (folder: string) => NonNullable<TrialJob['images']>;
+}
+
+/**
+ * Checks the promises of docs/guides/isolation.md from inside a job, with each kind of network. They depend on other
+ * programs, whose behaviour changes between versions.
+ * @returns why the job failed or which promises do not hold; null if all do
+ * @throws a system error
+ */
+export async function tryPromises(tryEnclosure: TryEnclosure, trial: Trial): Promise<string | null> {
+  const { isolation, enclose, images } = trial;
+  using servers = new DisposableStack();
+  const [api, other] = [await listen(servers), await listen(servers)];
+  for (const network of ['outgoing', 'none'] as const) {
+    const result = await tryEnclosure(`${isolation}-${network}`, enclose, (folder) => {
+      const file = `${folder}/private`;
+      writeFileSync(file, '');
+      return {
+        isolation,
+        spec: { command: ['bash', '-c', PROBE, 'trial', String(api), String(other), file], network },
+        env: { PATH: DEFAULT_PATH, QUORATE_URL: `http://127.0.0.1:${api}` },
+        ...(images && { images: images(folder) }),
+      };
+    });
+    if (result.kind === 'failed') return result.problem;
+    const broken = brokenPromises(result.output, trial, network);
+    if (broken.length > 0) return `it is not isolated as promised: the job ${broken.join(', ')}`;
+  }
+  return null;
+}
+
+/** A promise holds only if the output of `PROBE` shows that it does. */
+export function brokenPromises(
+  output: string,
+  { isolation, capabilities }: Pick<Trial, 'isolation' | 'capabilities'>,
+  network: 'outgoing' | 'none',
+): readonly string[] {
+  const facts = new Map([...output.matchAll(/^(\w+):[ \t]*(\S+)/gm)].map(([, name, value]) => [name, value]));
+  const isOwn = (kind: string): boolean =>
+    facts.has(kind) && `${kind}:${facts.get(kind)}` !== readlinkSync(`/proc/thread-self/ns/${kind}`);
+  const isAllowed = (set: string): boolean => facts.has(set) && (BigInt(`0x${facts.get(set)}`) & ~capabilities) === 0n;
+  const promises: readonly (readonly [holds: boolean, otherwise: string])[] = [
+    ...Object.entries(NAMESPACES).map(([kind, what]) => [isOwn(kind), `shares the machine's ${what}`] as const),
+    [facts.get('ownProc') === 'yes', 'sees other processes in /proc'],
+    // This also shows that the probe can connect at all.
+    [facts.get('api') === 'yes', 'cannot reach the job API'],
+    [facts.get('loopback') === 'no', "reaches a service on the machine's loopback interface"],
+    [network === 'outgoing' || facts.get('route') === 'no', 'has a route with --network none'],
+    [facts.get('data') === 'no', 'sees the data folder'],
+    [facts.get('writable') === 'no', "can change the machine's programs or its own limits"],
+    [['CapInh', 'CapPrm', 'CapAmb'].every(isAllowed), 'has extra capabilities'],
+    [isolation === 'image' ? isAllowed('CapBnd') : facts.get('NoNewPrivs') === '1', 'can gain privileges'],
+    [isolation === 'image' || Number(facts.get('Uid')) > 0, 'runs as root'],
+    [facts.get('Seccomp') === '2', 'has no filter for system calls'],
+    [Number(`0x${facts.get('SigBlk')}`) === 0, 'starts with blocked signals'],
+  ];
+  return promises.flatMap(([holds, otherwise]) => (holds ? [] : otherwise));
+}
+
+/** @returns the port, on the loopback interface */
+async function listen(servers: DisposableStack): Promise<number> {
+  const server = createServer((socket) => socket.destroy());
+  servers.defer(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return (server.address() as AddressInfo).port;
+}
