@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { roomNow } from '../../platform/fs/disk-room.ts';
 import { removeFolder } from '../../worker/images/own-user-namespace.ts';
 import type { RunnerConfig } from '../../worker/machine/machine.ts';
-import { type CheckName, type Finding, orSkipped, problem, repair, skipped } from '../report/finding.ts';
-import type { RepairContext } from '../report/job-repairs.ts';
+import { type CheckName, type Finding, orSkipped, problem, skipped } from '../report/finding.ts';
+import { type RepairContext, REPORT } from '../report/job-repairs.ts';
 import { checkClock } from './clock.ts';
 import { checkDataFolder, nearestExisting, otherUserFinding, otherUserOf, unwritableFinding } from './data-folder.ts';
 import { measureSync, spaceFinding, syncFinding } from './disk.ts';
@@ -74,9 +74,8 @@ async function checkJobs(machine: Machine, trial: string, signal: AbortSignal): 
       return [isolationFinding('sandbox', facts), isolationFinding('image', facts), limitsFinding(facts)];
     },
     (error: unknown) => {
-      const remedy = repair('report this with a bundle', 'quorate doctor … --bundle quorate-report.json');
       const others = JOB_CHECKS.slice(0, -1).map((check) => skipped(check, 'it needs the runner process'));
-      return [problem('jobs', `the runner process does not work: ${String(error)}`, remedy), ...others];
+      return [problem('jobs', `the runner process does not work: ${String(error)}`, REPORT), ...others];
     },
   );
   return [...trials, ...(await orSkipped(['jobs'], () => checkJobSettings(runner, machine, trial)))];

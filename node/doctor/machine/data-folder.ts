@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync, statfsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { asRoot, either, type Finding, ok, problem, repair, warning, word } from '../report/finding.ts';
+import { asRoot, either, type Finding, moveData, ok, problem, repair, warning, word } from '../report/finding.ts';
 import { checkStoredData } from './stored-data.ts';
 
 /** Files of a data folder that contain keys or tokens. */
@@ -48,14 +48,12 @@ export function otherUserFinding(dataDir: string, uid: number, start: string): F
   return problem(
     'data',
     `${dataDir} belongs to user ${uid}, not to the current user ${process.getuid?.()}, whose trials say nothing about it`,
+    // Giving it to the current user would break a node that works.
     either(
+      repair('if it is the folder of an installed service, check that', asRoot('quorate doctor')),
       repair(
         'run the doctor as that user',
         `sudo -u '#${uid}' ${start.replace(' ', ' doctor ')} … --data ${word(dataDir)}`,
-      ),
-      repair(
-        'give the folder to the current user, if that one is to run Quorate',
-        asRoot(`chown -R ${process.getuid?.()}:${process.getgid?.()} ${word(dataDir)}`),
       ),
     ),
   );
@@ -65,7 +63,7 @@ export function otherUserFinding(dataDir: string, uid: number, start: string): F
 export function unwritableFinding(dataDir: string, error: unknown, start: string): Finding {
   const { code = String(error) } = error as NodeJS.ErrnoException;
   const detail = `cannot write in ${nearestExisting(dataDir)} (${code})`;
-  if (code !== 'EACCES') return problem('data', detail, repair('use a writable disk', `${start} … --data FOLDER`));
+  if (code !== 'EACCES') return problem('data', detail, moveData('a writable disk', start));
   const create = `install -d -m 700 -o ${process.getuid?.()} -g ${process.getgid?.()} ${word(dataDir)}`;
   return problem('data', detail, repair('create the data folder for this user', asRoot(create)));
 }
@@ -76,7 +74,7 @@ export async function checkDataFolder(dataDir: string, start: string): Promise<r
   const unsuitable = UNSUITABLE[statfsSync(nearestExisting(dataDir)).type];
   // A worker keeps nothing that it cannot fetch again.
   if (unsuitable !== undefined && start === 'quorate up') {
-    const remedy = repair('use a folder on a local disk or volume', `${start} … --data FOLDER`);
+    const remedy = moveData('a local disk or volume', start);
     found.push(warning('data', `${dataDir} is ${unsuitable}`, remedy));
   }
   return found.length > 0

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { formatSize } from '../../client/format.ts';
 import { isFreeBelow, NEARLY_FULL, type Room } from '../../platform/fs/disk-room.ts';
 import { IMAGES_MIN_FREE } from '../../worker/images/image-eviction.ts';
-import { either, type Finding, ok, problem, repair, warning, word } from '../report/finding.ts';
+import { either, type Finding, moveData, ok, problem, repair, warning, word } from '../report/finding.ts';
 
 const SYNCS = 21;
 /** A slow disk gets fewer. */
@@ -39,17 +39,20 @@ export async function measureSync(folder: string): Promise<number> {
 /** @param electionMs a leader whose sync takes longer steps down */
 export function syncFinding(ms: number, electionMs: number): Finding {
   const took = `a sync takes ${ms.toFixed(1)} ms`;
-  const faster = 'quorate up … --data FOLDER';
   if (ms > electionMs / 2) {
     return problem(
       'sync',
       `${took}, and a leader steps down when one takes ${electionMs} ms`,
       either(
-        repair('use a faster disk', faster),
+        moveData('a faster disk', 'quorate up'),
         repair('use a longer election timeout on all nodes', `quorate up … --election ${Math.ceil(ms / 100)}s`),
       ),
     );
   }
   if (ms <= SLOW_MS) return ok('sync', took);
-  return warning('sync', `${took}, and every submission waits for one`, repair('use an SSD that is not busy', faster));
+  return warning(
+    'sync',
+    `${took}, and every submission waits for one`,
+    moveData('an SSD that is not busy', 'quorate up'),
+  );
 }

@@ -4,11 +4,13 @@ import { isolationLabel, OFFERED } from '../../../src/jobs/isolation.ts';
 import type { NodeWarningCode } from '../../platform/node-warnings.ts';
 import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
 import { checkSettings } from '../../worker/machine/check-settings.ts';
+import { defaultOf } from '../../worker/machine/isolation-here.ts';
 import { hasRootJobs, type RunnerConfig } from '../../worker/machine/machine.ts';
 import {
   asRoot,
   either,
   type Finding,
+  moveData,
   ok,
   problem,
   type Repair,
@@ -17,7 +19,7 @@ import {
   warning,
   word,
 } from '../report/finding.ts';
-import { isolationRepair, limitsRepair, type RepairContext } from '../report/job-repairs.ts';
+import { isolationRepair, limitsRepair, type RepairContext, REPORT } from '../report/job-repairs.ts';
 import { nearestExisting } from './data-folder.ts';
 
 /** What the cluster knows of the runner of this machine. A service may be able to do more or less than a terminal. */
@@ -44,7 +46,8 @@ export function isolationFinding(isolation: 'sandbox' | 'image', facts: JobFacts
   const report = runner.namedIsolations.includes(isolation) ? problem : warning;
   const reason = tried.missing[isolation];
   if (reason !== undefined) {
-    return report(isolation, `${JOB[isolation]} cannot run: ${reason}`, isolationRepair(isolation, reason, facts));
+    const remedy = isolationRepair(reason, facts) ?? disallow(isolation, facts);
+    return report(isolation, `${JOB[isolation]} cannot run: ${reason}`, remedy);
   }
   if (!tried.isolations.includes(isolation)) return skipped(isolation, 'its trial did not end in time');
   if (running === null || running.labels[isolationLabel(isolation)] === OFFERED) {
@@ -55,9 +58,17 @@ export function isolationFinding(isolation: 'sandbox' | 'image', facts: JobFacts
     `${JOB[isolation]} ran here, but the running node does not offer that; runner/runner.log in its folder says why`,
     repair(
       'if the cause is gone, restart the node with its runner process, which ends its jobs',
-      asRoot('systemctl kill --kill-whom=all quorate'),
+      asRoot('systemctl kill quorate'),
     ),
   );
+}
+
+/** Keeps the other isolations, and never makes the default weaker. */
+function disallow(isolation: 'sandbox' | 'image', { runner, start }: JobFacts): Repair {
+  const others = runner.isolations.filter((other) => other !== isolation);
+  if (others.length === 0 || defaultOf(others) !== defaultOf(runner.isolations)) return REPORT;
+  const flags = others.map((other) => `--isolation ${other}`).join(' ');
+  return repair(`if you need no ${isolation} jobs here, do not allow them`, `${start} … ${flags}`);
 }
 
 export function limitsFinding(facts: JobFacts): Finding {
@@ -77,7 +88,7 @@ export async function checkJobSettings(
   const repairOf = (code: NodeWarningCode): Repair => {
     if (code === 'jobUserBlocked') {
       const [first, ...rest] = openingCommands(dataDir);
-      const elsewhere = repair('use another data folder, such as one in /var/lib', `${start} … --data FOLDER`);
+      const elsewhere = moveData('another data folder, such as one in /var/lib', start);
       if (first === undefined) return elsewhere;
       return either(repair('let other users pass through', first, ...rest), elsewhere);
     }

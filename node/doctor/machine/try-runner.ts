@@ -1,8 +1,6 @@
-import { readFile } from 'node:fs/promises';
 import { pino } from 'pino';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
-import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
 import { messageOf } from '../../worker/files/file-failures.ts';
 import { imagesFolder } from '../../worker/images/image-engine.ts';
@@ -10,9 +8,9 @@ import { tryImageEngine } from '../../worker/images/open-image-engine.ts';
 import { createRunnerSupervisor } from '../../worker/supervisor/supervisor.ts';
 
 /** Longer than the runner process waits for its trials. */
-const TRIALS_MS = 45_000;
+const TRIALS_MS = 200_000;
 /** If the doctor is killed, its runner process ends after this time. */
-const IDLE_EXIT_MS = TRIALS_MS;
+const IDLE_EXIT_MS = 45_000;
 
 /**
  * Starts a runner process in a folder of its own, which makes the same trials as that of a node.
@@ -25,22 +23,17 @@ export async function tryRunner(
   signal: AbortSignal,
 ): Promise<OfferedIsolations> {
   const offered = await offersOfRunner(dataDir, allowed, signal);
-  const missing = { ...offered.missing };
-  // The reason refers to a log that is removed with the folder.
-  const network = await networkProblem(dataDir);
-  for (const isolation of allowed) {
-    const reason = missing[isolation];
-    if (network !== null && reason?.includes('network') === true) {
-      missing[isolation] = `pasta could not create a network (${network})`;
-    }
-  }
-  if (!allowed.includes('image') || !offered.isolations.includes('image')) return { ...offered, missing };
+  if (!allowed.includes('image') || !offered.isolations.includes('image')) return offered;
   try {
     await tryImageEngine(imagesFolder(dataDir));
-    return { ...offered, missing };
+    return offered;
   } catch (error) {
     const isolations = offered.isolations.filter((isolation) => isolation !== 'image');
-    return { ...offered, isolations, missing: { ...missing, image: `images cannot be stored: ${messageOf(error)}` } };
+    return {
+      ...offered,
+      isolations,
+      missing: { ...offered.missing, image: `images cannot be stored: ${messageOf(error)}` },
+    };
   }
 }
 
@@ -66,12 +59,4 @@ async function offersOfRunner(
   } finally {
     await supervisor.close('killJobs');
   }
-}
-
-async function networkProblem(dataDir: string): Promise<string | null> {
-  const log = await readFile(runnerLayout(runnerRoot(dataDir)).logFile, 'utf8');
-  const text = /"problem":("(?:[^"\\]|\\.)*"),"msg":"the network of a job has failed"/.exec(log)?.[1];
-  if (text === undefined) return null;
-  // The lines before the last one are about what pasta tried first.
-  return (JSON.parse(text) as string).trim().split('\n').at(-1) ?? null;
 }

@@ -2,6 +2,7 @@ import { quote } from '../../../src/base/quote.ts';
 
 /** docs/operations/troubleshooting.md describes each. */
 export type CheckName =
+  | 'service'
   | 'settings'
   | 'data'
   | 'space'
@@ -56,6 +57,14 @@ export function warning(check: CheckName, detail: string, remedy: Repair): Findi
 
 export function repair(how: string, ...commands: Repair['commands']): Repair {
   return { how, commands };
+}
+
+/** A start in an empty folder would be a new node, and with `--bootstrap` a new cluster. */
+export function moveData(place: string, start: string): Repair {
+  return repair(
+    `use ${place}; if there is data already, stop Quorate and move it there first`,
+    `${start} … --data FOLDER`,
+  );
 }
 
 export function either(preferred: Repair, ...alternatives: readonly Repair[]): Repair {

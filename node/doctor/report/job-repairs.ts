@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { asRoot, type Repair, repair } from './finding.ts';
+import { asRoot, moveData, type Repair, repair } from './finding.ts';
 
 /** Repairs for the reasons with which a runner process reports that an isolation or a limit does not work. */
 
@@ -14,15 +14,21 @@ export interface RepairContext {
 const PACKAGES: readonly (readonly [reason: RegExp, debian: string, fedora: string])[] = [
   [/install bubblewrap/, 'bubblewrap', 'bubblewrap'],
   [/install passt/, 'passt', 'passt'],
+  [/install iproute2/, 'iproute2', 'iproute'],
   [/install crun/, 'crun util-linux', 'crun util-linux'],
   [/install podman/, 'podman', 'podman'],
   [/install uidmap/, 'uidmap', 'shadow-utils'],
+  [/command not found: bash/, 'bash', 'bash'],
   [/there is no \S*(?:env|setpriv)/, 'coreutils util-linux', 'coreutils util-linux'],
 ];
 const APPARMOR_RESTRICTION = '/proc/sys/kernel/apparmor_restrict_unprivileged_userns';
 const IN_CONTAINER = ['/.dockerenv', '/run/.containerenv'];
 
-export function isolationRepair(isolation: 'sandbox' | 'image', reason: string, context: RepairContext): Repair {
+export const REPORT = repair('report this with a bundle', 'quorate doctor … --bundle quorate-report.json');
+
+/** Null if none is known. */
+export function isolationRepair(reason: string, context: RepairContext): Repair | null {
+  if (reason.includes('not isolated as promised')) return REPORT;
   const { start, has = existsSync } = context;
   const [, debian, fedora] = PACKAGES.find(([pattern]) => pattern.test(reason)) ?? [];
   if (debian !== undefined) {
@@ -31,7 +37,7 @@ export function isolationRepair(isolation: 'sandbox' | 'image', reason: string, 
   }
   const usermod = /usermod --add-subuids .*/.exec(reason)?.[0];
   if (usermod !== undefined) return repair('give the user subordinate ids', asRoot(usermod));
-  if (/the data folder (?:is|must)/.test(reason)) return repair('use a folder on a disk', `${start} … --data FOLDER`);
+  if (/the data folder (?:is|must)/.test(reason)) return moveData('a folder on a disk', start);
   if (/needs? Linux/.test(reason)) {
     return repair('allow only plain processes here', `${start} … --isolation process`);
   }
@@ -44,7 +50,7 @@ export function isolationRepair(isolation: 'sandbox' | 'image', reason: string, 
     return repair('make the engine that stores images work for this user', command);
   }
   if (/namespace|mount|subordinate ids|Operation not permitted/i.test(reason)) return namespaceRepair(reason, context);
-  return repair(`if you need no ${isolation} jobs here, do not allow them`, `${start} … --isolation process`);
+  return null;
 }
 
 function tunRepair(has: (path: string) => boolean): Repair {
@@ -77,7 +83,10 @@ function namespaceRepair(reason: string, { start, has = existsSync }: RepairCont
 export function limitsRepair(reason: string, { start, has = existsSync }: RepairContext): Repair {
   if (reason.includes('Delegate=yes')) {
     const unit = start === 'quorate up' ? 'quorate' : 'quorate-worker';
-    return repair('add both settings to the section [Service] of its unit', asRoot(`systemctl edit ${unit}`));
+    return repair(
+      'add the settings that docs/operations/isolation-setup.md lists to its unit',
+      asRoot(`systemctl edit ${unit}`),
+    );
   }
   if (IN_CONTAINER.some(has) && !reason.includes('EACCES')) {
     return repair('only a privileged container can create control groups', 'docker run --privileged …');

@@ -107,7 +107,9 @@ describe('a broken machine', needs('containers'), () => {
 
     it('has a data folder of root', async () => {
       const report = await doctorAfter('', ['--data', folder('of-root', 0o700)], asUserWithoutRoot(folder('second')));
-      expect(linesOf(report, 'data')).toMatch(/^problem: .*belongs to user 0.* \$ sudo -u '#0' .* OR \$ sudo chown -R/);
+      expect(linesOf(report, 'data')).toMatch(
+        /^problem: .*belongs to user 0.* \$ sudo quorate doctor OR \$ sudo -u '#0' [^$]*$/,
+      );
     });
 
     it('has no subordinate ids, and may not open its log or the device for networks', async () => {

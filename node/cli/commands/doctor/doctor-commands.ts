@@ -24,6 +24,7 @@ export const DOCTOR = defineCommand({
       flags: { ...BUNDLE_FLAGS, ...UP.flags, ...JSON_FLAG },
       epilog: `
 Run it as the user of the node, before the first start or while the node runs. It changes nothing.
+As root and without settings, it checks the installed services, as systemd runs them.
 ${EXIT_CODES}
 
   quorate doctor --isolation sandbox                    can this machine run jobs in sandboxes?

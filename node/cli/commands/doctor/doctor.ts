@@ -11,6 +11,9 @@ import { diagnoseCluster, diagnoseNode, diagnoseWorker, type Diagnosis } from '.
 import { processUsing } from '../../../doctor/machine/data-folder.ts';
 import { settingsFailure } from '../../../doctor/machine/settings-failure.ts';
 import { fromHere } from '../../../doctor/report/reach.ts';
+import { chooseServices } from '../../../doctor/service/choose-services.ts';
+import { diagnoseService } from '../../../doctor/service/diagnose-service.ts';
+import { dataDirOf, type InstalledService } from '../../../doctor/service/installed-service.ts';
 import { proxyFor } from '../../../platform/http/proxy-for.ts';
 import { formatAddress, hostOf, isLoopback, parseAddress } from '../../../platform/net/address.ts';
 import type { NodeConfig } from '../../../server/config/config.ts';
@@ -35,6 +38,8 @@ export const doctor: Action<typeof DOCTOR> = {
   up(context, _, options) {
     const { bundle: _bundle, log: _log, url: _url, token, ...flags } = options;
     return examine(context, options, async (signal) => {
+      const services = await chooseServices({ command: 'up', flags: options, env: context.env });
+      if (services.length > 0) return await examineServices(context, services, options, signal);
       const defaults = { mode: 'up', defaultDataDir: defaultDataDir(context.env) } as const;
       const config = await configFor(context, flags, defaults).catch(asInvalid);
       const given = [token ?? '', ...(flags.join ?? [])];
@@ -54,6 +59,8 @@ export const doctor: Action<typeof DOCTOR> = {
   },
   worker(context, _, options) {
     return examine(context, options, async (signal) => {
+      const services = await chooseServices({ command: 'worker', flags: options, env: context.env });
+      if (services.length > 0) return await examineServices(context, services, options, signal);
       const config = await workerConfig(context, options).catch(asInvalid);
       if (config instanceof Error) {
         const diagnosis = await diagnoseCluster('it needs valid settings');
@@ -91,6 +98,25 @@ async function examine(
   const text = await makeBundle({ ...examined, report, logs, env: context.env });
   await writeWhole(bundle, Readable.from([Buffer.from(text)]), { mode: 0o600 });
   return { note: `Wrote ${bundle}. It has host names, addresses and paths, so read it before you share it.`, exitCode };
+}
+
+/** A bundle has the findings of all, and the files and settings of the first. */
+async function examineServices(
+  context: ActionContext,
+  services: readonly InstalledService[],
+  { bundle }: BundleOptions,
+  signal: AbortSignal,
+): Promise<Examined> {
+  const found = await Array.fromAsync(services, (service) => diagnoseService(service, context.env, signal));
+  const findings = { machine: found.flatMap((one) => one.machine), cluster: found.flatMap((one) => one.cluster) };
+  const [dataDir = null] = services.map(dataDirOf);
+  if (bundle === undefined || dataDir === null) {
+    return { diagnosis: { ...findings, facts: null, client: null }, dataDir, settings: {}, given: [] };
+  }
+  const { facts, client } = await diagnoseCluster(await accessFromNode(context, {}, dataDir));
+  const config = await configFor(context, { data: dataDir }, { mode: 'up', defaultDataDir: dataDir }).catch(asInvalid);
+  const settings = config instanceof Error ? {} : config.history.next;
+  return { diagnosis: { ...findings, facts, client }, dataDir, settings, given: [] };
 }
 
 /** Settings that a node would refuse are a finding, so that a bundle can be made of them. */

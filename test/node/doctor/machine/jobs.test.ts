@@ -65,3 +65,10 @@ it('one repair lets the user of jobs reach a data folder in a private home', nee
   chmodSync(home.path, 0o701);
   expect(await lines({ jobUser: 'nobody' })).toEqual([expect.stringMatching(/^problem: .* \$ install -d/)]);
 });
+
+it('no repair turns off an isolation that works, or makes the default weaker', () => {
+  const tried = { isolations: ['process', 'sandbox'], missing: { image: 'an unknown cause' } } as const;
+  expect(lineOf(isolationFinding('image', facts({ tried })))).toMatch(/--isolation process --isolation sandbox$/);
+  const runner = runnerOf({ isolation: ['sandbox', 'process'] });
+  expect(sandbox({ runner, tried: { ...FAILS, missing: { sandbox: 'an unknown cause' } } })).toMatch(/--bundle/);
+});
