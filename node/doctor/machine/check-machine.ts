@@ -6,10 +6,17 @@ import type { RunnerConfig } from '../../worker/machine/machine.ts';
 import { type CheckName, type Finding, orSkipped, problem, skipped } from '../report/finding.ts';
 import { type RepairContext, REPORT } from '../report/job-repairs.ts';
 import { checkClock } from './clock.ts';
-import { checkDataFolder, nearestExisting, otherUserFinding, otherUserOf, unwritableFinding } from './data-folder.ts';
+import {
+  checkDataFolder,
+  nearestExisting,
+  otherUserFinding,
+  otherUserOf,
+  processUsing,
+  unwritableFinding,
+} from './data-folder.ts';
 import { measureSync, spaceFinding, syncFinding } from './disk.ts';
 import { checkJobSettings, isolationFinding, limitsFinding, type RunningRunner } from './jobs.ts';
-import { tryRunner } from './try-runner.ts';
+import { failedTrials, tryRunner } from './try-runner.ts';
 
 /** What nodes and workers have in common. */
 export interface Machine {
@@ -68,9 +75,10 @@ async function checkJobs(machine: Machine, trial: string, signal: AbortSignal): 
   const { runner, start, running } = machine;
   if (typeof runner === 'string') return JOB_CHECKS.map((check) => skipped(check, runner));
   signal.throwIfAborted();
+  const failedAtStart = processUsing(machine.dataDir) === null ? [] : await failedTrials(machine.dataDir);
   const trials = await tryRunner(trial, runner.isolations, signal).then(
     (tried) => {
-      const facts = { runner, tried, running, start };
+      const facts = { runner, tried, running, failedAtStart, start };
       return [isolationFinding('sandbox', facts), isolationFinding('image', facts), limitsFinding(facts)];
     },
     (error: unknown) => {

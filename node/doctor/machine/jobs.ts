@@ -1,6 +1,6 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { isolationLabel, OFFERED } from '../../../src/jobs/isolation.ts';
+import { type Isolation, isolationLabel, OFFERED } from '../../../src/jobs/isolation.ts';
 import type { NodeWarningCode } from '../../platform/node-warnings.ts';
 import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
 import { checkSettings } from '../../worker/machine/check-settings.ts';
@@ -33,6 +33,8 @@ export interface JobFacts extends RepairContext {
   readonly runner: RunnerConfig;
   readonly tried: OfferedIsolations;
   readonly running: RunningRunner | null;
+  /** In the node or worker that runs now. */
+  readonly failedAtStart: readonly Isolation[];
 }
 
 const JOB = { sandbox: 'a job in a sandbox', image: 'a job in a container' } as const;
@@ -50,7 +52,9 @@ export function isolationFinding(isolation: 'sandbox' | 'image', facts: JobFacts
     return report(isolation, `${JOB[isolation]} cannot run: ${reason}`, remedy);
   }
   if (!tried.isolations.includes(isolation)) return skipped(isolation, 'its trial did not end in time');
-  if (running === null || running.labels[isolationLabel(isolation)] === OFFERED) {
+  if (
+    running === null ? !facts.failedAtStart.includes(isolation) : running.labels[isolationLabel(isolation)] === OFFERED
+  ) {
     return ok(isolation, `${JOB[isolation]} ran`);
   }
   return report(
@@ -58,7 +62,7 @@ export function isolationFinding(isolation: 'sandbox' | 'image', facts: JobFacts
     `${JOB[isolation]} ran here, but the running node does not offer that; runner/runner.log in its folder says why`,
     repair(
       'if the cause is gone, restart the node with its runner process, which ends its jobs',
-      asRoot('systemctl kill quorate'),
+      asRoot(`systemctl kill ${facts.start === 'quorate up' ? 'quorate' : 'quorate-worker'}`),
     ),
   );
 }

@@ -1,6 +1,8 @@
+import { readFile } from 'node:fs/promises';
 import { pino } from 'pino';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
-import type { Isolation } from '../../../src/jobs/isolation.ts';
+import { type Isolation, ISOLATIONS } from '../../../src/jobs/isolation.ts';
+import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
 import { messageOf } from '../../worker/files/file-failures.ts';
 import { imagesFolder } from '../../worker/images/image-engine.ts';
@@ -35,6 +37,13 @@ export async function tryRunner(
       missing: { ...offered.missing, image: `images cannot be stored: ${messageOf(error)}` },
     };
   }
+}
+
+/** The isolations whose trial has failed in the last runner process of a data folder. Unlike its cluster, this needs no token. */
+export async function failedTrials(dataDir: string): Promise<readonly Isolation[]> {
+  const log = await readFile(runnerLayout(runnerRoot(dataDir)).logFile, 'utf8').catch(() => '');
+  const last = log.slice(log.lastIndexOf('"msg":"jobs can be started"'));
+  return ISOLATIONS.filter((isolation) => last.includes(`"isolation":"${isolation}","missing":`));
 }
 
 async function offersOfRunner(

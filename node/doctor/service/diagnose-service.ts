@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import { messageOf } from '../../worker/files/file-failures.ts';
 import type { Diagnosis } from '../diagnose.ts';
 import { checkClock } from '../machine/clock.ts';
-import { type Finding, ok, orSkipped, problem, repair, skipped, warning, word } from '../report/finding.ts';
+import { type Finding, ok, orSkipped, problem, repair, warning, word } from '../report/finding.ts';
 import { type InstalledService, settingOf, systemctl, type UnitSetting } from './installed-service.ts';
 import { forService } from './service-repairs.ts';
 
@@ -28,7 +28,7 @@ export async function diagnoseService(
   env: Variables,
   signal: AbortSignal,
 ): Promise<Findings> {
-  const { name, command, state } = service;
+  const { name, command } = service;
   const input = /^file:(.*)/.exec(settingOf(service, 'StandardInput'))?.[1];
   if (input !== undefined && !existsSync(input)) {
     const create = `(umask 077; quorate token create --worker --pool POOL >${word(input)})`;
@@ -43,13 +43,11 @@ export async function diagnoseService(
     const detail = `the checks cannot run as ${name} does: ${messageOf(error)}`;
     return { machine: [problem('service', detail, remedy)], cluster: [] };
   }
-  const isRunningWorker = command === 'worker' && state === 'running';
   const machine = [
     stateFinding(service),
     // The unit forbids the system call.
     ...(await orSkipped(['clock'], async () => [await checkClock()])),
     ...found.machine.filter(({ check }) => check !== 'clock').map((one) => forService(one, service)),
-    ...(isRunningWorker ? [skipped('jobs', '`quorate runners` shows whether the running worker offers the same')] : []),
   ];
   return { machine, cluster: found.cluster.map((one) => forService(one, service)) };
 }

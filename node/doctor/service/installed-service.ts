@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { promisify } from 'node:util';
+import { existsSync, readFileSync } from 'node:fs';
+import { parseEnv, promisify } from 'node:util';
 
 /** The units of the packages, by the command that they run. */
 const UNITS = { up: 'quorate', worker: 'quorate-worker' } as const;
@@ -55,6 +55,17 @@ export function settingOf({ settings }: InstalledService, name: string): string 
 /** Null if its command does not name one. */
 export function dataDirOf(service: InstalledService): string | null {
   return /\s--data[=\s]+(\/\S+)/.exec(settingOf(service, 'ExecStart'))?.[1] ?? null;
+}
+
+/** Its variables, as far as they are needed to find secrets: escapes are not resolved. */
+export function variablesOf({ settings }: InstalledService): Record<string, string | undefined> {
+  const lines = settings.flatMap(([name, value]) => {
+    if (name === 'Environment')
+      return [...value.matchAll(/"([^"]*)"|(?:[^\s"]|"[^"]*")+/g)].map(([all, inner]) => inner ?? all);
+    const file = value.replace(/^-/, '');
+    return name === 'EnvironmentFile' && existsSync(file) ? readFileSync(file, 'utf8') : [];
+  });
+  return parseEnv(lines.join('\n'));
 }
 
 /** @returns the standard output @throws Error with the message of systemctl */

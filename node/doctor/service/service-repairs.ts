@@ -2,9 +2,13 @@ import { type Finding, type Repair, repair } from '../report/finding.ts';
 import { type InstalledService, settingOf } from './installed-service.ts';
 
 /** A command that starts a node or worker, with what precedes it and its flags. */
-const START = /^(.*?)quorate (?:up|worker)( …)?((?: --(?!help).*)?)$/;
+const START = /^(.*?)quorate (up|worker)( …)?((?: --(?!help).*)?)$/;
 /** The commands that write to a data folder. */
-const OFFLINE = /^quorate (?:rejoin|recover|restore) /;
+const OFFLINE = /^quorate (?:rejoin|recover) /;
+/** The commands that only collect information. */
+const DIAGNOSTIC = /^(?:quorate doctor|podman) /;
+/** Both services are offered the first free range of subordinate ids, so a worker takes the one after it. */
+const WORKER_IDS_OFFSET = 65_536;
 /** What the runner process tries only when it starts. */
 const TRIALS = new Set(['sandbox', 'image', 'limits']);
 
@@ -17,10 +21,13 @@ export function forService(finding: Finding, service: InstalledService): Finding
   const { name, state } = service;
   if (!TRIALS.has(finding.check)) return { ...finding, repair: rewrite(finding.repair, service) };
   const { how, commands } = trialRepair(finding, service);
-  const restart = `systemctl kill ${name}`;
-  const hasRestart = commands.some((command) => /^systemctl (?:kill|restart) /.test(command));
-  if (state !== 'running' || hasRestart) return { ...finding, repair: { how, commands } };
-  return { ...finding, repair: repair(`${how}; the last command queues running jobs again`, ...commands, restart) };
+  if (state !== 'running' || commands.every((command) => DIAGNOSTIC.test(command))) {
+    return { ...finding, repair: { how, commands } };
+  }
+  // Only the first of these ends the runner process.
+  const restart = [`systemctl kill ${name}`, `systemctl restart ${name}`] as const;
+  const [first, ...rest] = [...commands.filter((command) => !/^systemctl (?:kill|restart) /.test(command)), ...restart];
+  return { ...finding, repair: repair(`${how}; the restart queues running jobs again`, first, ...rest) };
 }
 
 function trialRepair(finding: Extract<Finding, { repair: Repair }>, service: InstalledService): Repair {
@@ -46,9 +53,15 @@ function rewrite({ how, commands, alternatives }: Repair, service: InstalledServ
 
 function commandsFor(command: string, service: InstalledService): readonly string[] {
   const { name } = service;
-  if (OFFLINE.test(command)) return [`runuser -u ${settingOf(service, 'User') || 'root'} -- ${command}`];
-  const [start, , others, flags = ''] = START.exec(command) ?? [];
-  if (start === undefined) return [command];
+  const user = settingOf(service, 'User') || 'root';
+  if (OFFLINE.test(command)) return [`runuser -u ${user} -- ${command}`];
+  if (command.startsWith('quorate restore ')) return [command, `chown -R ${user}: FOLDER`];
+  if (command.startsWith('usermod --add-subuids') && service.command === 'worker') {
+    return [command.replaceAll(/\b\d{6,}\b/g, (id) => String(Number(id) + WORKER_IDS_OFFSET))];
+  }
+  const [, , started, others, flags = ''] = START.exec(command) ?? [];
+  // A worker's doctor also has repairs for members.
+  if (started !== service.command) return [command];
   const restart = `systemctl restart ${name}`;
   if (others === undefined) return [restart];
   const file = settingOf(service, 'EnvironmentFile').replace(/^-/, '');
@@ -63,6 +76,7 @@ function variablesFor(flags: string): string {
   const byName = Map.groupBy(flags.matchAll(/--(\S+)(?: (?!--)(\S+))?/g), ([, name = '']) => name);
   const variables = [...byName].map(([name, found]) => {
     const values = found.map(([, , value = 'true']) => value);
+    if (name === 'allow-host') values.unshift('PRESENT_HOSTS');
     return `QUORATE_${name.replaceAll('-', '_').toUpperCase()}=${values.join(',')}`;
   });
   return variables.join(' and ');

@@ -1,5 +1,6 @@
+import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { readlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import type { Enclose, TrialJob, TryEnclosure } from './enclosure.ts';
 import { DEFAULT_PATH } from './job-environment.ts';
@@ -8,18 +9,19 @@ const NAMESPACES = { net: 'network', pid: 'processes', mnt: 'mounts', ipc: 'shar
 
 /**
  * Prints what a job sees, as lines of `NAME: VALUE`. It connects only to this machine.
- * Arguments: the port of the job API, that of another service on the loopback interface, and a file in the data folder.
+ * Arguments: the port of the job API, a TCP and a UDP port of other services, and a file in the data folder.
  */
 const PROBE = `
 fact() { if "\${@:2}"; then echo "$1: yes"; else echo "$1: no"; fi; }
 connects() { true 2>/dev/null <>"/dev/tcp/127.0.0.1/$1"; }
 has_route() { grep -qsvwE 'Iface|lo' /proc/net/route /proc/net/ipv6_route; }
+echo 2>/dev/null >"/dev/udp/127.0.0.1/$3"
 read -r pid _ </proc/self/stat
 fact ownProc test "$pid" = $$
 fact api connects "$1"
 fact loopback connects "$2"
 fact route has_route
-fact data test -e "$3"
+fact data test -e "$4"
 fact writable test -w /usr/bin -o -w /sys/fs/cgroup/cgroup.procs
 grep -E '^(Uid|Cap|NoNewPrivs|Seccomp|SigBlk)' /proc/self/status
 readlink /proc/self/ns/{${Object.keys(NAMESPACES).join(',')}}`;
@@ -42,20 +44,27 @@ export interface Trial {
 export async function tryPromises(tryEnclosure: TryEnclosure, trial: Trial): Promise<string | null> {
   const { isolation, enclose, images } = trial;
   using servers = new DisposableStack();
-  const [api, other] = [await listen(servers), await listen(servers)];
+  const api = await listen(servers);
+  let datagrams = '';
+  const udp = servers.adopt(
+    createSocket('udp4', () => (datagrams = 'loopback: yes')),
+    (socket) => void socket.close(),
+  );
+  await once(udp.bind(0, '127.0.0.1'), 'listening');
+  const ports = [api, await listen(servers), udp.address().port].map(String);
   for (const network of ['outgoing', 'none'] as const) {
     const result = await tryEnclosure(`${isolation}-${network}`, enclose, (folder) => {
       const file = `${folder}/private`;
       writeFileSync(file, '');
       return {
         isolation,
-        spec: { command: ['bash', '-c', PROBE, 'trial', String(api), String(other), file], network },
+        spec: { command: ['bash', '-c', PROBE, 'trial', ...ports, file], network },
         env: { PATH: DEFAULT_PATH, QUORATE_URL: `http://127.0.0.1:${api}` },
         ...(images && { images: images(folder) }),
       };
     });
     if (result.kind === 'failed') return result.problem;
-    const broken = brokenPromises(result.output, trial, network);
+    const broken = brokenPromises(result.output + datagrams, trial, network);
     if (broken.length > 0) return `it is not isolated as promised: the job ${broken.join(', ')}`;
   }
   return null;
@@ -71,6 +80,9 @@ export function brokenPromises(
   const isOwn = (kind: string): boolean =>
     facts.has(kind) && `${kind}:${facts.get(kind)}` !== readlinkSync(`/proc/thread-self/ns/${kind}`);
   const isAllowed = (set: string): boolean => facts.has(set) && (BigInt(`0x${facts.get(set)}`) & ~capabilities) === 0n;
+  // A service has filters of systemd. Linux counts them since 5.9.
+  const inherited = /^Seccomp_filters:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1];
+  const hasOwnFilter = inherited === undefined || Number(facts.get('Seccomp_filters')) > Number(inherited);
   const promises: readonly (readonly [holds: boolean, otherwise: string])[] = [
     ...Object.entries(NAMESPACES).map(([kind, what]) => [isOwn(kind), `shares the machine's ${what}`] as const),
     [facts.get('ownProc') === 'yes', 'sees other processes in /proc'],
@@ -83,7 +95,7 @@ export function brokenPromises(
     [['CapInh', 'CapPrm', 'CapAmb'].every(isAllowed), 'has extra capabilities'],
     [isolation === 'image' ? isAllowed('CapBnd') : facts.get('NoNewPrivs') === '1', 'can gain privileges'],
     [isolation === 'image' || Number(facts.get('Uid')) > 0, 'runs as root'],
-    [facts.get('Seccomp') === '2', 'has no filter for system calls'],
+    [facts.get('Seccomp') === '2' && hasOwnFilter, 'has no filter for system calls'],
     [Number(`0x${facts.get('SigBlk')}`) === 0, 'starts with blocked signals'],
   ];
   return promises.flatMap(([holds, otherwise]) => (holds ? [] : otherwise));

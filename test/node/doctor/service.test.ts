@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { type CheckName, problem, repair } from '../../../node/doctor/report/finding.ts';
 import { chooseServices, type DoctorCall } from '../../../node/doctor/service/choose-services.ts';
 import { doctorUnit } from '../../../node/doctor/service/diagnose-service.ts';
-import { type InstalledService, serviceSettings } from '../../../node/doctor/service/installed-service.ts';
+import { type InstalledService, serviceSettings, variablesOf } from '../../../node/doctor/service/installed-service.ts';
 import { forService } from '../../../node/doctor/service/service-repairs.ts';
 import { lineOf } from '../../support/doctor.ts';
 
@@ -36,11 +36,23 @@ it.each<[CheckName, string, RegExp]>([
   ['data', 'quorate rejoin --data /d --join TOKEN', / \$ runuser -u quorate -- quorate rejoin/],
   ['join', 'quorate up … --bootstrap', /environment {2}# set QUORATE_BOOTSTRAP=true \$ systemctl restart quorate$/],
   ['sandbox', 'quorate up … --isolation process --isolation image', /QUORATE_ISOLATION=process,image /],
-  ['sandbox', 'sudo apt-get install passt', / \$ apt-get install passt \$ systemctl kill quorate$/],
+  ['sandbox', 'sudo apt-get install passt', / \$ apt-get install passt \$ systemctl kill quorate \$ systemctl restart/],
+  ['sandbox', 'quorate doctor … --bundle FILE', /--bundle FILE$/],
   ['sandbox', 'sudo quorate up … --job-user nobody', /^[^$]*\$ systemctl edit quorate \$/],
   ['image', 'sudo quorate up … --job-user nobody', /images.conf \$ systemctl daemon-reload \$/],
 ])('a repair of %s by `%s` becomes one for the service', (check, command, expected) => {
   expect(lineOf(forService(problem(check, 'detail', repair('how', command)), service('up')))).toMatch(expected);
+});
+
+it('a worker gets other subordinate ids than a member, and no repair that is meant for one', () => {
+  const line = (command: string) => lineOf(forService(problem('jobs', '', repair('', command)), service('worker')));
+  expect(line('sudo usermod --add-subuids 100000-165535 quorate-worker')).toContain(' 165536-231071 ');
+  expect(line('quorate up … --allow-host a')).not.toContain('quorate-worker');
+});
+
+it('the variables of a unit are known, so that a bundle can mask them', () => {
+  const found = variablesOf(service('up', '[Service]\nEnvironment="A_KEY=one two" B_KEY="three four" C=5'));
+  expect(found).toMatchObject({ A_KEY: 'one two', B_KEY: 'three four', C: '5' });
 });
 
 it.each<[string, Partial<DoctorCall> | { flags: object }, string[]]>([

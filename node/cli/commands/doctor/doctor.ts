@@ -4,7 +4,7 @@ import { Fault } from '../../../../src/base/errors.ts';
 import { baseUrl } from '../../../../src/client/http/transport.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { writeWhole } from '../../../client/write-whole.ts';
-import type { SecretSources } from '../../../doctor/bundle/known-secrets.ts';
+import { knownSecrets, type SecretSources } from '../../../doctor/bundle/known-secrets.ts';
 import { makeBundle } from '../../../doctor/bundle/make-bundle.ts';
 import type { ClusterAccess } from '../../../doctor/cluster/reach-cluster.ts';
 import { diagnoseCluster, diagnoseNode, diagnoseWorker, type Diagnosis } from '../../../doctor/diagnose.ts';
@@ -13,7 +13,7 @@ import { settingsFailure } from '../../../doctor/machine/settings-failure.ts';
 import { fromHere } from '../../../doctor/report/reach.ts';
 import { chooseServices } from '../../../doctor/service/choose-services.ts';
 import { diagnoseService } from '../../../doctor/service/diagnose-service.ts';
-import { dataDirOf, type InstalledService } from '../../../doctor/service/installed-service.ts';
+import { dataDirOf, type InstalledService, variablesOf } from '../../../doctor/service/installed-service.ts';
 import { proxyFor } from '../../../platform/http/proxy-for.ts';
 import { formatAddress, hostOf, isLoopback, parseAddress } from '../../../platform/net/address.ts';
 import type { NodeConfig } from '../../../server/config/config.ts';
@@ -110,13 +110,16 @@ async function examineServices(
   const found = await Array.fromAsync(services, (service) => diagnoseService(service, context.env, signal));
   const findings = { machine: found.flatMap((one) => one.machine), cluster: found.flatMap((one) => one.cluster) };
   const [dataDir = null] = services.map(dataDirOf);
+  const secretsOf = (service: InstalledService) =>
+    knownSecrets({ env: variablesOf(service), dataDir: dataDirOf(service), settings: {}, given: [] });
+  const given = bundle === undefined ? [] : (await Promise.all(services.map(secretsOf))).flat();
   if (bundle === undefined || dataDir === null) {
-    return { diagnosis: { ...findings, facts: null, client: null }, dataDir, settings: {}, given: [] };
+    return { diagnosis: { ...findings, facts: null, client: null }, dataDir, settings: {}, given };
   }
   const { facts, client } = await diagnoseCluster(await accessFromNode(context, {}, dataDir));
   const config = await configFor(context, { data: dataDir }, { mode: 'up', defaultDataDir: dataDir }).catch(asInvalid);
   const settings = config instanceof Error ? {} : config.history.next;
-  return { diagnosis: { ...findings, facts, client }, dataDir, settings, given: [] };
+  return { diagnosis: { ...findings, facts, client }, dataDir, settings, given };
 }
 
 /** Settings that a node would refuse are a finding, so that a bundle can be made of them. */

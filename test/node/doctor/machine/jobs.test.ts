@@ -17,7 +17,15 @@ const WORKS = { isolations: ['process', 'sandbox'], missing: {} } as const;
 const FAILS = { isolations: ['process'], missing: { sandbox: 'install bubblewrap' } } as const;
 
 function facts(changes: Partial<JobFacts>): JobFacts {
-  return { start: 'quorate up', runner: runnerOf({}), tried: WORKS, running: null, has: () => false, ...changes };
+  return {
+    start: 'quorate up',
+    runner: runnerOf({}),
+    tried: WORKS,
+    running: null,
+    failedAtStart: [],
+    has: () => false,
+    ...changes,
+  };
 }
 const sandbox = (changes: Partial<JobFacts>): string => lineOf(isolationFinding('sandbox', facts(changes)));
 const failing = (reason: string, file = ''): string =>
@@ -37,6 +45,7 @@ it('what a running node offers counts more than a trial in the terminal', () => 
   const offering = { labels: isolationLabels(['sandbox']), unenforced: null };
   const lacking = { labels: {}, unenforced: 'its service needs Delegate=yes' };
   expect(sandbox({ running: lacking })).toMatch(/^warning: .*the running node does not offer/);
+  expect(sandbox({ failedAtStart: ['sandbox'], start: 'quorate worker' })).toMatch(/^warning: .*kill quorate-worker$/);
   expect(sandbox({ running: offering, tried: FAILS })).toMatch(/^skipped: the running node offers it/);
   expect(lineOf(limitsFinding(facts({ running: lacking })))).toMatch(/^warning: .*systemctl edit quorate$/);
   expect(limitsFinding(facts({ running: offering, tried: { ...WORKS, unenforced: 'no' } })).status).toBe('ok');

@@ -8,7 +8,7 @@ import { chooseMakePipe } from '../../../../node/runner/system/make-pipe.ts';
 import { silent as logger, tempDataDir } from '../support.ts';
 
 const SANDBOX = { isolation: 'sandbox', capabilities: 0n } as const;
-const ISOLATED = `ownProc: yes\napi: yes\nloopback: no\nroute: no\ndata: no\nwritable: no
+const ISOLATED = `Seccomp_filters:\t99\nownProc: yes\napi: yes\nloopback: no\nroute: no\ndata: no\nwritable: no
 Uid:\t65534\t65534\nSigBlk:\t00\nCapInh:\t00\nCapPrm:\t00\nCapAmb:\t00\nNoNewPrivs:\t1\nSeccomp:\t2
 net:[1]\npid:[2]\nmnt:[3]\nipc:[4]\n`;
 
@@ -37,7 +37,7 @@ test.each([
 
 test('a fact that the job did not report breaks its promise', () => {
   expect(brokenPromises(ISOLATED, SANDBOX, 'none')).toEqual([]);
-  for (const line of ISOLATED.trim().split('\n')) {
+  for (const line of ISOLATED.trim().split('\n').slice(1)) {
     expect(brokenPromises(ISOLATED.replace(line, ''), SANDBOX, 'none'), line).toHaveLength(1);
   }
 });
