@@ -44,16 +44,18 @@ async function buildPackages(folder: string): Promise<readonly [last: string, ne
 
 /** The sandbox tries the loopback interface directly, through the outer interface, and through the gateway. */
 async function expectSandboxesAndLimits(at: Installation, there: object = {}): Promise<void> {
-  const received = machine.run(`python3 -c ${quote(LISTEN)} | tee received; rm received`);
+  const received = machine.tryRun(`python3 -c ${quote(LISTEN)} | tee received; rm received`);
   await machine.run('until [ -s received ]; do sleep 1; done');
   const send = (host: string, text: string) => `bash -c 'echo -n ${text} >/dev/udp/${host}/7777'`;
   const tries = [send('127.0.0.1', 'direct'), send('10.0.2.2', 'gateway'), `perl -e ${quote(LOOPBACK_PROBE)} 7777`];
-  const job = await at
-    .runJob([...tries, 'readlink /proc/self/ns/net'].join(' && '), { ...there, isolation: 'sandbox' })
-    .finally(() => machine.run(send('127.0.0.1', 'end')));
+  const job = await at.runJob([...tries, 'readlink /proc/self/ns/net'].join(' && '), {
+    ...there,
+    isolation: 'sandbox',
+  });
+  await machine.run(send('127.0.0.1', 'end'));
   expect(job).toMatchObject({ state: 'succeeded', log: expect.stringMatching(/^net:\S+\n$/) });
   expect(job.log).not.toBe(await machine.run('readlink /proc/1/ns/net'));
-  expect(await received).toBe('listening\n');
+  expect((await received).stdout).toBe('listening\n');
   expect(await at.runJob(ALLOCATE, { ...there, ...LIMITED })).toMatchObject(OUT_OF_MEMORY);
 }
 
