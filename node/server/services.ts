@@ -26,6 +26,7 @@ import { HostedLogs } from './hosted/hosted-logs.ts';
 import { HostedRunners } from './hosted/hosted-runners.ts';
 import type { Replica } from './replica/replica.ts';
 import { ExecHere, type ExecHereDependencies } from '../worker/exec/exec-here.ts';
+import { wholeLogs } from './logs/whole-logs.ts';
 import { createLogReader } from '../worker/logs/log-reader.ts';
 import { hasRootJobs } from '../worker/machine/machine.ts';
 import type { LogReader } from '../runner/protocol/ports.ts';
@@ -128,7 +129,7 @@ export async function createServices(
   const feed = new EventFeed(replica.applier.applied);
   const jobs = new JobStore(replica);
   const hostedLogs = new HostedLogs({ self, state: () => replica.state, logger }, { dataDir: config.dataDir });
-  const reader = hostedLogs.readerWith(createLogReader(config.dataDir));
+  const reader = wholeLogs(hostedLogs.readerWith(createLogReader(config.dataDir)), jobs);
   const isMember = (id: NodeId): boolean => replica.state.nodes.has(id);
   const capacity = new CapacityView({ network, self, isMember }, { dataDir: config.dataDir });
   const membership = new Membership({ self, replica, network, logger }, foundation.introduced);

@@ -54,13 +54,13 @@ api() { curl -sS --fail-with-body --oauth2-bearer "$QUORATE_TOKEN" "${URL}/v1$@"
     return id;
   }
 
-  /** The job after its end, or after four minutes, and its output. */
+  /** The job after its end, or after four minutes, and its log or the error for that. */
   async result(id: string): Promise<JobView & { readonly log: string }> {
     for (let minutes = 1; ; minutes += 1) {
       const job = await this.get<JobView>(`/jobs/${id}/wait?timeout=60s`);
       if (minutes < 4 && !['succeeded', 'failed'].includes(job.state)) continue;
       if (job.attempts.length === 0) throw new Error(await this.run(`api /jobs/${id}/explain`));
-      return { ...job, log: await this.run(`api /jobs/${id}/logs; api '/jobs/${id}/logs?stream=stderr'`) };
+      return { ...job, log: await this.run(`api /jobs/${id}/logs || true`) };
     }
   }
 

@@ -165,6 +165,8 @@ describe('the package', () => {
 
   it.each(SERVICES)('runs images in $unit', ({ there }) => expectImages(node, there));
 
+  const lostLogs: string[] = [];
+
   it('loses no acknowledged job or output when the power fails', async () => {
     const spec = { outputs: ['result'] };
     const acknowledged: string[] = [];
@@ -192,11 +194,15 @@ describe('the package', () => {
     for (const id of acknowledged) {
       const { state, log, attempts } = await node.result(id);
       const output = await node.run(`api /jobs/${id}/outputs/result`);
-      expect.soft({ state, log, output }).toEqual({ state: 'succeeded', log: `${id}\n`, output: `${id}\n` });
+      expect.soft({ state, output }).toEqual({ state: 'succeeded', output: `${id}\n` });
+      if (log.includes('logUnavailable')) lostLogs.push(id);
+      else expect.soft(log).toBe(`${id}\n`);
       if (succeeded.get(id)?.state === 'succeeded') expect.soft(attempts).toEqual(succeeded.get(id)?.attempts);
     }
     process.stderr.write(`${acknowledged.length} jobs were acknowledged, ${succeeded.size} were seen to end\n`);
   });
+
+  it('loses no log either when the power fails', () => expect(lostLogs).toEqual([]));
 
   it.each(['root', 'ada'])('has sandboxes, limits and images in a login of %s', async (user) => {
     const data = `/srv/${user}`;

@@ -1,0 +1,39 @@
+import { Fault } from '../../../src/base/errors.ts';
+import type { JobId } from '../../../src/base/ids.ts';
+import type { EndedAttempt } from '../../../src/jobs/job.ts';
+import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import type { LogReader } from '../../runner/protocol/ports.ts';
+
+type RecordedEnd = Pick<EndedAttempt, 'attempt' | 'outcome' | 'logBytes'>;
+
+/**
+ * Refuses files that are shorter than the end of their attempt has recorded, so that the archive is read instead. The
+ * files of logs are not synced, and a power failure leaves the recent ones empty or cut.
+ */
+export function wholeLogs(
+  reader: LogReader,
+  jobs: { find(id: JobId): Promise<{ readonly past: readonly RecordedEnd[] } | null> },
+): LogReader {
+  async function expectWhole(key: AttemptKey): Promise<void> {
+    const end = (await jobs.find(key.job))?.past.find(({ attempt }) => attempt === key.attempt);
+    // A part is all that can be expected of a lost attempt.
+    if (end?.logBytes === undefined || end.outcome === 'lost') return;
+    const { stdout, stderr } = reader.sizes(key);
+    if (stdout + stderr >= end.logBytes) return;
+    throw new Fault(
+      'logUnavailable',
+      `its machine has only ${stdout + stderr} of the ${end.logBytes} bytes of this log`,
+    );
+  }
+  return {
+    async *read(key, query, signal) {
+      await expectWhole(key);
+      yield* reader.read(key, query, signal);
+    },
+    sizes: (key) => reader.sizes(key),
+    async tail(key, lines) {
+      await expectWhole(key);
+      return await reader.tail(key, lines);
+    },
+  };
+}
