@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { JobView } from '../../src/api/views/job-view.ts';
 import { quote } from '../../src/base/quote.ts';
 import releases from '../releases/releases.json' with { type: 'json' };
-import { LOOPBACK_PROBE } from '../support/loopback-probe.ts';
+import { LOOPBACK_PROBE } from '../node/runner/isolation/network/loopback-probe.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { buildOnce } from './build-once.ts';
 import type { Suite } from './debian-disk.ts';

@@ -7,8 +7,7 @@ import type { Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
 import type { Address } from '../net/address.ts';
 import type { Gate, ProtocolRegistrar } from './gate.ts';
-import { tcpOptions } from './tcp-options.ts';
-import { startListening, type TransportDependencies, transportOptions } from './transport.ts';
+import { startListening, type TransportDependencies, transportOptions, tcpOptions } from './transport.ts';
 import type { NetworkLimits } from './limits.ts';
 import type { ClusterProtocols } from './protocols.ts';
 

@@ -23,7 +23,7 @@ import type { JobAccount } from '../../../../../node/runner/isolation/users/job-
 import type { Assignment } from '../../../../../node/runner/protocol/ports.ts';
 import { ExecClient } from '../../exec/exec-client.ts';
 import { connectNode, type ConnectedNode, pidIn, tempDataDir, until, useSharedNode } from '../../support.ts';
-import { LOOPBACK_PROBE } from '../../../../support/loopback-probe.ts';
+import { LOOPBACK_PROBE } from '../network/loopback-probe.ts';
 import { needs } from '../../../../support/needs/needs.ts';
 import { asUserWithoutRoot, USER } from '../../../../support/user-without-root.ts';
 
