@@ -47,7 +47,13 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   runnerPaused: ['problem', repair('check its machine; it continues by itself after the repair', DOCTOR_THERE)],
   heldByParents: ['problem', repair('see what a child waits for, and cancel a parent', 'quorate explain JOB')],
   clockWrong: ['problem', repair('synchronise the clock of that machine', 'sudo timedatectl set-ntp true')],
-  noMachineForTeams: ['warning', repair('see what a machine lacks for this isolation', DOCTOR_THERE)],
+  noMachineForTeams: [
+    'warning',
+    repair(
+      'add that isolation to the --isolation of a machine, or if it is allowed already, see what is missing',
+      DOCTOR_THERE,
+    ),
+  ],
   rootJobs: ['warning', ASK_ITS_DOCTOR],
   limitsNotEnforced: ['warning', ASK_ITS_DOCTOR],
   isolationMissing: ['problem', ASK_ITS_DOCTOR],

@@ -112,7 +112,10 @@ function forRunners(queued: Queued): Remedy {
     // This constraint follows from the job's isolation, which its token may require.
     const isolation = /^isolation\.(\w+) /.exec(unmatched.constraint)?.[1];
     if (isolation !== undefined) {
-      return { text: `set up the isolation "${isolation}" on a machine, or add a machine that offers it`, ...RUNNERS };
+      return {
+        text: `set up the isolation "${isolation}" on a machine (docs/operations/isolation-setup.md), or add a machine that offers it`,
+        ...RUNNERS,
+      };
     }
     return { text: `add a machine that matches "${unmatched.constraint}", or remove this constraint`, ...RUNNERS };
   }
