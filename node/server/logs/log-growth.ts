@@ -26,7 +26,7 @@ export async function* growthOf(
     // Most logs have not grown, but checking that needs the disk.
     if ((position + 1) % LOG_ARCHIVE_LIMITS.jobsPerTurn === 0) await nextTurn();
     const sizes = reader.sizes({ job, attempt });
-    if (sizes.stdout <= from.stdout && sizes.stderr <= from.stderr) continue;
+    if (sizes.stdout === from.stdout && sizes.stderr === from.stderr) continue;
     const query = { stream: 'both', follow: false, tail: null, from } as const;
     let ofLog = 0;
     for await (const piece of reader.read({ job, attempt }, query, signal)) {
