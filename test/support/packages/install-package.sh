@@ -25,7 +25,7 @@ chmod +x usr/bin/systemctl
 # Nor its kernel. For the upgrade, AppArmor has version 3, which accepts the profile without the rules of version 4.
 rm -f usr/sbin/apparmor_parser usr/bin/aa-enabled
 mkdir -p etc/apparmor.d
-printf '#!/bin/sh\n[ -e /apparmor-3 ] && { [ $# = 3 ] || ! grep -qE "abi/4|userns,"; } && echo "apparmor_parser $*"\n' >usr/sbin/apparmor_parser
+printf '#!/bin/sh\n[ -e /apparmor-3 ] && { [ $1 != --skip-kernel-load ] || ! grep -qE "abi/4|userns,"; } && echo "apparmor_parser $*"\n' >usr/sbin/apparmor_parser
 printf '#!/bin/sh\n' >usr/bin/aa-enabled
 chmod +x usr/sbin/apparmor_parser usr/bin/aa-enabled
 # Other packages matter neither to the time nor to the result.
