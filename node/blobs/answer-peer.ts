@@ -16,6 +16,8 @@ import { singleChunk } from '../platform/streams/single-chunk.ts';
 import type { BlobLimits } from './bytes/limits.ts';
 import type { LocalStore, PutOptions } from './local/local-store.ts';
 import type { Mirror } from './mirror/mirror.ts';
+import type { CopyCount } from './cluster/copy-count.ts';
+import type { Holders } from './peers/holders.ts';
 import type { Peers } from './peers/peers.ts';
 import type { Distributions } from './pieces/distributions.ts';
 import type { PieceFetches } from './pieces/piece-fetches.ts';
@@ -33,42 +35,32 @@ import {
 const NOTHING = new Uint8Array(0);
 const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 
+export interface PeerAnswersDependencies {
+  readonly local: LocalStore;
+  readonly peers: Pick<Peers, 'read'>;
+  readonly holders: Pick<Holders, 'selfLeaves' | 'requiredCopies'>;
+  readonly count: Pick<CopyCount, 'leastOf' | 'evictedElsewhere'>;
+  readonly pieces: Pick<PieceFetches, 'openRange'>;
+  readonly distributions: Pick<Distributions, 'assign'>;
+  /** Opens the table for the first request for a result. */
+  readonly results: () => Promise<ResultTable>;
+  readonly mirror: Pick<Mirror, 'fetch' | 'openHere'>;
+}
+
 /**
  * Answers blob requests of other members from this node's own disk only, or from another registry, so that requests cannot
  * travel in circles.
  */
 export class PeerAnswers {
+  readonly #parts: PeerAnswersDependencies;
   readonly #local: LocalStore;
-  readonly #peers: () => Peers;
-  readonly #pieces: Pick<PieceFetches, 'openRange'>;
-  readonly #distributions: Pick<Distributions, 'assign'>;
-  readonly #results: () => Promise<ResultTable>;
-  readonly #mirror: Pick<Mirror, 'fetch' | 'openHere'>;
   readonly #limits: BlobLimits;
   readonly #fetches = new Map<string, Promise<void>>();
   #accepted = 0;
 
-  /**
-   * @param dependencies `peers` is called for the first copy that this node fetches, `results` for the first request
-   *   for a result
-   */
-  constructor(
-    dependencies: {
-      readonly local: LocalStore;
-      readonly peers: () => Peers;
-      readonly pieces: Pick<PieceFetches, 'openRange'>;
-      readonly distributions: Pick<Distributions, 'assign'>;
-      readonly results: () => Promise<ResultTable>;
-      readonly mirror: Pick<Mirror, 'fetch' | 'openHere'>;
-    },
-    limits: BlobLimits,
-  ) {
+  constructor(dependencies: PeerAnswersDependencies, limits: BlobLimits) {
+    this.#parts = dependencies;
     this.#local = dependencies.local;
-    this.#peers = dependencies.peers;
-    this.#pieces = dependencies.pieces;
-    this.#distributions = dependencies.distributions;
-    this.#results = dependencies.results;
-    this.#mirror = dependencies.mirror;
     this.#limits = limits;
   }
 
@@ -84,27 +76,27 @@ export class PeerAnswers {
       case 'read': {
         const { name, start, end } = request;
         // In this order, because a fetched blob is in the store before its pieces are gone.
-        const piece = await this.#pieces.openRange(name, { start, end });
+        const piece = await this.#parts.pieces.openRange(name, { start, end });
         const { size, stream } = piece ?? (await this.#local.open(name, { start, end }));
         yield encodeHead(size);
         yield* stream;
         return;
       }
       case 'have':
-        yield encodeHoldings(await this.#holdings(request));
+        yield await this.#have(request);
         return;
       case 'take':
         yield* this.#take(from, request);
         return;
       case 'mirror': {
         const { repository, content: kind, name } = request;
-        yield* this.#progressOf(this.#mirror.fetch({ repository, kind, name }));
+        yield* this.#progressOf(this.#parts.mirror.fetch({ repository, kind, name }));
         yield encodeProgress('durable');
         return;
       }
       case 'readArriving': {
         const { repository, content: kind, name, start, end } = request;
-        const { size, stream } = await this.#mirror.openHere({ repository, kind, name }, { start, end });
+        const { size, stream } = await this.#parts.mirror.openHere({ repository, kind, name }, { start, end });
         yield encodeHead(size);
         yield* stream;
         return;
@@ -125,23 +117,31 @@ export class PeerAnswers {
           await this.#local.readMany(request.names.map((name, at) => sized(name, request.sizes[at]))),
         );
       case 'give':
-        await this.#keep(request);
+        await this.#accept(() => this.#keep(request));
         return NOTHING;
       case 'giveMany':
-        await this.#keepMany(request);
+        await this.#accept(() => this.#keepMany(request));
         return NOTHING;
       case 'have':
-        return encodeHoldings(await this.#holdings(request));
+        return await this.#have(request);
       case 'readResult':
-        return encodeResult((await this.#results()).get(request.key));
+        return encodeResult((await this.#parts.results()).get(request.key));
       case 'giveResult':
-        await (await this.#results()).put(request.key, request.bytes);
+        await (await this.#parts.results()).put(request.key, request.bytes);
         return NOTHING;
       case 'assignPieces':
-        return encodeAssignment(await this.#distributions.assign(from, request));
+        return encodeAssignment(await this.#parts.distributions.assign(from, request));
       default:
         return unreachable(request);
     }
+  }
+
+  /** A hand-over that begins while a copy is being stored may miss it, so that copy is refused too. */
+  async #accept(store: () => Promise<void>): Promise<void> {
+    const { holders } = this.#parts;
+    const isRefused = holders.selfLeaves;
+    if (!isRefused) await store();
+    if (isRefused || holders.selfLeaves) throw new Rejection('memberRemoved', 'the member is leaving the cluster');
   }
 
   async #keep({
@@ -180,6 +180,17 @@ export class PeerAnswers {
     return { size, bytes: await concat(stream) };
   }
 
+  async #have(request: Extract<BulkRequest, { kind: 'have' }>): Promise<Uint8Array> {
+    const { holders, count } = this.#parts;
+    if (request.evicts === true) count.evictedElsewhere();
+    const found = await this.#holdings(request);
+    const leaving = holders.selfLeaves;
+    const leastCopies = Math.min(count.leastOf(request.names), holders.requiredCopies());
+    // A member that asks without sizes removes its own copy if this node has one.
+    const isHidden = leaving && request.sizes === undefined;
+    return encodeHoldings({ found: isHidden ? found.map(() => 'none') : found, leaving, leastCopies });
+  }
+
   async #holdings({
     names,
     keepMs,
@@ -202,7 +213,7 @@ export class PeerAnswers {
 
   async *#take(from: NodeId, request: Extract<BulkRequest, { kind: 'take' }>): AsyncGenerator<Uint8Array, void> {
     const { name, size, keepUntil = null, project } = request;
-    yield* this.#progressOf(this.#shared(from, name, { size, keepUntil, project }));
+    yield* this.#progressOf(this.#accept(() => this.#shared(from, name, { size, keepUntil, project })));
     await this.#local.use(name, keepUntil, project);
     yield encodeProgress('durable');
   }
@@ -237,7 +248,7 @@ export class PeerAnswers {
 
   async #fetch(from: NodeId, name: BlobName, options: SizedPut): Promise<void> {
     if (await this.#isIntact(name)) return;
-    const { stream } = await this.#peers().read(from, name, { start: 0, end: options.size });
+    const { stream } = await this.#parts.peers.read(from, name, { start: 0, end: options.size });
     await this.#local.put(name, stream, options);
     this.#accepted += 1;
   }

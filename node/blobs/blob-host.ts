@@ -12,29 +12,22 @@ import type { TreeCall } from './api/job-trees.ts';
 import type { WorkerBlobCall } from './api/worker-blobs.ts';
 import { FolderCache } from './trees/folder-cache.ts';
 import { readDirectory, readListed } from './trees/read-directory.ts';
-import { PeerAnswers } from './answer-peer.ts';
+import { Replication } from './replication.ts';
 import type { ByteRange } from './bytes/blob-bytes.ts';
 import { checkDisk } from './local/check-disk.ts';
-import { ClusterStore } from './cluster/cluster-store.ts';
+import type { ClusterStore } from './cluster/cluster-store.ts';
 import { SmallReads } from './cluster/small-reads.ts';
 import { FolderCheck } from './local/folder-check.ts';
-import { type BlobMember, Holders } from './peers/holders.ts';
+import type { BlobMember, BlobMembers, Holders } from './peers/holders.ts';
 import { BLOB_LIMITS, type BlobLimits, PACKS_LEVEL } from './bytes/limits.ts';
 import type { ExportedStore } from './export/export-blobs.ts';
 import type { BatchOptions, HeldBlob, LocalStore, OpenBlob, PutOptions, Stored } from './local/local-store.ts';
 import { openLocalStore } from './local/open-local-store.ts';
-import { Mirror } from './mirror/mirror.ts';
 import { NeededBlobs } from './needed/needed-blobs.ts';
-import { Peers } from './peers/peers.ts';
-import { Assigners } from './pieces/assigners.ts';
-import { Distributions } from './pieces/distributions.ts';
-import { OtherReaders } from './pieces/other-readers.ts';
-import { PieceFetches } from './pieces/piece-fetches.ts';
-import type { BlobFigures, HandOver, PutResult, BulkAddresses } from './api/blob-store.ts';
+import type { BlobFigures, PutResult, BulkAddresses } from './api/blob-store.ts';
 import type { Arrival } from './api/registry-mirror.ts';
-import { Repair } from './cluster/repair.ts';
 import { ResultTable } from './results/result-table.ts';
-import { Results, type ResultsDependencies } from './results/results.ts';
+import { Results } from './results/results.ts';
 import { Scrubber } from './local/scrubber.ts';
 import { Uploads } from './uploads.ts';
 
@@ -57,14 +50,12 @@ export class BlobHost {
   readonly #local: LocalStore;
   readonly #cluster: ClusterStore;
   readonly #small: SmallReads;
-  readonly #pieces: PieceFetches;
   readonly #holders: Holders;
-  readonly #repair: Repair;
+  readonly #replication: Replication;
   readonly #needed: NeededBlobs;
-  readonly #answers: PeerAnswers;
-  readonly #mirror: Mirror;
   readonly #check: FolderCheck;
   readonly #scrubber: Scrubber;
+  readonly #checked: Promise<void>;
   readonly #running: Promise<unknown>;
   readonly #data: BlobThreadData;
   readonly #limits: BlobLimits;
@@ -72,13 +63,9 @@ export class BlobHost {
   readonly #startNetwork: StartNetwork;
   #network: Promise<BlobNetwork> | null = null;
   #listening: BlobNetwork | null = null;
-  readonly #shared: Pick<ResultsDependencies, 'self' | 'holders' | 'logger'> & { readonly peers: Peers };
   #results: Promise<ResultTable> | null = null;
   #actionCache: Results | null = null;
-  #members: readonly BlobMember[] = [];
   #keys: NetworkKeys;
-  #isLeaving = false;
-  #handsOverUntil = 0;
 
   /** @param network replaced in tests. @throws Fault `diskFull`, `diskFailed` */
   static async open(data: BlobThreadData, logger: Logger, network: StartNetwork = startNetwork): Promise<BlobHost> {
@@ -107,47 +94,20 @@ export class BlobHost {
       request: async (to: NodeId, body: Uint8Array, timeoutMs: number) =>
         await (await this.#listen()).request(to, body, timeoutMs),
     };
-    const peers = new Peers(opener, limits.stallMs);
-    const holders = new Holders({ self, goneAfterMs: limits.goneAfterMs });
-    const shared = { self, local, peers, holders, logger, clock, now: Date.now };
-    const distributions = new Distributions(shared, limits);
-    const assigners = new Assigners({ ...shared, distributions }, limits);
-    const pieces = new PieceFetches({ ...shared, assigners }, { capacityBytes: data.capacityBytes, limits });
-    const readers = new OtherReaders({ assigners, isFetching: (name) => pieces.isFetching(name) }, limits);
-    const cluster = new ClusterStore(
-      { ...shared, pieces, readers, onMisplaced: (name) => this.#repair.note(name) },
-      { copies, limits },
+    this.#replication = new Replication(
+      { self, local, network: opener, results: () => this.#openResults(), logger, clock, now: Date.now },
+      { copies, capacityBytes: data.capacityBytes, mirrors: data.mirrors ?? [], limits },
     );
+    const { cluster, holders, peers, repair } = this.#replication;
     this.uploads = new Uploads({ local, cluster }, limits);
     this.#holders = holders;
     this.#cluster = cluster;
-    this.#pieces = pieces;
     const whole = { open: (name: BlobName) => cluster.read(name, WHOLE) };
-    this.#small = new SmallReads({ ...shared, readOne: (digest) => readListed(whole, digest) });
-    this.#mirror = new Mirror(
-      { self, local, cluster, holders, peers, clock, logger },
-      { registries: data.mirrors ?? [], limits },
-    );
-    this.#answers = new PeerAnswers(
-      {
-        local,
-        peers: () => peers,
-        pieces,
-        distributions,
-        results: () => this.#openResults(),
-        mirror: this.#mirror,
-      },
-      limits,
-    );
-    this.#shared = { self, peers, holders, logger };
-    this.#repair = new Repair(
-      { ...shared, active: () => cluster.active, fetch: (name) => cluster.fetch(name) },
-      { copies, limits },
-    );
+    this.#small = new SmallReads({ local, peers, holders, readOne: (digest) => readListed(whole, digest) });
     this.folders = new FolderCache((name) => readDirectory(whole, name), {
       maxBytes: limits.folderBytes,
     });
-    const space = (): number => local.space.bytes * Math.max(1, (this.#members.length + 1) / copies);
+    const space = (): number => local.space.bytes * Math.max(1, (this.#holders.members.length + 1) / copies);
     this.#needed = new NeededBlobs(
       { read: (name) => this.#readNeeded(name), stat: (name) => cluster.stat(name), space, logger, clock },
       limits,
@@ -156,22 +116,24 @@ export class BlobHost {
       needed: this.#needed,
       quotas: () => this.#needed.quotas,
       expectShare: (project, part) => this.#needed.expectShare(project, part),
-      mayEvict: (names) => this.#repair.mayEvict(names),
-      onLost: (name) => this.#repair.lost(name),
+      mayEvict: (names) => repair.mayEvict(names),
+      onLost: (name) => repair.lost(name),
       onPackFault: (err) =>
         logger.warn({ err }, 'a pack of blobs could not be restored or rewritten, and stays as it is'),
     });
     const parts = { store: local, disk: local.disk, logger, now: Date.now };
     this.#check = new FolderCheck(parts, limits);
     this.#scrubber = new Scrubber(parts, limits);
-    this.#running = Promise.all([this.#check.run().then(() => this.#scrubber.run()), this.#repair.run()]);
+    this.#checked = this.#check.run();
+    this.#running = Promise.all([this.#checked.then(() => this.#scrubber.run()), repair.run()]);
   }
 
   /** The action cache, opened on first use. */
   async results(): Promise<Results> {
     const table = await this.#openResults();
+    const { peers, holders, durability } = this.#replication;
     return (this.#actionCache ??= new Results(
-      { ...this.#shared, table },
+      { self: this.#data.network.self, peers, holders, durability, table, logger: this.#logger },
       { ...this.#limits, copies: this.#data.copies },
     ));
   }
@@ -201,7 +163,7 @@ export class BlobHost {
       open: (name) => this.#cluster.read(name, WHOLE),
       expectAllAsked: () => {
         // A member that no longer counts as a holder can still have the only copy, for example soon after a restore.
-        if (this.#holders.unreachable() === 0) return;
+        if (this.#holders.reachable().length === this.#holders.members.length) return;
         const next = 'start it, or remove it with quorate cluster remove';
         throw new Fault('blobUnavailable', `a member that may have it is unreachable: ${next}`);
       },
@@ -213,7 +175,7 @@ export class BlobHost {
   }
 
   async openArrival(arrival: Arrival, range: ByteRange): Promise<OpenBlob['stream']> {
-    return await this.#mirror.openArrival(arrival, range);
+    return await this.#replication.mirror.openArrival(arrival, range);
   }
 
   /** @throws as `checkDisk` */
@@ -246,30 +208,32 @@ export class BlobHost {
       case 'measure':
         return await this.#needed.measure(call.project, call.precision);
       case 'members':
-        await this.#setMembers(call.members, call.selfLeaves);
+        await this.#setMembers(call);
         return null;
       case 'level':
         if (call.level < PACKS_LEVEL) return null;
         this.#local.allowPacks();
-        this.#shared.peers.allowBatches();
+        this.#replication.peers.allowBatches();
         return null;
       case 'keys':
         this.#keys = call.keys;
         // This closes the connections of nodes that are not members.
-        this.#listening?.setMembers(membersFor(this.#members));
+        this.#listening?.setMembers(membersFor(this.#holders.members));
         return null;
       case 'bulkAddresses':
         return await this.#bulkAddresses();
       case 'handOver':
-        return await this.#handOver();
+        // Until then, the index may lack blobs.
+        await this.#checked;
+        return { left: await this.#replication.handOver() };
       case 'figures':
         return this.#figures();
       case 'resolveTag':
-        return await this.#mirror.resolveTag(call.repository, call.tag);
+        return await this.#replication.mirror.resolveTag(call.repository, call.tag);
       case 'beginFetch':
-        return await this.#mirror.beginFetch(call.content, call.project);
+        return await this.#replication.mirror.beginFetch(call.content, call.project);
       case 'provide':
-        await this.#mirror.provide(call.content, call.project);
+        await this.#replication.mirror.provide(call.content, call.project);
         return null;
       default:
         return call satisfies never;
@@ -280,30 +244,28 @@ export class BlobHost {
     this.#check.stop();
     this.#local.packs.stop();
     this.#scrubber.stop();
-    this.#repair.stop();
+    this.#replication.stop();
     // The network is closed first, so that nothing below waits for an answer from another member.
     await (await this.#network?.catch(() => null))?.close();
-    await this.#pieces.close();
+    await this.#replication.pieces.close();
     await this.#running;
     await this.uploads.close();
     await (await this.#results?.catch(() => null))?.close();
     await this.#local.close();
   }
 
-  async #setMembers(members: readonly BlobMember[], selfLeaves: boolean): Promise<void> {
-    const gone = this.#members.filter(
+  async #setMembers(known: BlobMembers): Promise<void> {
+    const { members } = known;
+    const gone = this.#holders.members.filter(
       ({ id, connected }) => connected && members.find((member) => member.id === id)?.connected === false,
     );
-    if (members.length !== this.#members.length) this.#needed.budgetsChanged();
-    this.#members = members;
-    this.#isLeaving = selfLeaves;
-    this.#updateHolders();
+    if (members.length !== this.#holders.members.length) this.#needed.budgetsChanged();
+    this.#listening?.setMembers(membersFor(members));
+    this.#replication.setMembers(known);
     if (members.length > 0 || this.#network !== null) {
       const network = await this.#listen();
-      network.setMembers(membersFor(this.#members));
       for (const { id } of gone) network.drop(id);
     }
-    this.#repair.membersChanged();
   }
 
   /** While a holder is unreachable, a missing folder's contents are unknown. */
@@ -321,22 +283,7 @@ export class BlobHost {
   }
 
   #areHoldersReachable(): boolean {
-    const reachable = new Set([this.#data.network.self, ...this.#holders.reachable()]);
-    return this.#holders.all(performance.now()).every((id) => reachable.has(id));
-  }
-
-  #updateHolders(): void {
-    const now = performance.now();
-    this.#holders.update(this.#members, this.#isLeaving || now < this.#handsOverUntil, now);
-  }
-
-  async #handOver(): Promise<HandOver> {
-    const { handOverMs, leavingMs } = this.#limits;
-    const now = performance.now();
-    this.#handsOverUntil = now + leavingMs;
-    this.#updateHolders();
-    this.#repair.membersChanged();
-    return { left: await this.#repair.handOver(now + handOverMs) };
+    return this.#replication.durability.isWritable && this.#holders.accepting().length === this.#holders.all().length;
   }
 
   #openResults(): Promise<ResultTable> {
@@ -357,7 +304,7 @@ export class BlobHost {
 
   /** A single node needs no network, and libp2p takes half a second to load. */
   async #listen(): Promise<BlobNetwork> {
-    const answers = this.#answers;
+    const { answers } = this.#replication;
     const handlers: BulkHandlers = {
       open: (from, body) => answers.answer(from, body),
       request: (from, body) => answers.answerShort(from, body),
@@ -368,8 +315,9 @@ export class BlobHost {
       this.#network = null;
       throw error;
     });
-    this.#listening = await this.#network;
-    return this.#listening;
+    const network = await this.#network;
+    if (this.#listening === null) network.setMembers(membersFor(this.#holders.members));
+    return (this.#listening = network);
   }
 
   #figures(): BlobFigures {
@@ -383,7 +331,7 @@ export class BlobHost {
       scrubbedBytes: this.#scrubber.scrubbedBytes,
       ...this.#cluster.figures,
       readElsewhere: this.#cluster.figures.readElsewhere + this.#small.readElsewhere,
-      ...this.#repair.figures,
+      ...this.#replication.repair.figures,
       bytesSent: this.#listening?.bytesSent ?? 0,
       bytesReceived: this.#listening?.bytesReceived ?? 0,
     };

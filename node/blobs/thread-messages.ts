@@ -5,7 +5,7 @@ import type { BlobFigures, BulkAddresses, HandOver, PutResult } from './api/blob
 import type { JobTreesOptions, TreeCall, TreeResults } from './api/job-trees.ts';
 import type { CheckedTree, Receipt, WorkerBlobCall } from './api/worker-blobs.ts';
 import type { ByteRange } from './bytes/blob-bytes.ts';
-import type { BlobMember } from './peers/holders.ts';
+import type { BlobMembers } from './peers/holders.ts';
 import type { Arrival, MirrorCall, MirroredRegistry } from './api/registry-mirror.ts';
 import type { NeededChange, NeededSize, Precision } from './needed/needs.ts';
 import type { Acknowledge } from './local/local-store.ts';
@@ -65,7 +65,7 @@ export type BlobCall =
   | { readonly method: 'need'; readonly change: NeededChange }
   | { readonly method: 'measure'; readonly project: string; readonly precision: Precision }
   /** The other members. */
-  | { readonly method: 'members'; readonly members: readonly BlobMember[]; readonly selfLeaves: boolean }
+  | ({ readonly method: 'members' } & BlobMembers)
   /** The level of the cluster, once the data folder is prepared for it. */
   | { readonly method: 'level'; readonly level: number }
   | { readonly method: 'keys'; readonly keys: NetworkKeys }

@@ -304,7 +304,11 @@ describeParsers([
   { name: 'a short blob', samples: [encodeShortBlob({ size: 1, bytes: Buffer.from('x') })], parse: decodeShortBlob },
   { name: 'short blobs', samples: [encodeShortBlobs([Buffer.from('x'), null])], parse: decodeShortBlobs },
   { name: 'a cached result', samples: [encodeResult(Buffer.from('x'))], parse: decodeResult },
-  { name: 'holdings of blobs', samples: [encodeHoldings(['none'])], parse: decodeHoldings },
+  {
+    name: 'holdings of blobs',
+    samples: [encodeHoldings({ found: ['none'], leaving: false, leastCopies: 2 })],
+    parse: decodeHoldings,
+  },
   { name: 'the progress of a copy', samples: [encodeProgress('durable')], parse: decodeProgress },
   { name: 'a key of the blob index', samples: [blobKey(BLOB).subarray(1)], parse: readName },
   { name: 'a frame of a request', samples: [encodeRpcFrame('request', 7, Buffer.from('x'))], parse: decodeRpcFrame },

@@ -109,6 +109,10 @@ export const BLOB_LIMITS = {
 
   /** A member that is disconnected for this long no longer counts as a holder, and its blobs are copied elsewhere. */
   goneAfterMs: 20_000,
+  /** A write waits this long for enough members to be connected. */
+  holdersWaitMs: 3000,
+  /** How often a member is asked whether it still leaves, or still has blobs that lack copies. */
+  reportEveryMs: 500,
   /** A leaving node hands over for this long before it reports how many blobs are left, and then continues. */
   handOverMs: 15_000,
   /**

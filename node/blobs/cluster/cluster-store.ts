@@ -1,6 +1,9 @@
-import { type BlobName, formatName, isEmptyBlob, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
-import { holderRanking, rankHolders } from '../../../src/content/cas/placement.ts';
-import type { NodeId } from '../../../src/base/ids.ts';
+import { type BlobName, isEmptyBlob, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
+import type { HolderReport } from '../peers/bulk-messages.ts';
+import type { CopyCount } from './copy-count.ts';
+import type { Durability } from './durability.ts';
 import { type ByteRange, concat } from '../bytes/blob-bytes.ts';
 import type { Holders } from '../peers/holders.ts';
 import type {
@@ -13,19 +16,16 @@ import type {
   Stored,
 } from '../local/local-store.ts';
 import type { Peers } from '../peers/peers.ts';
-import { RemoteBlobs, type RemoteBlobsDependencies, type RemoteBlobsOptions } from './remote-blobs.ts';
+import { noSuchBlob, RemoteBlobs, type RemoteBlobsDependencies, type RemoteBlobsOptions } from './remote-blobs.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 
 export interface ClusterStoreDependencies extends RemoteBlobsDependencies {
-  readonly self: NodeId;
   readonly local: LocalStore;
   readonly peers: Peers;
   readonly holders: Holders;
-  /** A monotonic clock in milliseconds. */
-  readonly clock: () => number;
-  /** Called for each blob whose copies are not where they should be. */
-  readonly onMisplaced: (name: BlobName) => void;
+  readonly durability: Durability;
+  readonly count: CopyCount;
 }
 
 type CopyOptions = Omit<PutOptions, 'size'>;
@@ -45,7 +45,6 @@ export class ClusterStore {
   readonly #remote: RemoteBlobs;
   readonly #fetches: Semaphore;
   #active = 0;
-  #copied = 0;
   #readElsewhere = 0;
 
   constructor(dependencies: ClusterStoreDependencies, options: RemoteBlobsOptions) {
@@ -61,24 +60,17 @@ export class ClusterStore {
   }
 
   get figures(): { readonly copied: number; readonly readElsewhere: number } {
-    return { copied: this.#copied, readElsewhere: this.#readElsewhere };
+    return { copied: this.#parts.durability.copied, readElsewhere: this.#readElsewhere };
   }
 
-  /** Copies a blob from other members to this node. @returns whether it was found */
+  /** Copies a blob from other members to this node. @returns as `RemoteBlobs.fetch` */
   async fetch(name: BlobName): Promise<boolean> {
     return await this.#remote.fetch(name);
   }
 
-  /**
-   * Acknowledged once the desired number of copies is durable, or one on each reachable member if there are fewer. The
-   * missing copies are made as soon as another member is reachable.
-   * @throws as `LocalStore.put`
-   */
+  /** @throws as `LocalStore.put` and `Durability.copy` */
   async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: PutOptions): Promise<PutCopies> {
-    return await this.#whileActive(async () => {
-      const stored = await this.#parts.local.put(name, source, options);
-      return await this.#withCopies(name, stored, options);
-    });
+    return await this.replicate(name, () => this.#parts.local.put(name, source, options), options);
   }
 
   /** Like `put` for each blob. Small ones share a write, and a request to each member. @throws as `LocalStore.putMany` */
@@ -99,24 +91,36 @@ export class ClusterStore {
   }
 
   async #putSmall(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
-    return await this.#whileActive(async () => {
-      const stored = await this.#parts.local.putMany(blobs, options);
-      await this.#copyMany(blobs, options);
+    const { local, peers, durability, count } = this.#parts;
+    if (blobs.length === 0) return [];
+    const names = blobs.map(({ name }) => name);
+    return await this.#write(names, async () => {
+      const stored = await local.putMany(blobs, options).catch((error: unknown) => {
+        // A part of the batch may be stored.
+        count.lower(1);
+        throw error;
+      });
+      await durability.copy(blobs, (to, some) => peers.giveMany(to, some, options));
       return stored;
     });
   }
 
-  /** @throws as `LocalStore.adopt` */
-  async putFile(name: BlobName, path: string, options: Omit<PutOptions, 'size'>): Promise<PutCopies> {
-    return await this.#whileActive(async () => {
-      const stored = await this.#parts.local.adopt(name, path, options);
-      return await this.#withCopies(name, stored, options);
-    });
+  /** @throws as `LocalStore.adopt` and `Durability.copy` */
+  async putFile(name: BlobName, path: string, options: CopyOptions): Promise<PutCopies> {
+    return await this.replicate(name, () => this.#parts.local.adopt(name, path, options), options);
   }
 
   /** Like `put`, for a blob that `store` adds to this node. */
   async replicate(name: BlobName, store: () => Promise<Stored>, options: CopyOptions): Promise<PutCopies> {
-    return await this.#whileActive(async () => await this.#withCopies(name, await store(), options));
+    const { local, peers, durability } = this.#parts;
+    return await this.#write([name], async () => {
+      const stored = await store();
+      const copies = await durability.copy([{ name }], async (to) => {
+        if (stored.size > this.#options.limits.shortBytes) await peers.take(to, name, stored.size, options);
+        else await peers.give(to, name, await concat((await local.open(name, WHOLE)).stream), options);
+      });
+      return { ...stored, copies };
+    });
   }
 
   /**
@@ -141,19 +145,44 @@ export class ClusterStore {
     return await this.#remote.stat(name);
   }
 
-  /** The blobs that no reachable member has. */
+  /**
+   * The blobs that the caller must upload; unreachable members may have some of them. The caller relies on the others as
+   * on an acknowledged put, so those that lack copies get them first, and this counts as a use.
+   * @throws as `put`
+   */
   async missing(names: readonly WantedBlob[], acknowledge: Acknowledge): Promise<readonly WantedBlob[]> {
-    const { local, holders, peers } = this.#parts;
-    // The caller will not upload the blobs that are present, and then submits a job that needs them, so this counts as
-    // a use.
+    const { local, holders, peers, durability, count } = this.#parts;
+    const { foundMs, fetchesAtOnce } = this.#options.limits;
     const sizes = await local.useAll(names, acknowledge);
-    const absent = names.filter((name, at) => !isWanted(name, isEmptyBlob(name) ? 0 : (sizes[at] ?? null)));
-    if (absent.length === 0) return absent;
-    const { foundMs } = this.#options.limits;
-    const answers = await Promise.all(
-      holders.reachable().map((peer) => peers.use(peer, absent, foundMs, acknowledge).catch(() => [])),
-    );
-    return absent.filter((_, at) => answers.every((found) => found[at] !== 'here'));
+    const required = holders.requiredCopies();
+    const own = copiesShownBy({ leaving: holders.selfLeaves, leastCopies: count.leastOf(names) });
+    const open = names.flatMap((name, at) => {
+      const isHere = isWanted(name, isEmptyBlob(name) ? 0 : (sizes[at] ?? null));
+      return isHere && (own >= required || isEmptyBlob(name)) ? [] : [{ name, isHere }];
+    });
+    if (open.length === 0) return [];
+    if (!durability.isWritable) await durability.expectWritable();
+    const asked = open.map(({ name }) => name);
+    const asking = holders.reachable().map((peer) => peers.use(peer, asked, foundMs, acknowledge).catch(() => []));
+    const answers = (await Promise.all(asking)).flat();
+    durability.expectCopies(1 + answers.length, []);
+    const { absent = [], scarce = [] } = Object.groupBy(open, ({ isHere }, at) => {
+      const shown = answers.filter(({ found }) => found[at] === 'here').map(copiesShownBy);
+      if (isHere) shown.push(own);
+      if (shown.length === 0) return 'absent';
+      return Math.max(shown.filter((copies) => copies > 0).length, ...shown) < required ? 'scarce' : 'safe';
+    });
+    await forEachAtOnce(scarce, fetchesAtOnce, async ({ name }) => {
+      await this.replicate(name, () => this.#bringHere(name), { keepUntil: null, acknowledge });
+    });
+    return absent.map(({ name }) => name);
+  }
+
+  async #bringHere(name: BlobName): Promise<Stored> {
+    const { local } = this.#parts;
+    const here = (await local.stat(name)) ?? ((await this.#remote.fetch(name)) ? await local.stat(name) : null);
+    if (here === null) throw new Fault('peerUnreachable', 'a member no longer has a blob that it has reported');
+    return { size: here.size, existed: true };
   }
 
   /**
@@ -167,103 +196,19 @@ export class ClusterStore {
     const fetching = names.map((name) =>
       this.#fetches.run(async () => {
         if (isEmptyBlob(name) || (await keep(name))) return;
-        if (!(await this.#remote.fetch(name))) this.#remote.throwMissing(name);
+        if (!(await this.#remote.fetch(name))) throw noSuchBlob(name);
         await keep(name);
       }),
     );
     await Promise.all(fetching);
   }
 
-  async #withCopies(name: BlobName, stored: Stored, options: CopyOptions): Promise<PutCopies> {
-    const copies = 1 + (await this.#makeCopies(name, stored.size, options));
-    return { ...stored, copies };
-  }
-
-  /** @returns the number of other members that have a copy now; fewer than desired when no more are reachable */
-  async #makeCopies(name: BlobName, size: number, options: CopyOptions): Promise<number> {
-    const { self, holders, clock, onMisplaced } = this.#parts;
-    const all = holders.all(clock());
-    const wanted = this.#wantedElsewhere(all);
-    if (wanted === 0) return 0;
-    const others = all.filter((id) => id !== self);
-    // Repair reviews all blobs when the first other member joins.
-    if (others.length === 0) return 0;
-    const reachable = new Set(holders.reachable());
-    const candidates = rankHolders(name, others).filter((id) => reachable.has(id));
-    let made = 0;
-    while (made < wanted && candidates.length > 0) {
-      const tried = candidates.splice(0, wanted - made);
-      const results = await Promise.all(tried.map((at) => this.#copyTo(at, name, size, options)));
-      made += results.filter((result) => result).length;
-    }
-    // This node may hold the blob now without being one of its permanent holders.
-    const owners = rankHolders(name, all).slice(0, this.#options.copies);
-    if (made < wanted || !owners.includes(self)) onMisplaced(name);
-    return made;
-  }
-
-  /** Like `#makeCopies`. A member that fails is not asked again for this batch. */
-  async #copyMany(blobs: readonly HeldBlob[], options: BatchOptions): Promise<void> {
-    const { self, holders, peers, logger, clock, onMisplaced } = this.#parts;
-    const { copies } = this.#options;
-    const all = holders.all(clock());
-    const elsewhere = this.#wantedElsewhere(all);
-    if (elsewhere === 0 || all.every((id) => id === self)) return;
-    const usable = new Set(holders.reachable());
-    const rank = holderRanking(all);
-    const plans = blobs.map((blob) => {
-      const ranked = rank(blob.name);
-      const isOwner = ranked.slice(0, copies).includes(self);
-      return { blob, isOwner, left: ranked.filter((id) => id !== self), wanted: elsewhere };
-    });
-    for (;;) {
-      const batches = new Map<NodeId, typeof plans>();
-      for (const plan of plans) {
-        plan.left = plan.left.filter((id) => usable.has(id));
-        for (const at of plan.left.splice(0, plan.wanted)) batches.getOrInsertComputed(at, () => []).push(plan);
-      }
-      if (batches.size === 0) break;
-      const sending = [...batches].map(async ([at, batch]) => {
-        try {
-          await peers.giveMany(
-            at,
-            batch.map(({ blob }) => blob),
-            options,
-          );
-          for (const plan of batch) plan.wanted -= 1;
-          this.#copied += batch.length;
-        } catch (error) {
-          usable.delete(at);
-          logger.warn({ blobs: batch.length, at, err: error }, 'a member did not accept copies of blobs');
-        }
-      });
-      await Promise.all(sending);
-    }
-    for (const { blob, isOwner, wanted } of plans) if (wanted > 0 || !isOwner) onMisplaced(blob.name);
-  }
-
-  /** A node that leaves may already have handed its blobs over, so it wants at least one copy elsewhere. */
-  #wantedElsewhere(holders: readonly NodeId[]): number {
-    return Math.max(this.#options.copies - 1, holders.includes(this.#parts.self) ? 0 : 1);
-  }
-
-  async #copyTo(at: NodeId, name: BlobName, size: number, options: CopyOptions): Promise<boolean> {
-    const { local, peers, logger } = this.#parts;
-    try {
-      if (size > this.#options.limits.shortBytes) await peers.take(at, name, size, options);
-      else await peers.give(at, name, await concat((await local.open(name, WHOLE)).stream), options);
-      this.#copied += 1;
-      return true;
-    } catch (error) {
-      logger.warn({ blob: formatName(name), at, err: error }, 'a member did not accept a copy of a blob');
-      return false;
-    }
-  }
-
-  async #whileActive<Result>(work: () => Promise<Result>): Promise<Result> {
+  async #write<Result>(names: readonly BlobName[], write: () => Promise<Result>): Promise<Result> {
+    const { durability, count } = this.#parts;
+    if (!durability.isWritable) await durability.expectWritable();
     this.#active += 1;
     try {
-      return await work();
+      return await count.whileWriting(names, write);
     } finally {
       this.#active -= 1;
     }
@@ -277,6 +222,11 @@ export class ClusterStore {
       this.#active -= 1;
     }
   }
+}
+
+/** The copies that a blob certainly has if this member has it. One that it was given shows only that of the sender. */
+function copiesShownBy({ leaving, leastCopies }: HolderReport): number {
+  return leaving ? 0 : Math.min(leastCopies, 2);
 }
 
 async function* nothing(): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {}

@@ -15,7 +15,7 @@ import { isDamage } from '../local/stored-blobs.ts';
 export interface RemoteBlobsDependencies {
   readonly local: Pick<LocalStore, 'openIfHere' | 'put'>;
   readonly peers: Pick<Peers, 'read'>;
-  readonly holders: Pick<Holders, 'reachable' | 'unreachable'>;
+  readonly holders: Pick<Holders, 'reachable' | 'mayBeElsewhere'>;
   readonly pieces: Pick<PieceFetches, 'fetch' | 'isFetchable' | 'isReadable' | 'read'>;
   readonly readers: Pick<OtherReaders, 'watch'>;
   readonly logger: Logger;
@@ -47,8 +47,8 @@ export class RemoteBlobs {
 
   /** @throws as `ClusterStore.read` */
   async read(name: BlobName, range: ByteRange): Promise<OpenBlob> {
-    const found = await this.#find(name, range, this.#candidates(name));
-    if (found === null) this.throwMissing(name);
+    const found = await this.#search(name, range);
+    if (found === null) throw noSuchBlob(name);
     const { size } = found.blob;
     const part = clampRange(range, size);
     const isWhole = part.start === 0 && part.end === size;
@@ -60,20 +60,17 @@ export class RemoteBlobs {
 
   /** Null when no member has the blob. @throws Fault as `ClusterStore.read` */
   async stat(name: BlobName): Promise<{ readonly size: number } | null> {
-    const found = await this.#find(name, { start: 0, end: 0 }, this.#candidates(name));
-    if (found === null) {
-      this.#expectReachable(name);
-      return null;
-    }
+    const found = await this.#search(name, { start: 0, end: 0 });
+    if (found === null) return null;
     found.blob.close();
     return { size: found.blob.size };
   }
 
-  /** Copies a blob from other members to this node. @returns whether it was found */
+  /** Copies a blob from other members to this node. @returns whether it exists @throws Fault as `ClusterStore.read` */
   async fetch(name: BlobName): Promise<boolean> {
     const { local, logger } = this.#parts;
     for (let damaged = 0; ;) {
-      const found = await this.#find(name, WHOLE, this.#candidates(name));
+      const found = await this.#search(name, WHOLE);
       if (found === null) return false;
       const { size } = found.blob;
       if (await this.#fetchPieces(name, found.blob)) return true;
@@ -107,17 +104,12 @@ export class RemoteBlobs {
     return [...rankHolders(name, this.#parts.holders.reachable())];
   }
 
-  /** @throws Rejection `notFound`; Fault `blobUnavailable` while members that may have the blob are unreachable */
-  throwMissing(name: BlobName): never {
-    this.#expectReachable(name);
-    throw new Rejection('notFound', `no member has the blob ${formatName(name)}`);
-  }
-
-  /** All copies of a blob can be on unreachable members if there are at least as many of these as copies. */
-  #expectReachable(name: BlobName): void {
-    const unreachable = this.#parts.holders.unreachable();
-    if (unreachable < this.#options.copies) return;
-    const detail = `no reachable member has the blob ${formatName(name)}, and ${unreachable} members cannot be reached`;
+  /** Null only if the blob is certainly absent. @throws Fault as `ClusterStore.read` */
+  async #search(name: BlobName, range: ByteRange): Promise<Found | null> {
+    const asked = this.#candidates(name);
+    const found = await this.#find(name, range, [...asked]);
+    if (found !== null || !this.#parts.holders.mayBeElsewhere(asked)) return found;
+    const detail = `no reachable member has the blob ${formatName(name)}, and members that may have it cannot be reached`;
     throw new Fault('blobUnavailable', detail);
   }
 
@@ -213,13 +205,17 @@ export class RemoteBlobs {
     const rest = { start: at, end: size };
     const here = await local.openIfHere(name, rest);
     if (here !== null) return yield* here.stream;
-    const found = await this.#find(name, rest, this.#candidates(name));
-    if (found === null) this.throwMissing(name);
+    const found = await this.#search(name, rest);
+    if (found === null) throw noSuchBlob(name);
     yield* this.#follow(name, rest, found);
   }
 }
 
 const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
+
+export function noSuchBlob(name: BlobName): Rejection {
+  return new Rejection('notFound', `no member has the blob ${formatName(name)}`);
+}
 
 function isNotFound(error: unknown): boolean {
   return error instanceof Rejection && error.code === 'notFound';

@@ -11,6 +11,8 @@ import type { Holders } from '../peers/holders.ts';
 import { inBatches } from '../bytes/in-batches.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BatchOptions, LocalStore } from '../local/local-store.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { CopyCount } from './copy-count.ts';
 import { RateLimiter } from './rate-limiter.ts';
 import type { Peers } from '../peers/peers.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
@@ -20,6 +22,7 @@ export interface RepairDependencies {
   readonly local: LocalStore;
   readonly peers: Peers;
   readonly holders: Holders;
+  readonly count: CopyCount;
   readonly logger: Logger;
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
@@ -29,6 +32,8 @@ export interface RepairDependencies {
   readonly active: () => number;
   /** Copies a blob to this node; false when no member has it. */
   readonly fetch: (name: BlobName) => Promise<boolean>;
+  /** Called for a member that has refused a copy because it is leaving. */
+  readonly onLeaving: (id: NodeId) => void;
 }
 
 export interface RepairOptions {
@@ -128,10 +133,10 @@ export class Repair {
       await this.#waitForWork(pause);
       await sleepOrAbort(limits.reviewDelayMs, { signal: this.#stopping.signal });
       if (this.#isStopped()) return;
-      const { clock, holders, logger } = this.#parts;
-      const members = holders.fingerprint(clock());
+      const { clock, holders, count, logger } = this.#parts;
+      const members = holders.fingerprint();
       const isDue = members !== this.#seen || clock() - reviewedAt >= limits.reviewEveryMs;
-      if (isDue) this.#all = 'wanted';
+      if (isDue || count.least < Math.min(holders.requiredCopies(), holders.all().length)) this.#all = 'wanted';
       this.#seen = members;
       try {
         const removed = this.#removed;
@@ -153,8 +158,7 @@ export class Repair {
    * @returns the number of blobs that are not where they should be
    */
   async handOver(until: number): Promise<number> {
-    const { local, holders, clock } = this.#parts;
-    if (holders.all(clock()).length === 0) return local.index.blobs;
+    const { local, clock } = this.#parts;
     let left = 0;
     let looked = 0;
     for (let after: BlobName | null = null; ;) {
@@ -184,10 +188,7 @@ export class Repair {
 
   #pauseAfter(isComplete: boolean): number {
     const { limits } = this.#options;
-    const { clock, holders } = this.#parts;
-    const gone = holders.nextGoneAt(clock());
-    const next = isComplete ? limits.reviewEveryMs : limits.retryMs;
-    return gone === null ? next : Math.min(next, gone - clock() + 1);
+    return Math.min(isComplete ? limits.reviewEveryMs : limits.retryMs, this.#parts.holders.nextChangeMs() + 1);
   }
 
   async #waitForWork(ms: number): Promise<void> {
@@ -221,7 +222,9 @@ export class Repair {
   }
 
   async #reviewAll(): Promise<boolean> {
-    const { local } = this.#parts;
+    const { local, holders, count } = this.#parts;
+    const required = holders.requiredCopies();
+    count.beginReview();
     let missing = 0;
     let after: BlobName | null = null;
     while (!this.#isStopped()) {
@@ -232,22 +235,27 @@ export class Repair {
     }
     this.#missing = missing;
     if (missing > 0) this.#all = 'wanted';
+    else if (!this.#isStopped()) count.endReview(required);
     return missing === 0;
   }
 
-  /** @returns the blobs that still lack a copy although one could be made */
+  /** @returns the blobs that still lack a copy that could be made or is required */
   async #review(blobs: readonly IndexedBlob[]): Promise<readonly BlobName[]> {
-    const { self, holders, clock } = this.#parts;
-    const all = holders.all(clock());
+    const { self, holders } = this.#parts;
+    const all = holders.all();
+    if (all.length < holders.requiredCopies()) return blobs.map(({ name }) => name);
     const wanted = blobs.map((blob) => ({ blob, at: wantedHolders(blob.name, all, this.#options.copies) }));
-    const answers = await this.#queryHoldings(wanted, 0);
+    // A member may be about to remove its copy because this node has one.
+    const answers = await this.#queryHoldings(wanted, holders.selfLeaves ? this.#options.limits.foundMs : 0);
     const incomplete = new Set<BlobName>();
     const lacking: Copy[] = [];
     for (const { blob, at } of wanted) {
       for (const to of at.filter((id) => id !== self)) {
         const holding = answers.get(to)?.get(blob.name);
         if (holding === undefined) incomplete.add(blob.name);
-        else if (holding === 'none') lacking.push({ blob, to, keeping: await this.#keepingOf(blob) });
+        else if (holding === 'none' || (holding === 'full' && (await this.#isWorthRoom(blob))))
+          lacking.push({ blob, to, keeping: await this.#keepingOf(blob) });
+        else if (holding === 'full') this.#parts.count.evictedElsewhere();
       }
     }
     const { small = [], large = [] } = Object.groupBy(lacking, (copy) => (this.#isSmall(copy) ? 'small' : 'large'));
@@ -307,6 +315,11 @@ export class Repair {
     return answers;
   }
 
+  /** Whether a member that is full should evict for this blob. Other blobs would only displace each other in turn. */
+  async #isWorthRoom({ name, size }: IndexedBlob): Promise<boolean> {
+    return this.#parts.holders.selfLeaves || (await this.#parts.local.isNeeded(name, size));
+  }
+
   async #keepingOf({ name, lastUse }: IndexedBlob): Promise<Copy['keeping']> {
     const { local, now } = this.#parts;
     if (lastUse <= now()) return { keepUntil: null };
@@ -338,6 +351,7 @@ export class Repair {
       this.#repaired += made;
       return made === copies.length;
     } catch (error) {
+      if (error instanceof Rejection && error.code === 'memberRemoved') this.#parts.onLeaving(to);
       const fields = { blob: formatName(blob.name), blobs: copies.length, at: to, err: error };
       logger.info(fields, 'a blob could not be replicated; it will be retried');
       return false;
@@ -370,15 +384,15 @@ export class Repair {
 
   /** Whether each blob may be evicted: each other member that should hold it has a copy or no room for one. */
   async mayEvict(names: readonly BlobName[]): Promise<readonly boolean[]> {
-    const { self, holders, peers, clock } = this.#parts;
-    const all = holders.all(clock());
+    const { self, holders, peers } = this.#parts;
+    const all = holders.all();
     const wanted = names.map((name) => wantedHolders(name, all, this.#options.copies).filter((id) => id !== self));
     const asked = [...new Set(wanted.flat())];
     const answers = new Map(
       await Promise.all(
         asked.map(async (id) => {
           const theirs = names.filter((_, at) => wanted[at]?.includes(id));
-          const found = await peers.have(id, theirs, this.#options.limits.keepMs).catch(() => []);
+          const found = await peers.beforeEviction(id, theirs).catch(() => []);
           return [id, new Map(theirs.map((name, at) => [name, found[at] ?? null]))] as const;
         }),
       ),
@@ -393,8 +407,8 @@ export class Repair {
 
   /** @returns whether no lost blob is left that could be restored */
   async #restoreLost(): Promise<boolean> {
-    const { self, local, holders, clock, fetch, logger } = this.#parts;
-    const all = holders.all(clock());
+    const { self, local, holders, fetch, logger } = this.#parts;
+    const all = holders.all();
     for (const [key, name] of this.#lost) {
       if (!wantedHolders(name, all, this.#options.copies).includes(self)) {
         this.#lost.delete(key);

@@ -213,6 +213,12 @@ export class LocalStore {
     this.#hooks = { ...STANDALONE_HOOKS, ...hooks };
   }
 
+  /** Whether the blob is protected from eviction, or that is not known. */
+  async isNeeded(name: BlobName, size: number): Promise<boolean> {
+    const { needed } = this.#hooks;
+    return !(await needed.mark()) || needed.has(name, size);
+  }
+
   /** Blobs found to be damaged since the start. */
   get damaged(): number {
     return this.#stored.damaged;

@@ -211,7 +211,7 @@ export class Mirror implements RegistryMirror {
     const { self, holders, clock } = this.#parts;
     const now = clock();
     const reachable = new Set([self, ...holders.reachable()]);
-    const ranked = rankHolders(name, holders.all(now)).filter((id) => reachable.has(id));
+    const ranked = rankHolders(name, holders.all()).filter((id) => reachable.has(id));
     const eligible = ranked.filter((id) => (this.#avoided.get(`${repository.registry} ${id}`) ?? 0) <= now);
     // If no member could fetch it, the registry has probably failed.
     return eligible.length === 0 ? ranked.slice(0, 1) : eligible.slice(0, this.#limits.mirrorMembers);

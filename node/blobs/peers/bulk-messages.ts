@@ -36,6 +36,8 @@ export const haveRequest = z.object({
   sizes: z.array(count.nullable()).max(NAMES_MAX).readonly().optional(),
   /** `written`: the blobs that are marked as used need not be durable. Versions before 0.3 ignore it. */
   acknowledge: z.enum(['durable', 'written']).optional(),
+  /** The sender is about to evict its copies. Versions before 0.4 ignore it. */
+  evicts: z.boolean().optional(),
 });
 
 /** A request from one member to another on a stream of the bulk network (docs/adr/0021-blobs.md). */
@@ -69,7 +71,12 @@ const request = z.discriminatedUnion('kind', [
 export type BulkRequest = z.output<typeof request>;
 
 const head = z.object({ size: count });
-const holdings = z.object({ holdings: z.instanceof(Uint8Array) });
+/** Versions before 0.4 send no report, and are trusted to have made their copies. */
+const holdings = z.object({
+  holdings: z.instanceof(Uint8Array),
+  leaving: z.boolean().default(false),
+  leastCopies: count.default(Number.MAX_SAFE_INTEGER),
+});
 const progress = z.object({ state: z.enum(['underWay', 'durable']) });
 
 /**
@@ -79,6 +86,19 @@ const progress = z.object({ state: z.enum(['underWay', 'durable']) });
 export const HOLDINGS = ['none', 'here', 'full'] as const;
 export type Holding = (typeof HOLDINGS)[number];
 
+/** What a member says about itself with each answer to `have` (docs/adr/0103-durability-of-content.md). */
+export interface HolderReport {
+  /** It hands over its blobs, so nobody may rely on its copies. */
+  readonly leaving: boolean;
+  /** Its blobs have at least this many copies, and so will those that it acknowledges. */
+  readonly leastCopies: number;
+}
+
+export interface Holdings extends HolderReport {
+  /** In the order of the names. */
+  readonly found: readonly Holding[];
+}
+
 type Sent =
   | { readonly kind: 'read'; readonly name: BlobName; readonly start: number; readonly end: number }
   | {
@@ -87,6 +107,7 @@ type Sent =
       readonly keepMs: number;
       readonly sizes?: readonly (number | null)[];
       readonly acknowledge?: Acknowledge;
+      readonly evicts?: true;
     }
   | {
       readonly kind: 'take';
@@ -136,14 +157,14 @@ export function decodeHead(bytes: Uint8Array): { readonly size: number } {
   return decodeAnswer(head, bytes);
 }
 
-export function encodeHoldings(found: readonly Holding[]): Uint8Array {
-  return encodeVersioned({ holdings: Uint8Array.from(found, (holding) => HOLDINGS.indexOf(holding)) });
+export function encodeHoldings({ found, ...report }: Holdings): Uint8Array {
+  return encodeVersioned({ holdings: Uint8Array.from(found, (holding) => HOLDINGS.indexOf(holding)), ...report });
 }
 
 /** Unknown values count as `none`. */
-export function decodeHoldings(bytes: Uint8Array): readonly Holding[] {
-  const codes = decodeAnswer(holdings, bytes).holdings;
-  return Array.from(codes, (number) => HOLDINGS[number] ?? 'none');
+export function decodeHoldings(bytes: Uint8Array): Holdings {
+  const { holdings: codes, ...report } = decodeAnswer(holdings, bytes);
+  return { found: Array.from(codes, (number) => HOLDINGS[number] ?? 'none'), ...report };
 }
 
 export function encodeProgress(state: 'underWay' | 'durable'): Uint8Array {

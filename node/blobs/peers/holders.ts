@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../src/base/ids.ts';
+import type { HolderReport } from './bulk-messages.ts';
 
 /** A member as reported by the main thread. */
 export interface BlobMember {
@@ -8,68 +9,142 @@ export interface BlobMember {
   /** Changes when the blobs that it held may be gone. */
   readonly store: string | null;
   readonly connected: boolean;
-  /** It was asked to leave the cluster permanently. */
+  /** The log says that it leaves the cluster permanently. */
   readonly leaving: boolean;
+}
+
+export interface BlobMembers {
+  /** All except this node. */
+  readonly members: readonly BlobMember[];
+  readonly selfLeaves: boolean;
+  /** The members that do not vote, which may include this node. */
+  readonly learners?: readonly NodeId[];
 }
 
 export interface HoldersOptions {
   readonly self: NodeId;
+  /** The number of members that should have each blob. */
+  readonly copies: number;
   /** A member that is disconnected for this long no longer counts as a holder until it returns. */
   readonly goneAfterMs: number;
 }
 
 /** The members that hold blobs, as far as this node knows. Each node has its own view; the views converge. */
 export class Holders {
+  readonly #clock: () => number;
   readonly #options: HoldersOptions;
-  #members: readonly BlobMember[] = [];
-  #selfLeaves = false;
+  #known: BlobMembers = { members: [], selfLeaves: false };
+  #handsOverUntil = Number.NEGATIVE_INFINITY;
   readonly #awaySince = new Map<NodeId, number>();
+  readonly #reports = new Map<NodeId, HolderReport>();
 
-  constructor(options: HoldersOptions) {
+  /** @param clock monotonic, in milliseconds */
+  constructor(clock: () => number, options: HoldersOptions) {
+    this.#clock = clock;
     this.#options = options;
   }
 
-  /** @param members all members except this node @param now milliseconds of a monotonic clock */
-  update(members: readonly BlobMember[], selfLeaves: boolean, now: number): void {
-    this.#members = members;
-    this.#selfLeaves = selfLeaves;
-    const away = new Set(members.filter(({ connected }) => !connected).map(({ id }) => id));
+  /** @returns `copiesLost` if a member is gone, or its disk */
+  update(known: BlobMembers): 'copiesLost' | 'copiesKept' {
+    const stores = new Map(known.members.map(({ id, store }) => [id, store]));
+    const isLost = this.members.some(
+      ({ id, store }) => !stores.has(id) || (store !== null && stores.get(id) !== store),
+    );
+    this.#known = known;
+    const away = new Set(known.members.filter(({ connected }) => !connected).map(({ id }) => id));
     for (const id of this.#awaySince.keys()) if (!away.has(id)) this.#awaySince.delete(id);
-    for (const id of away) if (!this.#awaySince.has(id)) this.#awaySince.set(id, now);
+    for (const id of away) if (!this.#awaySince.has(id)) this.#awaySince.set(id, this.#clock());
+    if (isLost) this.#reports.clear();
+    return isLost ? 'copiesLost' : 'copiesKept';
+  }
+
+  setReport(id: NodeId, report: HolderReport): void {
+    this.#reports.set(id, report);
+  }
+
+  /** This node counts as leaving for this time, before the log says so. */
+  leaveFor(ms: number): void {
+    this.#handsOverUntil = this.#clock() + ms;
+  }
+
+  /** All except this node. */
+  get members(): readonly BlobMember[] {
+    return this.#known.members;
+  }
+
+  get selfLeaves(): boolean {
+    return this.#known.selfLeaves || this.#clock() < this.#handsOverUntil;
+  }
+
+  /** The copies that a write needs. A majority of the voters is enough, so writes work whenever the log does. */
+  requiredCopies(): number {
+    const staying = this.#withSelf(this.members.filter((member) => !this.#leaves(member)));
+    const voters = staying.filter((id) => this.#known.learners?.includes(id) !== true);
+    return Math.min(this.#options.copies, Math.floor(voters.length / 2) + 1);
   }
 
   /** The members that copies are distributed over, including this node unless it is leaving. */
-  all(now: number): readonly NodeId[] {
-    const others = this.#members.filter((member) => this.#counts(member, now)).map(({ id }) => id);
-    return this.#selfLeaves ? others : [this.#options.self, ...others];
+  all(): readonly NodeId[] {
+    return this.#withSelf(this.members.filter((member) => this.#counts(member)));
+  }
+
+  /** Those of `all` that can be given a copy now. */
+  accepting(): readonly NodeId[] {
+    return this.#withSelf(this.members.filter((member) => isReachable(member) && !this.#leaves(member)));
   }
 
   /** Other members that can be asked now. */
   reachable(): readonly NodeId[] {
-    return this.#members.filter(({ connected, addresses }) => connected && addresses !== null).map(({ id }) => id);
+    return this.members.filter(isReachable).map(({ id }) => id);
   }
 
-  /** The number of other members that cannot be asked now and may have blobs. */
-  unreachable(): number {
-    return this.#members.length - this.reachable().length;
+  /** Whether all copies of an acknowledged blob can be on other members than these and this node. */
+  mayBeElsewhere(asked: readonly NodeId[]): boolean {
+    const others = this.members.filter(({ id }) => !asked.includes(id));
+    return others.some(({ id }) => others.length >= this.#leastCopiesAt(id));
+  }
+
+  /** Reachable members whose report is missing or will change. */
+  unsettled(): readonly NodeId[] {
+    const required = this.requiredCopies();
+    return this.reachable().filter(
+      (id) => this.#reports.get(id)?.leaving === true || this.#leastCopiesAt(id) < required,
+    );
   }
 
   /** Changes when blobs may have to move: it covers the holders, their stores and their connections. */
-  fingerprint(now: number): string {
-    const counted = this.#members.filter((member) => this.#counts(member, now));
+  fingerprint(): string {
+    const counted = this.members.filter((member) => this.#counts(member));
     const others = counted.map(({ id, store, connected }) => `${id} ${store} ${connected}`);
-    return [String(this.#selfLeaves), ...others.toSorted()].join(',');
+    return [String(this.selfLeaves), ...others.toSorted()].join(',');
   }
 
-  /** When the next disconnected member stops counting as a holder; null when there is none. */
-  nextGoneAt(now: number): number | null {
-    const times = [...this.#awaySince.values()].map((since) => since + this.#options.goneAfterMs);
-    const coming = times.filter((at) => at > now);
-    return coming.length === 0 ? null : Math.min(...coming);
+  /** The time until `all` changes without any news; infinite if it does not. */
+  nextChangeMs(): number {
+    const gone = [...this.#awaySince.values()].map((since) => since + this.#options.goneAfterMs);
+    return Math.min(...[...gone, this.#handsOverUntil].map((at) => at - this.#clock()).filter((ms) => ms > 0));
   }
 
-  #counts({ id, addresses, leaving }: BlobMember, now: number): boolean {
-    const since = this.#awaySince.get(id);
-    return addresses !== null && !leaving && (since === undefined || now - since < this.#options.goneAfterMs);
+  #leastCopiesAt(id: NodeId): number {
+    return Math.min(this.#reports.get(id)?.leastCopies ?? 1, this.requiredCopies());
   }
+
+  #withSelf(others: readonly BlobMember[]): readonly NodeId[] {
+    const ids = others.map(({ id }) => id);
+    return this.selfLeaves ? ids : [this.#options.self, ...ids];
+  }
+
+  #leaves({ id, leaving }: BlobMember): boolean {
+    return leaving || this.#reports.get(id)?.leaving === true;
+  }
+
+  #counts(member: BlobMember): boolean {
+    const since = this.#awaySince.get(member.id);
+    const isGone = since !== undefined && this.#clock() - since >= this.#options.goneAfterMs;
+    return member.addresses !== null && !this.#leaves(member) && !isGone;
+  }
+}
+
+function isReachable({ connected, addresses }: BlobMember): boolean {
+  return connected && addresses !== null;
 }

@@ -3,7 +3,16 @@ import { type BlobName, type Digest, formatName, type WantedBlob } from '../../.
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { ByteRange } from '../bytes/blob-bytes.ts';
-import { decodeHead, decodeHoldings, decodeProgress, encodeBulk, type Holding, NAMES_MAX } from './bulk-messages.ts';
+import {
+  decodeHead,
+  decodeHoldings,
+  decodeProgress,
+  encodeBulk,
+  type HolderReport,
+  type Holding,
+  type Holdings,
+  NAMES_MAX,
+} from './bulk-messages.ts';
 import type { Acknowledge, BatchOptions, HeldBlob, PutOptions } from '../local/local-store.ts';
 import type { MirroredContent } from '../api/registry-mirror.ts';
 import {
@@ -114,16 +123,20 @@ export class Peers {
 
   /** In the order of the names. @param keepMs how long the member must keep the blobs that it has */
   async have(at: NodeId, names: readonly BlobName[], keepMs: number): Promise<readonly Holding[]> {
-    return await this.#ask(at, names, (some) => ({ kind: 'have', names: some, keepMs }));
+    return (await this.#ask(at, names, (some) => ({ kind: 'have', names: some, keepMs }))).found;
+  }
+
+  /** Like `have`, for blobs that this node wants to evict. The member may evict them too, since nothing needs them. */
+  async beforeEviction(at: NodeId, names: readonly BlobName[]): Promise<readonly Holding[]> {
+    return (await this.#ask(at, names, (some) => ({ kind: 'have', names: some, keepMs: 0, evicts: true }))).found;
+  }
+
+  async report(at: NodeId): Promise<HolderReport> {
+    return await this.#holdings(at, encodeBulk({ kind: 'have', names: [], keepMs: 0 }));
   }
 
   /** Like `have`, for a client that will rely on the blobs and knows their sizes. */
-  async use(
-    at: NodeId,
-    names: readonly WantedBlob[],
-    keepMs: number,
-    acknowledge: Acknowledge,
-  ): Promise<readonly Holding[]> {
+  async use(at: NodeId, names: readonly WantedBlob[], keepMs: number, acknowledge: Acknowledge): Promise<Holdings> {
     return await this.#ask(at, names, (some) => {
       return { kind: 'have', names: some, keepMs, sizes: some.map(({ size }) => size ?? null), acknowledge };
     });
@@ -133,16 +146,22 @@ export class Peers {
     at: NodeId,
     names: readonly Name[],
     requestFor: (some: readonly Name[]) => Parameters<typeof encodeBulk>[0],
-  ): Promise<readonly Holding[]> {
+  ): Promise<Holdings> {
     const found: Holding[] = [];
+    let [leaving, leastCopies] = [false, Number.POSITIVE_INFINITY];
     for (let from = 0; from < names.length; from += NAMES_MAX) {
       const some = names.slice(from, from + NAMES_MAX);
-      const request = encodeBulk(requestFor(some));
-      const short = await this.#network.request(at, request, this.#stallMs).catch(nullIfNeedsStream);
-      const answer = short === null ? await this.#last(at, request, decodeHoldings) : decodeHoldings(short);
-      found.push(...some.map((_, position) => answer[position] ?? 'none'));
+      const answer = await this.#holdings(at, encodeBulk(requestFor(some)));
+      found.push(...some.map((_, position) => answer.found[position] ?? 'none'));
+      leaving ||= answer.leaving;
+      leastCopies = Math.min(leastCopies, answer.leastCopies);
     }
-    return found;
+    return { found, leaving, leastCopies };
+  }
+
+  async #holdings(at: NodeId, request: Uint8Array): Promise<Holdings> {
+    const short = await this.#network.request(at, request, this.#stallMs).catch(nullIfNeedsStream);
+    return short === null ? await this.#last(at, request, decodeHoldings) : decodeHoldings(short);
   }
 
   /** Like `take`, for a small blob: the bytes are part of the request. */

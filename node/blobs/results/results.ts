@@ -2,6 +2,7 @@ import type { Logger } from 'pino';
 import { rankHolders } from '../../../src/content/cas/placement.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
+import type { Durability } from '../cluster/durability.ts';
 import type { Holders } from '../peers/holders.ts';
 import { MissCache } from '../peers/miss-cache.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -12,6 +13,7 @@ export interface ResultsDependencies {
   readonly table: ResultTable;
   readonly peers: Pick<Peers, 'readResult' | 'giveResult'>;
   readonly holders: Holders;
+  readonly durability: Pick<Durability, 'expectCopies'>;
   readonly logger: Logger;
 }
 
@@ -61,19 +63,24 @@ export class Results {
     return null;
   }
 
-  /** Resolves once every holder has answered. Failed copies are logged only. */
+  /** @throws as `Durability.expectCopies` */
   async put(key: string, bytes: Uint8Array): Promise<void> {
-    const { self, table, peers, logger } = this.#parts;
-    this.#misses.remove({ function: 'sha256', hash: key });
-    const holders = this.#ranked(key).slice(0, this.#copies);
-    const given = holders.map(async (id) => {
-      if (id === self) await table.put(key, bytes);
-      else await peers.giveResult(id, key, bytes);
-    });
-    for (const result of await Promise.allSettled(given)) {
-      if (result.status === 'rejected')
-        logger.warn({ err: result.reason, key }, 'a holder did not accept a copy of a result');
+    const { self, table, peers, holders, durability } = this.#parts;
+    const name = { function: 'sha256', hash: key } as const;
+    this.#misses.remove(name);
+    const left = [...rankHolders(name, holders.accepting())];
+    const failures: unknown[] = [];
+    let copies = 0;
+    while (copies < this.#copies && left.length > 0) {
+      const given = left
+        .splice(0, this.#copies - copies)
+        .map(async (id) => await (id === self ? table.put(key, bytes) : peers.giveResult(id, key, bytes)));
+      for (const result of await Promise.allSettled(given)) {
+        if (result.status === 'rejected') failures.push(result.reason);
+        else copies += 1;
+      }
     }
+    durability.expectCopies(copies, failures);
   }
 
   #ranked(key: string): readonly NodeId[] {

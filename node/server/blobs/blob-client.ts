@@ -27,7 +27,7 @@ import type {
 } from '../../blobs/api/worker-blobs.ts';
 import type { ByteRange } from '../../blobs/bytes/blob-bytes.ts';
 import type { Arrival, MirroredContent, RegistryMirror } from '../../blobs/api/registry-mirror.ts';
-import type { BlobMember } from '../../blobs/peers/holders.ts';
+import type { BlobMembers } from '../../blobs/peers/holders.ts';
 import { fromPlain } from '../../platform/threads/plain-error.ts';
 import type {
   Blob,
@@ -172,9 +172,8 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
     return await this.#call({ method: 'measure', project, precision });
   }
 
-  /** @param members all but this node */
-  async setMembers(members: readonly BlobMember[], selfLeaves: boolean): Promise<void> {
-    await this.#call({ method: 'members', members, selfLeaves });
+  async setMembers(members: BlobMembers): Promise<void> {
+    await this.#call({ method: 'members', ...members });
   }
 
   /** @param level of the cluster, once the data folder is prepared for it */

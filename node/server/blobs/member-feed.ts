@@ -3,7 +3,7 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import { dispatch } from '../p2p/dispatch-messages.ts';
 import type { KnownMembers } from '../cluster/membership.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
-import type { BlobMember } from '../../blobs/peers/holders.ts';
+import type { BlobMember, BlobMembers } from '../../blobs/peers/holders.ts';
 import type { BulkAddresses } from '../../blobs/api/blob-store.ts';
 
 const REQUEST_TIMEOUT_MS = 5000;
@@ -15,7 +15,8 @@ export interface MemberFeedDependencies {
   /** All members except this node. */
   readonly members: () => KnownMembers;
   readonly isLeaving: (id: NodeId) => boolean;
-  readonly blobs: { setMembers(members: readonly BlobMember[], selfLeaves: boolean): Promise<void> };
+  readonly learners: () => readonly NodeId[];
+  readonly blobs: { setMembers(members: BlobMembers): Promise<void> };
   readonly logger: Logger;
 }
 
@@ -53,17 +54,17 @@ export class MemberFeed {
   /** Must be called when the membership or a member's requested role has changed. */
   refresh(): void {
     if (this.#stopped) return;
-    const { self, network, members, isLeaving, blobs, logger } = this.#parts;
+    const { self, network, members, isLeaving, learners, blobs, logger } = this.#parts;
     const connected = new Set(network.connected());
     const all = [...members().keys()].map((id): BlobMember => {
       const { addresses = null, store = null } = this.#known.get(id) ?? {};
       return { id, addresses, store, connected: connected.has(id), leaving: isLeaving(id) };
     });
-    const selfLeaves = isLeaving(self);
-    const report = JSON.stringify([all, selfLeaves]);
+    const known = { members: all, selfLeaves: isLeaving(self), learners: learners() };
+    const report = JSON.stringify(known);
     if (report === this.#reported) return;
     this.#reported = report;
-    blobs.setMembers(all, selfLeaves).catch((error: unknown) => {
+    blobs.setMembers(known).catch((error: unknown) => {
       if (this.#stopped) return;
       logger.warn({ err: error }, 'could not report the members to the blob thread');
       this.#reported = '';

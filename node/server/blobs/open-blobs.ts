@@ -28,7 +28,7 @@ export interface OpenBlobsDependencies {
   readonly isLeaving: (id: NodeId) => boolean;
   /** Called when the blob thread ended unexpectedly, which is a bug. */
   readonly onFatal: (error: unknown) => void;
-  readonly replica: Pick<Replica, 'state' | 'barrier' | 'propose' | 'setGate'>;
+  readonly replica: Pick<Replica, 'state' | 'consensus' | 'barrier' | 'propose' | 'setGate'>;
   readonly findJob: NeedFeedDependencies['findJob'];
   readonly logger: Logger;
   readonly warnings: Pick<NodeWarnings, 'set'>;
@@ -76,12 +76,13 @@ export async function openBlobs(
   );
   await blobs.setKeys(dependencies.keys.networkKeys());
   registerBlobMetrics(registry, blobs);
-  const setMembers: BlobClient['setMembers'] = async (others, selfLeaves) => {
-    await blobs.setMembers(others, selfLeaves);
-    if (others.length > 0) await checkBulkPort({ ...dependencies, blobs }, config.bulk.port);
+  const setMembers: BlobClient['setMembers'] = async (known) => {
+    await blobs.setMembers(known);
+    if (known.members.length > 0) await checkBulkPort({ ...dependencies, blobs }, config.bulk.port);
   };
   const members = () => membership.members();
-  const blobMembers = new MemberFeed({ self, network, members, isLeaving, blobs: { setMembers }, logger });
+  const learners = () => replica.consensus.configuration.learners;
+  const blobMembers = new MemberFeed({ self, network, members, isLeaving, learners, blobs: { setMembers }, logger });
   blobMembers.start();
   shutdown.defer(() => blobMembers.stop());
   const neededBlobs = new NeedFeed({ replica, findJob, blobs, logger });

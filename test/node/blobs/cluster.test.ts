@@ -27,6 +27,8 @@ const FAST: Partial<BlobLimits> = {
   reviewDelayMs: 10,
   retryMs: 100,
   repairYieldMs: 10,
+  holdersWaitMs: 0,
+  reportEveryMs: 10,
 };
 
 interface Node {
@@ -99,7 +101,7 @@ class BlobCluster {
   async introduce(): Promise<void> {
     for (const node of this.nodes.filter(({ connected }) => connected)) {
       const others = this.nodes.filter((other) => other !== node);
-      await node.blobs.setMembers(others.map(memberOf), node.leaving);
+      await node.blobs.setMembers({ members: others.map(memberOf), selfLeaves: node.leaving });
     }
   }
 
@@ -218,17 +220,13 @@ describe('a blob that is put', () => {
     const cluster = await BlobCluster.start(1);
     const { blobs } = cluster.nodes[0]!;
     const name = nameOf(Buffer.from('elsewhere'));
-    const away = (id: string, connected: boolean): BlobMember => {
-      return { id: id as NodeId, addresses: null, store: null, connected, leaving: false };
-    };
-    await blobs.setMembers([away('a', false)], false);
-    await expect(blobs.open(name)).rejects.toMatchObject({ code: 'notFound' });
     expect(await blobs.stat(name)).toBeNull();
     // After a start, a connected member has not reported its addresses yet.
-    await blobs.setMembers([away('a', false), away('b', true)], false);
+    const members = [{ id: 'a' as NodeId, addresses: null, store: null, connected: true, leaving: false }];
+    await blobs.setMembers({ members, selfLeaves: false });
     await expect(blobs.open(name)).rejects.toMatchObject({ code: 'blobUnavailable' });
     await expect(blobs.stat(name)).rejects.toMatchObject({ code: 'blobUnavailable' });
-    expect(await blobs.missing([name])).toEqual([name]);
+    await expect(blobs.missing([name])).rejects.toMatchObject({ code: 'peerUnreachable' });
   });
 
   test.each([3_600_000, 0])('is not missing for a backup while a member is away (gone after %i ms)', async (ms) => {
@@ -256,12 +254,11 @@ describe('a blob that is put', () => {
   });
 
   test('has one copy while there is no other member, and gets the second soon after one joins', async () => {
-    const cluster = await BlobCluster.start(2);
-    const [first, second] = cluster.nodes as [Node, Node];
-    await cluster.kill(second);
+    const cluster = await BlobCluster.start(1);
     const bytes = sample(1, MIB);
-    expect(await put(first, bytes)).toMatchObject({ copies: 1 });
-    await cluster.restart(second);
+    expect(await put(cluster.nodes[0]!, bytes)).toMatchObject({ copies: 1 });
+    const second = await cluster.add();
+    await cluster.introduce();
     await until(async () => (await cluster.holders(nameOf(bytes))).length === 2);
     expect((await whole(second, nameOf(bytes))).equals(bytes)).toBe(true);
   });
@@ -331,8 +328,6 @@ describe('when a holder is lost', () => {
     const name = nameOf(bytes);
     const owners = cluster.wanted(name);
     await put(cluster.node(owners[0]!), bytes);
-    // While the other holder cannot be reached in time, a put succeeds with one copy.
-    await until(async () => (await cluster.holders(name)).length === 2);
     const reader = cluster.nodes.find(({ id }) => !owners.includes(id))!;
     const { stream } = await reader.blobs.open(name);
     const read: Uint8Array[] = [];
@@ -390,7 +385,7 @@ test('a member that joins gets its share, and surplus copies are removed', async
   await cluster.introduce();
   expect(blobs.some((bytes) => cluster.wanted(nameOf(bytes)).includes(joined.id))).toBe(true);
   // Surplus copies are removed only after a later review has found the blobs at their holders.
-  for (const node of cluster.nodes) await node.blobs.setMembers([], false);
+  for (const node of cluster.nodes) await node.blobs.setMembers({ members: [], selfLeaves: false });
   await cluster.introduce();
   await until(async () => {
     const held = await Promise.all(blobs.map((bytes) => cluster.holders(nameOf(bytes))));
@@ -425,21 +420,25 @@ test('a member that is asked to hand over does so and reports how many blobs are
   await leaver.blobs.putMany([{ name: nameOf(batched), bytes: batched }], { keepUntil: null });
   expect(await leaver.blobs.figures()).toMatchObject({ copied: 2 });
   for (const other of cluster.nodes.slice(1)) await cluster.kill(other);
-  await put(leaver, sample(99, 1000));
+  await expect(put(leaver, sample(99, 1000))).rejects.toMatchObject({ code: 'peerUnreachable' });
   expect((await leaver.blobs.handOver()).left).toBeGreaterThan(0);
 });
 
-test('a full store evicts blobs that the other holder has, but no last copy that the other could accept', async () => {
+test('full stores evict for both copies of a new blob', async () => {
   const cluster = await BlobCluster.start(2, { capacityBytes: 5 * MIB });
   const [first] = cluster.nodes as [Node, Node];
   const blobs = Array.from({ length: 4 }, (_, number) => sample(number, 2 * MIB));
   for (const bytes of blobs) await put(first, bytes);
   expect((await first.blobs.figures()).bytes).toBeLessThanOrEqual(5 * MIB);
   expect((await whole(first, nameOf(blobs[3]!))).equals(blobs[3]!)).toBe(true);
-  const away = cluster.nodes[1]!;
-  away.connected = false;
-  await cluster.introduce();
-  // Within the grace period the other member still counts as a holder, and it cannot confirm its copies.
+  expect(await cluster.holders(nameOf(blobs[3]!))).toHaveLength(2);
+});
+
+test('a full store keeps a blob whose other holder cannot confirm its copy', async () => {
+  const cluster = await BlobCluster.start(3, { copies: 3, capacityBytes: 5 * MIB, limits: { goneAfterMs: 3_600_000 } });
+  const [first, away] = cluster.nodes as [Node, Node];
+  await put(first, sample(1, 2 * MIB));
+  await cluster.kill(away);
   await expect(put(first, sample(9, 4 * MIB))).rejects.toMatchObject({ code: 'diskFull' });
 });
 

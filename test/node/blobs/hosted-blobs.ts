@@ -1,5 +1,5 @@
 import { BlobHost } from '../../../node/blobs/blob-host.ts';
-import type { BlobMember } from '../../../node/blobs/peers/holders.ts';
+import type { BlobMembers } from '../../../node/blobs/peers/holders.ts';
 import type { Arrival, MirroredContent, RegistryMirror } from '../../../node/blobs/api/registry-mirror.ts';
 import type { NeededChange } from '../../../node/blobs/needed/needs.ts';
 import type {
@@ -74,8 +74,8 @@ export class HostedBlobs implements RegistryMirror {
     await this.#host.call({ method: 'need', change });
   }
 
-  async setMembers(members: readonly BlobMember[], selfLeaves: boolean): Promise<void> {
-    await this.#host.call({ method: 'members', members, selfLeaves });
+  async setMembers(members: BlobMembers): Promise<void> {
+    await this.#host.call({ method: 'members', ...members });
   }
 
   async bulkAddresses(): Promise<BulkAddresses> {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { Fault } from '../../../../src/base/errors.ts';
 import type { BlobFigures } from '../../../../node/blobs/api/blob-store.ts';
 import type { BlobHost } from '../../../../node/blobs/blob-host.ts';
 import { encodeShort } from '../../../../node/blobs/peers/short-messages.ts';
@@ -27,11 +28,26 @@ test('the copies that a member refuses go to the next one before the batch is ac
   expect([(await figuresOf(c)).blobs, (await figuresOf(b)).blobs]).toEqual([100, 0]);
 });
 
-test('a batch is acknowledged with one copy while no other member answers', async () => {
-  const { a, network } = await startMembers();
-  for (const id of ['b', 'c']) network.disconnect(id as NodeId);
-  await a.putMany(BLOBS, UPLOAD);
-  expect(await figuresOf(a)).toMatchObject({ blobs: 100, copied: 0 });
+test('a batch without a second copy is refused, and is called present only once it has one', async () => {
+  let isRefused = true;
+  const { a, b, c } = await startMembers((kind) => {
+    if (isRefused && kind.startsWith('give')) throw new Fault('diskFailed', 'the disk is broken');
+  });
+  const names = BLOBS.map(({ name }) => name);
+  await expect(a.putMany(BLOBS, UPLOAD)).rejects.toMatchObject({ code: 'peerUnreachable' });
+  await expect(a.call({ method: 'missing', names })).rejects.toMatchObject({ code: 'peerUnreachable' });
+  isRefused = false;
+  expect(await b.call({ method: 'missing', names })).toEqual([]);
+  const [atB, atC] = [await b.areHere(names), await c.areHere(names)];
+  expect(names.filter((_, at) => !atB[at] && !atC[at])).toEqual([]);
+});
+
+test('a member that has handed over gets no more copies, and does not count its own', async () => {
+  const { a, b, c } = await startMembers();
+  await a.call({ method: 'handOver' });
+  await b.putMany(BLOBS.slice(0, 50), UPLOAD);
+  await a.putMany(BLOBS.slice(50), UPLOAD);
+  for (const host of [b, c]) expect(await host.areHere(BLOBS.map(({ name }) => name))).not.toContain(false);
 });
 
 test('a large blob in a batch is stored and copied, too', async () => {

@@ -22,7 +22,7 @@ test.each([
           return { size: BYTES.length, stream, close: () => {} };
         },
       },
-      holders: { reachable: () => ['holder' as NodeId], unreachable: () => 0 },
+      holders: { reachable: () => ['holder' as NodeId], mayBeElsewhere: () => false },
       pieces: {
         fetch: async () => {},
         isFetchable: () => true,

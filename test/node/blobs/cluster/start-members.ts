@@ -11,7 +11,7 @@ import { MemoryNetwork } from '../pieces/memory-network.ts';
 export const IDS = ['a', 'b', 'c'] as NodeId[];
 
 /**
- * Three blob stores. `sent` lists the kinds of the requests that they have answered.
+ * Three blob stores. `sent` lists the kinds of the requests that they have answered, except those for reports.
  * @param onShort may throw what a member would answer to a short request
  */
 export async function startMembers(onShort: (kind: string, at: NodeId) => void = () => {}, level = 3) {
@@ -24,6 +24,8 @@ export async function startMembers(onShort: (kind: string, at: NodeId) => void =
       return handlers.open(from, body, signal);
     },
     async request(from, body) {
+      if ((decodeVersioned(body) as { names?: unknown[] }).names?.length === 0)
+        return await handlers.request(from, body);
       onShort(kindOf(body), self);
       sent.push(kindOf(body));
       return await handlers.request(from, body);

@@ -18,33 +18,70 @@ function member(id: string, changed: Partial<BlobMember> = {}): BlobMember {
   };
 }
 
+function holdersOf(copies = 2) {
+  const time = { now: 0 };
+  const holders = new Holders(() => time.now, { self: SELF, copies, goneAfterMs: 100 });
+  const update = (members: readonly BlobMember[], selfLeaves = false) => holders.update({ members, selfLeaves });
+  return { holders, time, update };
+}
+
 test('a disconnected member counts as a holder during the grace period, and again after it returns', () => {
-  const holders = new Holders({ self: SELF, goneAfterMs: 100 });
-  holders.update([member('a'), member('b', { connected: false })], false, 1000);
-  expect(holders.all(1099)).toEqual([SELF, 'a', 'b']);
-  expect(holders.nextGoneAt(1050)).toBe(1100);
+  const { holders, time, update } = holdersOf();
+  update([member('a'), member('b', { connected: false })]);
+  time.now = 99;
+  expect([holders.all(), holders.nextChangeMs()]).toEqual([[SELF, 'a', 'b'], 1]);
   // Another update must not restart the grace period.
-  holders.update([member('a'), member('b', { connected: false })], false, 1050);
-  expect([holders.all(1100), holders.nextGoneAt(1100)]).toEqual([[SELF, 'a'], null]);
+  update([member('a'), member('b', { connected: false })]);
+  time.now = 100;
+  expect([holders.all(), holders.nextChangeMs()]).toEqual([[SELF, 'a'], Infinity]);
   expect(holders.reachable()).toEqual(['a']);
-  holders.update([member('a'), member('b')], false, 1200);
-  expect(holders.all(1200)).toEqual([SELF, 'a', 'b']);
-  holders.update([member('a'), member('b', { connected: false })], false, 1300);
-  expect(holders.all(1399)).toContain('b');
+  update([member('a'), member('b')]);
+  expect(holders.all()).toEqual([SELF, 'a', 'b']);
+  update([member('a'), member('b', { connected: false })]);
+  time.now = 199;
+  expect(holders.all()).toContain('b');
 });
 
 test('members that are leaving or without an address hold nothing, nor does this node when it is leaving', () => {
-  const holders = new Holders({ self: SELF, goneAfterMs: 100 });
-  holders.update([member('a', { addresses: null }), member('b', { leaving: true }), member('c')], true, 0);
-  expect(holders.all(0)).toEqual(['c']);
+  const { holders, update } = holdersOf();
+  update([member('a', { addresses: null }), member('b', { leaving: true }), member('c')], true);
+  expect(holders.all()).toEqual(['c']);
   expect(holders.reachable()).toEqual(['b', 'c']);
 });
 
+test.each([
+  { copies: 2, others: '', learners: '', required: 1 },
+  { copies: 2, others: 'a', learners: '', required: 2 },
+  { copies: 2, others: 'ab', learners: 'ab', required: 1 },
+  { copies: 1, others: 'ab', learners: '', required: 1 },
+  { copies: 3, others: 'ab', learners: '', required: 2 },
+  { copies: 3, others: 'abcd', learners: '', required: 3 },
+])(
+  'a write needs the configured copies, up to a majority of the voters: %o',
+  ({ copies, others, learners, required }) => {
+    const { holders } = holdersOf(copies);
+    const members = others.split('').map((id) => member(id, { connected: false }));
+    holders.update({ members, selfLeaves: false, learners: learners.split('') as NodeId[] });
+    expect(holders.requiredCopies()).toBe(required);
+  },
+);
+
+test('one member may have the only copy of a blob until it reports otherwise, and again after a loss', () => {
+  const { holders, update } = holdersOf();
+  const [a, b] = ['a', 'b'] as [NodeId, NodeId];
+  update([member('a'), member('b')]);
+  expect([holders.mayBeElsewhere([a]), holders.mayBeElsewhere([a, b])]).toEqual([true, false]);
+  for (const id of [a, b]) holders.setReport(id, { leaving: false, leastCopies: 2 });
+  expect([holders.mayBeElsewhere([]), holders.mayBeElsewhere([a])]).toEqual([true, false]);
+  update([member('a', { store: 'another' }), member('b')]);
+  expect(holders.mayBeElsewhere([a])).toBe(true);
+});
+
 test('the fingerprint changes only with facts that affect the copies', () => {
-  const holders = new Holders({ self: SELF, goneAfterMs: 100 });
+  const { holders, update } = holdersOf();
   const of = (members: readonly BlobMember[], selfLeaves = false): string => {
-    holders.update(members, selfLeaves, 0);
-    return holders.fingerprint(0);
+    update(members, selfLeaves);
+    return holders.fingerprint();
   };
   const before = of([member('a'), member('b')]);
   expect(of([member('b'), member('a', { addresses: ['/ip4/1.2.3.4/tcp/2'] })])).toBe(before);

@@ -62,7 +62,7 @@ export class PieceCluster {
       const known = others.map((other) => {
         return { id: other.id, addresses: [], store: other.id, connected: true, leaving: false };
       });
-      await blobs.setMembers(known, false);
+      await blobs.setMembers({ members: known, selfLeaves: false });
     }
   }
 

@@ -15,9 +15,9 @@ async function missingInputWith(open: Parameters<typeof readListed>[0]['open']) 
 }
 
 it.each([0, 2])('finds the missing blob in the reason of an attempt, with %i members away', async (away) => {
-  const holders = { reachable: () => [], unreachable: () => away };
+  const holders = { reachable: () => [], mayBeElsewhere: () => away > 0 };
   const blobs = new RemoteBlobs({ holders } as never, { copies: 2, limits: BLOB_LIMITS });
-  expect(await missingInputWith(async (name) => blobs.throwMissing(name))).toBe(INPUT.hash);
+  expect(await missingInputWith((name) => blobs.read(name, { start: 0, end: 1 }))).toBe(INPUT.hash);
 });
 
 it('finds no missing blob in the reason for an invalid tree', async () => {

@@ -1,0 +1,135 @@
+import type { Logger } from 'pino';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { BlobName } from '../../../src/content/cas/digest.ts';
+import { holderRanking } from '../../../src/content/cas/placement.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { Holders } from '../peers/holders.ts';
+import type { CopyCount } from './copy-count.ts';
+
+export interface DurabilityDependencies {
+  readonly self: NodeId;
+  readonly holders: Holders;
+  readonly count: CopyCount;
+  readonly logger: Logger;
+  readonly sleep: (ms: number) => Promise<void>;
+  /** Called for each blob whose copies are not where they should be. */
+  readonly onMisplaced: (name: BlobName) => void;
+  /** Called for a member that has refused a copy because it is leaving. */
+  readonly onLeaving: (id: NodeId) => void;
+}
+
+export interface DurabilityOptions {
+  readonly copies: number;
+  readonly limits: Pick<BlobLimits, 'holdersWaitMs'>;
+}
+
+const POLL_MS = 50;
+
+/**
+ * The rule for every write (docs/adr/0103-durability-of-content.md): it is acknowledged only when the required number of
+ * members that stay in the cluster have stored it.
+ */
+export class Durability {
+  readonly #parts: DurabilityDependencies;
+  readonly #options: DurabilityOptions;
+  #copied = 0;
+
+  constructor(dependencies: DurabilityDependencies, options: DurabilityOptions) {
+    this.#parts = dependencies;
+    this.#options = options;
+  }
+
+  /** The copies that were sent for writes since the start. */
+  get copied(): number {
+    return this.#copied;
+  }
+
+  /** Whether enough members are connected for a write. */
+  get isWritable(): boolean {
+    const { holders } = this.#parts;
+    return holders.accepting().length >= holders.requiredCopies();
+  }
+
+  /** Waits briefly, because a node that has just started is still connecting. @throws Fault `peerUnreachable` */
+  async expectWritable(): Promise<void> {
+    const { holders, sleep } = this.#parts;
+    for (let waited = 0; !this.isWritable && waited < this.#options.limits.holdersWaitMs; waited += POLL_MS) {
+      await sleep(POLL_MS);
+    }
+    this.expectCopies(holders.accepting().length, []);
+  }
+
+  /**
+   * Gives blobs that this node has stored to the members that rank highest for each, and to the next ones if these fail.
+   * @param send resolves once the member has stored the blobs
+   * @returns the least number of copies of any blob
+   * @throws as `expectCopies`
+   */
+  async copy<Blob extends { readonly name: BlobName }>(
+    blobs: readonly Blob[],
+    send: (to: NodeId, blobs: readonly Blob[]) => Promise<void>,
+  ): Promise<number> {
+    const { self, holders, count, logger, onMisplaced, onLeaving } = this.#parts;
+    const { copies: wanted } = this.#options;
+    const accepting = holders.accepting();
+    const rank = accepting.length > 1 ? holderRanking(accepting) : () => accepting;
+    // A node that leaves may have handed over its blobs already, so its own copy does not count.
+    const own = accepting.includes(self) ? 1 : 0;
+    const plans = blobs.map((blob) => {
+      const ranked = rank(blob.name);
+      return { blob, isOwner: ranked.slice(0, wanted).includes(self), left: [...ranked], copies: own };
+    });
+    const failures = new Map<NodeId, unknown>();
+    for (;;) {
+      const batches = new Map<NodeId, typeof plans>();
+      for (const plan of plans) {
+        plan.left = plan.left.filter((id) => id !== self && !failures.has(id));
+        for (const to of plan.left.splice(0, wanted - plan.copies))
+          batches.getOrInsertComputed(to, () => []).push(plan);
+      }
+      if (batches.size === 0) break;
+      const sending = [...batches].map(async ([to, batch]) => {
+        try {
+          await send(
+            to,
+            batch.map(({ blob }) => blob),
+          );
+          for (const plan of batch) plan.copies += 1;
+          this.#copied += batch.length;
+        } catch (err) {
+          failures.set(to, err);
+          if (err instanceof Rejection && err.code === 'memberRemoved') onLeaving(to);
+          else logger.warn({ blobs: batch.length, at: to, err }, 'a member did not accept copies of blobs');
+        }
+      });
+      await Promise.all(sending);
+    }
+    const least = plans.reduce((fewest, { copies }) => Math.min(fewest, copies), wanted);
+    count.lower(Math.max(least, 1));
+    for (const { blob, isOwner } of plans) if (!isOwner || failures.size > 0) onMisplaced(blob.name);
+    this.expectCopies(least, [...failures.values()]);
+    return least;
+  }
+
+  /**
+   * @param failures the errors of the members that did not store a copy
+   * @throws Fault `peerUnreachable` if these are too few copies; `diskFull` if the reason is that all others are full
+   */
+  expectCopies(copies: number, failures: readonly unknown[]): void {
+    const { holders } = this.#parts;
+    const required = holders.requiredCopies();
+    if (copies >= required) return;
+    const [cause] = failures;
+    const areFull =
+      failures.length > 0 && failures.every(isFull) && holders.reachable().length === holders.members.length;
+    const why = cause instanceof Error ? `another member failed: ${cause.message}` : 'the others are unreachable';
+    const detail = `only ${copies} of the required ${required} members can store the content; ${why}`;
+    throw new Fault(areFull ? 'diskFull' : 'peerUnreachable', detail);
+  }
+}
+
+function isFull(error: unknown): boolean {
+  if (error instanceof Fault) return error.code === 'diskFull';
+  return error instanceof Rejection && (error.code === 'storageFull' || error.code === 'tooLarge');
+}

@@ -1,0 +1,125 @@
+import type { Logger } from 'pino';
+import { sleep } from '../../src/async/sleep.ts';
+import type { NodeId } from '../../src/base/ids.ts';
+import { PeerAnswers } from './answer-peer.ts';
+import type { BlobLimits } from './bytes/limits.ts';
+import { ClusterStore } from './cluster/cluster-store.ts';
+import { CopyCount } from './cluster/copy-count.ts';
+import { Durability } from './cluster/durability.ts';
+import { Repair } from './cluster/repair.ts';
+import type { LocalStore } from './local/local-store.ts';
+import { Mirror } from './mirror/mirror.ts';
+import type { MirroredRegistry } from './api/registry-mirror.ts';
+import type { HolderReport } from './peers/bulk-messages.ts';
+import { type BlobMembers, Holders } from './peers/holders.ts';
+import { type BulkOpener, Peers } from './peers/peers.ts';
+import { Assigners } from './pieces/assigners.ts';
+import { Distributions } from './pieces/distributions.ts';
+import { OtherReaders } from './pieces/other-readers.ts';
+import { PieceFetches } from './pieces/piece-fetches.ts';
+import type { ResultTable } from './results/result-table.ts';
+
+export interface ReplicationDependencies {
+  readonly self: NodeId;
+  readonly local: LocalStore;
+  readonly network: BulkOpener;
+  readonly results: () => Promise<ResultTable>;
+  readonly logger: Logger;
+  /** A monotonic clock in milliseconds. */
+  readonly clock: () => number;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+export interface ReplicationOptions {
+  readonly copies: number;
+  readonly capacityBytes: number;
+  readonly mirrors: readonly MirroredRegistry[];
+  readonly limits: BlobLimits;
+}
+
+/** Connects the parts that decide where blobs are, and keeps their view of the members current. */
+export class Replication {
+  readonly peers: Peers;
+  readonly holders: Holders;
+  readonly durability: Durability;
+  readonly pieces: PieceFetches;
+  readonly cluster: ClusterStore;
+  readonly mirror: Mirror;
+  readonly answers: PeerAnswers;
+  readonly repair: Repair;
+  readonly #parts: ReplicationDependencies;
+  readonly #limits: BlobLimits;
+  readonly #count = new CopyCount();
+  readonly #followed = new Set<NodeId>();
+  #isStopped = false;
+
+  constructor(dependencies: ReplicationDependencies, options: ReplicationOptions) {
+    const { self, local, network, clock } = dependencies;
+    const { copies, limits } = options;
+    this.#parts = dependencies;
+    this.#limits = limits;
+    if (local.index.blobs > 0) this.#count.lower(1);
+    const peers = new Peers(network, limits.stallMs);
+    const holders = new Holders(clock, { self, copies, goneAfterMs: limits.goneAfterMs });
+    const onLeaving = (id: NodeId): void => this.#setReport(id, { leaving: true, leastCopies: 1 });
+    const shared = { ...dependencies, peers, holders, count: this.#count, sleep, onLeaving };
+    const distributions = new Distributions(shared, limits);
+    const assigners = new Assigners({ ...shared, distributions }, limits);
+    const pieces = new PieceFetches({ ...shared, assigners }, options);
+    const readers = new OtherReaders({ assigners, isFetching: (name) => pieces.isFetching(name) }, limits);
+    const durability = new Durability({ ...shared, onMisplaced: (name) => this.repair.note(name) }, options);
+    const cluster = new ClusterStore({ ...shared, pieces, readers, durability }, options);
+    this.peers = peers;
+    this.holders = holders;
+    this.durability = durability;
+    this.pieces = pieces;
+    this.cluster = cluster;
+    this.mirror = new Mirror({ ...shared, cluster }, { registries: options.mirrors, limits });
+    this.answers = new PeerAnswers({ ...shared, pieces, distributions, mirror: this.mirror }, limits);
+    this.repair = new Repair(
+      { ...shared, active: () => cluster.active, fetch: (name) => cluster.fetch(name) },
+      options,
+    );
+  }
+
+  setMembers(members: BlobMembers): void {
+    if (this.holders.update(members) === 'copiesLost') this.#count.lower(1);
+    this.#membersChanged();
+  }
+
+  /** Stops accepting copies, and hands over for a limited time. @returns as `Repair.handOver` */
+  async handOver(): Promise<number> {
+    this.holders.leaveFor(this.#limits.leavingMs);
+    this.#membersChanged();
+    return await this.repair.handOver(this.#parts.clock() + this.#limits.handOverMs);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.repair.stop();
+  }
+
+  #setReport(id: NodeId, report: HolderReport): void {
+    const before = this.holders.fingerprint();
+    this.holders.setReport(id, report);
+    if (this.holders.fingerprint() !== before) this.#membersChanged();
+  }
+
+  #membersChanged(): void {
+    this.repair.membersChanged();
+    for (const id of this.holders.unsettled()) if (!this.#followed.has(id)) void this.#follow(id);
+  }
+
+  /** Asks a member for its report until it stays, and its blobs have the required copies. */
+  async #follow(id: NodeId): Promise<void> {
+    const isWanted = (): boolean => !this.#isStopped && this.holders.unsettled().includes(id);
+    this.#followed.add(id);
+    while (isWanted()) {
+      const report = await this.peers.report(id).catch(() => null);
+      if (report !== null) this.#setReport(id, report);
+      if (isWanted()) await sleep(this.#limits.reportEveryMs, { ref: false });
+    }
+    this.#followed.delete(id);
+  }
+}
