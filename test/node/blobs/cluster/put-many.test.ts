@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { Fault } from '../../../../src/base/errors.ts';
 import type { BlobFigures } from '../../../../node/blobs/api/blob-store.ts';
 import type { BlobHost } from '../../../../node/blobs/blob-host.ts';
 import { encodeShort } from '../../../../node/blobs/peers/short-messages.ts';
