@@ -3,6 +3,10 @@ import type { JobId } from '../../src/base/ids.ts';
 import { systemDisk } from '../blobs/bytes/disk.ts';
 import { Semaphore } from '../../src/async/semaphore.ts';
 import type { HostedLogs } from './hosted/hosted-logs.ts';
+import type { EndedAttempt } from '../../src/jobs/job.ts';
+import { createLogReader } from '../worker/logs/log-reader.ts';
+import { DurableEnds } from './logs/durable-ends.ts';
+import { isWhole } from './logs/whole-logs.ts';
 import { LogMirror } from './logs/log-mirror.ts';
 import { LogArchiver, type LogArchiverDependencies } from './logs/log-archiver.ts';
 import type { Replica } from './replica/replica.ts';
@@ -17,9 +21,15 @@ export function mirrorLogs(
   { blobs, jobs }: Pick<Services, 'blobs' | 'jobs'>,
 ): LogMirror {
   const folder = join(config.dataDir, 'mirrored-logs');
-  // The mirror itself finds what an earlier process left.
+  // It is not started, because the mirror itself finds what an earlier process left.
   const archiver = new LogArchiver(
-    { packs: blobs, replica, lacksLog: async () => false, projectOf: projectIn(jobs), logger },
+    {
+      packs: blobs,
+      replica,
+      lacksLog: async (key) => (await endWithoutLog(jobs, key)) !== undefined,
+      projectOf: projectIn(jobs),
+      logger,
+    },
     { folder, logs: 'copied' },
   );
   const findJob = (id: JobId) => jobs.find(id);
@@ -36,9 +46,9 @@ export function archiveHostedLogs(
   { blobs, jobs }: Pick<Services, 'blobs' | 'jobs'>,
   logs: HostedLogs,
 ): HostedLogs {
-  const lacksLog = async ({ job: id, attempt }: AttemptKey): Promise<boolean> => {
-    const past = (await jobs.find(id))?.past.find((one) => one.attempt === attempt);
-    return past?.via === logs.self && past.silent !== true && (await jobs.findWholeLog(id, attempt)) === null;
+  const lacksLog = async (key: AttemptKey): Promise<boolean> => {
+    const end = await endWithoutLog(jobs, key);
+    return end?.via === logs.self && end.silent !== true && isWhole(end, logs.sizes(key));
   };
   const archiver = new LogArchiver(
     { packs: blobs, replica, lacksLog, projectOf: projectIn(jobs), logger },
@@ -57,10 +67,10 @@ export function archiveLogs(
   shutdown: AsyncDisposableStack,
 ): LogArchiver {
   const folder = runnerLayout(runnerRoot(config.dataDir)).attempts;
-  const lacksLog = async ({ job: id, attempt }: AttemptKey): Promise<boolean> => {
-    const job = await jobs.find(id);
-    const wasRun = job?.past.some((past) => past.attempt === attempt && past.startedAt !== null) === true;
-    return wasRun && (await jobs.findWholeLog(id, attempt)) === null;
+  const reader = createLogReader(config.dataDir);
+  const lacksLog = async (key: AttemptKey): Promise<boolean> => {
+    const end = await endWithoutLog(jobs, key);
+    return end !== undefined && end.startedAt !== null && isWhole(end, reader.sizes(key));
   };
   const archiver = new LogArchiver(
     { packs: blobs, replica, lacksLog, projectOf: projectIn(jobs), logger },
@@ -70,6 +80,22 @@ export function archiveLogs(
   countLogs(archiver);
   archiver.start();
   return archiver;
+}
+
+/** @param folder of the logs, in the layout of the runner */
+export function durableEnds(
+  { countLogs }: Foundation,
+  { blobs, jobs }: Pick<Services, 'blobs' | 'jobs'>,
+  folder: string,
+): DurableEnds {
+  const ends = new DurableEnds({ packs: blobs, projectOf: projectIn(jobs), now: Date.now }, folder);
+  countLogs(ends);
+  return ends;
+}
+
+async function endWithoutLog(jobs: Services['jobs'], { job, attempt }: AttemptKey): Promise<EndedAttempt | undefined> {
+  if ((await jobs.findWholeLog(job, attempt)) !== null) return undefined;
+  return (await jobs.find(job))?.past.find((past) => past.attempt === attempt);
 }
 
 function projectIn(jobs: Services['jobs']): LogArchiverDependencies['projectOf'] {

@@ -19,6 +19,7 @@ import { liveJobsOn } from '../../src/state/tables/queries.ts';
 import type { ClusterState } from '../../src/state/tables/state.ts';
 import type { Assignments, CacheNames, EndedEvent, ImageNames, Lease, ReportSink } from '../worker/control/control.ts';
 import type { TimingConfig } from './config/config.ts';
+import type { DurableEnds } from './logs/durable-ends.ts';
 import type { Renewal } from './p2p/dispatch-messages.ts';
 import type { PeerNetwork } from './p2p/network.ts';
 import { renewAtLeader } from './p2p/renew-at-leader.ts';
@@ -55,6 +56,7 @@ export function reportsTo(
   replica: Pick<Replica, 'state' | 'propose'>,
   runner: NodeId,
   { lostAfterMs }: LeaseTiming,
+  logs?: Pick<DurableEnds, 'withLogs'>,
 ): ReportSink {
   const propose = (commands: readonly Command[]) => replica.propose(SYSTEM, commands);
   return {
@@ -77,11 +79,13 @@ export function reportsTo(
     started: (starts) =>
       propose(starts.map(({ job, attempt, incarnation, at }) => ({ kind: 'started', job, attempt, incarnation, at }))),
     // With placements on the free capacity, so that a busy runner does not wait for the leader between two jobs.
-    ended(ends, wanted) {
+    async ended(ends, wanted) {
+      const reported = ends.map((end) => endCommand(end, levelOf(replica.state)));
+      const commands = logs === undefined ? reported : await logs.withLogs(reported);
       const ahead = wanted === 'some' && meanDurationMs(ends) <= VERY_SHORT_MS ? 'many' : wanted;
       const jobs = ends.map(({ job }) => job);
       const placements = followOn(replica.state, runner, jobs, { random: Math.random, ahead });
-      return propose([...ends.map((end) => endCommand(end, levelOf(replica.state))), ...placements]);
+      return await propose([...commands, ...placements]);
     },
     async handBack(jobs) {
       await propose(jobs.map(({ id, index }) => ({ kind: 'handBack', job: id, index })));

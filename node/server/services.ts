@@ -24,6 +24,7 @@ import type { WrongState } from './recovery/wrong-state.ts';
 import { HostedFiles } from './hosted/hosted-files.ts';
 import { HostedLogs } from './hosted/hosted-logs.ts';
 import { HostedRunners } from './hosted/hosted-runners.ts';
+import { QuorumContact } from './replica/quorum-contact.ts';
 import type { Replica } from './replica/replica.ts';
 import { ExecHere, type ExecHereDependencies } from '../worker/exec/exec-here.ts';
 import { wholeLogs } from './logs/whole-logs.ts';
@@ -76,7 +77,7 @@ import type { Foundation } from './foundation.ts';
 import { JobIdentities } from './identity/job-identities.ts';
 import { TokenExchanges } from './identity/token-exchanges.ts';
 import { InputWaits } from '../worker/files/input-waits.ts';
-import { archiveHostedLogs, mirrorLogs } from './open-archivers.ts';
+import { archiveHostedLogs, durableEnds, mirrorLogs } from './open-archivers.ts';
 import { issuingKeys, type KeyService, openKeys } from './open-keys.ts';
 import { openPools, type Pools } from './open-pools.ts';
 
@@ -183,11 +184,12 @@ export async function createServices(
     shutdown,
   );
   const mirror = new MirroredImages({ blobs, replica, warnings, logger }, config.mirrors);
-  const handOver = async (id: NodeId): Promise<number> =>
+  const handOver = async (id: NodeId): Promise<number | null> =>
     id === self ? (await blobs.handOver()).left : await inquiry.handOver(id);
   const execHere = new ExecHere({ logger, supervisor: running.supervisor }, { mode: config.exec });
   const workerAttempts = new WorkerAttempts({ self, network, locator });
-  const workerLogs = new WorkerLogs({ replica, logs: hostedLogs, logger, now: Date.now });
+  const ends = durableEnds(foundation, { blobs, jobs }, hostedLogs.folder);
+  const workerLogs = new WorkerLogs({ replica, logs: hostedLogs, ends, logger, now: Date.now });
   const attemptWait: MemberInquiry['attemptWait'] = (runner, attempt) =>
     isWorkerId(runner) ? workerAttempts.waitOf(runner, attempt) : inquiry.attemptWait(runner, attempt);
   const access = new AccessNotes({ replica, logger });
@@ -196,6 +198,7 @@ export async function createServices(
     tokens: jobTokens,
     sealer,
     logs: hostedLogs,
+    ends,
     files: new HostedFiles({ trees: blobs, findJob }, config),
   };
   const hosted = new HostedRunners({ self, replica, renewals, ...ofJobs, logger, now: Date.now });
@@ -209,6 +212,7 @@ export async function createServices(
   const pools = openPools(foundation, replica, sealer);
   const load = new LoadHistory({ replica, files: new LoadFiles(join(config.dataDir, 'load')), logger, now: Date.now });
   const tracer = await openTracer(foundation, replica, shutdown);
+  const contact = new QuorumContact(replica, config.timing);
   const core: Core = {
     jobTokenAccess: new JobTokenAccess({ replica, jobs }),
     projectAccess: new ProjectAccess({ replica, jobs }),
@@ -237,6 +241,7 @@ export async function createServices(
     ),
     hosted,
     sealer,
+    quorum: contact,
     readiness: running.readiness,
     appliedIndex: () => replica.applier.applied,
   };
@@ -253,6 +258,7 @@ export async function createServices(
     mirrorLogs(foundation, replica, { blobs, jobs }),
     removal,
     quorum,
+    contact,
     trimmer,
   ];
   for (const part of timed) part.start();

@@ -1,3 +1,4 @@
+import { runnerLayout, runnerRoot } from '../platform/attempts/attempt-layout.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import type { Control } from '../worker/control/control.ts';
 import { imagesFolder } from '../worker/images/image-engine.ts';
@@ -6,7 +7,7 @@ import { hasRootJobs } from '../worker/machine/machine.ts';
 import { whyJobsEnd } from '../worker/machine/why-jobs-end.ts';
 import { openWorker } from '../worker/open-worker.ts';
 import type { Foundation } from './foundation.ts';
-import { archiveLogs } from './open-archivers.ts';
+import { archiveLogs, durableEnds } from './open-archivers.ts';
 import { assignmentsOf, cacheNamesIn, imageNamesIn, leaseAtLeader, reportsTo } from './replica-control.ts';
 import type { Replica } from './replica/replica.ts';
 import { revealSecret } from './secrets/reveal-secret.ts';
@@ -69,17 +70,15 @@ export async function startRunner(
   };
 }
 
-function controlOf(
-  { config, network, logger, reactions }: Foundation,
-  replica: Replica,
-  { core, duties, jobTokens, mirror, sealer, tracer }: Services,
-  url: string,
-): Control {
+function controlOf(foundation: Foundation, replica: Replica, services: Services, url: string): Control {
+  const { config, network, logger, reactions } = foundation;
+  const { core, duties, jobTokens, mirror, sealer, tracer } = services;
   const { self } = network;
+  const ends = durableEnds(foundation, services, runnerLayout(runnerRoot(config.dataDir)).attempts);
   return {
     self,
     assignments: assignmentsOf(replica, self),
-    reports: reportsTo(replica, self, config.timing),
+    reports: reportsTo(replica, self, config.timing, ends),
     lease: leaseAtLeader(
       {
         self,
@@ -98,6 +97,6 @@ function controlOf(
     caches: cacheNamesIn(core.state, logger),
     images: imageNamesIn(replica),
     mirror,
-    logs: { ended: (attempt) => reactions.attemptEnded(attempt) },
+    logs: { deliver: (event) => ends.prepare(event), ended: (attempt) => reactions.attemptEnded(attempt) },
   };
 }

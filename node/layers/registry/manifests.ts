@@ -129,7 +129,10 @@ function contentOf(state: ClusterState, repository: Repository, manifest: Manife
 
 /** Blobs that exist stay at least until the manifest is named. */
 async function expectBlobs({ blobs }: RegistryContext, digests: readonly string[]): Promise<void> {
-  if (digests.length > 0) refuseMissing((await blobs.missing(digests.map(parseName))).map(formatName));
+  const missing = digests.length === 0 ? [] : await blobs.missing(digests.map(parseName));
+  // This throws if an unreachable member may have it.
+  if (missing[0] !== undefined) await blobs.stat(missing[0]);
+  refuseMissing(missing.map(formatName));
 }
 
 /** The sizes in a manifest are only what its client declares. */

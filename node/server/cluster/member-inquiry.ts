@@ -43,11 +43,11 @@ export class MemberInquiry {
 
   /**
    * Lets a member hand over blobs for a while.
-   * @returns how many are left; 0 when it is unreachable or of an older version
+   * @returns how many are left; 0 when it is of an older version, null when it is unreachable
    */
-  async handOver(id: NodeId): Promise<number> {
+  async handOver(id: NodeId): Promise<number | null> {
     const { network } = this.#parts;
-    if (!network.connected().includes(id)) return 0;
+    if (!network.connected().includes(id)) return null;
     try {
       return (await dispatch(network, id, { kind: 'handOverBlobs' }, HAND_OVER_MS)).left;
     } catch (error) {

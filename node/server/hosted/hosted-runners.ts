@@ -15,6 +15,7 @@ import { type RevealedSecrets, revealSecrets } from '../../worker/control/reveal
 import { revealSecret } from '../secrets/reveal-secret.ts';
 import { affectsPlacement } from '../leader/affects-placement.ts';
 import type { LeaseBatcher } from '../leader/lease-batcher.ts';
+import type { DurableEnds } from '../logs/durable-ends.ts';
 import type { Replica } from '../replica/replica.ts';
 import { AssignmentRounds } from './assignment-rounds.ts';
 import type { HostedFiles } from './hosted-files.ts';
@@ -32,6 +33,7 @@ export interface HostedRunnersDependencies {
   readonly replica: Pick<Replica, 'state' | 'propose' | 'leader'>;
   readonly renewals: Pick<LeaseBatcher, 'renew'>;
   readonly logs: Pick<HostedLogs, 'begin' | 'append' | 'sizes' | 'cuts'>;
+  readonly ends: Pick<DurableEnds, 'withLogs'>;
   readonly files: HostedFiles;
   readonly tokens: Pick<JobTokens, 'format' | 'parse'>;
   readonly sealer: Pick<SecretSealer, 'open'>;
@@ -163,12 +165,11 @@ export class HostedRunners {
    *   already
    */
   async ended(attempt: HostedAttempt, end: AttemptEnd, cutByRunner: Cuts = new Map()): Promise<void> {
-    const { state, propose } = this.#replica();
-    const job = state.jobs.get(attempt.job);
+    const { replica, logs, ends } = this.#parts;
+    const job = replica.state.jobs.get(attempt.job);
     const startedAt =
       job !== undefined && isLive(job) && job.current.state === 'running' ? job.current.startedAt : null;
     const endedAt = this.#parts.now();
-    const { logs } = this.#parts;
     const mask = this.#masks.get(attempt);
     const rest = mask === 'unknownValues' ? null : (mask?.end(new Date(endedAt).toISOString()) ?? null);
     if (rest !== null) await logs.append(attempt, ...rest);
@@ -177,7 +178,8 @@ export class HostedRunners {
     const isSilent = stdout + stderr === 0 && cuts.size === 0;
     const log = isSilent ? { silent: true as const } : stdout + stderr > 0 && { logBytes: stdout + stderr };
     const reported = { ...withCuts(end, cuts), ...log };
-    throwIfRefused(await propose({ kind: 'ended', ...attempt, startedAt, endedAt, end: reported }));
+    const commands = await ends.withLogs([{ kind: 'ended', ...attempt, startedAt, endedAt, end: reported }]);
+    throwIfRefused(await replica.propose(SYSTEM, commands));
   }
 
   /** Names the outputs of an attempt, so that any node can accept its end. @throws Rejection `staleAttempt` */

@@ -6,6 +6,9 @@ const MIB = 1024 * 1024;
 export const LOG_ARCHIVE_LIMITS = {
   /** Running jobs whose logs are checked before the event loop runs again. */
   jobsPerTurn: 64,
+  /** A longer log is stored alone before its end. This many of them are remembered, in case an end is repeated. */
+  longLogBytes: MIB,
+  longLogs: 256,
   /** How long the first log of a pack waits for others. */
   gatherMs: 1000,
   /** The largest number of attempts that wait to be archived. Further ones are found on disk once these are done. */

@@ -50,9 +50,9 @@ interface Lane {
 }
 
 /**
- * Archives the logs of ended attempts as blobs, so that they outlive this machine: many small logs in one blob, a large
- * log in its own. Then it records their location in the replicated state. Each step can be repeated safely, so no
- * progress is stored: the next start finds the remaining logs on disk.
+ * Archives the logs that `DurableEnds` has not stored, such as those of lost attempts: many small logs in one blob, a
+ * large log in its own. Then it records their location in the replicated state. Each step can be repeated safely, so
+ * no progress is stored: the next start finds the remaining logs on disk.
  */
 export class LogArchiver {
   readonly #parts: LogArchiverDependencies;
@@ -130,8 +130,11 @@ export class LogArchiver {
   }
 
   /** @returns the attempts that are done in this lane */
-  async #archive(attempts: readonly AttemptKey[]): Promise<readonly AttemptKey[]> {
-    const { packs, replica, projectOf } = this.#parts;
+  async #archive(waiting: readonly AttemptKey[]): Promise<readonly AttemptKey[]> {
+    const { packs, replica, lacksLog, projectOf } = this.#parts;
+    const lacking = await Promise.all(waiting.map(lacksLog));
+    const attempts = waiting.filter((_, at) => lacking[at]);
+    if (attempts.length === 0) return waiting;
     // A large log is packed alone, so its project loses it before others lose theirs.
     const project = attempts.length === 1 ? await projectOf(attempts[0] as AttemptKey) : undefined;
     const { blob, logs, left, large } = await packs.packLogs(this.#options.folder, attempts, project);
@@ -142,7 +145,8 @@ export class LogArchiver {
       this.#archived += logs.length;
     }
     for (const attempt of large) this.#add(this.#large, attempt);
-    return attempts.slice(0, attempts.length - left.length);
+    const later = new Set(left.map(attemptName));
+    return waiting.filter((attempt) => !later.has(attemptName(attempt)));
   }
 
   /** A full disk or a missing leader is temporary. A failure of one log must not delay the others. */

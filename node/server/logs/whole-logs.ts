@@ -2,9 +2,14 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { EndedAttempt } from '../../../src/jobs/job.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import type { LogReader } from '../../runner/protocol/ports.ts';
+import type { LogOffsets, LogReader } from '../../runner/protocol/ports.ts';
 
 type RecordedEnd = Pick<EndedAttempt, 'attempt' | 'outcome' | 'logBytes'>;
+
+/** Whether files of these sizes are all that can be expected. Of a lost attempt, that is any part. */
+export function isWhole({ outcome, logBytes = 0 }: RecordedEnd, { stdout, stderr }: LogOffsets): boolean {
+  return outcome === 'lost' || stdout + stderr >= logBytes;
+}
 
 /**
  * Refuses files that are shorter than the end of their attempt has recorded, so that the archive is read instead. The
@@ -16,10 +21,8 @@ export function wholeLogs(
 ): LogReader {
   async function expectWhole(key: AttemptKey): Promise<void> {
     const end = (await jobs.find(key.job))?.past.find(({ attempt }) => attempt === key.attempt);
-    // A part is all that can be expected of a lost attempt.
-    if (end?.logBytes === undefined || end.outcome === 'lost') return;
     const { stdout, stderr } = reader.sizes(key);
-    if (stdout + stderr >= end.logBytes) return;
+    if (end === undefined || isWhole(end, { stdout, stderr })) return;
     throw new Fault(
       'logUnavailable',
       `its machine has only ${stdout + stderr} of the ${end.logBytes} bytes of this log`,

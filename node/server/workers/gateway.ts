@@ -16,13 +16,14 @@ import type { Call } from '../../worker/protocol/messages.ts';
 import type { TimingConfig } from '../config/config.ts';
 import type { WorkerCredentials } from '../identity/worker-credentials.ts';
 import type { LeaseBatcher } from '../leader/lease-batcher.ts';
+import type { QuorumContact } from '../replica/quorum-contact.ts';
 import type { Replica } from '../replica/replica.ts';
 import { AssignmentFeed, type FeedDependencies } from './assignment-feed.ts';
 import { GatewayMetrics } from './gateway-metrics.ts';
 import { ReportBatcher } from './report-batcher.ts';
 import { SessionAdmission } from './session-admission.ts';
 import { currentJob, notItsAttempt, WorkerReports } from './worker-reports.ts';
-import type { CheckOutputs, CompleteEnd, WorkerPort, WorkerSession } from './worker-session.ts';
+import type { CheckOutputs, EndLogs, WorkerPort, WorkerSession } from './worker-session.ts';
 import { every } from '../../platform/every.ts';
 
 /** One timer reviews all sessions at this interval. */
@@ -39,6 +40,7 @@ export interface GatewayDependencies extends FeedDependencies {
   readonly replica: FeedDependencies['replica'] & Pick<Replica, 'propose'>;
   readonly credentials: Pick<WorkerCredentials, 'authenticate' | 'catchUp'>;
   readonly renewals: Pick<LeaseBatcher, 'renew'>;
+  readonly quorum: Pick<QuorumContact, 'loss'>;
   readonly registry: Registry;
   readonly logger: Logger;
   readonly now: () => number;
@@ -81,7 +83,7 @@ export class Gateway implements WorkerPort {
   readonly #feed: AssignmentFeed;
   readonly #metrics: GatewayMetrics;
   readonly #timer = every(REVIEW_MS, () => this.#review()).unref();
-  #completeEnd: CompleteEnd = (_job, end) => [end];
+  #logs: EndLogs | undefined;
   #checkOutputs: CheckOutputs = () => false;
   #stopping: Fault | null = null;
 
@@ -95,7 +97,7 @@ export class Gateway implements WorkerPort {
       {
         replica,
         now,
-        completeEnd: (job, end) => this.#completeEnd(job, end),
+        logs: () => this.#logs,
         checkOutputs: (...reported) => this.#checkOutputs(...reported),
         batcher: new ReportBatcher(replica),
         refused: (worker, call, refusal) => this.#metrics.refused(worker, call, toRejection(refusal)),
@@ -123,8 +125,8 @@ export class Gateway implements WorkerPort {
     this.#feed.addExtra(name, describe);
   }
 
-  completeEnds(complete: CompleteEnd): void {
-    this.#completeEnd = complete;
+  completeEnds(logs: EndLogs): void {
+    this.#logs = logs;
   }
 
   checkOutputs(check: CheckOutputs): void {
@@ -257,6 +259,8 @@ export class Gateway implements WorkerPort {
   }
 
   #review(): void {
+    const loss = this.#dependencies.quorum.loss();
+    if (loss !== null) for (const { connection } of this.#sessions.values()) connection.close(loss);
     for (const session of this.#sessions.values()) {
       this.#checkCredential(session);
       if (--session.reviewsUntilPing > 0) continue;

@@ -9,6 +9,6 @@ export function serveStreams(
   { workerLogs, workerAttempts }: { readonly workerLogs: WorkerLogs; readonly workerAttempts: WorkerAttempts },
 ): void {
   port.handlers.onCall(appendLogs, (logs, session) => workerLogs.append(session, logs));
-  port.completeEnds((job, end) => workerLogs.complete(job, end));
+  port.completeEnds(workerLogs);
   workerAttempts.connectSessions(port);
 }

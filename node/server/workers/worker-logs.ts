@@ -4,16 +4,19 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import type { EndedCommand } from '../../../src/state/commands/ended.ts';
 import type { StartedCommand } from '../../../src/state/commands/started.ts';
+import type { Command } from '../../../src/state/proposal.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { LogOffsets, LogPiece } from '../../runner/protocol/ports.ts';
 import type { LogReceipt, SentLog } from '../../worker/protocol/streams.ts';
 import { type HostedLogs, withCuts } from '../hosted/hosted-logs.ts';
+import type { DurableEnds } from '../logs/durable-ends.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { WorkerSession } from './worker-session.ts';
+import type { EndLogs, WorkerSession } from './worker-session.ts';
 
 export interface WorkerLogsDependencies {
   readonly replica: Pick<Replica, 'propose'>;
   readonly logs: Pick<HostedLogs, 'self' | 'append' | 'sizes' | 'cuts'>;
+  readonly ends: Pick<DurableEnds, 'withLogs'>;
   readonly logger: Logger;
   readonly now: () => number;
 }
@@ -24,7 +27,7 @@ type Sender = Pick<WorkerSession, 'jobOf'>;
  * Stores the logs that workers send. An attempt gets `via` with its first output, so one without output costs neither a
  * file nor a command. After a move, `via` names the previous member until this one has at least as much.
  */
-export class WorkerLogs {
+export class WorkerLogs implements EndLogs {
   readonly #parts: WorkerLogsDependencies;
   readonly #busy = new WeakSet<Sender>();
 
@@ -68,6 +71,10 @@ export class WorkerLogs {
     const reported = { ...withCuts(end, cuts), logBytes };
     if (current.via === logs.self || (current.via !== undefined && delivered === 0)) return ending(reported);
     return ending(reported, { kind: 'started', job, attempt, runner, incarnation, at: startedAt, via: logs.self });
+  }
+
+  withLogs(commands: readonly Command[]): Promise<readonly Command[]> {
+    return this.#parts.ends.withLogs(commands);
   }
 
   async #store(session: Sender, log: SentLog): Promise<LogReceipt> {

@@ -17,7 +17,7 @@ import type { TimingConfig } from '../config/config.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
 import { Allowance } from './allowance.ts';
 import type { ReportBatcher } from './report-batcher.ts';
-import type { CheckOutputs, CompleteEnd } from './worker-session.ts';
+import type { CheckOutputs, EndLogs } from './worker-session.ts';
 
 type LeaseTiming = Pick<TimingConfig, 'leaseMs' | 'lostAfterMs'>;
 type RequestOf<Call extends { readonly request: z.ZodType }> = z.output<Call['request']>;
@@ -38,7 +38,7 @@ export interface WorkerReportsDependencies {
   readonly replica: { readonly state: ClusterState };
   readonly batcher: Pick<ReportBatcher, 'propose'>;
   readonly now: () => number;
-  readonly completeEnd?: CompleteEnd;
+  readonly logs?: () => EndLogs | undefined;
   readonly checkOutputs?: CheckOutputs;
   readonly refused: (worker: NodeId, call: string, refusal: Refusal) => void;
 }
@@ -104,7 +104,7 @@ export class WorkerReports {
   }
 
   ended(worker: Reporter, { ends, ahead }: RequestOf<typeof core.ended>): Promise<readonly ReportResult[]> {
-    const { replica, completeEnd } = this.#dependencies;
+    const { replica, logs } = this.#dependencies;
     const jobs: JobId[] = [];
     const steps = ends.map((report): readonly Command[] | Refusal => {
       const job = this.#jobOf(worker.id, report);
@@ -116,7 +116,7 @@ export class WorkerReports {
       const key = { job: job.id, attempt, runner: worker.id, incarnation };
       const command = { kind: 'ended', ...key, startedAt, endedAt, end } as const;
       jobs.push(job.id);
-      return completeEnd?.(job, command) ?? [command];
+      return logs?.()?.complete(job, command) ?? [command];
     });
     const place = () => followOn(replica.state, worker.id, jobs, { random: () => this.#runtime.random(), ahead });
     return this.#propose(worker.id, 'ended', steps, place);
@@ -185,7 +185,9 @@ export class WorkerReports {
     place?: () => readonly Command[],
   ): Promise<readonly ReportResult[]> {
     const { batcher, refused } = this.#dependencies;
-    const commands = steps.flatMap((step) => ('ok' in step ? [] : step));
+    const logs = this.#dependencies.logs?.();
+    const reported = steps.flatMap((step) => ('ok' in step ? [] : step));
+    const commands = logs === undefined ? reported : await logs.withLogs(reported);
     const results = [...(await batcher.propose(worker, commands, place))];
     return steps.map((step) => {
       const result = 'ok' in step ? step : results.splice(0, 'kind' in step ? 1 : step.length).at(-1);

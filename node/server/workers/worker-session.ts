@@ -5,6 +5,7 @@ import type { Command } from '../../../src/state/proposal.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { Connection } from '../../worker/protocol/connection.ts';
 import type { Handlers } from '../../worker/protocol/handlers.ts';
+import type { DurableEnds } from '../logs/durable-ends.ts';
 
 /** A worker that is connected to this member. Nothing that it sends is trusted. */
 export interface WorkerSession {
@@ -17,8 +18,11 @@ export interface WorkerSession {
   jobOf(attempt: AttemptKey): LiveJob;
 }
 
-/** Returns the commands for the end of a current attempt, of which that end is the last. An error fails the call. */
-export type CompleteEnd = (job: LiveJob, end: EndedCommand) => readonly Command[];
+/** Adds the logs to the ends that a worker reports. An error fails the call. */
+export interface EndLogs extends Pick<DurableEnds, 'withLogs'> {
+  /** Returns the commands for the end of a current attempt, of which that end is the last. */
+  complete(job: LiveJob, end: EndedCommand): readonly Command[];
+}
 
 /** Whether a member has stored these outputs for the current attempt. */
 export type CheckOutputs = (job: LiveJob, outputs: Outputs, seal: string) => boolean;
@@ -32,7 +36,7 @@ export interface WorkerPort {
   /** Adds `extras[name]` to each assignment, unless the value is undefined. It must be quick. */
   addToAssignments(name: string, describe: (job: LiveJob) => unknown): void;
   /** For the one subject that knows the log of an attempt. */
-  completeEnds(complete: CompleteEnd): void;
+  completeEnds(logs: EndLogs): void;
   /** For the one subject that stores outputs. Until then, none are accepted. */
   checkOutputs(check: CheckOutputs): void;
   /** Called after each `hello`. The signal of the connection reports the end. */

@@ -52,8 +52,8 @@ export interface Assignments {
 export type EndedEvent = Extract<RunnerEvent, { kind: 'ended' }>;
 
 export interface Logs {
-  /** Where logs do not stay on this machine: the end is reported once this resolves. It never rejects. */
-  deliver?(event: EndedEvent): Promise<unknown>;
+  /** For a log that takes time to send: the end is reported once this resolves. It never rejects. */
+  deliver?(event: EndedEvent): Promise<unknown> | undefined;
   /** The end of an attempt with output is committed. */
   ended(attempt: AttemptKey): void;
 }

@@ -3,6 +3,9 @@ import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 
 /** How attempts end whose inputs cannot be written or whose outputs cannot be stored. */
 
+/** How long an ended attempt waits for enough members to store its outputs and its log. */
+export const COPIES_WAIT_MS = 10 * 60_000;
+
 /**
  * Whether a retry on this machine may help soon. A blob may have moved to a member that was already asked, and members
  * of earlier versions remember for two seconds that it was missing.
@@ -12,8 +15,10 @@ export function isRetryable(error: unknown): boolean {
   return error instanceof Rejection && error.code === 'notFound';
 }
 
+/** Whether members are needed that cannot be reached at the moment. */
 export function isUnavailable(error: unknown): boolean {
-  return error instanceof Fault && error.code === 'blobUnavailable';
+  if (!(error instanceof Fault) || isMachineFault(error)) return false;
+  return error.code === 'blobUnavailable' || error.code === 'peerUnreachable';
 }
 
 /**
@@ -21,7 +26,8 @@ export function isUnavailable(error: unknown): boolean {
  * another attempt is made. A shared job fails if they are unavailable, because its client then uploads them again.
  */
 export function endWithoutInputs(error: unknown, { shared }: Pick<LiveJob, 'shared'>): AttemptEnd {
-  const isFinal = error instanceof Rejection || (isUnavailable(error) && shared !== undefined);
+  const isAway = error instanceof Fault && error.code === 'blobUnavailable';
+  const isFinal = error instanceof Rejection || (isAway && shared !== undefined);
   const reason = `its inputs: ${messageOf(error)}`;
   const end = { outcome: isFinal ? 'failed' : 'lost', exitCode: null, signal: null, reason, usage: null } as const;
   return withCause(end, error);
@@ -33,14 +39,14 @@ export function missingInputOf(reason: string): string | null {
 }
 
 /**
- * An attempt that succeeded becomes `lost` if this machine is at fault and its runner will be paused, so that another
- * machine runs it. Otherwise it becomes `failed`, also when the blob space of this node is full. Other attempts keep
- * their outcome.
+ * An attempt that succeeded becomes `lost`, so that it runs again, if members are unreachable, or if this machine is at
+ * fault and its runner will be paused. Otherwise it becomes `failed`, also when the blob space is full. Other attempts
+ * keep their outcome.
  */
 export function endWithoutOutputs(error: unknown, end: AttemptEnd, runner: 'mayBePaused' | 'staysActive'): AttemptEnd {
   const why = `its outputs could not be kept: ${messageOf(error)}`;
   const reason = end.reason === null ? why : `${end.reason}; ${why}`;
-  const instead = isMachineFault(error) && runner === 'mayBePaused' ? 'lost' : 'failed';
+  const instead = isUnavailable(error) || (isMachineFault(error) && runner === 'mayBePaused') ? 'lost' : 'failed';
   return withCause({ ...end, outcome: end.outcome === 'succeeded' ? instead : end.outcome, reason }, error);
 }
 

@@ -2,7 +2,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { retry, type RetryOptions } from '../../../src/async/retry.ts';
-import { sleep } from '../../../src/async/sleep.ts';
+import { sleep, sleepOrAbort } from '../../../src/async/sleep.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../src/base/ids.ts';
@@ -10,6 +10,7 @@ import type { AttemptEnd, Job, LiveJob, Outputs } from '../../../src/jobs/job.ts
 import { PAUSED_RUNNERS } from '../../../src/state/commands/ended.ts';
 import { attemptOf } from '../control/control.ts';
 import {
+  COPIES_WAIT_MS,
   endWithoutInputs,
   endWithoutOutputs,
   isMachineFault,
@@ -65,7 +66,8 @@ export class JobFiles {
   readonly #dependencies: JobFilesDependencies;
   readonly #staging: string;
   readonly #attempts: string;
-  readonly #preparing = new Map<string, AbortController>();
+  /** Attempts that prepare their inputs, or wait for members to store their outputs. */
+  readonly #working = new Map<string, AbortController>();
   #isDiskFailing = false;
   #checking: Promise<void> | null = null;
 
@@ -89,7 +91,7 @@ export class JobFiles {
     const name = attemptName(key);
     const folder = join(this.#staging, name);
     const stopped = new AbortController();
-    this.#preparing.set(name, stopped);
+    this.#working.set(name, stopped);
     try {
       const parts = await inputParts(job.spec, this.#dependencies.findJob);
       const { signal } = stopped;
@@ -111,14 +113,14 @@ export class JobFiles {
         this.#dependencies.logger.warn({ err: error }, 'the inputs of a job could not be fetched');
       return { kind: 'failed', end: await this.#withCause(end, []) };
     } finally {
-      this.#preparing.delete(name);
+      this.#working.delete(name);
       this.#dependencies.waits.clear(key);
     }
   }
 
-  /** Aborts the preparation of inputs for this attempt. */
+  /** Aborts the preparation of its inputs, or its wait for members. */
   stop(attempt: AttemptKey): void {
-    this.#preparing.get(attemptName(attempt))?.abort();
+    this.#working.get(attemptName(attempt))?.abort();
   }
 
   /** Removes prepared inputs that are no longer needed. */
@@ -156,7 +158,9 @@ export class JobFiles {
         ...namedAs(spec),
       };
       // A user who cancels a job waits for its end, not for its outputs.
-      kept = await this.#keep(places, end.outcome === 'cancelled' ? 0 : STORE_WAIT_MS);
+      kept = await (end.outcome === 'cancelled'
+        ? this.#keep(places, 0)
+        : this.#keepWithCopies({ job, attempt }, places));
     } catch (error) {
       this.#dependencies.logger.warn({ err: error, job, attempt }, 'the outputs of a job could not be kept');
       const runner = this.#dependencies.level() < PAUSED_RUNNERS ? 'staysActive' : 'mayBePaused';
@@ -165,6 +169,28 @@ export class JobFiles {
     const whole = kept === null ? end : { ...end, outputs: kept };
     const problem = await this.#dependencies.caches.store({ id: job, spec, plan }, work, end.outcome);
     return problem === null ? whole : { ...whole, reason: end.reason === null ? problem : `${end.reason}; ${problem}` };
+  }
+
+  /** Waits while too few members are reachable. @throws the error of the last try */
+  async #keepWithCopies(attempt: AttemptKey, places: OutputPlaces): Promise<Outputs | null> {
+    const giveUpAt = performance.now() + COPIES_WAIT_MS;
+    const stopped = new AbortController();
+    this.#working.set(attemptName(attempt), stopped);
+    try {
+      for (let retries = 0; ; retries += 1) {
+        try {
+          return await this.#keep(places, STORE_WAIT_MS);
+        } catch (err) {
+          if (!isUnavailable(err) || performance.now() >= giveUpAt) throw err;
+          this.#dependencies.logger.warn({ err, ...attempt }, 'the outputs of a job wait for unreachable members');
+          const pauseMs = backoffMs(retries, { minMs: RETRY_MS, maxMs: LONGEST_PAUSE_MS });
+          await sleepOrAbort(pauseMs, { signal: stopped.signal, ref: false });
+          if (stopped.signal.aborted) throw err;
+        }
+      }
+    } finally {
+      this.#working.delete(attemptName(attempt));
+    }
   }
 
   /** @throws the error of the last try */

@@ -131,6 +131,8 @@ async function expectTree(blobs: ReadBlobs, root: WantedBlob): Promise<number> {
 async function expectAll(blobs: ReadBlobs, names: readonly WantedBlob[]): Promise<void> {
   const [first, ...more] = names.length === 0 ? [] : await blobs.missing(names);
   if (first === undefined) return;
+  // This throws if an unreachable member may have it.
+  await blobs.stat(first);
   const others = more.length === 0 ? '' : ` and ${more.length} others`;
   throw new Rejection('notFound', `the cluster lacks the blob ${formatName(first)}${others}: upload the content first`);
 }

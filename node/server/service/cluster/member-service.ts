@@ -28,8 +28,8 @@ export interface MemberServiceDependencies {
   readonly self: NodeId;
   readonly replica: Replica;
   readonly inquiry: MemberInquiry;
-  /** Lets a member hand over its blobs. @returns how many are left; 0 when it cannot be asked */
-  readonly handOver: (id: NodeId) => Promise<number>;
+  /** Lets a member hand over its blobs. @returns how many are left; null when it cannot be reached */
+  readonly handOver: (id: NodeId) => Promise<number | null>;
   /** Resolves when this node learns that it was removed. */
   readonly removed: Promise<void>;
 }
@@ -81,8 +81,18 @@ export class MemberService {
   }
 
   async #requireHandedOver(id: NodeId): Promise<void> {
-    const left = await this.#parts.handOver(id);
-    if (left === 0) return;
+    const { replica, inquiry, handOver } = this.#parts;
+    const deadline = performance.now() + this.#times.changeMs;
+    let left = await handOver(id);
+    // A member is down only if the leader does not hear from it either.
+    while (left === null && isAlive(await inquiry.report(), replica.leader, id)) {
+      if (performance.now() > deadline) {
+        throw new Fault('peerUnreachable', `${id} still runs, but this node cannot ask it to hand over its blobs`);
+      }
+      await sleep(this.#times.pollMs);
+      left = await handOver(id);
+    }
+    if (left === null || left === 0) return;
     throw new Fault(
       'timedOut',
       `${id} must hand over its blobs first, and ${left} are not on other nodes yet: try again later, or use --force`,

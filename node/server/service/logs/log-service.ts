@@ -56,6 +56,10 @@ export class LogService {
         const job = await jobs.find(id);
         return job === null ? undefined : findAttempt(job, attempt)?.via;
       },
+      isGivenUp: async ({ job: id, attempt, runner }) => {
+        const end = (await jobs.find(id))?.past.find((past) => past.attempt === attempt);
+        return end !== undefined && (end.outcome === 'lost' || !dependencies.replica.state.nodes.has(runner));
+      },
       catchUp: () => dependencies.replica.barrier(),
     });
     this.#shared = new SharedLogs({ open: (name, range, signal) => this.#sources.open(name, range, signal) });

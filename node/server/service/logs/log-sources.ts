@@ -17,6 +17,8 @@ export interface LogSourcesDependencies {
   readonly findLog: (job: JobId, attempt: number) => Promise<LogRecord | null>;
   /** The member that has a log that can move, according to this replica. */
   readonly holderOf: (name: LogName) => Promise<NodeId | undefined>;
+  /** Whether the cluster has given up the machine with this log: it lost the attempt, or was removed. */
+  readonly isGivenUp: (name: LogName) => Promise<boolean>;
   /** Resolves once this replica has every earlier decision. */
   readonly catchUp: () => Promise<void>;
 }
@@ -44,7 +46,7 @@ export class LogSources {
 
   /**
    * A reader that follows waits for an unreachable machine, or until the copied part of the log is archived.
-   * @throws Fault `logUnavailable`
+   * @throws as `#errorFor`
    */
   async *open(wanted: LogName, range: LogRange, signal: AbortSignal): AsyncGenerator<LogPiece, void> {
     let { from, maxBytes } = range;
@@ -63,17 +65,17 @@ export class LogSources {
           return;
         } catch (error) {
           if (signal.aborted || maxBytes === 0) return;
-          failure = moreSpecific(failure, error);
+          failure = moreSpecific(failure, error, source);
         }
       }
       if (await this.#hasMoved(name)) continue;
-      const isUnreachable = failure instanceof Fault && failure.code === 'peerUnreachable';
-      if (!name.follow || !isUnreachable || performance.now() > giveUpAt) throw unavailable(failure);
+      if (!name.follow || !isUnreachable(failure) || performance.now() > giveUpAt)
+        throw await this.#errorFor(name, failure);
       await sleepOrAbort(RETRY_MS, { signal });
     }
   }
 
-  /** Where the last lines of each output begin. @throws Fault `logUnavailable` */
+  /** Where the last lines of each output begin. @throws as `#errorFor` */
   async tail(name: LogName, lines: number, signal: AbortSignal): Promise<LogOffsets> {
     let failure: unknown = null;
     for (const source of await this.#sourcesOf(name)) {
@@ -81,11 +83,23 @@ export class LogSources {
         return await this.#tailAt(source, name, lines, signal);
       } catch (error) {
         signal.throwIfAborted();
-        failure = moreSpecific(failure, error);
+        failure = moreSpecific(failure, error, source);
       }
     }
     if (await this.#hasMoved(name)) return await this.tail(await this.#locate(name), lines, signal);
-    throw unavailable(failure);
+    throw await this.#errorFor(name, failure);
+  }
+
+  /** Fault `logUnavailable` for a log that is gone, and `peerUnreachable` for one that this node cannot reach now. */
+  async #errorFor(name: LogName, cause: unknown): Promise<Error> {
+    if (isUnreachable(cause)) {
+      const { findLog, isGivenUp } = this.#parts;
+      const isGone = (await findLog(name.job, name.attempt)) === null && (await isGivenUp(name));
+      const why = 'the machine that holds this log cannot be reached';
+      return new Fault(isGone ? 'logUnavailable' : 'peerUnreachable', why, { cause });
+    }
+    if (cause instanceof Error && !isMissing(cause)) return cause;
+    return new Fault('logUnavailable', 'no machine has this log any longer', { cause });
   }
 
   async #locate(name: LogName): Promise<LogName> {
@@ -142,19 +156,17 @@ function offsetsOf({ stdout, stderr }: LogOffsets): LogOffsets {
   return { stdout, stderr };
 }
 
-/** The error of the machine is more informative than `NotArchived`. */
-function moreSpecific(before: unknown, error: unknown): unknown {
-  return before === null || before instanceof NotArchived ? error : before;
+/** The error of the machine says more than `NotArchived`, but not that the log is gone if an archive may have it. */
+function moreSpecific(before: unknown, error: unknown, source: Source): unknown {
+  return before === null || before instanceof NotArchived || (source === 'archive' && isUnreachable(error))
+    ? error
+    : before;
 }
 
-function unavailable(cause: unknown): Error {
-  if (cause instanceof Fault && cause.code === 'logUnavailable') return cause;
-  const isUnreachable =
-    cause instanceof Fault && (cause.code === 'peerUnreachable' || cause.code === 'blobUnavailable');
-  const isMissing = cause instanceof Rejection && cause.code === 'notFound';
-  if (!isUnreachable && !isMissing && cause instanceof Error) return cause;
-  const why = isUnreachable
-    ? 'the machine that holds this log cannot be reached'
-    : 'no machine has this log any longer';
-  return new Fault('logUnavailable', why, { cause });
+function isUnreachable(error: unknown): boolean {
+  return error instanceof Fault && (error.code === 'peerUnreachable' || error.code === 'blobUnavailable');
+}
+
+function isMissing(error: unknown): boolean {
+  return error instanceof Rejection && error.code === 'notFound';
 }

@@ -70,10 +70,10 @@ export class MemberRequests {
       // A member that is busy with other workers is worth waiting for.
       if (giveUpAt === null || (error instanceof Fault && error.code === 'overloaded'))
         giveUpAt = performance.now() + patienceMs;
-      // What a member says about the blobs of the cluster is true for the others too, and the job must show it.
-      const isOfOneMember = error instanceof Fault && error.code !== 'blobUnavailable';
-      if (!isOfOneMember || performance.now() >= giveUpAt) throw error;
+      if (!(error instanceof Fault) || performance.now() >= giveUpAt) throw error;
       this.#addresses.failed(used);
+      // The job shows why it waits, and then asks the next member.
+      if (error.code === 'blobUnavailable') throw error;
       await sleep(backoffMs(count, PAUSES) * Math.random());
       [count, used] = [count + 1, this.#addresses.current];
     };

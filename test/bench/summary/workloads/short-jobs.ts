@@ -17,7 +17,7 @@ const hyperQueue: Contender = async ({ scaled, folder }) => {
   };
 };
 
-/** A batch of `/bin/true` on one node, from its submission to the last end. */
+/** A batch of short jobs on one node, from its submission to the last end. */
 export const shortJobs: Workload = {
   name: 'short-jobs',
   warmUp: true,
@@ -31,11 +31,16 @@ export const shortJobs: Workload = {
         ['`xargs -P2`', '≥ 0.6 ×'],
       ],
     },
+    { key: 'logged', title: '`echo` jobs, whose logs are stored', unit: '/s', targets: [] },
   ],
   async quorate(setting) {
     const { api } = (await setting.startCluster(1)).node(0);
-    const spec = { command: ['/bin/true'], resources: { cpu: 1 } };
-    return async (round) => ({ jobs: await jobsPerSecond(api, setting.scaled(JOBS), spec, `round-${round}`) });
+    const rate = (command: string[], name: string) =>
+      jobsPerSecond(api, setting.scaled(JOBS), { command, resources: { cpu: 1 } }, name);
+    return async (round) => ({
+      jobs: await rate(['/bin/true'], `round-${round}`),
+      logged: await rate(['/bin/echo', 'hello'], `echo-${round}`),
+    });
   },
   peers: {
     HyperQueue: hyperQueue,

@@ -28,6 +28,7 @@ export function hostingParts(logs = new Map<string, string>(), trees: HostedTree
     sealer: new SecretSealer(cluster),
     files: new HostedFiles({ trees, findJob: async () => null }, { dataDir: HOSTED_FOLDER }),
     logger: pino({ level: 'silent' }),
+    ends: { withLogs: async <Commands>(commands: Commands) => commands },
     logs: {
       begin: async () => {},
       cuts: (): Cuts => new Map(),

@@ -69,7 +69,13 @@ async function setUp({ logBytes = 2 ** 30 } = {}) {
     const archived: unknown[] = [];
     logs.archiveWith({ start() {}, stop() {}, ended: ({ job }) => archived.push(job) }, async () => true);
     const propose: Replica['propose'] = async (_by, commands) => commit(...commands);
-    const workerLogs = new WorkerLogs({ replica: { propose }, logs, logger, now: Date.now });
+    const workerLogs = new WorkerLogs({
+      replica: { propose },
+      logs,
+      ends: { withLogs: async (all) => all },
+      logger,
+      now: Date.now,
+    });
     const session = {
       jobOf(key: typeof KEY): LiveJob {
         const job = currentJob(replica.state, WORKER, key);

@@ -112,7 +112,7 @@ describe('the inputs of an attempt', () => {
   });
 
   it.each([
-    [new Fault('peerUnreachable', 'no answer'), { outcome: 'lost', reason: 'its inputs: no answer' }],
+    [new Fault('timedOut', 'no answer'), { outcome: 'lost', reason: 'its inputs: no answer' }],
     [new Rejection('notFound', 'it is nowhere'), { outcome: 'failed', reason: 'its inputs: it is nowhere' }],
   ])('that are temporarily unavailable are retried before the attempt ends: %s', async (error, end) => {
     vi.useFakeTimers();
@@ -320,4 +320,20 @@ describe('the outputs of an attempt', () => {
     expect(end).toMatchObject({ outcome: 'failed', reason: expect.stringContaining('../other') });
     expect(end).not.toHaveProperty('outputs');
   });
+});
+
+it.each([
+  [5, { outcome: 'succeeded', outputs: LEFT }],
+  [Infinity, { outcome: 'lost', reason: 'its outputs could not be kept: too few members' }],
+])('outputs wait for unreachable members, and never fail the job (%d refusals)', async (refusals, expected) => {
+  vi.useFakeTimers();
+  let tries = 0;
+  const keep = async () => {
+    if ((tries += 1) <= refusals) throw new Fault('peerUnreachable', 'too few members');
+    return LEFT;
+  };
+  const files = await open({ trees: { keep } });
+  const end = files.withOutputs(key, jobWith({ outputs: ['a'] }), ending());
+  await vi.advanceTimersByTimeAsync(11 * 60_000);
+  expect(await end).toMatchObject(expected);
 });

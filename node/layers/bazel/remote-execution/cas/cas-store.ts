@@ -1,4 +1,4 @@
-import { type Digest, formatDigest, isEmptyBlob } from '../../../../../src/content/cas/digest.ts';
+import { type BlobName, type Digest, formatDigest, isEmptyBlob } from '../../../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import { type ByteRange, gather } from '../../../../blobs/bytes/blob-bytes.ts';
 import { BLOB_LIMITS } from '../../../../blobs/bytes/limits.ts';
@@ -17,15 +17,33 @@ const PUT = { keepUntil: null, acknowledge: 'written' } as const;
 export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'read' | 'call' | 'folders'>): CasStore {
   const putSmall = smallPuts((blobs) => host.putMany(blobs, PUT));
 
+  /**
+   * Clients expect that a blob is either missing or readable. They upload missing ones again, so none has to wait for the
+   * members that have it.
+   * @throws Rejection `notFound` instead of Fault `blobUnavailable`, if this node can accept that upload
+   */
+  async function rethrowUnavailable(name: BlobName, error: unknown): Promise<never> {
+    if (!(error instanceof Fault) || error.code !== 'blobUnavailable') throw error;
+    const missing = (await host.call({
+      method: 'missing',
+      names: [name],
+      acknowledge: 'written',
+    })) as readonly BlobName[];
+    throw missing.length === 0 ? error : new Rejection('notFound', error.message);
+  }
+
   async function read(digest: Digest, range: ByteRange = WHOLE): Promise<AsyncIterable<Uint8Array>> {
-    const { size, stream } = await host.read(nameOf(digest), range).catch(rethrowUnavailable);
+    const { size, stream } = await host
+      .read(nameOf(digest), range)
+      .catch((error: unknown) => rethrowUnavailable(digest, error));
     if (size === digest.size) return stream;
     await leave(stream);
     throw new Rejection('notFound', `there is no blob ${formatDigest(digest)}: its size differs`);
   }
 
   return {
-    readFolder: async (name) => await host.folders.read(name).catch(rethrowUnavailable),
+    readFolder: async (name) =>
+      await host.folders.read(name).catch((error: unknown) => rethrowUnavailable(name, error)),
     async missing(digests) {
       if (digests.length === 0) return [];
       // The store returns the same objects, in order.
@@ -51,16 +69,6 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'read' | 'call
       return Buffer.concat(await Array.fromAsync(await read(digest)));
     },
   };
-}
-
-/**
- * Clients expect that a blob is either missing or readable. They upload missing ones again, so none has to wait for the
- * members that have it.
- * @throws Rejection `notFound` instead of Fault `blobUnavailable`
- */
-function rethrowUnavailable(error: unknown): never {
-  if (!(error instanceof Fault) || error.code !== 'blobUnavailable') throw error;
-  throw new Rejection('notFound', error.message);
 }
 
 /** @throws Rejection `tooLarge` */

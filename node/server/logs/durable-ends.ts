@@ -1,0 +1,117 @@
+import { Fault } from '../../../src/base/errors.ts';
+import type { AttemptEnd } from '../../../src/jobs/job.ts';
+import type { ArchiveLogsCommand } from '../../../src/state/commands/archive-logs.ts';
+import type { EndedCommand } from '../../../src/state/commands/ended.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import type { LogPack, LogPacks } from '../../blobs/api/log-packs.ts';
+import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
+import { createLru } from '../../platform/lru.ts';
+import { COPIES_WAIT_MS, isUnavailable, messageOf } from '../../worker/files/file-failures.ts';
+import { LOG_ARCHIVE_LIMITS } from './limits.ts';
+
+export interface DurableEndsDependencies {
+  readonly packs: LogPacks;
+  readonly projectOf: (attempt: AttemptKey) => Promise<string | undefined>;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+type Ending = Pick<EndedCommand, 'job' | 'attempt' | 'end'>;
+
+/** Stores the logs of attempts before their ends are proposed, so that a result and its log are committed together. */
+export class DurableEnds {
+  readonly #parts: DurableEndsDependencies;
+  readonly #folder: string;
+  /** A report that is repeated does not pack a long log again. */
+  readonly #long = createLru<string, Promise<LogPack>>(LOG_ARCHIVE_LIMITS.longLogs);
+  readonly figures = { waiting: 0, archived: 0 };
+
+  /** @param folder of the logs, in the layout of the runner */
+  constructor(dependencies: DurableEndsDependencies, folder: string) {
+    this.#parts = dependencies;
+    this.#folder = folder;
+  }
+
+  /** Stores a long log ahead of `withLogs`, where it would delay other ends. Never rejects. */
+  prepare(ending: Ending): Promise<unknown> | undefined {
+    return isLong(ending) ? this.#packAlone(ending).catch(() => {}) : undefined;
+  }
+
+  /**
+   * Returns the commands in their order, followed by those that record the logs of the ends among them. An end says so
+   * if its log could not be stored; `LogArchiver` then keeps trying.
+   * @throws Fault while too few members are reachable to store the log of a success
+   */
+  async withLogs(commands: readonly Command[]): Promise<readonly Command[]> {
+    const ends = commands.filter(hasLog);
+    if (ends.length === 0) return commands;
+    const records: ArchiveLogsCommand[] = [];
+    const changed = new Map<Command, Command>();
+    const { long = [], short = [] } = Object.groupBy(ends, (end) => (isLong(end) ? 'long' : 'short'));
+    // The loop also visits the groups that it adds.
+    const groups = [short, ...long.map((end) => [end])];
+    for (const group of groups) {
+      const [first] = group;
+      if (first === undefined) continue;
+      try {
+        const { blob, logs, left, large } = await (isLong(first) ? this.#packAlone(first) : this.#pack(group));
+        if (blob !== null) records.push({ kind: 'archiveLogs', blob, logs });
+        groups.push(among(group, left), ...among(group, large).map((end) => [end]));
+      } catch (error) {
+        if (group.length > 1 && !(error instanceof Fault)) groups.push(...group.map((end) => [end]));
+        else for (const end of group) changed.set(end, { ...end, end: this.#withoutLog(end, error) });
+      }
+    }
+    const stored = new Map(records.flatMap(({ logs }) => logs.map((log) => [log.job, log.stdout + log.stderr])));
+    for (const end of ends) {
+      // A power failure may have cut the files after the runner recorded the end.
+      if (changed.has(end) || (stored.get(end.job) ?? 0) >= (end.end.logBytes ?? 0)) continue;
+      changed.set(end, { ...end, end: withoutSuccess(withReason(end.end, 'its machine has lost a part of its log')) });
+    }
+    this.figures.archived += stored.size;
+    return [...commands.map((command) => changed.get(command) ?? command), ...records];
+  }
+
+  #withoutLog({ end, endedAt }: EndedCommand, error: unknown): AttemptEnd {
+    const noted = withReason(end, `its log is only on one machine: ${messageOf(error)}`);
+    const isTemporary = isUnavailable(error) || (error instanceof Fault && error.code === 'stopping');
+    if (!isTemporary || end.outcome !== 'succeeded') return noted;
+    if (this.#parts.now() - endedAt < COPIES_WAIT_MS) throw error;
+    return withoutSuccess(noted);
+  }
+
+  #packAlone(ending: Ending): Promise<LogPack> {
+    const key = `${attemptName(ending)} ${ending.end.logBytes}`;
+    const packing = this.#long.get(key) ?? this.#parts.projectOf(ending).then((of) => this.#pack([ending], of));
+    this.#long.set(key, packing);
+    packing.catch(() => this.#long.delete(key));
+    return packing;
+  }
+
+  #pack(endings: readonly Ending[], project?: string): Promise<LogPack> {
+    const attempts = endings.map(({ job, attempt }) => ({ job, attempt }));
+    return this.#parts.packs.packLogs(this.#folder, attempts, project);
+  }
+}
+
+/** The end of a lost attempt frees its job, and must not wait for anything. */
+function hasLog(command: Command): command is EndedCommand {
+  if (command.kind !== 'ended') return false;
+  return command.startedAt !== null && command.end.silent !== true && command.end.outcome !== 'lost';
+}
+
+function isLong({ end }: Ending): boolean {
+  return end.outcome !== 'lost' && (end.logBytes ?? 0) > LOG_ARCHIVE_LIMITS.longLogBytes;
+}
+
+function among(ends: readonly EndedCommand[], attempts: readonly AttemptKey[]): EndedCommand[] {
+  return ends.filter((end) => attempts.some(({ job }) => job === end.job));
+}
+
+function withReason(end: AttemptEnd, why: string): AttemptEnd {
+  return { ...end, reason: end.reason === null ? why : `${end.reason}; ${why}` };
+}
+
+function withoutSuccess(end: AttemptEnd): AttemptEnd {
+  return end.outcome === 'succeeded' ? { ...end, outcome: 'lost' } : end;
+}

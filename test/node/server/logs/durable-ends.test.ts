@@ -1,0 +1,88 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { packLogs } from '../../../../node/blobs/pack-logs.ts';
+import { type AttemptKey, attemptLayout } from '../../../../node/platform/attempts/attempt-layout.ts';
+import { DurableEnds } from '../../../../node/server/logs/durable-ends.ts';
+import { COPIES_WAIT_MS } from '../../../../node/worker/files/file-failures.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import type { AttemptEnd } from '../../../../src/jobs/job.ts';
+import type { EndedCommand } from '../../../../src/state/commands/ended.ts';
+import { ending, I1, jobId, START } from '../../../src/builders.ts';
+import { tempDataDir } from '../../runner/support.ts';
+
+const MIB = 1024 * 1024;
+
+function setUp() {
+  const folder = tempDataDir();
+  const world = { now: START, puts: 0, failure: null as Error | null };
+  const put = async () => {
+    if (world.failure !== null) throw world.failure;
+    world.puts += 1;
+  };
+  const packs = { packLogs: (at: string, attempts: readonly AttemptKey[]) => packLogs(at, attempts, put) };
+  const ends = new DurableEnds({ packs, projectOf: async () => 'web', now: () => world.now }, folder);
+  const end = (n: number, logBytes: number, more: Partial<AttemptEnd> = {}): EndedCommand => {
+    const key = { job: jobId(n), attempt: 1 };
+    const { root, stdout } = attemptLayout(folder, key);
+    mkdirSync(root, { recursive: true });
+    writeFileSync(stdout, Buffer.alloc(logBytes, 'x'));
+    return {
+      kind: 'ended',
+      ...key,
+      incarnation: I1,
+      startedAt: START,
+      endedAt: START,
+      end: ending({ logBytes, ...more }),
+    };
+  };
+  return { ends, end, world };
+}
+
+it('costs one blob for the logs of several ends, and none for silent or lost attempts', async () => {
+  const { ends, end, world } = setUp();
+  const without = [end(1, 0, { silent: true }), end(2, 5000, { outcome: 'lost' })];
+  expect([await ends.withLogs(without), world.puts]).toEqual([without, 0]);
+  const reported = [end(3, 5000), ...without, end(4, 6000)];
+  const record = {
+    kind: 'archiveLogs',
+    logs: [
+      { job: jobId(3), stdout: 5000 },
+      { job: jobId(4), stdout: 6000 },
+    ],
+  };
+  expect([await ends.withLogs(reported), world.puts]).toMatchObject([[...reported, record], 1]);
+});
+
+it('records every log when they need several blobs, and stores a long one only once', async () => {
+  const { ends, end, world } = setUp();
+  const long = end(9, 5 * MIB);
+  await ends.prepare(long);
+  const commands = await ends.withLogs([long, ...[1, 2, 3, 4, 5].map((n) => end(n, MIB))]);
+  const counts = commands.flatMap((command) => (command.kind === 'archiveLogs' ? [command.logs.length] : []));
+  expect([counts, world.puts]).toEqual([[4, 1, 1], 3]);
+});
+
+it('lets no attempt succeed while too few members can store its log', async () => {
+  const { ends, end, world } = setUp();
+  world.failure = new Fault('peerUnreachable', 'the others are unreachable');
+  await expect(ends.withLogs([end(1, 5000)])).rejects.toBe(world.failure);
+  expect(await ends.withLogs([end(2, 5000, { outcome: 'cancelled' })])).toMatchObject([
+    { end: { outcome: 'cancelled' } },
+  ]);
+  world.now += COPIES_WAIT_MS;
+  expect(await ends.withLogs([end(1, 5000)])).toMatchObject([{ end: { outcome: 'lost' } }]);
+});
+
+it('says so when there is no space for a log', async () => {
+  const { ends, end, world } = setUp();
+  world.failure = new Fault('diskFull', 'there is no room');
+  expect(await ends.withLogs([end(1, 5000)])).toMatchObject([
+    { end: { outcome: 'succeeded', reason: 'its log is only on one machine: there is no room' } },
+  ]);
+});
+
+it.each([0, 4096])('runs an attempt again if a power failure has left only %i bytes of its log', async (left) => {
+  const { ends, end } = setUp();
+  const [command] = await ends.withLogs([end(1, left, { logBytes: 5000 })]);
+  expect(command).toMatchObject({ end: { outcome: 'lost', reason: 'its machine has lost a part of its log' } });
+});
