@@ -13,8 +13,8 @@ export function addressAt(member: string): string {
   return new URL(location.pathname + location.search, member).href;
 }
 
-/** Opens this page at a member on the same host that answers, if there is one. */
-export async function moveToOther({ others }: SessionView): Promise<void> {
+/** Opens this page at a member on the same host that answers and has a quorum, if there is one. */
+export async function moveToOther(others: SessionView['others']): Promise<void> {
   const probes = others
     .filter(({ url, isAlive }) => isAlive && isOnThisHost(url))
     .map(async ({ url }) => {

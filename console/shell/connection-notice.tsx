@@ -6,12 +6,13 @@ import { type Check, stayConnected } from '../api/connection.ts';
 import { addressAt, moveToOther, takeMovedFrom } from '../api/failover.ts';
 
 const OFFERED_MEMBERS = 5;
+const OUTAGES = { unreachable: 'does not answer', quorumLost: 'has no contact with a majority of the members' };
 
 type Connection =
   /** `news`: what has happened, until the user dismisses it. */
   | { readonly state: 'connected'; readonly news: string | null }
   | { readonly state: 'noLeader' }
-  | { readonly state: 'unreachable'; readonly others: SessionView['others'] };
+  | { readonly state: keyof typeof OUTAGES; readonly others: SessionView['others'] };
 
 /** Keeps the tab connected, and says what happens to its node and to the leader. */
 export function ConnectionNotice({ session }: { readonly session: SessionView }): VNode {
@@ -31,12 +32,18 @@ export function ConnectionNotice({ session }: { readonly session: SessionView })
 
 function watcherFor(first: SessionView, show: (next: Connection) => void): (check: Check) => void {
   let [last, leader, wasUnreachable] = [first, first.leader, false];
+  function leave(state: keyof typeof OUTAGES, others: SessionView['others']): void {
+    wasUnreachable = true;
+    void moveToOther(others);
+    show({ state, others });
+  }
   return (check) => {
     if (check === 'loggedOut') return location.reload();
-    if (check === 'unreachable') {
-      wasUnreachable = true;
-      void moveToOther(last);
-      return show({ state: 'unreachable', others: last.others });
+    if (check === 'unreachable') return leave('unreachable', last.others);
+    if (check.quorumLost) {
+      // The browser may reach the members that this one does not.
+      const others = check.others.map(({ url }) => ({ url, isAlive: true }));
+      return leave('quorumLost', others);
     }
     if (check.leader === null) show({ state: 'noLeader' });
     else if (check.leader !== leader || last.leader === null || wasUnreachable) {
@@ -66,11 +73,12 @@ function noticeOf(connection: Connection, dismiss: () => void): VNode | null {
           members has elected one.
         </p>
       );
+    case 'quorumLost':
     case 'unreachable': {
       const others = connection.others.filter(({ url, isAlive }) => isAlive && /^https?:\/\//.test(url));
       return (
         <p class="notice bad">
-          {location.host} does not answer, so this page is out of date. It continues when the node is back.
+          {location.host} {OUTAGES[connection.state]}, so this page is out of date. It continues when the node is back.
           {others.length > 0 && <span>Or log in at another member:</span>}
           {others.slice(0, OFFERED_MEMBERS).map(({ url }) => (
             <a key={url} href={addressAt(url)}>

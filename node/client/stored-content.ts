@@ -2,10 +2,12 @@ import { createHash, hash } from 'node:crypto';
 import { Rejection } from '../../src/base/errors.ts';
 import { type BlobName, formatName, isEmptyBlob } from '../../src/content/cas/digest.ts';
 import type { CallOptions } from '../../src/client/http/calls.ts';
+import { UnreachableError } from '../../src/client/http/client-error.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { concat } from '../blobs/bytes/blob-bytes.ts';
 
-/** Blobs of the cluster that fit into memory. */
+/** One more than the members in the minority of seven voters. */
+const DOWNLOAD_TRIES = 4;
 
 /** @returns the name of the blob, as `sha256:…` */
 export async function putBlob({ blobs }: QuorateClient, bytes: Uint8Array<ArrayBuffer>): Promise<string> {
@@ -16,15 +18,36 @@ export async function putBlob({ blobs }: QuorateClient, bytes: Uint8Array<ArrayB
 
 /** The bytes are checked against their hash. */
 export async function readBlob({ blobs }: QuorateClient, name: BlobName, call: CallOptions = {}): Promise<Uint8Array> {
-  return isEmptyBlob(name) ? new Uint8Array() : concat(checked(await blobs.get(name.hash, call), name.hash));
+  return isEmptyBlob(name) ? new Uint8Array() : concat(download(name.hash, () => blobs.get(name.hash, call)));
 }
 
-/** Passes the chunks through. @throws Rejection `hashMismatch` at the end if their SHA-256 is not the expected one */
-export async function* checked(chunks: AsyncIterable<Uint8Array>, expected: string): AsyncGenerator<Uint8Array, void> {
+/**
+ * Downloads a blob, at the next node if a connection breaks. A node breaks it also for damaged bytes, so the parts are
+ * verified here.
+ * @param open requests the whole blob
+ * @throws Rejection `hashMismatch` at the end if its SHA-256 is not the expected one
+ */
+export async function* download(
+  expected: string,
+  open: () => Promise<AsyncIterable<Uint8Array>>,
+): AsyncGenerator<Uint8Array, void> {
   const hasher = createHash('sha256');
-  for await (const chunk of chunks) {
-    hasher.update(chunk);
-    yield chunk;
+  let received = 0;
+  for (let tries = 1; ; tries += 1) {
+    const chunks = await open();
+    let offset = 0;
+    try {
+      for await (const chunk of chunks) {
+        const rest = chunk.subarray(received - offset);
+        offset += chunk.length;
+        received += rest.length;
+        hasher.update(rest);
+        if (rest.length > 0) yield rest;
+      }
+      break;
+    } catch (error) {
+      if (!(error instanceof UnreachableError) || tries >= DOWNLOAD_TRIES) throw error;
+    }
   }
   if (hasher.digest('hex') !== expected)
     throw new Rejection('hashMismatch', 'the received bytes do not match the hash');

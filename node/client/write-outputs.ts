@@ -1,6 +1,7 @@
 import type { OutputItem } from '../../src/api/views/views.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { CallOptions } from '../../src/client/http/calls.ts';
+import { download } from './stored-content.ts';
 import { permissionsOf, writeTree } from './write-tree.ts';
 
 /** The outputs of one attempt of a job. */
@@ -28,10 +29,20 @@ export async function writeOutputs(
     }
   }
   const read = async (item: OutputItem) => ({
-    bytes: await client.jobs.output(id, item.path, query, call),
+    bytes: await readOutput({ client, id, query }, item, call),
     mode: modeOf(item),
   });
   await writeTree(folder, items(), read, onWritten);
+}
+
+/** With its hash, the download of a file can continue at another node. */
+export async function readOutput(
+  { client, id, query }: Outputs,
+  { path, hash }: Pick<OutputItem, 'path' | 'hash'>,
+  call: CallOptions,
+): Promise<AsyncIterable<Uint8Array>> {
+  const open = () => client.jobs.output(id, path, query, call);
+  return hash === undefined ? await open() : download(hash, open);
 }
 
 export function modeOf({ executable = false, mode }: Partial<OutputItem> = {}): number {

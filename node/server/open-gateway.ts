@@ -8,7 +8,7 @@ export function openGateway(parts: MemberParts): Gateway {
   const { core, jobTokens, sealer, renewals } = services;
   const member = { self: network.self, replica, registry, logger, now: Date.now };
   const gateway = new Gateway(
-    { ...member, jobTokens, sealer, renewals, credentials: core.workerCredentials },
+    { ...member, jobTokens, sealer, renewals, quorum: core.quorum, credentials: core.workerCredentials },
     config.timing,
   );
   shutdown.defer(() => gateway.stop());

@@ -328,6 +328,8 @@ export const LIMITS = {
   tokens: 10_000,
   /** How often the token of an open request is checked again. The request ends within 15 s after its token. */
   tokenCheckMs: 5000,
+  /** How long a member serves clients without contact with a majority, or five election timeouts if that is longer. */
+  quorumLossMs: 5000,
   /** How long a token may stay valid after it was rotated. */
   tokenGraceMaxMs: 30 * 24 * 60 * 60 * 1000,
   /** Grants of one token. */

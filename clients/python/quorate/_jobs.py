@@ -87,6 +87,7 @@ class Jobs:
             is_busy = any("error" in line and line["error"]["status"] in RETRYABLE_STATUSES for line in results)
             if not is_busy or time.monotonic() >= ends:
                 return results
+            self._transport.leave()
             pause(next(tries))
 
     def run(

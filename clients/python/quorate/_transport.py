@@ -56,7 +56,7 @@ class Request:
     body: Callable[[], bytes | Iterable[bytes]] | None = None
     """Called for each try."""
     repeatable: bool = True
-    """Otherwise it is sent again only if no node can have received it."""
+    """Otherwise it is sent again only if it has certainly had no effect."""
     patient: bool = False
     """Whether it is repeated for `Timeouts.reconnect`."""
     waits: float = 0
@@ -99,8 +99,7 @@ class Transport:
         self._current = (self._current + 1) % len(self.urls)
 
     def _repeat(self, request: Request, use: Callable[[str, HTTPConnection, HTTPResponse], T]) -> T:
-        started = time.monotonic()
-        limit = self.timeouts.reconnect if request.patient else self.timeouts.unreachable
+        ends = time.monotonic() + (self.timeouts.reconnect if request.patient else self.timeouts.unreachable)
         failed: dict[str, str] = {}
         busy: ApiError | None = None
         first = self._current
@@ -112,15 +111,19 @@ class Transport:
             try:
                 value = self._try(url, request, use)
             except ApiError as error:
-                if not error.retryable or not request.repeatable:
+                had_no_effect = "limit" in error.problem and error.problem["limit"]["name"] == "quorumLossMs"
+                if not error.retryable or not (request.repeatable or had_no_effect):
                     raise
-                busy, limit = error, max(limit, self.timeouts.busy)
+                if busy is None:
+                    # The time begins now, because an upload may be refused only at its end.
+                    ends = max(ends, time.monotonic() + self.timeouts.busy)
+                busy = error
             except NETWORK_ERRORS as error:
                 failed[url] = reason_of(error)
             else:
                 self._current = position
                 return value
-            if number >= len(self.urls) and time.monotonic() - started >= limit:
+            if number >= len(self.urls) and time.monotonic() >= ends:
                 raise busy or UnreachableError(failed)
             if number % len(self.urls) == 0:
                 pause(number // len(self.urls))

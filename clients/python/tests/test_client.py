@@ -72,6 +72,22 @@ def test_never_repeats_a_request_without_a_key(node: FakeNode, answer: bytes, er
         Client(node.url, timeouts=PATIENT).jobs.retry("a")
 
 
+def test_repeats_any_request_that_a_member_without_a_quorum_has_refused(node: FakeNode) -> None:
+    refusal = {**problem(503, "noLeader"), "limit": {"name": "quorumLossMs", "value": 5000}}
+    node.responses = [response(refusal, 503), response({"id": "a"})]
+    assert Client([node.url, node.url], timeouts=NO_WAITING).jobs.retry("a")["id"] == "a"
+
+
+def test_continues_an_upload_at_the_next_address(node: FakeNode) -> None:
+    data = b"x" * 300_000
+    name = f"sha256:{hashlib.sha256(data).hexdigest()}"
+    unavailable = response(problem(503, "blobUnavailable"), 503)
+    node.responses = [unavailable, response({"missing": [name]}), unavailable, response({})]
+    assert Client([f"{node.url}/a", f"{node.url}/b"], timeouts=NO_WAITING).files.put(data) == name
+    assert [request.path[:2] for request in node.received] == ["/a", "/b", "/b", "/a"]
+    assert node.received[-1].body == data
+
+
 def test_reports_a_refusal_that_can_be_pickled(node: FakeNode) -> None:
     node.responses = [response({**problem(400, "invalidRequest"), "field": "timeout"}, 400)]
     with pytest.raises(ApiError) as raised:

@@ -17,14 +17,14 @@ export class AdmittedCall extends ServedCall implements Call {
 
 /**
  * Authenticates a call before its request is read, so that unauthenticated clients cannot exhaust the memory, and ends
- * it when its token does.
+ * it with its token or with the quorum of its member.
  */
 export function admission(guard: CallGuard): Admit<AdmittedCall> {
   return async (method, call, address) => {
     const authorize = (): Promise<Identity> => guard(method, call.metadata, address);
     const identity = await authorize();
     // The status waits behind the messages that the client has not read, but the handler stops at once.
-    call.onEnd(watchAccess(authorize, (denial) => call.end(statusOf(denial))));
+    call.onEnd(watchAccess(authorize, (reason) => call.end(statusOf(reason))));
     return new AdmittedCall(identity, call);
   };
 }

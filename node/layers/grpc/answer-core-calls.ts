@@ -17,7 +17,10 @@ export function answerCoreCalls(core: Core): CoreCalls {
   const changed = (id: JobId, from: JobState | null, signal: AbortSignal): Promise<FollowedJob> =>
     core.jobs.changed(id, from, GRPC_LIMITS.stageMs, signal);
   return {
-    authenticate: (bearer) => core.tokens.authenticate(bearer),
+    authenticate(bearer) {
+      const loss = core.quorum.loss();
+      return loss === null ? core.tokens.authenticate(bearer) : Promise.reject(loss);
+    },
     async checkJob(identity, scope, id) {
       await core.jobTokenAccess.check(identity, { kind: 'job', id });
       if (!allows(identity.scopes, scope)) await core.projectAccess.check(identity, scope, { kind: 'job', id });

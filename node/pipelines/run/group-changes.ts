@@ -55,6 +55,7 @@ export class GroupChanges implements Disposable {
   async #read(client: QuorateClient, group: string, signal: AbortSignal): Promise<void> {
     for await (const item of client.events.follow({ group, kinds: [...this.#kinds], after: this.#after, signal })) {
       if (item.kind === 'gap') {
+        this.#after = item.gap.resumed;
         this.#note('all');
         continue;
       }

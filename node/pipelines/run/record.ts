@@ -7,7 +7,7 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import { CHILD_LABEL, GROUP_LABELS } from '../../../src/pipelines/pipeline.ts';
-import { checked, putBlob } from '../../client/stored-content.ts';
+import { download, putBlob } from '../../client/stored-content.ts';
 import type { Checkouts } from '../plan/job-checkout.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { RecordedSources } from './recorded-sources.ts';
@@ -98,7 +98,7 @@ export async function readRecord<Stored extends object>(client: QuorateClient, d
   const { hash } = parseName(digest);
   const chunks: Uint8Array[] = [];
   let bytes = 0;
-  for await (const chunk of checked(await client.blobs.get(hash).catch(throwGone), hash)) {
+  for await (const chunk of download(hash, () => client.blobs.get(hash).catch(throwGone))) {
     expectSize((bytes += chunk.length));
     chunks.push(chunk);
   }

@@ -192,12 +192,12 @@ export class TokenService {
   /**
    * Waits for the newest state. Beyond the limit the state is used as it is, so that requests without a valid token do
    * not displace reads.
+   * @throws Fault, so that the client tries a member that may know its token
    */
   async catchUp(): Promise<void> {
     if (this.#catchingUp >= UNKNOWN_TOKENS_IN_FLIGHT) return;
     this.#catchingUp += 1;
-    await this.#replica.barrier().catch(() => undefined);
-    this.#catchingUp -= 1;
+    await this.#replica.barrier().finally(() => (this.#catchingUp -= 1));
   }
 
   async create(identity: Identity, request: TokenRequest): Promise<CreatedToken> {

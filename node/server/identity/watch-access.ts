@@ -1,23 +1,27 @@
 import { isDenial } from '../../../src/access/audit/denial.ts';
-import type { Rejection } from '../../../src/base/errors.ts';
+import { Fault, type Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 
+/** Whether the token of a request was refused, or its node has lost the quorum and would not learn of a revocation. */
+export function endsAccess(error: unknown): error is Rejection | Fault {
+  return isDenial(error) || (error instanceof Fault && error.code === 'noLeader');
+}
+
 /**
- * Checks the token of an open request again and again, and calls `onDenied` once when it is refused. A fault, such as a
- * missing leader, says nothing about the token, so the request continues.
+ * Checks an open request again and again, and calls `onEnded` once when its access ends.
  * @param check rejects as the authentication of a new request would
  * @returns a function to call when the request has ended
  */
-export function watchAccess(check: () => Promise<unknown>, onDenied: (denial: Rejection) => void): () => void {
+export function watchAccess(check: () => Promise<unknown>, onEnded: (reason: Rejection | Fault) => void): () => void {
   let isOpen = true;
   const stop = (): void => {
     isOpen = false;
     clearInterval(timer);
   };
   const failed = (error: unknown): void => {
-    if (!isOpen || !isDenial(error)) return;
+    if (!isOpen || !endsAccess(error)) return;
     stop();
-    onDenied(error);
+    onEnded(error);
   };
   const timer = setInterval(() => void check().catch(failed), LIMITS.tokenCheckMs);
   return stop;

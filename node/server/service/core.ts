@@ -7,6 +7,7 @@ import type { TokenExchanges } from '../identity/token-exchanges.ts';
 import type { TokenService } from '../identity/token-service.ts';
 import type { WorkerCredentials } from '../identity/worker-credentials.ts';
 import type { PoolChecks } from '../pools/pool-checks.ts';
+import type { QuorumContact } from '../replica/quorum-contact.ts';
 import type { StateAccess } from '../replica/state-access.ts';
 import type { SecretSealer } from '../secrets/sealer.ts';
 import type { AuditLog } from './access/audit-log.ts';
@@ -61,6 +62,7 @@ export interface Core {
   readonly accessNotes: Pick<AccessNotes, 'refused'>;
   readonly sealer: Pick<SecretSealer, 'seal'>;
 
+  readonly quorum: Pick<QuorumContact, 'loss'>;
   readonly readiness: () => Readiness;
   /** The last log index that this node has applied, for the header `Quorate-Index`. */
   readonly appliedIndex: () => number;

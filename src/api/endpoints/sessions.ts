@@ -16,6 +16,7 @@ const sessionView = z.object({
     .object({
       caller: callerView,
       leader: z.string().nullable().describe('The id of the leader, as far as this node knows.'),
+      quorumLost: z.exactOptional(z.literal(true)).describe('This node has no contact with a majority of the voters.'),
       index: z.int().describe('The log index that this node has applied, for `after` of `GET /v1/events`.'),
       others: z
         .array(z.object({ url: z.string(), isAlive: z.boolean() }))

@@ -133,6 +133,7 @@ export class Calls {
       yield* readChunks(response);
     } catch (error) {
       signal?.throwIfAborted();
+      this.transport.leave(response.url);
       await this.#expectValidToken(signal);
       throw new UnreachableError([{ url: response.url, reason: failureOf(error).reason }], { cause: error });
     }

@@ -88,27 +88,37 @@ export class Transport {
    * @throws ApiError, UnreachableError, OutcomeUnknownError, ProtocolError, or the signal's reason
    */
   async send<Value>(request: ApiRequest, read: (response: FetchedResponse) => Promise<Value> | Value): Promise<Value> {
-    const startedAt = performance.now();
     const failed = new Map<string, FailedAddress>();
+    const { unreachableMs = this.#options.unreachableMs } = request;
+    let givesUpAt = performance.now() + unreachableMs;
     let busy: ApiError | null = null;
+    // Each request has its own order, so that concurrent failures make none of them skip an address.
+    const first = this.#current;
     for (let tries = 1; ; tries += 1) {
-      const url = this.#urls[this.#current] ?? '';
+      const position = (first + tries - 1) % this.#urls.length;
+      const url = this.#urls[position] ?? '';
       const result = await this.#try(url, request, read);
-      if (result.kind === 'answered') return result.value;
+      if (result.kind === 'answered') {
+        if (tries > 1) this.#current = position;
+        return result.value;
+      }
+      this.leave(url);
       if (request.repeat !== 'always') refuseRepetition(result, url);
-      this.#current = (this.#current + 1) % this.#urls.length;
-      if (result.kind === 'busy') busy = result.error;
-      else failed.set(url, failedAddress(url, result));
-      if (tries >= this.#urls.length && performance.now() - startedAt > this.#retryForMs(request, busy)) {
+      if (result.kind === 'busy') {
+        // The time begins now, because an upload may be refused only at its end.
+        if (busy === null) givesUpAt = Math.max(givesUpAt, performance.now() + this.#options.busyMs);
+        busy = result.error;
+      } else failed.set(url, failedAddress(url, result));
+      if (tries >= this.#urls.length && performance.now() >= givesUpAt) {
         throw busy ?? new UnreachableError([...failed.values()]);
       }
       if (tries % this.#urls.length === 0) await sleepBeforeRetry(tries / this.#urls.length, request.signal);
     }
   }
 
-  #retryForMs(request: ApiRequest, busy: ApiError | null): number {
-    const unreachableMs = request.unreachableMs ?? this.#options.unreachableMs;
-    return busy === null ? unreachableMs : Math.max(unreachableMs, this.#options.busyMs);
+  /** Makes further requests start at another node. @param url of a node that has failed, or of its response */
+  leave(url: string): void {
+    if (`${url}/`.startsWith(`${this.address.url}/`)) this.#current = (this.#current + 1) % this.#urls.length;
   }
 
   async #try<Value>(
@@ -156,10 +166,11 @@ export class Transport {
 type Unanswered = { readonly kind: 'busy'; readonly error: ApiError } | NetworkFailure;
 type Attempt<Value> = { readonly kind: 'answered'; readonly value: Value } | Unanswered;
 
-/** @throws OutcomeUnknownError or ApiError unless it is certain that no node has received the request */
+/** @throws OutcomeUnknownError or ApiError unless it is certain that the request has had no effect */
 function refuseRepetition(result: Unanswered, url: string): void {
   switch (result.kind) {
     case 'busy':
+      if (result.error.problem.limit?.name === 'quorumLossMs') return;
       throw result.error;
     case 'lost':
       throw new OutcomeUnknownError(url, result.reason, { cause: result.cause });

@@ -86,6 +86,8 @@ async function* submitNamed(
 
 /** How often the rest of a request is sent again without getting a further answer. */
 const STALLED_RETRIES_MAX = 3;
+/** These errors of a line are about its node, so another one may accept it. */
+const NODE_FAILURES: readonly string[] = ['noLeader', 'timedOut', 'stopping'];
 
 async function* submitRequest(
   transport: Transport,
@@ -100,14 +102,15 @@ async function* submitRequest(
     try {
       const left = { from: from + answered, key, signal };
       for await (const answer of sendLines(transport, linesAfter(answered), left)) {
+        if (isNodeFailure(answer) && stalledRetries < STALLED_RETRIES_MAX) break;
         yield answer;
         answered += 1;
       }
       if (answered < count) lost = outcomeUnknown('the response ended early');
     } catch (error) {
       signal?.throwIfAborted();
-      if (error instanceof ApiError || error instanceof ProtocolError) throw error;
-      if (error instanceof UnreachableError && lost === null) throw error;
+      if (error instanceof ProtocolError || (error instanceof ApiError && !error.retryable)) throw error;
+      if ((error instanceof UnreachableError || error instanceof ApiError) && lost === null) throw error;
       lost = outcomeUnknown(isClientError(error) ? error.message : failureOf(error).reason);
     }
     stalledRetries = answered > before ? 0 : stalledRetries + 1;
@@ -136,9 +139,15 @@ async function* sendLines(
   for await (const line of readLines(readChunks(response), ANSWER_LINE_CHARACTERS, 'ndjson')) {
     if (answered === lines.length)
       throw new ProtocolError('the response to a batch has more lines than the batch has jobs');
-    yield parseAnswer(line);
+    const answer = parseAnswer(line);
+    if (isNodeFailure(answer)) transport.leave(response.url);
+    yield answer;
     answered += 1;
   }
+}
+
+function isNodeFailure(answer: BatchLine): boolean {
+  return 'error' in answer && NODE_FAILURES.includes(answer.error.code);
 }
 
 function outcomeUnknown(why: string): Problem {

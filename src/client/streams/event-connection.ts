@@ -60,6 +60,9 @@ export async function* readConnection(
       if (next.value.event === 'error') throwProblem(next.value, response.url);
       yield next.value;
     }
+  } catch (error) {
+    if (error instanceof LostConnection) source.transport.leave(response.url);
+    throw error;
   } finally {
     await events.return();
   }

@@ -279,3 +279,45 @@ describe('an address', () => {
     (text) => expect(() => baseUrl(text)).toThrow(TypeError),
   );
 });
+
+describe('a client whose node cannot serve it', () => {
+  const HASH = 'a'.repeat(64);
+  const refusing = (code: string, rest = {}) => fake((_, response) => answerProblem(response, 503, code, rest));
+
+  it('tries every address for each of several requests at once, and sends a streamed body again', async () => {
+    const [first, second] = [await refusing('blobUnavailable'), await refusing('blobUnavailable')];
+    const ready = await fake((_request, response) => answerJson(response, { names: [], missing: [] }));
+    const { blobs } = clientOf([first.url, second.url, ready.url], { busyMs: 0 });
+    const round = () => [
+      blobs.put(HASH, () => new Blob(['content']).stream()),
+      blobs.putAll([new Uint8Array(1)]),
+      blobs.missing([]),
+      blobs.stat(HASH),
+    ];
+    await Promise.all([...round(), ...round(), ...round()]);
+    expect(ready.requests.filter(({ body }) => body === 'content')).toHaveLength(3);
+    expect([first, second, ready].map(({ requests }) => requests.length)).toEqual([12, 12, 12]);
+  });
+
+  it('repeats a change without a key only if it has certainly had no effect', async () => {
+    const ready = await fake((_request, response) => answerJson(response, jobView()));
+    const retryAt = ({ url }: FakeApi) =>
+      clientOf([url, ready.url]).call('POST /v1/jobs/:id/retry', { params: { id: JOB_ID } });
+    await expect(retryAt(await refusing('noLeader'))).rejects.toMatchObject({ code: 'noLeader' });
+    await retryAt(await refusing('noLeader', { limit: { name: 'quorumLossMs', value: 5000 } }));
+    expect(ready.requests).toHaveLength(1);
+  });
+
+  it('continues a stream at the next node', async () => {
+    const eventOf = (id: string) => `id: ${id}\nevent: event\ndata: {"id":"${id}"}\n\n`;
+    const failing = await fake((_, response) =>
+      response.end(`${eventOf('1.0')}event: error\ndata: {"status":503}\n\n`),
+    );
+    const ready = await fake((_, response) => response.end(eventOf('2.0')));
+    const events = clientOf([failing.url, ready.url]).events.follow();
+    const items = [(await events.next()).value, (await events.next()).value];
+    await events.return();
+    expect(items).toMatchObject([{ event: { id: '1.0' } }, { event: { id: '2.0' } }]);
+    expect(ready.requests[0]?.headers['last-event-id']).toBe('1.0');
+  });
+});

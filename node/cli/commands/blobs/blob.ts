@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT } from '../../terminal/exit-codes.ts';
 import { hashFile } from '../../../client/hash-file.ts';
-import { checked } from '../../../client/stored-content.ts';
+import { download } from '../../../client/stored-content.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { writeWhole } from '../../../client/write-whole.ts';
 import { connect } from '../../flags/connect.ts';
@@ -37,13 +37,13 @@ export const blob: Action<typeof BLOB> = {
     }
     const { blobs } = connect(context, options);
     if (output === undefined) {
-      for await (const chunk of checked(await blobs.get(hash), hash)) await context.stdout.write(chunk);
+      for await (const chunk of download(hash, () => blobs.get(hash))) await context.stdout.write(chunk);
       return EXIT.done;
     }
     const size = await undoneByInterrupt(context, `nothing was written to ${output}`, async (signal) => {
       const expected = await blobs.stat(hash, { signal });
-      const bytes = withProgress(context, await blobs.get(hash, { signal }), expected.size);
-      return await writeWhole(output, checked(bytes, hash));
+      const bytes = download(hash, () => blobs.get(hash, { signal }));
+      return await writeWhole(output, withProgress(context, bytes, expected.size));
     });
     return { value: { hash, size, file: output } };
   },

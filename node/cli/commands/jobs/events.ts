@@ -1,4 +1,9 @@
-import { DEFAULT_EVENT_KINDS, type EventView, type JobEventView } from '../../../../src/api/views/event-view.ts';
+import {
+  DEFAULT_EVENT_KINDS,
+  type EventGap,
+  type EventView,
+  type JobEventView,
+} from '../../../../src/api/views/event-view.ts';
 import type { EventOptions } from '../../../../src/client/streams/follow-events.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { connect } from '../../flags/connect.ts';
@@ -23,7 +28,7 @@ export const events: Action<typeof EVENTS> = async (context, _, options) => {
         ? { value: item.event, text: () => lineOf(item.event) }
         : {
             value: { kind: 'gap', ...item.gap },
-            note: `events after ${item.gap.after} up to ${item.gap.resumed} are no longer available`,
+            note: describeGap(item.gap),
           },
   );
 };
@@ -31,6 +36,12 @@ export const events: Action<typeof EVENTS> = async (context, _, options) => {
 function queryOf(options: OptionsOf<typeof EVENTS>): EventOptions {
   const { kind: kinds, state: states, label, job, project, queue, group, parent, after } = options;
   return omitUndefined({ kinds, states, labels: wantedLabelsOf(label), job, project, queue, group, parent, after });
+}
+
+function describeGap({ after, resumed }: EventGap): string {
+  return Number.parseInt(after, 10) > Number.parseInt(resumed, 10)
+    ? `${after} is from another cluster, or from before a restore; continuing after ${resumed}`
+    : `events after ${after} up to ${resumed} are no longer available`;
 }
 
 function lineOf(event: EventView): string {

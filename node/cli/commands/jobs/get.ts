@@ -9,7 +9,7 @@ import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatSize } from '../../../client/format.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { modeOf, type Outputs, writeOutputs } from '../../../client/write-outputs.ts';
+import { modeOf, type Outputs, readOutput, writeOutputs } from '../../../client/write-outputs.ts';
 import { writeWhole } from '../../../client/write-whole.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
@@ -63,7 +63,7 @@ async function printFile({ stdout }: ActionContext, { client, id, query }: Outpu
 function downloadFile(context: ActionContext, { client, id, query }: Outputs, path: string, output: string) {
   return undoneByInterrupt(context, `nothing was written to ${output}`, async (signal) => {
     const [item] = (await client.jobs.outputs(id, { path, ...query }, { signal })).items;
-    const bytes = await client.jobs.output(id, path, query, { signal });
+    const bytes = await readOutput({ client, id, query }, item?.path === path ? item : { path }, { signal });
     await writeWhole(output, withProgress(context, bytes, item?.size ?? 0), { mode: modeOf(item) });
   });
 }

@@ -79,6 +79,8 @@ export function httpRoutes(
     hostedHolder: (headers: IncomingHttpHeaders) => holderIn(core, headers),
     checkTokens: (headers: IncomingHttpHeaders) => checkTokens(core, headers),
   };
+  // Only the answers about a job can make its runner stop it before the other members start it again.
+  const aboutJobs: readonly string[] = [report.path, log.path, files.path];
   return [
     handle(download, async ({ headers, params: { id }, signal }) => {
       return await sendInputs(core, attemptOf(core, undefined, headers), id, signal());
@@ -106,7 +108,7 @@ export function httpRoutes(
     handle(log, async (input) => {
       return await receiveLog(context, attemptOf(core, undefined, input.headers), input.params.id, input.raw);
     }),
-  ].map((route) => ({ ...route, protocol }));
+  ].map((route) => ({ ...route, protocol, ...(aboutJobs.includes(route.path) && { quorum: 'optional' as const }) }));
 }
 
 /** The token stays the same: it has all that a runner needs. */

@@ -3,6 +3,7 @@ import type { Problem } from '../../../../src/api/views/views.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { FaultCode, HttpCode, RejectionCode } from '../../../../src/base/errors.ts';
 import { publicDetail } from '../../../platform/messages/public-detail.ts';
+import { QuorumLost } from '../../replica/quorum-contact.ts';
 
 export class HttpError extends Error {
   override readonly name = 'HttpError';
@@ -108,6 +109,7 @@ export function problem(
  */
 export function problemOf(error: unknown, requestId: string): Problem {
   if (error instanceof Rejection) return problem(error.code, error.message, error.details);
+  if (error instanceof QuorumLost) return problem(error.code, error.message, { limit: error.limit });
   if (error instanceof Fault) return problem(error.code, publicDetail(error));
   if (error instanceof HttpError) return problem(error.code, error.message);
   return problem('internal', `internal error; for details, search the log of this node for request ${requestId}`);

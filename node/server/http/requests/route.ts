@@ -10,7 +10,7 @@ export interface RouteInput<Params, Query, Body> extends EndpointInput<Params, Q
   readonly requestId: string;
   /** The request's bytes, for routes that read their body themselves. */
   readonly raw: IncomingMessage;
-  /** Aborted when the client is gone, its token has ended or this server stops. Its reason is the error to report. */
+  /** Aborted when the client is gone, its access has ended or this server stops. Its reason is the error to report. */
   signal(): AbortSignal;
 }
 
@@ -36,6 +36,8 @@ export type Route = Endpoint & {
   handle(input: RouteInput<unknown, unknown, unknown>): Promise<Answer>;
   /** Absent for the job API. */
   readonly protocol?: RouteProtocol;
+  /** A member that has lost the quorum serves it too. `needsQuorum` has the rule for other routes. */
+  readonly quorum?: 'optional';
 };
 
 /** How clients of another system send their token and read errors. */
@@ -59,6 +61,16 @@ export interface ErrorAnswer {
   readonly headers: Headers;
   /** Sent as JSON. */
   readonly body: unknown;
+}
+
+/** Without a quorum, a member serves only what is needed to diagnose that, and reads that accept an old state. */
+export function needsQuorum({ quorum, protocol, scope, method }: Route, query: unknown): boolean {
+  if (quorum === 'optional') return false;
+  if (protocol !== undefined) return true;
+  if (scope === 'public' || scope === 'metrics:read') return false;
+  // An endpoint that does not have this parameter refuses it.
+  const { consistency } = query as { readonly consistency?: unknown };
+  return method !== 'GET' || (scope !== 'anyToken' && consistency !== 'stale');
 }
 
 /** Binds an endpoint to its handler. The types of the request and of the answer are those of its definition. */

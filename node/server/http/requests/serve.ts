@@ -24,7 +24,7 @@ import type { Guard } from './guard.ts';
 import type { HttpMetrics } from './http-metrics.ts';
 import { isInternal, problemHeaders, problemOf } from './problem.ts';
 import { refusedRequest } from './refused-request.ts';
-import type { Route, RouteProtocol } from './route.ts';
+import { needsQuorum, type Route, type RouteProtocol } from './route.ts';
 import { isSessionKey, tokenOfSession } from './session-cookie.ts';
 
 /** What the HTTP edge logs to; pino's Logger is one. */
@@ -60,10 +60,15 @@ export interface ServeDependencies {
 /** After a refusal the rest of the body is discarded for this long, so that the client can read the answer. */
 const LINGER_MS = 5_000;
 
-/** How long the handler of a request whose token has ended may take to report that in its own way. */
+/** How long the handler of a request whose access has ended may take to report that in its own way. */
 export const DENIED_GRACE_MS = 2_000;
 
-/** Serves every request in the same steps: guard, token, input, handler, answer. It ends when its token does. */
+const INTERRUPTED = 'this node lost contact with a majority of the voters; the request may or may not take effect';
+
+/**
+ * Serves every request in the same steps: guard, quorum, token, input, handler, answer. It ends with its token, and when
+ * this member loses the quorum.
+ */
 export class Serving {
   readonly #dependencies: ServeDependencies;
   readonly #open = new Set<AbortController>();
@@ -98,10 +103,11 @@ export class Serving {
     };
     const stopWatching = watchAccess(
       () => this.#authorizeAgain(route, exchange, access),
-      (denial) => {
-        noteRefusal(denial);
-        abort.end(denial);
-        setTimeout(() => this.#cutOff(denial, route, exchange), DENIED_GRACE_MS).unref();
+      (cause) => {
+        const reason = cause instanceof Fault && route.method !== 'GET' ? new Fault('timedOut', INTERRUPTED) : cause;
+        noteRefusal(reason);
+        abort.end(reason);
+        setTimeout(() => this.#cutOff(reason, route, exchange), DENIED_GRACE_MS).unref();
       },
     );
     response.once('close', () => {
@@ -115,6 +121,7 @@ export class Serving {
     try {
       this.#admission.check(admitted.group, this.#stopping);
       this.#dependencies.guard().check(raw);
+      this.#expectQuorum(route, exchange.query);
       const identity = await this.#authenticate(route, raw);
       ({ principal, access } = identity);
       admitted.chargeTo(identity);
@@ -134,6 +141,8 @@ export class Serving {
         signal: () => abort.signal(),
       });
       if (isOver(response)) return await discardAnswer(answer);
+      // An aborted wait returns the current state, as if its time were over.
+      if (abort.reason !== null && route.method === 'GET' && answer.kind === 'json') throw abort.reason;
       await sendAnswer(response, answer, {
         index: this.#dependencies.core.appliedIndex(),
         onLateError: (error) => this.#logError(error, route, exchange.requestId),
@@ -178,8 +187,14 @@ export class Serving {
     }
   }
 
+  #expectQuorum(route: Route, query: unknown): void {
+    const loss = this.#dependencies.core.quorum.loss();
+    if (loss !== null && needsQuorum(route, query)) throw loss;
+  }
+
   /** @param before the access of the calling job when the request began */
-  async #authorizeAgain(route: Route, { raw, response }: Exchange, before: Identity['access']): Promise<void> {
+  async #authorizeAgain(route: Route, { raw, response, query }: Exchange, before: Identity['access']): Promise<void> {
+    this.#expectQuorum(route, query);
     await route.protocol?.checkTokens?.(raw.headers);
     const identity = await this.#authenticate(route, raw);
     expectScope(route, identity);
@@ -188,11 +203,11 @@ export class Serving {
   }
 
   /** Ends a request whose handler ignores the signal, as transfers do, or whose client does not read. */
-  #cutOff(denial: Rejection, route: Route, exchange: Exchange): void {
+  #cutOff(reason: Rejection | Fault, route: Route, exchange: Exchange): void {
     const { raw, response } = exchange;
     if (response.writableFinished) return;
     if (response.headersSent || isUpgrade(raw)) response.destroy();
-    else this.refuse(denial, route, exchange);
+    else this.refuse(reason, route, exchange);
   }
 
   async #authenticate(route: Route, raw: IncomingMessage): Promise<Identity> {
@@ -330,14 +345,14 @@ async function expectEmptyBody(raw: IncomingMessage): Promise<void> {
 class LazyAbort {
   readonly #open: Set<AbortController>;
   #controller: AbortController | null = null;
-  #reason: Rejection | null = null;
+  #reason: Rejection | Fault | null = null;
 
   constructor(open: Set<AbortController>) {
     this.#open = open;
   }
 
   /** Null: the request has not ended. */
-  get reason(): Rejection | null {
+  get reason(): Rejection | Fault | null {
     return this.#reason;
   }
 
@@ -350,7 +365,7 @@ class LazyAbort {
     return this.#controller.signal;
   }
 
-  end(reason: Rejection): void {
+  end(reason: Rejection | Fault): void {
     this.#reason ??= reason;
     if (this.#controller === null) return;
     this.#open.delete(this.#controller);

@@ -3,7 +3,7 @@ import { holderOf } from '../../../../src/access/holder.ts';
 import { followEvents } from '../../../../src/api/endpoints/events.ts';
 import type { EventFilter } from '../../../../src/api/event-filter.ts';
 import { DEFAULT_EVENT_KINDS, type EventKind, type FeedItem } from '../../../../src/api/views/event-view.ts';
-import { parsePosition } from '../../../../src/api/views/to-event-view.ts';
+import { type EventPosition, formatPosition, parsePosition } from '../../../../src/api/views/to-event-view.ts';
 import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
 import { allowsSomewhere } from '../../../../src/access/grants.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -37,9 +37,28 @@ export function eventRoutes(core: Core, followers: SharedLimit): readonly Route[
       const filter = filterOf(query, await core.jobTokenAccess.identityFor(identity, ownPart(query)));
       const ended = signal();
       followers.takeUntil(holderOf(identity), ended);
-      return serverSentEvents(encodeBatches(core.events.follow(after, filter, ended), encode, ended), requestId);
+      const isForeign = after !== null && (await isAheadOfCluster(core, after));
+      const items = isForeign ? followAfterGap(core, after, filter, ended) : core.events.follow(after, filter, ended);
+      return serverSentEvents(encodeBatches(items, encode, ended), requestId);
     }),
   ];
+}
+
+/** Such a position is from another cluster, or from before a restore. One from a faster member is only ahead of this one. */
+async function isAheadOfCluster(core: Core, { index }: EventPosition): Promise<boolean> {
+  const isAhead = (): boolean => index > core.appliedIndex();
+  return isAhead() && (await core.state.read('linearizable', isAhead));
+}
+
+async function* followAfterGap(
+  core: Core,
+  after: EventPosition,
+  filter: EventFilter,
+  signal: AbortSignal,
+): AsyncGenerator<readonly FeedItem[], void> {
+  const now = { index: core.appliedIndex(), ordinal: Infinity };
+  yield [{ kind: 'gap', gap: { after: formatPosition(after), resumed: formatPosition(now) } }];
+  yield* core.events.follow(now, filter, signal);
 }
 
 function encode(item: FeedItem): string {

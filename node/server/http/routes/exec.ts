@@ -1,5 +1,4 @@
 import type { WebSocket } from 'ws';
-import { isDenial } from '../../../../src/access/audit/denial.ts';
 import { checkInput } from '../../../../src/base/check-input.ts';
 import { execInJob } from '../../../../src/api/endpoints/exec.ts';
 import {
@@ -15,6 +14,7 @@ import { Fault, Rejection, unreachable } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
 import type { FromProcess } from '../../../runner/protocol/exec-messages.ts';
+import { endsAccess } from '../../identity/watch-access.ts';
 import type { Core } from '../../service/core.ts';
 import type { ProcessChannel } from '../../../worker/exec/process-channel.ts';
 import { problemOf } from '../requests/problem.ts';
@@ -50,9 +50,9 @@ export function execRoutes(core: Core): readonly Route[] {
         const { command, terminal, role, window } = await readStart(messages);
         const channel = await core.exec.open(identity, params.id, { command, terminal, role }, ended);
         await connect(socket, messages, channel, { window, signal: ended });
-        if (isDenial(ended.reason)) throw ended.reason;
+        if (endsAccess(ended.reason)) throw ended.reason;
       } catch (error) {
-        const denial = isDenial(ended.reason) ? ended.reason : null;
+        const denial = endsAccess(ended.reason) ? ended.reason : null;
         const { principal } = identity;
         const refusal = denial === null ? refusedRequest(error, execInJob, { raw, params, principal }) : null;
         if (refusal !== null) core.accessNotes.refused(refusal);

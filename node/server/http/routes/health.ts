@@ -18,7 +18,10 @@ export function healthRoutes({ core, registry, openApi }: HealthDependencies): r
       mediaType: 'text/plain; charset=utf-8',
     })),
     handle(checkReadiness, async () => {
-      const readiness = core.readiness();
+      const own = core.readiness();
+      // A learner that is cut off still knows a leader.
+      const loss = own.ready ? core.quorum.loss() : null;
+      const readiness = loss === null ? own : { ready: false, missing: [loss.message] };
       return { kind: 'json', status: readiness.ready ? 200 : 503, body: readiness };
     }),
     handle(readMetrics, async () => ({

@@ -34,7 +34,7 @@ export interface SessionDependencies {
   readonly anonymous: 'asConfigured' | 'refused';
 }
 
-/** Pages of other members can see that this node answers, but not what. Chromium's `same-site` excludes IP addresses. */
+/** Pages of other members can see that this node serves clients, and no more. Chromium's `same-site` excludes IP addresses. */
 const PROBE_HEADERS = { 'cross-origin-resource-policy': 'cross-origin' } as const;
 
 export function sessionRoutes(dependencies: SessionDependencies): readonly Route[] {
@@ -46,7 +46,7 @@ export function sessionRoutes(dependencies: SessionDependencies): readonly Route
     handle(getSession, async ({ raw }) => {
       const identity = await identityOf(dependencies, raw);
       const session = identity && (await sessionOf(core, identity));
-      const headers = raw.headers.authorization === undefined ? PROBE_HEADERS : {};
+      const headers = raw.headers.authorization === undefined && core.quorum.loss() === null ? PROBE_HEADERS : {};
       return { kind: 'json', status: 200, body: { session }, headers };
     }),
     handle(createSession, ({ body: { key, token }, raw }) => logIn(core, raw, { key, token })),
@@ -98,7 +98,13 @@ async function sessionOf(core: Core, identity: Identity): Promise<SessionView> {
   const others = members.flatMap(({ id, http, health }) =>
     id === node || http === null ? [] : [{ url: http, isAlive: health === 'alive' }],
   );
-  return { caller: await callerOf(core, identity), leader, index, others };
+  return {
+    caller: await callerOf(core, identity),
+    leader,
+    index,
+    others,
+    ...(core.quorum.loss() && { quorumLost: true }),
+  };
 }
 
 async function callerOf(core: Core, identity: Identity): Promise<CallerView> {

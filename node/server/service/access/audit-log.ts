@@ -14,6 +14,7 @@ import { type AuditFilter, matchesAudit } from '../../../../src/access/audit/fil
 import { type AuditPosition, formatAuditPosition } from '../../../../src/access/audit/position.ts';
 import { AUDIT_LIMITS } from '../../../../src/access/audit/verify.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { auditKey } from '../../../../src/state/tables/audit-trail.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -87,12 +88,14 @@ export class AuditLog {
   /**
    * Yields new entries as this node applies them, in batches, until the signal aborts.
    * @param after null: it starts with the next one
+   * @throws Rejection `gone` if the cluster has not reached that position
    */
   async *follow(
     after: AuditPosition | null,
     filter: AuditFilter,
     signal: AbortSignal,
   ): AsyncGenerator<readonly AuditItem[], void> {
+    if (after !== null) await this.#expectReached(after);
     const now = this.#ends;
     const position = { ...(after ?? ofEachChain((chain) => now[chain].number)) };
     yield [{ entry: null, id: formatAuditPosition(position) }];
@@ -114,6 +117,13 @@ export class AuditLog {
         yield [{ entry: null, id: formatAuditPosition(position) }];
       }
     }
+  }
+
+  async #expectReached(position: AuditPosition): Promise<void> {
+    const isAhead = () =>
+      Object.values(ofEachChain((chain) => position[chain] > this.#ends[chain].number)).includes(true);
+    if (isAhead()) await this.#replica.barrier();
+    if (isAhead()) throw new Rejection('gone', 'this position is from another cluster, or from before a restore');
   }
 
   /** To be called when entries of the log were applied, or a snapshot replaced the state. */

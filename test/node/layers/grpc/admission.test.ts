@@ -2,13 +2,16 @@ import { once } from 'node:events';
 import { status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ByteStream } from '../../../../node/layers/bazel/protocol/gen/google/bytestream/bytestream_pb.js';
+import { answerCoreCalls } from '../../../../node/layers/grpc/answer-core-calls.ts';
 import { createCallGuard } from '../../../../node/layers/grpc/guard.ts';
 import { startGrpcServer } from '../../../../node/layers/grpc/server.ts';
 import { registration } from '../../../../node/layers/grpc/service-registration.ts';
+import { QuorumLost } from '../../../../node/server/replica/quorum-contact.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { codeOf, GrpcClient } from '../../../support/grpc-client.ts';
 import { tokenIdentity } from '../../../support/roles.ts';
+import { FakeCore } from '../../server/http/fake-core.ts';
 
 const FOREVER = new Promise<never>(() => {});
 
@@ -47,11 +50,11 @@ async function setUp() {
     client.close();
     await server.close();
   });
-  async function revoke(): Promise<void> {
+  async function revoke(reason: unknown = new Rejection('unauthenticated', 'the token is not known')): Promise<void> {
     const signal = await entered.promise;
     await vi.advanceTimersByTimeAsync(LIMITS.tokenCheckMs);
     expect(signal.aborted).toBe(false);
-    authenticate.mockRejectedValue(new Rejection('unauthenticated', 'the token is not known'));
+    authenticate.mockRejectedValue(reason);
     await Promise.all([once(signal, 'abort'), vi.advanceTimersByTimeAsync(LIMITS.tokenCheckMs)]);
   }
   return { calls: client.service(ByteStream), revoke, authenticate };
@@ -80,6 +83,19 @@ it('a call that waits for its answer ends with its token', async () => {
   const code = codeOf(calls.queryWriteStatus({}));
   await revoke();
   expect(await code).toBe(status.UNAUTHENTICATED);
+});
+
+it('a call ends as unavailable when its member has lost the quorum', async () => {
+  const { calls, revoke } = await setUp();
+  const core = new FakeCore();
+  core.quorum.loss = () => new QuorumLost(LIMITS.quorumLossMs);
+  const code = codeOf(calls.queryWriteStatus({}));
+  await revoke(
+    await answerCoreCalls(core)
+      .authenticate(null)
+      .catch((error: unknown) => error),
+  );
+  expect(await code).toBe(status.UNAVAILABLE);
 });
 
 it('the token of an answered call is not checked again', async () => {

@@ -404,6 +404,8 @@ export class FakeCore implements Core {
     now: () => this.replica.at,
   });
 
+  readonly quorum: Mutable<Core['quorum']> = { loss: () => null };
+
   readiness(): Readiness {
     return this.ready;
   }

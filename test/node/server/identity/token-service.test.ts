@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { JobTokens } from '../../../../node/server/identity/job-tokens.ts';
 import { formatToken, makeToken, TokenService } from '../../../../node/server/identity/token-service.ts';
+import { Fault } from '../../../../src/base/errors.ts';
 
 /** A node that learns of the token `late` only when it catches up with the leader. */
 function setUp(late: ReturnType<typeof makeToken>) {
@@ -16,7 +17,7 @@ function setUp(late: ReturnType<typeof makeToken>) {
     },
   };
   const jobTokens = { parse: () => null } as unknown as JobTokens;
-  return { service: new TokenService({ replica: replica as never, jobTokens }, () => ''), asked };
+  return { service: new TokenService({ replica: replica as never, jobTokens }, () => ''), asked, replica };
 }
 
 test('a token that was created through another node just now is accepted', async () => {
@@ -31,6 +32,13 @@ test('an unknown token is refused', async () => {
   const { service } = setUp(makeToken());
   await expect(service.authenticate(formatToken(makeToken()))).rejects.toMatchObject({ code: 'unauthenticated' });
   await expect(service.authenticate('no token')).rejects.toMatchObject({ code: 'unauthenticated' });
+});
+
+test('a node without a leader does not call a token unknown', async () => {
+  const token = makeToken();
+  const { service, replica } = setUp(token);
+  replica.barrier = () => Promise.reject(new Fault('noLeader', 'no leader'));
+  await expect(service.authenticate(formatToken(token))).rejects.toMatchObject({ code: 'noLeader' });
 });
 
 test('many requests with unknown tokens do not all ask the leader', async () => {

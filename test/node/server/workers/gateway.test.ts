@@ -3,6 +3,7 @@ import { Registry } from 'prom-client';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { JobTokens } from '../../../../node/server/identity/job-tokens.ts';
 import { WorkerCredentials } from '../../../../node/server/identity/worker-credentials.ts';
+import { QuorumLost } from '../../../../node/server/replica/quorum-contact.ts';
 import { Gateway } from '../../../../node/server/workers/gateway.ts';
 import { Connection } from '../../../../node/worker/protocol/connection.ts';
 import * as core from '../../../../node/worker/protocol/core.ts';
@@ -50,6 +51,7 @@ function setUp() {
     barrier: async () => {},
     propose: async (principal: Principal, commands: readonly Command[]) => propose(principal, commands),
   };
+  const quorum = { loss: (): QuorumLost | null => null };
   const registry = new Registry();
   const jobTokens = new JobTokens({ clusterKey: new Uint8Array(32), clusterId: 'cluster' });
   const gateway: Gateway = new Gateway(
@@ -59,6 +61,7 @@ function setUp() {
       registry,
       jobTokens,
       credentials: new WorkerCredentials(replica, { parse: () => null }),
+      quorum,
       renewals: { renew: async () => 'renewed' },
       sealer: { open: (_, sealed) => `opened ${sealed}` },
       logger: pino({ level: 'silent' }),
@@ -98,7 +101,7 @@ function setUp() {
       { ok: true },
     ]);
   };
-  return { cluster, replica, gateway, registry, jobTokens, propose, connect, join, place };
+  return { cluster, quorum, replica, gateway, registry, jobTokens, propose, connect, join, place };
 }
 
 function endOf(n: number, { incarnation = I1, at = START, end = ending() } = {}) {
@@ -109,6 +112,13 @@ function endOf(n: number, { incarnation = I1, at = START, end = ending() } = {})
 }
 
 describe('the gateway', () => {
+  it('ends the sessions with a temporary error when its member has lost the quorum', async () => {
+    const { quorum, join } = setUp();
+    const { connection } = await join(1);
+    quorum.loss = () => new QuorumLost(5000);
+    expect(await connection.closed).toMatchObject({ code: 'noLeader', retryable: true });
+  });
+
   it('fails an attempt whose outputs have no valid seal', async () => {
     const { gateway, join, place } = setUp();
     gateway.checkOutputs((_job, _outputs, seal) => seal === 'valid');

@@ -76,6 +76,15 @@ describe('a batch', () => {
     expect(answers[1]).toEqual({ error });
   });
 
+  it('sends the lines that a node could not commit to the next one, under the same key', async () => {
+    const cutOff = await fake((_request, response) => response.end('{"error":{"status":503,"code":"timedOut"}}\n'));
+    const ready = await fake(takeAll);
+    expect(idsOf(await Array.fromAsync(clientOf(cutOff.url, ready.url).jobs.submitLines(lines(3))))).toEqual(
+      numbers(3),
+    );
+    expect(ready.requests[0]?.headers['idempotency-key']).toBe(cutOff.requests[0]?.headers['idempotency-key']);
+  });
+
   it('treats a spec with line breaks as one job', async () => {
     const node = await fake(takeAll);
     async function* pretty(): AsyncGenerator<string, void> {

@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { DENIED_GRACE_MS } from '../../../../../node/server/http/requests/serve.ts';
+import { QuorumLost } from '../../../../../node/server/replica/quorum-contact.ts';
 import type { TokenId } from '../../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import { responseTo } from '../../../server/http/serving.ts';
@@ -50,4 +51,11 @@ it('an open request of a runner ends with the token in its headers', async () =>
   await vi.advanceTimersByTimeAsync(LIMITS.tokenCheckMs + DENIED_GRACE_MS);
   expect((await answer).statusCode).toBe(403);
   expect(authenticate.mock.calls).toEqual([[job.token]]);
+});
+
+it('a member without a quorum refuses requests for jobs, but still answers about a running one', async () => {
+  const { core, job, send, ask } = await withJob();
+  core.quorum.loss = () => new QuorumLost(LIMITS.quorumLossMs);
+  expect((await ask('POST', '/api/v4/jobs/request')).status).toBe(503);
+  expect((await send(job, 1, 'b')).status).toBe(202);
 });

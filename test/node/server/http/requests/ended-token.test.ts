@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { handle } from '../../../../../node/server/http/requests/route.ts';
 import { DENIED_GRACE_MS } from '../../../../../node/server/http/requests/serve.ts';
+import { QuorumLost } from '../../../../../node/server/replica/quorum-contact.ts';
 import { JOB_SCOPES, jobPrincipal, LOCAL } from '../../../../../src/access/auth.ts';
 import { endpoint } from '../../../../../src/api/endpoints/endpoint.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
@@ -40,6 +41,10 @@ async function setUp() {
     core.tokensByText.delete('leaver');
     await vi.advanceTimersByTimeAsync(LIMITS.tokenCheckMs + waitMs);
   }
+  async function loseQuorum(): Promise<void> {
+    core.quorum.loss = () => new QuorumLost(LIMITS.quorumLossMs);
+    await vi.advanceTimersByTimeAsync(LIMITS.tokenCheckMs);
+  }
   async function startUpload() {
     const call = served.open('PUT', '/upload', HEADERS);
     onTestFinished(() => void call.destroy());
@@ -47,7 +52,7 @@ async function setUp() {
     call.write('a part');
     return { answer, signal: await entered.promise };
   }
-  return { ...served, revoke, refused, startUpload };
+  return { ...served, revoke, loseQuorum, refused, startUpload };
 }
 
 describe('a request whose token ends', () => {
@@ -105,10 +110,10 @@ describe('a request whose token ends', () => {
     expect(await read).toMatchObject({ code: 'ECONNRESET' });
   });
 
-  it('ends when the token has expired, but not while the node cannot check it', async () => {
+  it('ends when the token has expired, but not while the node is too busy to check it', async () => {
     const { core, startUpload } = await setUp();
     const { answer, signal } = await startUpload();
-    core.tokens.authenticate = () => Promise.reject(new Fault('noLeader', 'no leader'));
+    core.tokens.authenticate = () => Promise.reject(new Fault('overloaded', 'too many reads'));
     await vi.advanceTimersByTimeAsync(3 * LIMITS.tokenCheckMs);
     expect(signal.aborted).toBe(false);
     core.tokens.authenticate = () => Promise.reject(new Rejection('tokenExpired', 'the token has expired'));
@@ -122,5 +127,71 @@ describe('a request whose token ends', () => {
     core.addToken('leaver', ['blobs:read']);
     await vi.advanceTimersByTimeAsync(LIMITS.tokenCheckMs + DENIED_GRACE_MS);
     expect((await readReply(await answer)).status).toBe(403);
+  });
+});
+
+describe('a member that has lost the quorum', () => {
+  it('ends a stream with a temporary error, which is not in the audit log', async () => {
+    const { open, core, loseQuorum, refused } = await setUp();
+    core.feed = async function* (_after, _filter, signal) {
+      yield [];
+      await once(signal, 'abort');
+    };
+    const response = await responseTo(open('GET', '/v1/events', HEADERS).end());
+    await loseQuorum();
+    expect((await readReply(response)).text).toMatch(/^event: error\ndata: .*"status":503,"code":"noLeader"/);
+    expect(refused).not.toHaveBeenCalled();
+  });
+
+  it('ends a wait with that error, and not with an old state', async () => {
+    const { ask, core, loseQuorum } = await setUp();
+    const [job, entered] = [core.addJob(), Promise.withResolvers<void>()];
+    core.jobs.wait = async (_id, _ms, signal) => {
+      entered.resolve();
+      await once(signal, 'abort');
+      return job;
+    };
+    const answer = ask('GET', `/v1/jobs/${job.id}/wait`);
+    await entered.promise;
+    await loseQuorum();
+    expect((await answer).status).toBe(503);
+  });
+
+  it('promises only of a new request that it has had no effect', async () => {
+    const { ask, startUpload, loseQuorum } = await setUp();
+    const { answer } = await startUpload();
+    await loseQuorum();
+    await vi.advanceTimersByTimeAsync(DENIED_GRACE_MS);
+    const interrupted = (await readReply(await answer)).problem();
+    expect([interrupted.code, interrupted.limit]).toEqual(['timedOut', undefined]);
+    const refused = (await ask('DELETE', '/v1/tokens/self')).problem();
+    expect(refused).toMatchObject({ code: 'noLeader', limit: { name: 'quorumLossMs' } });
+  });
+
+  it('serves only what a diagnosis needs, and stale reads', async () => {
+    const { ask, loseQuorum } = await setUp();
+    await loseQuorum();
+    const expected = {
+      '/healthz': 200,
+      '/metrics': 200,
+      '/v1/tokens/self': 200,
+      '/v1/cluster?consistency=stale': 200,
+      '/v1/jobs?consistency=stale': 200,
+      '/v1/events?consistency=stale': 400,
+      '/v1/events': 503,
+      '/v1/jobs': 503,
+      '/download': 503,
+      '/readyz': 503,
+    };
+    for (const [path, status] of Object.entries(expected))
+      expect([path, (await ask('GET', path)).status]).toEqual([path, status]);
+  });
+
+  it('makes its console leave, and attracts no other', async () => {
+    const { ask, loseQuorum } = await setUp();
+    await loseQuorum();
+    const { text, headers } = await ask('GET', '/v1/session');
+    expect(JSON.parse(text)).toMatchObject({ session: { quorumLost: true } });
+    expect(headers['cross-origin-resource-policy']).toBe('same-origin');
   });
 });

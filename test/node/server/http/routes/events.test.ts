@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { SharedLimit } from '../../../../../node/platform/shared-limit.ts';
 import type { FeedItem } from '../../../../../src/api/views/event-view.ts';
 import { jobPrincipal } from '../../../../../src/access/auth.ts';
@@ -52,6 +52,19 @@ describe('GET /v1/events', () => {
     call.destroy();
     await left.promise;
     expect(await registry.getSingleMetricAsString('quorate_http_event_followers')).toContain(' 0');
+  });
+
+  it.each([
+    ['the cluster is a gap', 50, 'id: 50\nevent: gap\ndata: {"after":"90.1","resumed":"50"}\n\n', 50],
+    ['only this member is none', 90, '', 90],
+  ])('a position that is ahead of %s', async (_, committed, text, index) => {
+    const { core, ask } = await serve();
+    vi.spyOn(core.state, 'read').mockImplementation(async (consistency, view) => {
+      if (consistency === 'linearizable') core.appliedIndex = () => committed;
+      return view(core.replica.state, {} as never);
+    });
+    expect((await ask('GET', '/v1/events?after=90.1')).text).toBe(text);
+    expect(core.called('events.follow')[0]?.[0]).toMatchObject({ after: { index } });
   });
 
   it('follows all new events by default', async () => {

@@ -109,3 +109,12 @@ it('is followed from a position, without gaps and repetitions', async () => {
   expect(seen).toEqual(['4.0.0.4.0 undefined', '5.0.0.4.0 q5', '5.0.0.5.0 05', '6.0.0.5.0 q6']);
   await parts.store.close();
 });
+
+it('refuses to follow from a position that the cluster has not reached', async () => {
+  const { audit, list, parts } = await setUp();
+  const { ends } = await list();
+  const ahead = Object.fromEntries(Object.entries(ends).map(([chain, { number }]) => [chain, number + 1]));
+  const first = audit.follow(ahead as never, {}, new AbortController().signal).next();
+  await expect(first).rejects.toMatchObject({ code: 'gone' });
+  await parts.store.close();
+});

@@ -1,0 +1,60 @@
+import { Fault } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { every, type Repeating } from '../../platform/every.ts';
+import type { TimingConfig } from '../config/config.ts';
+import { raftOptions } from './limits.ts';
+import type { Replica } from './replica.ts';
+
+const REVIEW_MS = 1_000;
+/** Enough for an election that has to be repeated twice. */
+const ELECTION_TIMEOUTS = 5;
+
+/** A request with this fault has had no effect. Clients recognise it by its limit, and try another member. */
+export class QuorumLost extends Fault {
+  readonly limit: { readonly name: 'quorumLossMs'; readonly value: number };
+
+  constructor(limitMs: number) {
+    super('noLeader', 'this node has no contact with a majority of the voters');
+    this.limit = { name: 'quorumLossMs', value: limitMs };
+  }
+}
+
+type Consensus = Pick<Replica['consensus'], 'role' | 'leader' | 'electionElapsed'>;
+
+/** Decides when this member sends its clients away, because it may be missing changes and revocations. */
+export class QuorumContact {
+  readonly #consensus: Consensus;
+  readonly #limitMs: number;
+  readonly #silentTicks: number;
+  /** Reviews are counted instead of time, because a suspended process could not hear the leader. */
+  #missedReviews = 0;
+  #timer: Repeating | null = null;
+
+  constructor({ consensus }: { readonly consensus: Consensus }, timing: TimingConfig) {
+    this.#consensus = consensus;
+    this.#limitMs = Math.max(LIMITS.quorumLossMs, ELECTION_TIMEOUTS * timing.electionMs);
+    this.#silentTicks = 2 * raftOptions(timing).electionTicks;
+  }
+
+  start(): void {
+    this.#timer ??= every(REVIEW_MS, () => {
+      this.#missedReviews = this.#hasContact() ? 0 : this.#missedReviews + 1;
+    });
+  }
+
+  stop(): void {
+    this.#timer?.stop();
+  }
+
+  /** Null while this member may serve clients. */
+  loss(): QuorumLost | null {
+    const isLost = this.#missedReviews * REVIEW_MS > this.#limitMs && !this.#hasContact();
+    return isLost ? new QuorumLost(this.#limitMs) : null;
+  }
+
+  /** A leader without a quorum steps down, and a voter forgets a silent leader. A learner does neither. */
+  #hasContact(): boolean {
+    const { role, leader, electionElapsed } = this.#consensus;
+    return role === 'leader' || (leader !== null && electionElapsed < this.#silentTicks);
+  }
+}
