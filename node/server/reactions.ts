@@ -195,6 +195,6 @@ export class Reactions implements ReplicaListener {
     audit.changed();
     this.#gateway?.restored();
     this.#pools?.wake();
-    this.#running?.host.reconcile([]);
+    this.#running?.host.restored();
   }
 }

@@ -188,8 +188,17 @@ export class RunnerHost {
     this.#followLevel();
   }
 
+  /** A snapshot has replaced the state, so no event reports the attempts that were lost meanwhile. */
+  restored(): void {
+    const { assignments } = this.#dependencies;
+    const assigned = new Set(assignments.list().map((job) => attemptName(attemptOf(job))));
+    for (const attempt of this.#startQueue.keepOnly(assigned)) this.dropped(attempt);
+    this.#reconcile([]);
+    this.#followLevel();
+  }
+
   /** Compares the state with the runner after the state was replaced, or the runner was registered or has a lease again. */
-  reconcile(held: readonly AttemptKey[]): void {
+  #reconcile(held: readonly AttemptKey[]): void {
     const { assignments, supervisor } = this.#dependencies;
     this.#machineCheck.review();
     const wanted = new Set<string>();
@@ -274,7 +283,7 @@ export class RunnerHost {
       if (await this.#tryToRegister(session.incarnation)) {
         session.registered = 'yes';
         this.#renewal.start(session.incarnation);
-        this.reconcile(held);
+        this.#reconcile(held);
         this.#followLevel();
         return;
       }
@@ -401,7 +410,7 @@ export class RunnerHost {
     const wasOver = !this.#hasLease();
     this.#leaseEnd = performance.now() + (forMs ?? Infinity);
     this.#dependencies.supervisor.renew(forMs);
-    if (wasOver && this.isRegistered) this.reconcile([]);
+    if (wasOver && this.isRegistered) this.#reconcile([]);
   }
 
   /** After an outage, assignments may arrive before the next renewal. The runner would end them as lost, so they wait. */

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { Timestamp } from '../../../src/base/time.ts';
-import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
+import { type AttemptKey, attemptName, parseAttemptName } from '../../platform/attempts/attempt-layout.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
@@ -52,10 +52,7 @@ export class StartQueue {
   readonly #dependencies: StartQueueDependencies;
   /** Attempts that were sent to the runner. */
   readonly #started = new Set<string>();
-  /**
-   * Attempts that started and ended here and are still in the state. An attempt may stay in this set if a snapshot
-   * replaced the entry that removed it.
-   */
+  /** Attempts that started and ended here and are still in the state. */
   readonly #ended = new Set<string>();
   readonly #waiting = new Map<JobId, Waiting>();
   /** The jobs that wait in the runner process, by `Waiting.after`. */
@@ -141,6 +138,18 @@ export class StartQueue {
     this.#remove(attempt.job);
     this.#ended.delete(attemptName(attempt));
     this.#started.delete(attemptName(attempt));
+  }
+
+  /** Forgets all other attempts. @returns those of them that may still run, or wait in the runner process */
+  keepOnly(names: ReadonlySet<string>): readonly AttemptKey[] {
+    const isGone = (attempt: AttemptKey): boolean => !names.has(attemptName(attempt));
+    const goneOf = (all: Iterable<Waiting>) => Array.from(all, ({ job }) => attemptOf(job)).filter(isGone);
+    const started = [...this.#started].flatMap((name) => parseAttemptName(name) ?? []).filter(isGone);
+    const running = started.filter((attempt) => !this.#ended.has(attemptName(attempt)));
+    // Successors come first, or the end of their predecessors would start them.
+    const live = [...goneOf(this.#sentAhead.values()), ...running];
+    for (const attempt of [...started, ...goneOf(this.#waiting.values())]) this.gone(attempt);
+    return live;
   }
 
   /** Forgets all attempts, for a new runner process that has started none. */

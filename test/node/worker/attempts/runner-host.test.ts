@@ -407,7 +407,7 @@ describe('RunnerHost', () => {
     cluster.system({ kind: 'preempt', job: jobId(2), attempt: 1, placement, victims });
     host.changed(cluster.last.events);
     expect(asked.slice(1)).toEqual([`cancelled ${jobId(1)}`]);
-    host.reconcile([]);
+    host.restored();
     expect(asked.slice(2)).toEqual([`cancelled ${jobId(1)}`]);
   });
 
@@ -425,8 +425,36 @@ describe('RunnerHost', () => {
     expect(asked).toEqual([`start ${jobId(1)}`]);
     cluster.local(cancel(1));
     host.changed(cluster.last.events);
-    host.reconcile([]);
+    host.restored();
     expect(asked.slice(1)).toEqual(Array(2).fill(`cancelled ${jobId(1)} within 300000`));
+  });
+
+  it('compares its attempts with a snapshot that has replaced the entries about them', async () => {
+    const cluster = TestReplica.founded();
+    const placement = { runner: SELF, incarnation: 'i1' as Incarnation };
+    cluster.system(register(SELF, placement.incarnation, amounts({ cpuMilli: 8000 })));
+    const [kept, lost, retriedHere, cancelled, finished, added] = [1, 2, 3, 4, 5, 6];
+    cluster.local(...[kept, lost, retriedHere, cancelled, finished].map((n) => submit(n, { placement })));
+    const { host, asked, emit } = setUp([SELF], [], { state: cluster.state });
+    await host.start();
+    await expect.poll(() => asked).toHaveLength(5);
+    emit({ ...LEFT, job: jobId(finished), incarnation: placement.incarnation });
+    const end = (n: number, outcome: 'lost' | 'succeeded'): Command => {
+      return { ...LEFT, job: jobId(n), incarnation: placement.incarnation, end: { ...LEFT.end, outcome } };
+    };
+    cluster.system(end(lost, 'lost'), end(retriedHere, 'lost'), end(finished, 'succeeded'));
+    cluster.pass(60_000);
+    cluster.system(assign(retriedHere, 2, SELF, placement.incarnation));
+    cluster.local(cancel(cancelled), submit(added));
+    cluster.system(assign(added, 1, SELF, placement.incarnation));
+    host.restored();
+    expect(asked.slice(5)).toEqual([
+      `lost ${jobId(lost)}`,
+      `lost ${jobId(retriedHere)}`,
+      `start ${jobId(retriedHere)}`,
+      `cancelled ${jobId(cancelled)}`,
+      `start ${jobId(added)}`,
+    ]);
   });
 
   it('does not start a job that was cancelled while the node was away', async () => {
