@@ -3,7 +3,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
-import { loseAllAttempts } from '../jobs/lost-attempts.ts';
+import { loseAllAttempts, type Requeue } from '../jobs/lost-attempts.ts';
 import type { NodeRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { removeWorkerCredential } from './workers.ts';
@@ -33,11 +33,11 @@ export function refuseMember(state: ClusterState, node: NodeId): Refusal | null 
  * Removes a member permanently, and its runner with it. A hosted runner or a worker is no member and may come back: its
  * token decides whether it may.
  */
-export function removeMember(changes: ChangeSet, node: NodeId): void {
+export function removeMember(changes: ChangeSet, node: NodeId, requeue: Requeue): void {
   const { runners, workerCredentials, pools } = changes.state;
   const isOutside = runners.get(node)?.hosted !== undefined || workerCredentials.has(node);
-  if (isOutside) return removeRunner(changes, node, 'the runner was removed from the cluster');
-  removeRunner(changes, node, 'the node was removed from the cluster');
+  if (isOutside) return removeRunner(changes, node, 'the runner was removed from the cluster', requeue);
+  removeRunner(changes, node, 'the node was removed from the cluster', requeue);
   changes.removeNode(node);
   const managed = [...pools.values()].filter(({ manager }) => manager?.node === node);
   for (const pool of managed.sort((a, b) => (a.name < b.name ? -1 : 1)))
@@ -45,10 +45,15 @@ export function removeMember(changes: ChangeSet, node: NodeId): void {
 }
 
 /** Removes a runner, if there is one, and ends the attempts that it has. A worker loses its credential. */
-export function removeRunner(changes: ChangeSet, runner: NodeId, reason: string): void {
+export function removeRunner(
+  changes: ChangeSet,
+  runner: NodeId,
+  reason: string,
+  requeue: Requeue = 'afterLease',
+): void {
   removeWorkerCredential(changes, runner);
   if (!changes.state.runners.has(runner)) return;
-  loseAllAttempts(changes, runner, reason);
+  loseAllAttempts(changes, runner, reason, requeue);
   changes.removeRunner(runner);
 }
 

@@ -20,7 +20,7 @@ export const forgetNode: CommandDefinition<ForgetNodeCommand> = {
   apply(changes, { node }) {
     // It may have received the key of a rotation that is under way.
     if (changes.state.nodes.has(node)) restartRotation(changes);
-    removeMember(changes, node);
+    removeMember(changes, node, 'afterLease');
     return DONE;
   },
 };

@@ -40,7 +40,7 @@ function fork(changes: ChangeSet, { clusterId, keep, secrets }: ForkClusterComma
   state.cluster = { ...state.cluster, clusterId };
   // In the order of ids, which is the same at every replica.
   for (const node of [...new Set([...state.nodes.keys(), ...state.runners.keys()])].toSorted()) {
-    if (node !== keep) removeMember(changes, node);
+    if (node !== keep) removeMember(changes, node, 'atOnce');
   }
   changes.readmitNode(keep);
   // They belong to the other cluster, which may still run. If it does not, they end by themselves.

@@ -18,6 +18,11 @@ export const LOST_PER_SECOND = 500;
 const INTERVAL_MS = 1000 / LOST_PER_SECOND;
 /** From this level on, attempts say that they were lost with a removed runner. */
 const REMOVED_RUNNERS = 2;
+/** From this level on, the jobs of a removed runner wait for the end of its lease. */
+const LEASES_OF_REMOVED = 4;
+
+/** `afterLease`: the runner may not know yet that its attempts have ended, and run them as long as its lease lasts. */
+export type Requeue = 'afterLease' | 'atOnce';
 
 /** Ends the attempts at a lost runner, or at an earlier start of it, as lost. */
 export function loseAttempts(changes: ChangeSet, runner: NodeId, reason: string): void {
@@ -27,12 +32,20 @@ export function loseAttempts(changes: ChangeSet, runner: NodeId, reason: string)
 }
 
 /** Ends all attempts at a runner that is about to be removed. */
-export function loseAllAttempts(changes: ChangeSet, runner: NodeId, reason: string): void {
+export function loseAllAttempts(changes: ChangeSet, runner: NodeId, reason: string, requeue: Requeue): void {
+  const leaseMs = requeue === 'afterLease' ? leaseMsOf(changes.state, runner) : 0;
   for (const { id } of attemptsAt(changes.state, runner)) {
     // To lose an attempt changes its successor.
     const job = changes.state.jobs.get(id);
-    if (job !== undefined && isLive(job)) lose(changes, job, reason, null);
+    if (job !== undefined && isLive(job)) lose(changes, job, reason, { runnersLost: null, leaseMs });
   }
+}
+
+/** The longest time for which a runner may still run attempts without another renewal. */
+function leaseMsOf(state: ClusterState, runner: NodeId): number {
+  const record = state.runners.get(runner);
+  if (record === undefined || record.state === 'lost' || levelOf(state) < LEASES_OF_REMOVED) return 0;
+  return record.hosted?.silenceMs ?? record.lostAfterMs ?? 0;
 }
 
 /**
@@ -44,7 +57,7 @@ export function releaseAttempts(changes: ChangeSet, runner: NodeId): void {
   const isWorker = changes.state.runners.get(runner)?.worker !== undefined;
   const repeatable = attemptsAt(changes.state, runner).filter(({ plan }) => !isWorker || plan.retry.lostMax > 0);
   release(changes, repeatable, reason);
-  if (isWorker) loseAllAttempts(changes, runner, reason);
+  if (isWorker) loseAllAttempts(changes, runner, reason, 'atOnce');
 }
 
 /**
@@ -88,14 +101,19 @@ export function loseWithRunner(changes: ChangeSet, id: JobId, reason: string): v
     job.past,
     ({ runner, incarnation }) => runners.get(runner)?.returned?.includes(incarnation) === true,
   );
-  lose(changes, job, reason, runnersLost);
+  lose(changes, job, reason, { runnersLost, leaseMs: 0 });
 }
 
-function lose(changes: ChangeSet, job: LiveJob, reason: string, runnersLost: number | null): void {
+function lose(
+  changes: ChangeSet,
+  job: LiveJob,
+  reason: string,
+  { runnersLost, leaseMs }: { readonly runnersLost: number | null; readonly leaseMs: number },
+): void {
   const { state, now } = changes;
   const { waitMs, used } = nextAtPace(state.cluster?.lostPace, now.at);
   const lostWith = runnersLost !== null ? 'runner' : levelOf(state) < REMOVED_RUNNERS ? undefined : 'removedRunner';
-  const lost = loseJob(job, { reason, runnersLost, lostWith, waitMs }, now);
+  const lost = loseJob(job, { reason, runnersLost, lostWith, waitMs: leaseMs + waitMs }, now);
   const next = isFinal(lost) && lost.reason !== null ? { ...lost, reason: storedText(state, lost.reason) } : lost;
   if (state.cluster !== null && !isFinal(next)) state.cluster = { ...state.cluster, lostPace: used };
   changes.putJob(job, next);

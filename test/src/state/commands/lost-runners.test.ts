@@ -174,6 +174,30 @@ describe('a mass loss', () => {
   );
 });
 
+describe('a job whose member is removed', () => {
+  function stateAfter(level: number, ...commands: Command[]) {
+    const replica = TestReplica.founded();
+    replica.system({ kind: 'raiseLevel', level }, { ...register(R1, I1), lostAfterMs: 45_000 } as Command);
+    replica.local(submit(1));
+    replica.system(assign(1, 1, R1), started(1, 1), ...commands);
+    return [0, 44_000, 1000].map((ms) => {
+      replica.pass(ms);
+      return replica.job(1).state;
+    });
+  }
+  const forget: Command = { kind: 'forgetNode', node: R1 };
+
+  it('is queued again only when the lease of its attempt has certainly ended', () => {
+    expect(stateAfter(4, forget)).toEqual(['waiting', 'waiting', 'queued']);
+  });
+
+  it('is queued at once after the loss of that member, after a recovery, and below level 4', () => {
+    const fork: Command = { kind: 'forkCluster', clusterId: 'new', keep: R2 };
+    for (const [first] of [stateAfter(4, lose(R1, I1), forget), stateAfter(4, fork), stateAfter(3, forget)])
+      expect(first).toBe('queued');
+  });
+});
+
 const LOST_ALONE = { outcome: 'lost', exitCode: null, signal: null, reason: 'no disk space', usage: null } as const;
 
 describe('the loss of a registration', () => {

@@ -90,11 +90,13 @@ describe('the token of a pool', () => {
     expect(replica.state.tokens.size).toBe(0);
   });
 
-  it('ends its workers when it is revoked, and their jobs are queued again', () => {
-    const replica = founded(poolToken(), admit(1), admit(2), connect(W1));
+  it('ends its workers when it is revoked, and their jobs are queued again after their lease', () => {
+    const replica = founded(poolToken(), admit(1), admit(2), connect(W1, { lostAfterMs: 15_000 }));
     replica.local(submit(1));
     replica.system(assign(1, 1, W1), started(1, 1));
     replica.local({ kind: 'revokeToken', id: POOL });
+    expect(replica.job(1).state).toBe('waiting');
+    replica.pass(15_000);
     expect([...sizesOf(replica), replica.job(1).state]).toEqual([0, 0, 'queued']);
     expect(codesOf(replica.system(connect(W1), admit(1)))).toEqual(['unauthenticated', 'unauthenticated']);
   });
