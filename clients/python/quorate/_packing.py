@@ -3,27 +3,25 @@
 from __future__ import annotations
 
 import base64
+import dis
 import functools
 import io
 import itertools
 import json
-import marshal
 import os
 import pickle
 import sys
 import zipfile
-from collections import ChainMap
+from collections.abc import Iterator
 from contextlib import suppress
 from importlib import resources
-from types import CodeType
-from typing import Any, ClassVar
-
-import cloudpickle
+from types import CodeType, FunctionType
+from typing import Any
 
 from ._client import Client
 from ._errors import ApiError, JobError, QuorateError, RemoteError
 from ._files import SMALL_BLOB_BYTES, store
-from ._task import CALL_FOLDER, RESULT_FILE, RUNTIME_FILE
+from ._task import CALL_FOLDER, RESULT_FILE, RUNTIME_FILE, Pickler, dumps
 from ._transport import json_bytes
 from ._trees import Blob, blob_of, with_files, with_folder
 from .types import JobSpec
@@ -67,17 +65,51 @@ def runtime() -> bytes:
     return data.getvalue()
 
 
-class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
-    # Some versions of cloudpickle drop the name of the source file from code, but a traceback needs it.
-    dispatch_table: ClassVar = ChainMap(
-        {CodeType: lambda code: (marshal.loads, (marshal.dumps(code),))}, cloudpickle.Pickler.dispatch_table
-    )
+class _CallPickler(Pickler):
+    def __init__(self, file: io.BytesIO) -> None:
+        super().__init__(file)
+        self.functions: list[FunctionType] = []
+        """Those that were sent with their code and global variables."""
+
+    def reducer_override(self, value: Any) -> Any:
+        reduced = super().reducer_override(value)
+        if reduced is not NotImplemented and isinstance(value, FunctionType):
+            self.functions.append(value)
+        return reduced
 
 
 def pickle_call(function: object, args: object, kwargs: object) -> bytes:
     data = io.BytesIO()
-    _Pickler(data).dump((function, args, kwargs))
+    pickler = _CallPickler(data)
+    try:
+        pickler.dump((function, args, kwargs))
+    except Exception as error:
+        for user in reversed(pickler.functions):
+            _check_globals(user, error)
+        raise
     return data.getvalue()
+
+
+def _check_globals(function: FunctionType, failure: Exception) -> None:
+    """Raises an error that names the variable which has caused the failure, if this function uses it."""
+    for name in _globals_in(function.__code__):
+        try:
+            value = function.__globals__.get(name)
+            if not isinstance(value, FunctionType):
+                dumps(value)
+        except Exception as error:
+            if str(error) == str(failure):
+                raise pickle.PicklingError(
+                    f"{function.__qualname__} uses the global variable {name} ({error}); "
+                    "create it in the function, or in a module that the runners can import"
+                ) from failure
+
+
+def _globals_in(code: CodeType) -> Iterator[str]:
+    yield from (step.argval for step in dis.get_instructions(code) if step.opname.endswith("_GLOBAL"))
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _globals_in(constant)
 
 
 def _blobs_of(call: bytes, inputs: bytes) -> list[Blob]:

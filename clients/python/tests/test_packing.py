@@ -3,13 +3,15 @@ from __future__ import annotations
 import json
 import pickle
 import random
+import sys
+import types
 from typing import Any
 
 import pytest
 from conftest import FakeNode, response
 
 from quorate import ApiError, Client, RemoteError
-from quorate._packing import Packer, pickle_call, read_result
+from quorate._packing import Packer, pickle_call, read_result, runtime
 from quorate._task import run_call
 
 NONE_MISSING = response({"missing": []})
@@ -60,3 +62,66 @@ def test_a_traceback_names_the_source_file() -> None:
 def test_an_exception_that_is_false_is_no_success(node: FakeNode) -> None:
     node.responses = [response(b'"Errors"\n' + pickle.dumps(Errors()))]
     assert isinstance(read_result(Client(node.url), "a", "failed")[1], RemoteError)
+
+
+SCRIPT = """
+import functools, threading, typing
+
+@functools.cache
+def fibonacci(n): return n if n < 2 else fibonacci(n - 1) + fibonacci(n - 2)
+
+@functools.singledispatch
+def kind(value): return "any"
+kind.register(int, lambda value: "int")
+kind(1)
+
+class Square:
+    @functools.cached_property
+    def area(self): return self.side() ** 2
+    @functools.lru_cache(maxsize=7, typed=True)
+    def side(self): return 3
+
+class Named:
+    def __reduce__(self): return "named"
+
+Id, named, state = typing.NewType("Id", int), Named(), {"lock": threading.Lock()}
+parse = functools.cache(int)
+def locked(): return [state for _ in "a"]
+"""
+
+
+def call_in_script(expression: str) -> tuple[str | None, bytes]:
+    main = types.ModuleType("__main__")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setitem(sys.modules, "__main__", main)
+        exec(f"{SCRIPT}\ndef work(): return {expression}", vars(main))
+        call = pickle_call(main.work, (), {})
+    return run_call(call)
+
+
+@pytest.mark.parametrize(
+    ("expression", "expected"),
+    [
+        ("fibonacci(20), fibonacci.cache_info().misses", (6765, 21)),
+        ("kind(1), kind('')", ("int", "any")),
+        ("Square().area, Square.side.cache_parameters()", (9, {"maxsize": 7, "typed": True})),
+        ("Id(1), parse('2')", (1, 2)),
+    ],
+)
+def test_sends_what_the_main_script_has_wrapped(expression: str, expected: object) -> None:
+    failure, data = call_in_script(expression)
+    assert (failure, pickle.loads(data)) == (None, expected)
+
+
+def test_returns_an_object_with_cached_methods() -> None:
+    assert pickle.loads(call_in_script("Square()")[1]).area == 9
+
+
+def test_sends_only_the_name_of_a_cached_function_in_a_module() -> None:
+    assert pickle.loads(pickle_call(runtime, (), {}))[0] is runtime
+
+
+def test_names_what_cannot_be_sent() -> None:
+    with pytest.raises(pickle.PicklingError, match=r"locked uses the global variable state .*lock"):
+        call_in_script("locked()")
+    assert "by its name in your main script" in str(call_in_script("named")[0])
