@@ -39,6 +39,13 @@ export class HttpAnswer {
     return this.status >= 500 || this.status === 408 || this.status === 429;
   }
 
+  /** The pause that `Retry-After` asks for, or 0. A date is compared with the server's own clock if that is known. */
+  get retryAfterMs(): number {
+    const { 'retry-after': wanted = '', date = '' } = this.headers;
+    const ms = /^[\d.]+$/.test(wanted) ? Number(wanted) * 1000 : Date.parse(wanted) - (Date.parse(date) || Date.now());
+    return ms > 0 ? ms : 0;
+  }
+
   /** For messages. It has only the host, because the rest of a URL may contain credentials. */
   get summary(): string {
     return `${this.url.host} answered with ${this.status}`;

@@ -1,7 +1,7 @@
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { HttpClient } from '../../platform/http/http-client.ts';
-import { encodeJson, encodeProtobuf, rejectedInJson, rejectedInProtobuf } from './otlp-messages.ts';
+import { encodeJson, encodeProtobuf, rejectedInJson, rejectedInProtobuf, retryDelayMs } from './otlp-messages.ts';
 import type { Attributes, Span } from './span.ts';
 import type { Collector } from './trace-settings.ts';
 
@@ -50,7 +50,7 @@ function httpLink(collector: Collector, resource: Attributes): CollectorLink {
         }
         answer.discard();
         if (!RETRIED_HTTP.has(answer.status)) return { kind: 'refused', problem: answer.summary };
-        const afterMs = Number(answer.headers['retry-after']) * 1000;
+        const afterMs = answer.retryAfterMs;
         return { kind: 'unavailable', problem: answer.summary, ...(afterMs > 0 && { afterMs }) };
       } catch (error) {
         return { kind: 'unavailable', problem: (error as Error).message };
@@ -86,7 +86,11 @@ async function grpcLink(collector: Collector, resource: Attributes): Promise<Col
         if (!error) return resolve(accepted(url, rejectedInProtobuf(response ?? Buffer.alloc(0))));
         const code = status[error.code];
         const problem = `the gRPC call to ${url.host} ended with ${code}`;
-        resolve({ kind: RETRIED_GRPC.test(code) ? 'unavailable' : 'refused', problem });
+        const [details] = error.metadata.get('grpc-status-details-bin');
+        const afterMs = details instanceof Uint8Array ? retryDelayMs(details) : null;
+        const mayPass = RETRIED_GRPC.test(code) || (code === 'RESOURCE_EXHAUSTED' && afterMs !== null);
+        if (!mayPass) return resolve({ kind: 'refused', problem });
+        resolve({ kind: 'unavailable', problem, ...(afterMs !== null && { afterMs }) });
       });
       const cancel = (): void => call.cancel();
       signal.addEventListener('abort', cancel);

@@ -90,24 +90,47 @@ export function rejectedInJson(response: Uint8Array): number | null {
 /** As `rejectedInJson`. */
 export function rejectedInProtobuf(response: Uint8Array): number | null {
   try {
-    const partialSuccess = atFirstField(response, WireType.LengthDelimited)?.bytes();
-    const count =
-      partialSuccess === undefined ? 0 : Number(atFirstField(partialSuccess, WireType.Varint)?.int64() ?? 0);
+    const count = integerAt(bytesAt(response, 1), 1);
     return count >= 0 ? count : null;
   } catch {
     return null;
   }
 }
 
-function atFirstField(message: Uint8Array, wanted: WireType): BinaryReader | null {
+/** The delay of the `RetryInfo` among the details of a `google.rpc.Status`. @returns null if there is none */
+export function retryDelayMs(status: Uint8Array): number | null {
+  try {
+    for (const field of fieldsAt(status, 3, WireType.LengthDelimited)) {
+      const detail = field.bytes();
+      if (!Buffer.from(bytesAt(detail, 1)).toString().endsWith('/google.rpc.RetryInfo')) continue;
+      const duration = bytesAt(bytesAt(detail, 2), 1);
+      return Math.max(0, integerAt(duration, 1) * 1000 + Math.ceil(integerAt(duration, 2) / 1e6));
+    }
+    return null;
+  } catch {
+    return null;
+  }
+}
+
+function bytesAt(message: Uint8Array, number: number): Uint8Array {
+  const [field] = fieldsAt(message, number, WireType.LengthDelimited);
+  return field?.bytes() ?? new Uint8Array(0);
+}
+
+function integerAt(message: Uint8Array, number: number): number {
+  const [field] = fieldsAt(message, number, WireType.Varint);
+  return Number(field?.int64() ?? 0);
+}
+
+/** The caller must read each value before it continues. */
+function* fieldsAt(message: Uint8Array, wanted: number, wantedType: WireType): Generator<BinaryReader, void> {
   const reader = new BinaryReader(message);
   while (reader.pos < reader.len) {
     const [number, type] = reader.tag();
-    if (number === 1 && type === wanted) return reader;
+    if (number === wanted && type === wantedType) yield reader;
     // Protobuf requires readers to ignore fields that they do not know.
-    reader.skip(type, number);
+    else reader.skip(type, number);
   }
-  return null;
 }
 
 /** Workers report some of these values, and one that a collector cannot read would cost the whole batch. */

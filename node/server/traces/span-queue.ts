@@ -11,6 +11,8 @@ import type { Batching } from './trace-settings.ts';
 /** Of names and attributes. A batch stays below the 4 MiB that collectors accept by default. */
 export const CHARACTERS_MAX = { batch: 512 * 1024, queue: 32 * 1024 * 1024 } as const;
 const RETRY = { minMs: 1000, maxMs: 30_000 } as const;
+/** The longest pause that a collector can ask for, so that one wrong answer does not end the export. */
+const THROTTLE_MAX_MS = 60 * 60_000;
 /** How long a node that stops waits for the collector. */
 const STOP_MS = 2000;
 
@@ -99,8 +101,11 @@ export class SpanQueue {
       const afterMs = await this.#sendBatch();
       if (afterMs === null) continue;
       if (this.#stopping.signal.aborted) break;
-      const delayMs = Math.min(Math.max(afterMs, this.#backoff.nextDelayMs()), RETRY.maxMs);
-      await sleepOrAbort(delayMs, { signal: this.#stopping.signal });
+      const throttleMs = Math.min(afterMs, THROTTLE_MAX_MS);
+      const backoffMs = this.#backoff.nextDelayMs();
+      // A node that stops cuts its own pause short, but not that of the collector.
+      if (throttleMs > 0) await sleepOrAbort(throttleMs, { signal });
+      if (backoffMs > throttleMs) await sleepOrAbort(backoffMs - throttleMs, { signal: this.#stopping.signal });
     } while (this.#spans.length > 0 && !signal.aborted);
     this.#sending = null;
   }

@@ -48,7 +48,10 @@ type Variables = ReadonlyMap<string, string>;
  * @throws Rejection `invalidRequest`, which names the variable and never quotes its value
  */
 export function readTraceSettings(variables: Variables): TraceSettings {
-  choiceOf(variables, 'OTEL_TRACES_EXPORTER', ['otlp']);
+  // The other exporters of a list are meant for other programs with the same environment.
+  const exporters = (variables.get('OTEL_TRACES_EXPORTER') ?? 'otlp').toLowerCase().split(',');
+  if (!exporters.some((name) => name.trim() === 'otlp'))
+    refuse('OTEL_TRACES_EXPORTER', 'must include otlp, or be none');
   choiceOf(variables, 'OTEL_SDK_DISABLED', ['false', 'true']);
   const queueSpans = numberOf(variables, 'OTEL_BSP_MAX_QUEUE_SIZE', 32_768);
   const service = variables.get('OTEL_SERVICE_NAME');

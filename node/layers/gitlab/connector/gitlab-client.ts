@@ -88,7 +88,5 @@ export class GitlabClient {
 /** Discards the answer, and returns an error with the pause that it asks for. */
 export function unavailableAfter(answer: HttpAnswer): GitlabUnavailable {
   answer.discard();
-  const wanted = answer.headers['retry-after'] ?? '';
-  const pauseMs = /^[\d.]+$/.test(wanted) ? Number(wanted) * 1000 : Date.parse(wanted) - Date.now();
-  return new GitlabUnavailable(answer.summary, pauseMs > 0 ? Math.min(pauseMs, RETRY_AFTER_MAX_MS) : 0);
+  return new GitlabUnavailable(answer.summary, Math.min(answer.retryAfterMs, RETRY_AFTER_MAX_MS));
 }

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type RequestListener } from 'node:h
 import { createServer as createSecureServer } from 'node:https';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
-import { type handleUnaryCall, Server, ServerCredentials, status } from '@grpc/grpc-js';
+import { type handleUnaryCall, Metadata, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openCollectorLink } from '../../../../node/server/traces/collector-link.ts';
 import type { Span } from '../../../../node/server/traces/span.ts';
@@ -62,6 +62,12 @@ const DECODED = {
 };
 /** `partial_success { rejected_spans: 1 }` */
 const ONE_REJECTED = Buffer.from('0a020801', 'hex');
+/** A status with an empty detail, and a delay of 90.5 s. */
+const RETRY_INFO = Buffer.concat([
+  Buffer.from('1a001a360a28', 'hex'),
+  Buffer.from('type.googleapis.com/google.rpc.RetryInfo'),
+  Buffer.from('120a0a08085a1080cab5ee01', 'hex'),
+]);
 const ACCEPTED = { kind: 'accepted', rejected: 0 };
 
 async function send(options: Readonly<Record<string, string>>, span = SPAN) {
@@ -128,6 +134,8 @@ describe('over HTTP', () => {
     [401, {}, 'Bearer secret is wrong', { kind: 'refused', problem: expect.stringMatching(/answered with 401$/) }],
     [307, { location: '/login' }, '', { kind: 'refused' }],
     [429, { 'retry-after': '7' }, 'secret', { kind: 'unavailable', afterMs: 7000 }],
+    [503, { date: new Date(1000).toUTCString(), 'retry-after': new Date(9000).toUTCString() }, '', { afterMs: 8000 }],
+    [500, { 'retry-after': '7' }, '', { kind: 'refused' }],
   ])('reads the answer %i %j', async (code, headers, body, expected) => {
     const { ENDPOINT } = await httpCollector((_, response) => response.writeHead(code, headers).end(body));
     const delivery = await send({ ENDPOINT });
@@ -163,6 +171,19 @@ describe('over gRPC', () => {
   });
 
   it.each([
+    ['UNAVAILABLE', RETRY_INFO, { kind: 'unavailable', afterMs: 90_500 }],
+    ['RESOURCE_EXHAUSTED', RETRY_INFO, { kind: 'unavailable', afterMs: 90_500 }],
+    ['RESOURCE_EXHAUSTED', RETRY_INFO.subarray(0, -1), { kind: 'refused' }],
+    ['INTERNAL', RETRY_INFO, { kind: 'refused' }],
+  ] as const)('reads the details of %s (%#)', async (code, details, expected) => {
+    const metadata = new Metadata();
+    metadata.set('grpc-status-details-bin', details);
+    const port = await grpcCollector((_, answer) => answer({ code: status[code], metadata }));
+    expect(await send({ PROTOCOL: 'grpc', ENDPOINT: `http://127.0.0.1:${port}` })).toMatchObject(expected);
+  });
+
+  it.each([
+    ['RESOURCE_EXHAUSTED', 'refused'],
     ['UNAVAILABLE', 'unavailable'],
     ['UNAUTHENTICATED', 'refused'],
   ] as const)('reads the status %s', async (code, kind) => {

@@ -120,3 +120,21 @@ it.each([
   await stopped;
   expect([batches, vi.getTimerCount()]).toEqual([['a'], 0]);
 });
+
+it.each([
+  [120_000, 120_000],
+  [Infinity, 3_600_000],
+])('pauses when the collector asks for %d ms, also while it stops', async (afterMs, pauseMs) => {
+  const throttled = { ...DOWN, afterMs };
+  const { queue, add, batches } = setUp([throttled, throttled]);
+  add('ab');
+  await pass(0);
+  await pass(pauseMs - 1);
+  expect(batches).toHaveLength(1);
+  await pass(1);
+  const stopped = queue.stop();
+  await pass(0);
+  await pass(2000);
+  await stopped;
+  expect([batches.length, vi.getTimerCount()]).toEqual([2, 0]);
+});

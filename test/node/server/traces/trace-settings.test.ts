@@ -63,3 +63,7 @@ it.each([
   const env = { OTEL_TRACES_SAMPLER: 'traceidratio', [name]: value };
   expect(() => settingsOf(env)).toThrow(new RegExp(`^${name} (?!.*secret)`));
 });
+
+it('accepts otlp in a list of exporters', () => {
+  expect(settingsOf({ OTEL_TRACES_EXPORTER: 'console, OTLP' })).toEqual(settingsOf({}));
+});
