@@ -1,17 +1,27 @@
 import { describeNotice, LOG_PATIENCE_MS, type WaitNotice } from '../../../src/api/wording/wait-notices.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { type FindAwaited, watchWaits } from '../../client/watch-waits.ts';
+import { EXIT } from './exit-codes.ts';
 import { plain } from './plain-text.ts';
 import type { Progress } from './progress.ts';
+import { printReport } from './report-error.ts';
 import type { ActionContext } from './result.ts';
+
+interface WaitOptions {
+  readonly progress?: Progress;
+  /** When the command gives up; by default never. */
+  readonly endsAt?: number | undefined;
+}
 
 /** Prints why the jobs that a command waits for do not start, until it is disposed. */
 export function reportWaits(
   context: ActionContext,
   client: QuorateClient,
   find: FindAwaited,
-  progress?: Progress,
+  { progress, endsAt = Infinity }: WaitOptions = {},
 ): Disposable {
+  // Programs may parse all of standard error as the one error of a timeout.
+  if (context.format === 'json' && endsAt !== Infinity) return new DisposableStack();
   return watchWaits(client, find, {
     ...(!context.stderr.isTerminal && { patienceMs: LOG_PATIENCE_MS }),
     onNotice(notice) {
@@ -21,14 +31,15 @@ export function reportWaits(
   });
 }
 
-/** Programs that use --json may expect only errors on standard error, so they get no notice of a mere delay. */
+/** With --json, standard error has only errors. A job that cannot start is reported as one, and a mere delay is not. */
 export function printWaitNotice({ stderr, format }: ActionContext, notice: WaitNotice): void {
-  const { kind, job, lines, next } = notice;
+  const { kind, lines, next } = notice;
   if (format === 'json' && kind === 'delayed') return;
-  const text =
+  const what = lines.map((line) => line.trim()).join('; ');
+  const written =
     format === 'json'
-      ? JSON.stringify({ code: 'cannotStart', job, detail: lines.map((line) => line.trim()).join('; '), next })
-      : describeNotice(notice).map(plain).join('\n');
+      ? printReport(stderr, { code: 'cannotStart', what, next, exitCode: EXIT.failed }, format)
+      : stderr.line(describeNotice(notice).map(plain).join('\n'));
   // A failure of the stream is reported when it is flushed.
-  stderr.line(text).catch(() => undefined);
+  written.catch(() => undefined);
 }

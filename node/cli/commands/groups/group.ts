@@ -80,9 +80,7 @@ async function waitForGroup(
   { quiet, endsAt, signal }: WaitOptions,
 ): Promise<GroupView> {
   using progress = new Progress(context, { what: 'ended', total: null, quiet });
-  // Programs may parse all of standard error as the one error of a timeout.
-  const isParsed = context.format === 'json' && endsAt !== Infinity;
-  using _ = isParsed ? null : reportWaits(context, client, awaitedGroup(client, first.id), progress);
+  using _ = reportWaits(context, client, awaitedGroup(client, first.id), { progress, endsAt });
   let view = first;
   while (view.state !== 'finished' && performance.now() < endsAt) {
     const { counts } = view;

@@ -66,10 +66,30 @@ it.each([
   expect(stdout).not.toContain('cannot start');
 });
 
-it('says it in one line of JSON with --json', async () => {
+it('says it in one line with the fields of every error with --json', async () => {
   const { stdout, stderr } = await waitInVain(['run', '--json', '--', 'true']);
-  expect(JSON.parse(stderr)).toMatchObject({ code: 'cannotStart', job: JOB_ID });
+  expect(JSON.parse(stderr)).toEqual({
+    type: 'about:blank',
+    title: 'Failed',
+    code: 'cannotStart',
+    detail: expect.stringContaining(JOB_ID),
+    next: expect.stringContaining('add a machine'),
+    exitCode: 1,
+  });
   expect(stdout).toBe('');
+});
+
+it.each(['wait', 'group wait'])('prints only the error that ends %s --timeout --json', async (line) => {
+  const group = { id: JOB_ID, state: 'open', index: 1, counts: { queued: 1, running: 0 } };
+  cli.api.handler = ({ path }, response) => {
+    if (!path.endsWith('/wait'))
+      answerJson(response, path.startsWith('/v1/groups') ? group : jobView({ state: 'queued' }));
+  };
+  const command = start([...line.split(' '), JOB_ID, '--timeout', '1h', '--json', '-q']);
+  await expect.poll(() => cli.api.requests.at(-1)?.path).toMatch(/wait$/);
+  const checks = vi.getTimerCount();
+  command.interrupt();
+  expect([checks, JSON.parse((await command.ended).stderr)]).toMatchObject([0, { code: 'interrupted' }]);
 });
 
 it('sends no request and leaves no timer for a short job', async () => {
