@@ -1,6 +1,19 @@
 import { Rejection } from '../base/errors.ts';
 
-export interface S3Address {
+/** Members of lower levels refuse an address with options. */
+export const S3_OPTIONS_LEVEL = 4;
+
+const OPTIONS = {
+  addressing: /^(path|virtual)$/,
+  /** Other services than AWS have algorithms of their own. */
+  sse: /^[\w:/]+$/,
+  'sse-kms-key-id': /^[\w:/.-]+$/,
+};
+
+/** What follows the question mark of an address. */
+export type S3Options = { readonly [Name in keyof typeof OPTIONS]?: string };
+
+export interface S3Address extends S3Options {
   readonly bucket: string;
   /** Empty, or it ends with a slash. */
   readonly prefix: string;
@@ -16,11 +29,29 @@ export function parseS3Address(target: string): S3Address | null {
     if (target !== '' && !/^(\w+:\/\/|s3:)/i.test(target)) return null;
     throw new Rejection('invalidRequest', 'the target of a backup is a folder or s3://BUCKET/PREFIX');
   }
-  const [bucket = '', ...names] = target.slice(START.length).split('/');
+  const [path = '', ...query] = target.slice(START.length).split('?');
+  const options = query.length === 0 ? {} : parseOptions(query.join('?'));
+  const [bucket = '', ...names] = path.split('/');
   if (names.at(-1) === '') names.pop();
   if ([bucket, ...names].every((name) => NAME.test(name)))
-    return { bucket, prefix: names.map((name) => `${name}/`).join('') };
+    return { bucket, prefix: names.map((name) => `${name}/`).join(''), ...options };
   throw new Rejection('invalidRequest', 'the names in s3://BUCKET/PREFIX consist of letters, digits and ._-');
+}
+
+function parseOptions(query: string): S3Options {
+  const options: Record<string, string> = {};
+  for (const pair of query.split('&')) {
+    const [name = '', pattern] = Object.entries(OPTIONS).find(([known]) => pair.startsWith(`${known}=`)) ?? [];
+    const value = pair.slice(name.length + 1);
+    if (pattern?.test(value) !== true || name in options) {
+      const known = 'addressing=path or virtual, sse=ALGORITHM and sse-kms-key-id=KEY';
+      throw new Rejection('invalidRequest', `the options of a target in S3 are ${known}, each once and joined by &`);
+    }
+    options[name] = value;
+  }
+  if ('sse-kms-key-id' in options && !('sse' in options))
+    throw new Rejection('invalidRequest', 'sse-kms-key-id needs an algorithm, such as sse=aws:kms');
+  return options;
 }
 
 /** Returns the URL without a slash at its end. */

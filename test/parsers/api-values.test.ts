@@ -24,7 +24,7 @@ import { checkPreconditions, parseRange } from '../../node/server/http/routes/pr
 import { JobTokens } from '../../node/server/identity/job-tokens.ts';
 import { formatToken, makeToken, parseToken } from '../../node/server/identity/token-service.ts';
 import { issuerOf } from '../../node/server/identity/verify-identity.ts';
-import { rejectedInJson, rejectedInProtobuf } from '../../node/server/traces/otlp-messages.ts';
+import { rejectedInJson, rejectedInProtobuf, retryDelayMs } from '../../node/server/traces/otlp-messages.ts';
 import { AUDIT_CHAINS } from '../../src/access/audit/entry.ts';
 import { parseAuditPosition } from '../../src/access/audit/position.ts';
 import { parseWorkerCredential } from '../../src/access/worker-credential.ts';
@@ -124,6 +124,7 @@ describeParsers([
   { name: 'traceparent', samples: [`00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`], parse: text(parseTraceparent) },
   { name: 'OTLP responses in JSON', samples: ['{"partialSuccess":{"rejectedSpans":"1"}}'], parse: rejectedInJson },
   { name: 'OTLP responses', samples: [Buffer.from('0a050801120161', 'hex')], parse: rejectedInProtobuf },
+  { name: 'RetryInfo', samples: ['\x1A\x1D\n\x15/google.rpc.RetryInfo\x12\x04\n\x02\b\x01'], parse: retryDelayMs },
   { name: 'identity tokens', samples: [JWT], parse: text(issuerOf) },
   { name: 'Authorization', samples: ['Bearer  abc'], parse: text(bearerOf), maxBytes: HEADER_BYTES },
   {
@@ -208,7 +209,11 @@ describeParsers([
     samples: ['10.0.0.1:8751', '/dns4/a.example/tcp/8751'],
     parse: text(libp2p.parseAddress),
   },
-  { name: 'targets in S3', samples: ['s3://bucket/a/b/'], parse: text((target) => parseS3Address(target) ?? target) },
+  {
+    name: 'targets in S3',
+    samples: ['s3://bucket/a/b/', 's3://b?addressing=path&sse=aws:kms'],
+    parse: text((target) => parseS3Address(target) ?? target),
+  },
   { name: 'lists of URLs', samples: ['http://a:1, b:2'], parse: text(splitAddresses) },
   { name: '--mirror', samples: ['http://registry.example:5000'], parse: text(parseMirroredRegistry) },
   {

@@ -7,13 +7,13 @@ import type { Target } from './target.ts';
 
 /**
  * Does not access the target yet.
- * @param text a folder, or `s3://bucket/prefix`
+ * @param text a folder, or `s3://bucket/prefix?options`
  * @param env has the variables `AWS_*`
  * @throws Rejection `invalidRequest`
  */
 export async function openTarget(text: string, env: NodeJS.ProcessEnv): Promise<Target> {
   const address = parseS3Address(text);
   if (address === null) return new FolderTarget(text);
-  const api = new S3Api(await readS3Settings(env), { bucket: address.bucket, retries: S3_RETRIES });
+  const api = new S3Api(await readS3Settings(env), { ...address, retries: S3_RETRIES });
   return new S3Target(api, { ...address, partBytes: PART_BYTES, signal: new AbortController().signal });
 }

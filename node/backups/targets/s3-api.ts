@@ -1,9 +1,11 @@
 import { hash } from 'node:crypto';
 import { AwsV4Signer } from 'aws4fetch';
 import { retry } from '../../../src/async/retry.ts';
+import type { S3Address } from '../../../src/backups/s3-address.ts';
 import { backoffMs, type BackoffLimits, withJitter } from '../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { shorten } from '../../../src/base/shorten.ts';
+import { awsHost } from '../../platform/http/aws-host.ts';
 import type { HttpAnswer } from '../../platform/http/http-answer.ts';
 import { HttpClient } from '../../platform/http/http-client.ts';
 import { rootOf, textAt, type XmlElement } from '../../platform/http/xml-answer.ts';
@@ -15,6 +17,8 @@ const FIRST_RETRIES = 3;
 const DOCUMENT_BYTES = 16 * 1024 * 1024;
 /** S3 reports these with the status 400, 409 or 200. */
 const TEMPORARY = /^(RequestTimeout|ConditionalRequestConflict|OperationAborted|InternalError|SlowDown|BadDigest)$/;
+
+type Bucket = Pick<S3Address, 'bucket' | 'addressing'>;
 
 export interface S3Retries extends BackoffLimits {
   readonly count: number;
@@ -51,13 +55,15 @@ export class S3Api {
   readonly #settings: S3Settings;
   readonly #http: HttpClient;
   readonly #bucket: string;
+  readonly #url: string;
   readonly #retries: S3Retries;
   #hasAnswered = false;
 
-  constructor(settings: S3Settings, { bucket, retries }: { readonly bucket: string; readonly retries: S3Retries }) {
+  constructor(settings: S3Settings, { retries, ...address }: Bucket & { readonly retries: S3Retries }) {
     this.#settings = settings;
     this.#http = new HttpClient({ trusts: () => true, stallMs: STALL_MS, ca: settings.ca, env: settings.env });
-    this.#bucket = bucket;
+    this.#bucket = address.bucket;
+    this.#url = bucketUrl(settings, address);
     this.#retries = retries;
   }
 
@@ -117,17 +123,13 @@ export class S3Api {
   }
 
   #urlOf({ key, query = {} }: S3Request): URL {
-    const { endpoint, region } = this.#settings;
-    const aws = `s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
-    // The certificate of AWS does not cover the name of a bucket with dots.
-    const isHost = endpoint === null && /^[a-z0-9-]+$/.test(this.#bucket);
-    const base = isHost ? `https://${this.#bucket}.${aws}` : `${endpoint ?? `https://${aws}`}/${this.#bucket}`;
     const search = Object.entries(query).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
     const path = key === '' ? '' : `/${key.split('/').map(encodeURIComponent).join('/')}`;
-    return new URL(`${base}${path}${search.length === 0 ? '' : `?${search.join('&')}`}`);
+    return new URL(`${this.#url}${path}${search.length === 0 ? '' : `?${search.join('&')}`}`);
   }
 
-  #errorOf({ method, key }: S3Request, answer: HttpAnswer, root: XmlElement | undefined, used: S3Credentials): Error {
+  #errorOf(request: S3Request, answer: HttpAnswer, root: XmlElement | undefined, used: S3Credentials): Error {
+    const { method, key } = request;
     const reason = textAt(root, 'Code') ?? '';
     const region = answer.headers['x-amz-bucket-region'] ?? this.#settings.region;
     const isElsewhere = region !== this.#settings.region && answer.status <= 400;
@@ -139,8 +141,35 @@ export class S3Api {
       .replaceAll(used.sessionToken ?? used.secretAccessKey, '***');
     const message = `${method} s3://${this.#bucket}/${key}: ${answer.summary}${detail && ` (${shorten(detail)})`}`;
     const mayPass = (answer.isTemporaryFailure && answer.status !== 501) || TEMPORARY.test(reason);
-    return mayPass ? new Fault('peerUnreachable', message) : new S3Refusal(answer.status, reason, message);
+    return mayPass
+      ? new Fault('peerUnreachable', message)
+      : new S3Refusal(answer.status, reason, message + adviceFor(request, reason));
   }
+}
+
+/** Without a slash at its end. @throws Rejection `invalidRequest` */
+export function bucketUrl(
+  { endpoint, region }: Pick<S3Settings, 'endpoint' | 'region'>,
+  { bucket, addressing }: Bucket,
+): string {
+  const service = endpoint ?? `https://${awsHost('s3', region)}`;
+  // The certificate of AWS does not cover the name of a bucket with dots.
+  const usual = endpoint === null && /^[a-z0-9-]+$/.test(bucket) ? 'virtual' : 'path';
+  if ((addressing ?? usual) === 'path') return `${service}/${bucket}`;
+  const url = service.replace('://', `://${bucket}.`);
+  if (/^[a-z0-9.-]+$/.test(bucket) && URL.canParse(url)) return url;
+  throw new Rejection(
+    'invalidRequest',
+    'addressing=virtual needs an endpoint with a host name, and a bucket without capitals or _',
+  );
+}
+
+function adviceFor({ method, headers = {}, query }: S3Request, reason: string): string {
+  if (/^(SecondLevel|PathStyle)DomainForbidden$/.test(reason)) return '; add ?addressing=virtual to the target';
+  if (/Quota|StorageFull/.test(reason)) return '; to make room, see quorate backup prune --help';
+  const isPlainWrite = method === 'PUT' && query === undefined && !('x-amz-server-side-encryption' in headers);
+  if (reason !== 'AccessDenied' || !isPlainWrite) return '';
+  return '; if the bucket requires encryption, add ?sse=AES256 or ?sse=aws:kms to the target';
 }
 
 async function readDocument(answer: HttpAnswer): Promise<XmlElement | undefined> {

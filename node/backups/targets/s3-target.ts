@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { sleep } from '../../../src/async/sleep.ts';
 import type { S3Address } from '../../../src/backups/s3-address.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
@@ -13,6 +14,8 @@ export const PART_BYTES = 32 * 1024 * 1024;
 /** The limit of S3. */
 const PARTS_MAX = 10_000;
 const ABORT_UPLOAD_MS = 5000;
+/** Identifies the upload in parts that has created an object. */
+const UPLOAD_HEADER = 'x-amz-meta-upload';
 
 export interface S3TargetOptions extends S3Address {
   readonly partBytes: number;
@@ -35,7 +38,7 @@ export class S3Target implements Target {
   }
 
   async put(key: string, content: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
-    const object = this.#object(key);
+    const object = this.#newObject(key);
     const { partBytes } = this.#options;
     if (content instanceof Uint8Array) return await this.#change({ ...object, method: 'PUT', body: content });
     const reader = new ByteReader(content);
@@ -50,7 +53,7 @@ export class S3Target implements Target {
 
   async create(key: string, body: Uint8Array): Promise<boolean> {
     try {
-      await this.#change({ ...this.#object(key), method: 'PUT', headers: { 'if-none-match': '*' }, body });
+      await this.#change({ ...this.#newObject(key, { 'if-none-match': '*' }), method: 'PUT', body });
       return true;
     } catch (error) {
       if (error instanceof S3Refusal && error.status === 412) return false;
@@ -103,7 +106,12 @@ export class S3Target implements Target {
   async #putParts(key: string, first: Uint8Array, reader: ByteReader): Promise<void> {
     const { partBytes } = this.#options;
     const object = this.#object(key);
-    const begin = { ...object, method: 'POST', query: { uploads: '' } } as const;
+    const mark = randomUUID();
+    const begin = {
+      ...this.#newObject(key, { [UPLOAD_HEADER]: mark }),
+      method: 'POST',
+      query: { uploads: '' },
+    } as const;
     const uploadId = this.#field(await this.#api.document('InitiateMultipartUploadResult', begin), 'UploadId');
     try {
       const parts: string[] = [];
@@ -118,11 +126,11 @@ export class S3Target implements Target {
         parts.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${etag}</ETag></Part>`);
       }
       const body = Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`);
-      await this.#api.document('CompleteMultipartUploadResult', {
-        ...object,
-        method: 'POST',
-        query: { uploadId },
-        body,
+      const complete = { ...object, method: 'POST', query: { uploadId }, body } as const;
+      await this.#api.document('CompleteMultipartUploadResult', complete).catch(async (error: unknown) => {
+        // If an answer was lost, some services refuse the repeated request because the upload is complete.
+        const isGone = error instanceof S3Refusal && error.reason === 'NoSuchUpload';
+        if (!isGone || (await this.#markOf(key)) !== mark) throw error;
       });
     } catch (error) {
       // If this fails too, `removeUnfinished` finds the parts.
@@ -130,6 +138,13 @@ export class S3Target implements Target {
       await this.#change({ ...object, method: 'DELETE', query: { uploadId }, signal }).catch(() => {});
       throw error;
     }
+  }
+
+  async #markOf(key: string): Promise<string | undefined> {
+    const found = await this.#open(key, { offset: 0, length: 1 }, undefined);
+    if (typeof found === 'string') return undefined;
+    found.discard();
+    return found.headers[UPLOAD_HEADER];
   }
 
   /** @param etag of the object of which the caller has read the beginning */
@@ -206,6 +221,17 @@ export class S3Target implements Target {
 
   #object(key: string): Pick<S3Request, 'key' | 'signal'> {
     return { key: this.#options.prefix + checkKey(key), signal: this.#options.signal };
+  }
+
+  /** S3 refuses the headers for encryption in other requests, including those for parts. */
+  #newObject(key: string, others: S3Request['headers'] = {}): Pick<S3Request, 'key' | 'signal' | 'headers'> {
+    const { sse, 'sse-kms-key-id': keyId } = this.#options;
+    const headers = {
+      ...others,
+      ...(sse !== undefined && { 'x-amz-server-side-encryption': sse }),
+      ...(keyId !== undefined && { 'x-amz-server-side-encryption-aws-kms-key-id': keyId }),
+    };
+    return { ...this.#object(key), headers };
   }
 
   #field(element: XmlElement, name: string): string {

@@ -54,6 +54,8 @@ const CONNECTION_HEADERS = /^(?:host|connection|keep-alive|proxy-.*|te|transfer-
 const IDLE_CONNECTION_MAX_MS = 30_000;
 const REDIRECTS_MAX = 10;
 const RESENDS_MAX = 2;
+/** The library notices the progress of an upload only between writes, so no write may be larger. */
+const WRITE_BYTES_MAX = 64 * 1024;
 
 /** Sends all requests to other systems, directly or through the proxy that the environment names. */
 export class HttpClient {
@@ -142,6 +144,8 @@ export function resolveUrl(text: string, base: URL): URL {
 async function exchange(dispatcher: Dispatcher, url: URL, request: HttpRequest): Promise<Dispatcher.ResponseData> {
   const { method = 'GET', headers = {}, body = null, signal } = request;
   const given = Object.entries(headers).filter(([name]) => !CONNECTION_HEADERS.test(name));
+  const isOneWrite = body === null || (body instanceof Uint8Array && body.length <= WRITE_BYTES_MAX);
+  if (!isOneWrite && body instanceof Uint8Array) given.push(['content-length', String(body.length)]);
   for (let resends = 0; ; resends += 1) {
     try {
       return await dispatcher.request({
@@ -149,7 +153,7 @@ async function exchange(dispatcher: Dispatcher, url: URL, request: HttpRequest):
         path: url.pathname + url.search,
         method,
         headers: { ...DEFAULT_HEADERS, ...authorizationIn(url), ...Object.fromEntries(given) },
-        body: body === null || body instanceof Uint8Array ? body : Readable.from(body, { objectMode: false }),
+        body: isOneWrite ? body : Readable.from(writesOf(body), { objectMode: false }),
         signal,
       });
     } catch (error) {
@@ -158,6 +162,11 @@ async function exchange(dispatcher: Dispatcher, url: URL, request: HttpRequest):
       if (!isRead || !isClosedConnection(error) || resends === RESENDS_MAX) throw error;
     }
   }
+}
+
+async function* writesOf(body: Uint8Array | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  for await (const chunk of body instanceof Uint8Array ? [body] : body)
+    for (let at = 0; at < chunk.length; at += WRITE_BYTES_MAX) yield chunk.subarray(at, at + WRITE_BYTES_MAX);
 }
 
 function authorizationIn({ username, password }: URL): Headers {

@@ -1,4 +1,5 @@
 import { AwsV4Signer } from 'aws4fetch';
+import { awsHost } from '../../platform/http/aws-host.ts';
 import { HttpClient } from '../../platform/http/http-client.ts';
 import { elementAt, rootOf, textAt, type XmlElement } from '../../platform/http/xml-answer.ts';
 import { hideSecrets } from '../common/hide-secrets.ts';
@@ -26,7 +27,7 @@ export class Ec2Api {
   ) {
     this.#findCredentials = findCredentials;
     this.#region = region;
-    this.#url = new URL(endpoint ?? `https://ec2.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`);
+    this.#url = new URL(endpoint ?? `https://${awsHost('ec2', region)}`);
   }
 
   /** @throws EngineError, which is an `Ec2Error` if EC2 has named a code */

@@ -1,4 +1,5 @@
 import { BACKUP_ERROR_LENGTH, BACKUPS_LEVEL, type BackupSettings, ONLY } from '../../backups/backups.ts';
+import { S3_OPTIONS_LEVEL } from '../../backups/s3-address.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
@@ -41,6 +42,8 @@ const SEALED_LENGTH = 50 * LIMITS.nameLength;
 export const setBackupSchedule: CommandDefinition<SetBackupScheduleCommand> = {
   kind: 'setBackupSchedule',
   level: BACKUPS_LEVEL,
+  levelOfFields: ({ target }) =>
+    target.startsWith('s3://') && target.includes('?') ? S3_OPTIONS_LEVEL : BACKUPS_LEVEL,
   isValid: fieldsOf<SetBackupScheduleCommand>({
     cron: textOf(LIMITS.cronLength),
     timeZone: isName,

@@ -1,4 +1,5 @@
 import { formatCount } from '../../../../src/api/wording/format.ts';
+import { quote } from '../../../../src/base/quote.ts';
 import { CACHE_SPACE, IMAGE_SPACE } from '../../../../src/content/names/content-name.ts';
 import type { Settled } from '../../../server/recovery/settle-state.ts';
 
@@ -21,7 +22,7 @@ export function describeSettled({ lost, detached }: Settled): readonly string[] 
   const commands = [
     ...detached.pools.map((name) => `quorate pool resume ${name}`),
     ...detached.gitlabConnections.map((name) => `quorate gitlab connect --name ${name} --url URL --token TOKEN …`),
-    ...(detached.backupTarget === null ? [] : [`quorate backup schedule set ${detached.backupTarget} …`]),
+    ...(detached.backupTarget === null ? [] : [`quorate backup schedule set ${quote(detached.backupTarget)} …`]),
   ];
   return [
     ...list('The backup lacks this content, which no longer counts against its projects:', lacking),

@@ -4,11 +4,12 @@ import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openTarget } from '../../../../node/backups/targets/open-target.ts';
 import { readObject } from '../../../../node/backups/targets/read-object.ts';
-import { S3Api } from '../../../../node/backups/targets/s3-api.ts';
+import { bucketUrl, S3Api } from '../../../../node/backups/targets/s3-api.ts';
 import { readS3Settings } from '../../../../node/backups/targets/s3-settings.ts';
 import { S3Target } from '../../../../node/backups/targets/s3-target.ts';
 import { nextOnThisMachine } from '../../../../node/cli/terminal/next-steps.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
+import { parseS3Address } from '../../../../src/backups/s3-address.ts';
 import type { Fault } from '../../../../src/base/errors.ts';
 import { keysIn } from '../../../support/backups/target-contract.ts';
 
@@ -31,18 +32,23 @@ const page = (content: string): Reply => ok(`<ListBucketResult>${content}</ListB
 const BEGUN = ok('<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>');
 
 /** A target whose service gives these replies in order, and repeats the last one. */
-async function serve(...replies: readonly Reply[]): Promise<{ target: S3Target; requests: string[] }> {
+const serve = (...replies: readonly Reply[]) => serveAt('s3://b/p', replies);
+
+async function serveAt(address: string, replies: readonly Reply[]): Promise<{ target: S3Target; requests: string[] }> {
   const requests: string[] = [];
   const server = createServer((request, response) => {
     const { method, url, headers } = request;
-    const count = requests.push([method, url, headers.range, headers['if-match']].filter(Boolean).join(' '));
+    const encryption = ['', '-aws-kms-key-id'].flatMap((end) => headers[`x-amz-server-side-encryption${end}`]);
+    const count = requests.push(
+      [method, url, headers.range, headers['if-match'], ...encryption].filter(Boolean).join(' '),
+    );
     request.resume().on('end', () => (replies[count - 1] ?? replies.at(-1))?.(response));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => server.close().closeAllConnections());
   const env = { ...KEY, AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}/` };
   const api = new S3Api(await readS3Settings(env), { bucket: 'b', retries: { count: 5, minMs: 1, maxMs: 1 } });
-  const options = { bucket: 'b', prefix: 'p/', partBytes: 4, signal: new AbortController().signal };
+  const options = { ...parseS3Address(address)!, partBytes: 4, signal: new AbortController().signal };
   return { target: new S3Target(api, options), requests };
 }
 
@@ -66,6 +72,7 @@ describe('a bucket as a target', () => {
 
   it.each([
     [error(403, 'AccessDenied', 'session-token is bad'), /403 \(AccessDenied: \*\*\* is bad\)/],
+    [error(403, 'SecondLevelDomainForbidden'), /addressing=virtual/],
     [error(404, 'NoSuchBucket'), /NoSuchBucket/],
     [ok('<html>not found</html>', {}, 404), /answered with 404$/],
     [error(301, 'PermanentRedirect', '', { 'x-amz-bucket-region': 'eu-north-1' }), /set AWS_REGION=eu-north-1/],
@@ -121,6 +128,44 @@ describe('a bucket as a target', () => {
     ]);
   });
 
+  it.each(['own', 'earlier', 'no'])('finds its %s object after the answer to a completion was lost', async (kind) => {
+    let mark: unknown = 'earlier';
+    const begun: Reply = (response) => {
+      if (kind === 'own') mark = response.req.headers['x-amz-meta-upload'];
+      BEGUN(response);
+    };
+    const found: Reply = (response) => ok('a', { 'x-amz-meta-upload': mark }, 206)(response);
+    const last = kind === 'no' ? error(404, 'NoSuchKey') : found;
+    const { target } = await serve(begun, ok('', { etag: '"e"' }), reset, error(404, 'NoSuchUpload'), last);
+    const result = await target.put('k', singleChunk(Buffer.from('abcd'))).then(() => 'stored', String);
+    expect(result).toContain(kind === 'own' ? 'stored' : 'NoSuchUpload');
+  });
+
+  it('asks for encryption in the requests that create an object, and in no others', async () => {
+    const replies = [BEGUN, ok('<CompleteMultipartUploadResult/>', { etag: '"e"' })];
+    const { target, requests } = await serveAt('s3://b/p?sse=aws:kms&sse-kms-key-id=alias/a', replies);
+    for (const text of ['abcd', 'a']) await target.put('k', singleChunk(Buffer.from(text)));
+    await target.put('k', Buffer.from('a'));
+    await target.create('k', Buffer.from('a'));
+    await readObject(target, 'k', 100);
+    expect(requests).toEqual([
+      'POST /b/p/k?uploads= aws:kms alias/a',
+      'PUT /b/p/k?partNumber=1&uploadId=u',
+      'POST /b/p/k?uploadId=u',
+      ...Array.from({ length: 3 }, () => 'PUT /b/p/k aws:kms alias/a'),
+      'GET /b/p/k',
+    ]);
+  });
+
+  it.each([
+    ['s3://b', null, 'eusc-de-east-1', 'https://b.s3.eusc-de-east-1.amazonaws.eu'],
+    ['s3://a.b', null, 'cn-north-1', 'https://s3.cn-north-1.amazonaws.com.cn/a.b'],
+    ['s3://b?addressing=path', null, 'us-gov-west-1', 'https://s3.us-gov-west-1.amazonaws.com/b'],
+    ['s3://b/p/?addressing=virtual', 'http://store.test:9000', 'any', 'http://b.store.test:9000'],
+  ])('finds the URL of %s', (address, endpoint, region, url) => {
+    expect(bucketUrl({ endpoint, region }, parseS3Address(address)!)).toBe(url);
+  });
+
   it('creates an object in a service without conditional writes', async () => {
     const unknown = error(501, 'NotImplemented');
     expect(await (await serve(unknown, error(404, 'NoSuchKey'), ok())).target.create('k', Buffer.from('x'))).toBe(true);
@@ -131,6 +176,13 @@ describe('a bucket as a target', () => {
     ['', {}, /a folder or s3:/],
     ['gs://bucket', {}, /a folder or s3:/],
     ['s3:/bucket', {}, /a folder or s3:/],
+    ['s3://b?see=AES256', {}, /the options/],
+    ['s3://b?sse=', {}, /the options/],
+    ['s3://b?sse=a&sse=b', {}, /the options/],
+    ['s3://b?addressing=host', {}, /the options/],
+    ['s3://b?sse-kms-key-id=k', {}, /needs an algorithm/],
+    ['s3://B?addressing=virtual', {}, /without capitals/],
+    ['s3://b?addressing=virtual', { AWS_ENDPOINT_URL: 'http://127.0.0.1:1' }, /host name/],
     ['s3://', {}, /consist of letters/],
     ['s3://id:password@bucket', {}, /^(?!.*password).*consist of letters/],
     ['s3://bucket/../other', {}, /consist of letters/],

@@ -232,3 +232,11 @@ describe('a backup without content', () => {
     expect(cluster.view.lastSuccess).toBeNull();
   });
 });
+
+it('accepts options for S3 only once every leader understands them', () => {
+  const cluster = new Cluster();
+  const target = 's3://b?sse=AES256';
+  expect(cluster.replica.local({ kind: 'setBackupSchedule', ...SETTINGS, target })).toMatchObject([{ ok: false }]);
+  cluster.replica.system({ kind: 'raiseLevel', level: 4 });
+  cluster.set(target);
+});

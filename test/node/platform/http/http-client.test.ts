@@ -1,3 +1,4 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
@@ -102,6 +103,19 @@ describe('a request', () => {
     const writing = client.send(url, { method: 'POST', body: singleChunk(Buffer.from('a')), signal });
     await expect(writing).rejects.toMatchObject({ code: 'peerUnreachable' });
     expect(requests.map(({ method }) => method)).toEqual(['GET', 'GET', 'POST']);
+  });
+
+  it('sends a large body in small writes, each of which counts as progress', async () => {
+    const writes: number[] = [];
+    const note = (message: unknown): void => void writes.push((message as { chunk: Buffer }).chunk.length);
+    subscribe('undici:request:bodyChunkSent', note);
+    onTestFinished(() => void unsubscribe('undici:request:bodyChunkSent', note));
+    const { url, requests } = await listen((request, response) => request.resume().on('end', () => response.end()));
+    const bytes = Buffer.alloc(65_537);
+    for (const body of [bytes, singleChunk(bytes)])
+      (await clientWith().send(url, { method: 'PUT', body, signal })).discard();
+    expect(writes).toEqual([65_536, 1, 65_536, 1]);
+    expect(requests[0]?.headers['content-length']).toBe('65537');
   });
 
   it('fails if the answer is too long, cut short or silent', async () => {

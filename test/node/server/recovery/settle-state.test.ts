@@ -220,7 +220,7 @@ describe('what a restored cluster shares with its original', () => {
     const cluster = connected();
     const [text] = describeSettled(await cluster.restore('none'));
     expect(text).toMatch(
-      /quorate pool resume ci\n {2}quorate gitlab connect --name lab .*\n.* schedule set \/backups /,
+      /quorate pool resume ci\n {2}quorate gitlab connect --name lab .*\n.* schedule set '\/backups' /,
     );
     expect(activeBackupSchedule(cluster.state)).toBeNull();
     expect([...cluster.state.gitlab.values()]).toMatchObject([{ name: 'lab', sealed: '' }]);
