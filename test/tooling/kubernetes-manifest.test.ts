@@ -9,16 +9,20 @@ const SCHEMA = join(import.meta.dirname, '../support/packages/kubernetes-schema.
 const NAMES: Readonly<Record<string, string>> = {
   Service: 'io.k8s.api.core.v1.Service',
   PodDisruptionBudget: 'io.k8s.api.policy.v1.PodDisruptionBudget',
+  PersistentVolumeClaim: 'io.k8s.api.core.v1.PersistentVolumeClaim',
   StatefulSet: 'io.k8s.api.apps.v1.StatefulSet',
 };
 
 it('has only objects that are valid in the API of Kubernetes', () => {
   const ajv = new Ajv2020({ allErrors: true, validateFormats: false, allowUnionTypes: true });
   ajv.addSchema(JSON.parse(readFileSync(SCHEMA, 'utf8')) as object, 'kubernetes');
-  const objects = readManifest();
-  expect(objects).toHaveLength(4);
+  const objects = [...readManifest(), ...readManifest('restore.yaml')];
+  expect(objects).toHaveLength(6);
   for (const object of objects) {
-    const valid = ajv.validate(`kubernetes#/$defs/${NAMES[object.kind]}`, object);
+    const valid =
+      object.kind === 'Pod' && 'spec' in object
+        ? ajv.validate('kubernetes#/$defs/io.k8s.api.core.v1.PodSpec', object.spec)
+        : ajv.validate(`kubernetes#/$defs/${NAMES[object.kind]}`, object);
     expect(valid, `${object.kind}: ${ajv.errorsText()}`).toBe(true);
   }
 });

@@ -1,5 +1,5 @@
 // The steps that would otherwise be manual. They run in the image of the members, and log no token.
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { basename, join } from 'node:path';
@@ -16,8 +16,7 @@ const isFirst = POD_NAME === 'quorate-0';
 const steps = {
   /** Prints a join token for one use, unless this Pod is a member already or creates the cluster. */
   async join() {
-    const format = join(QUORATE_DATA, 'format.json');
-    if (existsSync(format) && readFileSync(format, 'utf8').includes('"clusterId":"')) return;
+    if (isMember()) return;
     await retry('a join token', async () => {
       const adminToken = await storedToken();
       if (adminToken === '' && isFirst) return;
@@ -28,12 +27,17 @@ const steps = {
     });
   },
 
-  /** Stores the admin token of a new cluster in the Secret. */
+  /** Stores the admin token of a new or restored cluster in the Secret. */
   async publish() {
     if (!isFirst) return;
+    const file = join(QUORATE_DATA, 'admin.token');
+    const isRestored = isMember() && !existsSync(file);
+    let token = '';
     await retry('the admin token', async () => {
       if ((await storedToken()) !== '') return;
-      const token = readFileSync(join(QUORATE_DATA, 'admin.token'), 'utf8').trim();
+      token ||= String(
+        isRestored ? execFileSync('quorate', ['token', 'recover'], { stdio: 'pipe' }) : readFileSync(file),
+      ).trim();
       if (token === '') throw new Error('its file is empty');
       await askSecret('PATCH', { stringData: { token } });
     });
@@ -49,6 +53,11 @@ const steps = {
     }
   },
 };
+
+function isMember() {
+  const format = join(QUORATE_DATA, 'format.json');
+  return existsSync(format) && readFileSync(format, 'utf8').includes('"clusterId":"');
+}
 
 async function retry(what, attempt) {
   for (let reported = ''; ; await sleep(RETRY_MS)) {

@@ -1,6 +1,6 @@
 import type { Stats } from 'node:fs';
-import { type FileHandle, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { type FileHandle, mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { newId } from '../../platform/new-id.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { ContentSource } from '../../../src/content/cas/lost-content.ts';
@@ -8,7 +8,7 @@ import type { Succession } from '../../../src/state/content/detach-original.ts';
 import { createClusterKey } from '../../platform/libp2p/cluster-key.ts';
 import { loadNodeKey, nodeIdOf } from '../../platform/libp2p/identity.ts';
 import { type BackupHead, type BackupReader, readBackup } from '../storage/backup-codec.ts';
-import { type DataFolder, openDataFolder } from '../storage/data-folder.ts';
+import { type DataFolder, openDataFolder, RESTORING } from '../storage/data-folder.ts';
 import { syncFolder } from '../../platform/fs/durable-file.ts';
 import { openLogStore } from '../storage/log-store.ts';
 import type { StateStore } from '../storage/ports.ts';
@@ -47,7 +47,7 @@ export interface Restored extends Settled {
 /**
  * Creates a data folder from a backup: for a new node that is the only voter of a new cluster with a new key. The
  * folder is created completely or not at all.
- * @throws Rejection `conflict` when the folder is not empty, is a mount point or is used by another restore,
+ * @throws Rejection `conflict` when the folder is not empty or is used by another restore,
  * `notFound`, `wrongVersion`; Fault `corrupt`, `diskFull`, `diskFailed`
  */
 export async function restore(
@@ -57,9 +57,19 @@ export async function restore(
 ): Promise<Restored> {
   try {
     const backup = await readBackup(source.state);
-    await expectNothing(dataDir);
+    const isVolume = await isEmptyVolume(dataDir);
     await mkdir(dirname(dataDir), { recursive: true });
-    return await restoreBeside(dataDir, (folder) => build(source, backup, folder, original));
+    const building = isVolume ? join(dataDir, RESTORING) : `${dataDir}${RESTORING}`;
+    await removeLeftover(building);
+    const folder = await openDataFolder(building);
+    try {
+      const restored = await removedOnError(building, build(source, backup, folder, original));
+      // The folder stays locked meanwhile; otherwise another restore could remove it as a leftover.
+      await (isVolume ? moveContent(building, dataDir) : removedOnError(building, putInPlace(building, dataDir)));
+      return restored;
+    } finally {
+      await folder.close();
+    }
   } catch (error) {
     throw storageError(error, `restoring ${source.name} into ${dataDir}`);
   } finally {
@@ -86,30 +96,37 @@ async function openBackup(file: string): Promise<FileHandle> {
   }
 }
 
-async function expectNothing(dataDir: string): Promise<void> {
+/** Whether the folder is the root of a file system, which cannot be replaced. @throws as `expectNoData` */
+async function isEmptyVolume(dataDir: string): Promise<boolean> {
   const there = await statIfThere(dataDir);
-  if (there === null) return;
-  if ((await readdir(dataDir)).length > 0) {
-    throw new Rejection('conflict', `${dataDir} is not empty: restore into a new folder`);
-  }
-  if (there.dev !== (await stat(dirname(dataDir))).dev) throw isMountPoint(dataDir);
+  if (there === null) return false;
+  return (await expectNoData(dataDir)).length > 0 || there.dev !== (await stat(dirname(dataDir))).dev;
 }
 
-async function restoreBeside(dataDir: string, fill: (folder: DataFolder) => Promise<Restored>): Promise<Restored> {
-  const building = `${dataDir}.restoring`;
-  await removeLeftover(building);
-  const folder = await openDataFolder(building);
+/** Returns the entries that a volume without data may have. @throws Rejection `conflict` if there are others */
+async function expectNoData(dataDir: string): Promise<readonly string[]> {
+  const names = await readdir(dataDir);
+  if (names.every((name) => name === 'lost+found' || name === RESTORING)) return names;
+  throw new Rejection('conflict', `${dataDir} is not empty: restore into a new folder`);
+}
+
+async function removedOnError<Result>(building: string, work: Promise<Result>): Promise<Result> {
   try {
-    const restored = await fill(folder);
-    // The folder stays locked meanwhile; otherwise another restore could remove it as a leftover.
-    await putInPlace(building, dataDir);
-    return restored;
+    return await work;
   } catch (error) {
     await rm(building, { recursive: true, force: true });
     throw error;
-  } finally {
-    await folder.close();
   }
+}
+
+/** If this fails halfway, `building` stays, so that no node starts with a part of the data. */
+async function moveContent(building: string, dataDir: string): Promise<void> {
+  await removedOnError(building, expectNoData(dataDir));
+  await syncFolder(dataDir);
+  for (const name of await readdir(building)) await rename(join(building, name), join(dataDir, name));
+  await syncFolder(dataDir);
+  await rmdir(building);
+  await syncFolder(dataDir);
 }
 
 /** Removes the folder of a killed restore. A running restore holds its lock. @throws Rejection `conflict` */

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -16,6 +17,8 @@ export const FORMAT_VERSION = LATEST_LEVEL;
 /** New folders can be opened by every version until their cluster has a higher level. */
 const FIRST_VERSION = 1;
 const FORMAT_FILE = 'format.json';
+/** Where a restore builds a data folder inside a volume. While it exists, the rest of the volume is incomplete. */
+export const RESTORING = '.restoring';
 
 export interface FolderFormat {
   readonly version: number;
@@ -81,10 +84,12 @@ function noNode(path: string): Rejection {
 
 /**
  * Opens a data folder, or creates one that only its owner can read.
- * @throws Rejection `conflict` when another node uses it, `wrongVersion` when a newer program wrote it; Fault
+ * @throws Rejection `conflict` when another node or a restore uses it, `wrongVersion` when a newer program wrote it; Fault
  *   `corrupt`, `diskFull`, `diskFailed`
  */
 export async function openDataFolder(path: string): Promise<DataFolder> {
+  if (existsSync(join(path, RESTORING)))
+    throw new Rejection('conflict', `a restore into ${path} has not finished: wait for it, or run it again`);
   const lock = await withFolderInError(path, () => lockFolder(path, 'node'));
   try {
     await withFolderInError(path, () => removeTemporaryFiles(path));

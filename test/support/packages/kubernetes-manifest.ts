@@ -29,8 +29,8 @@ interface Variable {
   };
 }
 
-export function readManifest(): readonly { readonly kind: string }[] {
-  const text = readFileSync(join(ROOT, 'deploy/helm/quorate/members.yaml'), 'utf8');
+export function readManifest(file = 'members.yaml'): readonly { readonly kind: string }[] {
+  const text = readFileSync(join(ROOT, 'deploy/helm/quorate', file), 'utf8');
   return parseAllDocuments(text).map((document) => document.toJS({}) as { readonly kind: string });
 }
 

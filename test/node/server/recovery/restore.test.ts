@@ -93,6 +93,25 @@ describe('a restore', () => {
     expect(await readdir(join(dataDir, '..'))).toEqual([]);
   });
 
+  test('fills a volume, in which no node starts until that has succeeded', async () => {
+    const { file, dataDir } = await setUp();
+    await mkdir(join(dataDir, 'lost+found'), { recursive: true });
+    const writeContent = async (): Promise<never> => {
+      await (await openDataFolder(dataDir)).close();
+      throw new Error('a node has started');
+    };
+    await expect(restore({ ...fileSource(file), writeContent }, dataDir)).rejects.toThrow(/has not finished/);
+    expect(await readdir(dataDir)).toEqual(['lost+found']);
+    // As a killed restore leaves it.
+    await (await openDataFolder(join(dataDir, '.restoring'))).close();
+    const { clusterId } = await restore(fileSource(file), dataDir);
+    await expect(restore(fileSource(file), dataDir)).rejects.toThrow(/not empty/);
+    const folder = await openDataFolder(dataDir);
+    await folder.close();
+    expect(folder.format.clusterId).toBe(clusterId);
+    expect(await readdir(dataDir)).toEqual(expect.arrayContaining(['lost+found', 'log', 'state', 'cluster.key']));
+  });
+
   test('removes the files of a killed restore', async () => {
     const { file, dataDir } = await setUp();
     const left = await openDataFolder(`${dataDir}.restoring`);
