@@ -52,12 +52,39 @@ export async function readManifest(target: Target, id: string): Promise<Backup> 
   return decodeManifest(id, bytes);
 }
 
-/** @param id absent: the newest. @throws as `readManifest` */
-export async function findBackup(target: Target, id: string | undefined): Promise<Backup> {
+export interface BackupChoice {
+  /** Absent: the newest. */
+  readonly backup?: string | undefined;
+  /** Absent: the only one that has backups in the target. */
+  readonly cluster?: string | undefined;
+}
+
+/** @throws as `readManifest`; Rejection `conflict` if the choice leaves several clusters */
+export async function findBackup(target: Target, { backup, cluster }: BackupChoice): Promise<Backup> {
   await expectRepository(target);
-  const found = id ?? (await listBackupIds(target)).at(-1);
-  if (found === undefined) throw new Rejection('notFound', `there is no complete backup in ${target.name}`);
-  return await readManifest(target, found);
+  const newest = new Map<string, Backup>();
+  for (const id of backup === undefined ? (await listBackupIds(target)).toReversed() : [backup]) {
+    const found = await readManifest(target, id).catch((error: unknown) => {
+      if (backup !== undefined) throw error;
+      // It was deleted meanwhile.
+      if (error instanceof Rejection && error.code === 'notFound') return null;
+      if (newest.size === 0 || cluster !== undefined || !isDamage(error)) throw error;
+      throw new Fault('corrupt', `${error.message}, so its cluster is unknown: choose one with --cluster ID`);
+    });
+    if (found === null) continue;
+    if (found.clusterId === cluster) return found;
+    newest.getOrInsert(found.clusterId, found);
+  }
+  const [first] = newest.values();
+  if (first === undefined) throw new Rejection('notFound', `there is no complete backup in ${target.name}`);
+  if (cluster === undefined && newest.size === 1) return first;
+  const clusters = Array.from(newest, ([id, { madeAt }]) => `${id} (${madeAt})`).join(', ');
+  if (cluster === undefined)
+    throw new Rejection(
+      'conflict',
+      `${target.name} has backups of the clusters ${clusters}: choose one with --cluster ID`,
+    );
+  throw new Rejection('notFound', `found no such backup of cluster ${cluster} in ${target.name}, only of ${clusters}`);
 }
 
 /** @throws Fault `corrupt` also if it is absent */

@@ -29,6 +29,12 @@ const EXCLUDED_BY: Readonly<Record<LockKind, RegExp>> = {
   removal: /^locks\/(backup|removal)-[0-9a-f]{16}$/,
 };
 
+/** Whether a process seems to use the target, by the clock of this machine. It writes nothing, and excludes nobody. */
+export async function hasRecentLock(target: Target, { now, expiryMs }: LockTimes): Promise<boolean> {
+  const all = await Array.fromAsync(target.list(LOCKS));
+  return all.some(({ key, modifiedAt }) => EXCLUDED_BY.removal.test(key) && now() - modifiedAt <= expiryMs);
+}
+
 /**
  * An object that announces work in a target. Each holder writes its own and then lists the others, so that of two
  * holders at least one sees the other.
@@ -145,7 +151,8 @@ export class Lock {
 
   async #write(signal: AbortSignal): Promise<void> {
     const startedAt = this.#times.now();
-    await this.#target.until(signal).put(this.#key, Buffer.from(`${new Date(startedAt).toISOString()}\n`));
+    // Most full targets still accept an empty object.
+    await this.#target.until(signal).put(this.#key, new Uint8Array(0));
     if (this.isHeld()) this.#renewedAt = startedAt;
   }
 }

@@ -30,43 +30,75 @@ export async function removeOld(all: Target, { newest, keep, times, signal }: Re
   const target = all.until(AbortSignal.any([signal, lock.signal]));
   const others = await lock.excludedBy(signal);
   if (others.has('removal')) return { kind: 'postponed', backups: [] };
-  const step = async (names: readonly string[], change: (name: string) => Promise<void>): Promise<void> => {
-    await lock.confirm(signal);
-    await forEachAtOnce(names, CHANGES_AT_ONCE, async (name) => {
-      lock.expectHeld();
-      await change(name);
-    });
-  };
-  const remove = (keys: readonly string[]): Promise<void> => step(keys, (key) => target.delete(key));
-
+  const guard = guardOf(lock, target, signal);
   const ids = await listBackupIds(target);
   if (!ids.includes(newest.id)) throw new Fault('corrupt', `${target.name} does not list the backup ${newest.id}`);
   const own = await backupsOfCluster(target, ids, newest);
-  // A forgotten passphrase must not cost the only backup of the secrets. Only `newest` is certain to stay: running
-  // backups may yet withdraw their manifests, and so may one whose lock is gone.
-  const withSecrets = own.flatMap(({ id, hasSecrets }) => (hasSecrets ? [id] : []));
-  const uncertain = withSecrets.includes(newest.id) ? 0 : others.has('backup') ? Infinity : 1;
-  const kept = new Set([newest.id, ...withSecrets.slice(0, uncertain + 1)]);
-  const old = own.slice(keep).flatMap(({ id }) => (kept.has(id) ? [] : [id]));
+  const old = oldAmong(own, { certain: newest.id, keep, uncertain: others.has('backup') ? Infinity : 1 });
+  if (!others.has('backup')) return { kind: 'done', backups: old, bytes: await removeBackups(target, guard, ids, old) };
   // A running backup needs no manifest, but may reuse any pack.
-  if (others.has('backup')) {
-    await remove(old.map((id) => `${MANIFESTS}${id}`));
-    return { kind: 'postponed', backups: old };
-  }
+  await step(guard, old, (id) => target.delete(`${MANIFESTS}${id}`));
+  return { kind: 'postponed', backups: old };
+}
+
+/** Keeps a removal from deleting what another process uses. Its checks throw. */
+export interface Guard {
+  beforeStep(): Promise<void>;
+  beforeChange(): void;
+  retire(pack: string): Promise<void>;
+}
+
+export function guardOf(lock: Lock, target: Target, signal: AbortSignal): Guard {
+  return {
+    beforeStep: () => lock.confirm(signal),
+    beforeChange: () => lock.expectHeld(),
+    retire: (pack) => retirePack(target, pack),
+  };
+}
+
+/**
+ * A forgotten passphrase must not cost the only backup of the secrets. Only one backup is `certain` to stay, while a
+ * number of `uncertain` ones may yet withdraw their manifests: those that are running, and one whose lock is gone.
+ */
+export function oldAmong(
+  own: readonly OwnBackup[],
+  { certain, keep, uncertain }: { readonly certain: string; readonly keep: number; readonly uncertain: number },
+): string[] {
+  const withSecrets = own.flatMap(({ id, hasSecrets }) => (hasSecrets ? [id] : []));
+  const kept = new Set([certain, ...withSecrets.slice(0, withSecrets.includes(certain) ? 1 : uncertain + 1)]);
+  return own.slice(keep).flatMap(({ id }) => (kept.has(id) ? [] : [id]));
+}
+
+/** Deletes the `old` backups among all `ids`, and the data that the others do not need. @returns the bytes of that data */
+export async function removeBackups(
+  target: Target,
+  guard: Guard,
+  ids: readonly string[],
+  old: readonly string[],
+): Promise<number> {
+  const remove = (prefix: string, names: readonly string[]): Promise<void> =>
+    step(guard, names, (name) => target.delete(`${prefix}${name}`));
   const unused = await unusedBy(target, new Set(ids).difference(new Set(old)));
-  await remove(old.map((id) => `${MANIFESTS}${id}`));
+  await remove(MANIFESTS, old);
   // Any deletion may reach the storage after the lock has expired. The marks precede a check of the lock, so a backup
   // that has begun by then has seen them.
-  const packs = new Set([INDEXES, PACKS, RETIRED].flatMap((prefix) => idsBelow(prefix, unused)));
-  await step([...packs], (id) => retirePack(target, id));
-  for (const prefix of DATA_PREFIXES)
-    await remove((prefix === RETIRED ? [...packs] : idsBelow(prefix, unused)).map((id) => `${prefix}${id}`));
+  const packs = [...new Set([INDEXES, PACKS, RETIRED].flatMap((prefix) => idsBelow(prefix, unused)))];
+  await step(guard, packs, (id) => guard.retire(id));
+  for (const prefix of DATA_PREFIXES) await remove(prefix, prefix === RETIRED ? packs : idsBelow(prefix, unused));
   // A backup that waits may be renewing its lock, so that folder is left out.
   for (const prefix of [...DATA_PREFIXES, MANIFESTS]) {
-    lock.expectHeld();
+    guard.beforeChange();
     await target.removeUnfinished(prefix, prefix === MANIFESTS ? BACKUP_ID : OBJECT_ID);
   }
-  return { kind: 'done', backups: old, bytes: unused.reduce((sum, { size }) => sum + size, 0) };
+  return unused.reduce((sum, { size }) => sum + size, 0);
+}
+
+async function step(guard: Guard, names: readonly string[], change: (name: string) => Promise<void>): Promise<void> {
+  await guard.beforeStep();
+  await forEachAtOnce(names, CHANGES_AT_ONCE, async (name) => {
+    guard.beforeChange();
+    await change(name);
+  });
 }
 
 /** The data that none of these backups needs. A pack that one of them has keeps its mark. */
@@ -94,7 +126,7 @@ interface OwnBackup {
 }
 
 /** The latest state first. The log index decides, because the time in an ID is that of any member's clock. */
-async function backupsOfCluster(
+export async function backupsOfCluster(
   target: Target,
   ids: readonly string[],
   newest: RemovalOptions['newest'],

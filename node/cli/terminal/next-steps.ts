@@ -86,7 +86,8 @@ export function nextAfterResponse(code: string, command: string | null): string 
 
 export function nextOnThisMachine(error: Rejection | Fault, command: string | null): string | null {
   // The message names the disk, which is not that of a data folder.
-  if (command === 'backup' && error.code === 'diskFull') return null;
+  if (command === 'backup' && error.code === 'diskFull')
+    return 'to make room in a target, see quorate backup prune --help';
   if ((command === 'backup' || command === 'restore') && error.code === 'peerUnreachable')
     return 'check the service for S3, and AWS_ENDPOINT_URL and AWS_REGION';
   const field = error instanceof Rejection ? error.details.field : undefined;

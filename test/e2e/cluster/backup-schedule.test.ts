@@ -82,13 +82,14 @@ describe('backups in S3', needs('s3'), () => {
     const name = { space: 'files', project: 'default', name: 'file', digest: `sha256:${hash}`, content: 'blob' };
     expectStatus(await leader.api.http.post('/v1/names', name), 200, 201);
     const target = `s3://${BUCKET}/kept`;
-    const first = await json<BackupScheduleView>([...SET, target, ...YEARLY]);
+    const first = await json<BackupScheduleView>([...SET, `${target}?addressing=path`, ...YEARLY]);
     const second = await json<{ id: string }>(['backup', '--full', target, '--keep', '1']);
     expect(second).toMatchObject({
       content: { blobs: 1 },
       sent: { blobs: 0 },
       removal: { kind: 'done', backups: [first.last?.id] },
     });
+    expect(await json(['backup', 'prune', target, '--keep', '1'])).toEqual({ target, backups: [], bytes: 0 });
     await json(['restore', target, '--data', join(cluster().folder, 'restored')]);
 
     const refused = await quorate(['backup', '--full', target], { AWS_SECRET_ACCESS_KEY: 'wrong' });

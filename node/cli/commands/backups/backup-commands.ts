@@ -7,7 +7,12 @@ export const PASSPHRASE_FLAG = defineFlags({
     'file with the passphrase for the secrets, or - for standard input (default: QUORATE_BACKUP_PASSPHRASE)',
 });
 
-export const BACKUP_ID_FLAG = defineFlags({
+const CLUSTER_FLAG = defineFlags({
+  '--cluster <ID>': 'use only the backups of this cluster; required if the target has those of several',
+});
+
+export const BACKUP_CHOICE_FLAGS = defineFlags({
+  ...CLUSTER_FLAG,
   '--backup <ID>': 'one of the backups in the target (default: the newest)',
 });
 
@@ -20,7 +25,7 @@ const KEEP_FLAG = defineFlags({
 
 export const BACKUP = defineCommand({
   name: 'backup',
-  description: 'back up the running cluster; list, verify and schedule backups',
+  description: 'back up the running cluster; list, verify, prune and schedule backups',
   epilog: `
 \`quorate backup TARGET\` is short for \`quorate backup create TARGET\`. It takes --full, --keep, --passphrase-file,
 --url, --token and --json; see \`quorate backup create --help\`.`,
@@ -48,8 +53,19 @@ content and secrets. With --full and a passphrase, secrets are included; nothing
       description: 'read a backup completely, and check it',
       usage: '[options] <TARGET>',
       operands: { '[TARGET]': 'file, folder or s3://BUCKET/PREFIX' },
-      flags: { ...BACKUP_ID_FLAG, ...PASSPHRASE_FLAG },
+      flags: { ...BACKUP_CHOICE_FLAGS, ...PASSPHRASE_FLAG },
       epilog: '\nNeeds no cluster. Exits with 1 if the backup is damaged.',
+    },
+    prune: {
+      description: 'delete old backups and unused content without making a new backup',
+      usage: '[options] <TARGET>',
+      operands: { '[TARGET]': 'folder or s3://BUCKET/PREFIX' },
+      flags: {
+        '--keep <N>': { help: 'delete all but the last N backups (default: keep all)', parse: atLeastOne },
+        ...CLUSTER_FLAG,
+        '--without-lock': 'for a target that is too full even for a lock; no backup may start meanwhile',
+      },
+      epilog: '\nNeeds no cluster. A bucket with versioning frees the space only when its old versions expire.',
     },
     schedule: {
       description: 'set, show or delete the schedule on which the cluster makes full backups',

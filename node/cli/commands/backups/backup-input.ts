@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { Backup } from '../../../backups/format/manifest.ts';
+import type { BackupChoice } from '../../../backups/format/repository.ts';
 import { openKeys } from '../../../backups/format/sealed-keys.ts';
 import { readText } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
@@ -49,18 +50,15 @@ export function isUrl(target: string): boolean {
 }
 
 /** Whether the operand names a single backup file, and not a target. @throws UsageError for the flags of targets */
-export async function isBackupFile(
-  operand: string,
-  options: PassphraseOptions & { readonly backup?: string },
-): Promise<boolean> {
+export async function isBackupFile(operand: string, options: PassphraseOptions & BackupChoice): Promise<boolean> {
   if (isUrl(operand)) return false;
   const found = await stat(operand).catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw storageError(error, `cannot read ${operand}`);
   });
   if (found?.isDirectory() === true) return false;
-  if (options.backup === undefined && options.passphraseFile === undefined) return true;
+  if ((options.backup ?? options.cluster ?? options.passphraseFile) === undefined) return true;
   throw new UsageError(
-    `--backup and --passphrase-file are for backups made with --full, and ${operand} is not a folder`,
+    `--cluster, --backup and --passphrase-file are for backups made with --full, and ${operand} is not a folder`,
   );
 }

@@ -14,6 +14,7 @@ import {
 import { checkState } from '../../../backups/format/state-content.ts';
 import { verifyBackup } from '../../../backups/restore/verify-backup.ts';
 import { type BackedUp, backUp } from '../../../backups/retention/back-up.ts';
+import { prune, pruneWithoutLock } from '../../../backups/retention/prune.ts';
 import { openTarget } from '../../../backups/targets/open-target.ts';
 import { formatCount, formatSize } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
@@ -76,6 +77,16 @@ export const backup: Action<typeof BACKUP> = {
     };
   },
 
+  async prune(context, { target: name }, { keep, cluster, withoutLock }) {
+    if (name === undefined) throw lacksOperands('prune', 'TARGET');
+    if (cluster !== undefined && keep === undefined) throw new UsageError('--cluster needs --keep');
+    const target = await openTarget(name, context.env);
+    const pruned = await undoneByInterrupt(context, 'pruning was interrupted; run it again to finish', (signal) =>
+      (withoutLock === true ? pruneWithoutLock : prune)(target, { keep, cluster, signal }),
+    );
+    return { value: { target: target.name, ...pruned }, text: removalText({ kind: 'done', ...pruned }).trim() };
+  },
+
   async schedule(context, operands, options) {
     const result = await backupSchedule(context, operands, options);
     if (result === null) throw lacksOperands('schedule', 'set TARGET, show or delete');
@@ -107,7 +118,7 @@ export const backup: Action<typeof BACKUP> = {
     if (await isBackupFile(name, options)) return await verifyFile(resolve(name));
     const passphrase = await readPassphrase(context, options);
     const target = await openTarget(name, context.env);
-    const found = await findBackup(target, options.backup);
+    const found = await findBackup(target, options);
     if (passphrase !== null) await keysOf(found, passphrase);
     using progress = new Progress(context, { what: 'blobs verified', total: null, quiet: options.json });
     await verifyBackup(target, found, () => progress.increment());

@@ -1,6 +1,6 @@
 import { defineCommand } from '../../flags/define-command.ts';
 import { JSON_FLAG } from '../../flags/options.ts';
-import { BACKUP_ID_FLAG, PASSPHRASE_FLAG } from '../backups/backup-commands.ts';
+import { BACKUP_CHOICE_FLAGS, PASSPHRASE_FLAG } from '../backups/backup-commands.ts';
 
 /** These commands change the data folder of a stopped node. */
 
@@ -43,7 +43,7 @@ export const RESTORE = defineCommand({
   connectionFlags: false,
   flags: {
     '--data <DIR>': 'folder to create; it must be empty or absent',
-    ...BACKUP_ID_FLAG,
+    ...BACKUP_CHOICE_FLAGS,
     ...PASSPHRASE_FLAG,
     '--without-secrets': {
       help: 'restore without the passphrase; secrets must be set again',

@@ -60,7 +60,7 @@ async function restoreComplete(
 ): Promise<Outcome> {
   const passphrase = options.withoutSecrets === true ? null : await readPassphrase(context, options);
   const target = await openTarget(name, context.env);
-  const backup = await findBackup(target, options.backup);
+  const backup = await findBackup(target, options);
   if (backup.keys !== null && passphrase === null && options.withoutSecrets !== true) {
     const next = 'add --passphrase-file FILE, or --without-secrets to set them again afterwards';
     throw new UsageError(`the backup ${backup.id} has secrets, which need its passphrase`, next);

@@ -2,10 +2,11 @@ import { readFile, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type Backup, encodeManifest, objectsOf } from '../../../../node/backups/format/manifest.ts';
-import { listBackupIds, readManifest } from '../../../../node/backups/format/repository.ts';
+import { findBackup, listBackupIds, readManifest } from '../../../../node/backups/format/repository.ts';
 import { verifyBackup } from '../../../../node/backups/restore/verify-backup.ts';
 import { backUp, type BackUpOptions } from '../../../../node/backups/retention/back-up.ts';
 import { Lock, LOCK_TIMES } from '../../../../node/backups/retention/lock.ts';
+import { prune, pruneWithoutLock } from '../../../../node/backups/retention/prune.ts';
 import { removeOld } from '../../../../node/backups/retention/remove-old.ts';
 import type { Target } from '../../../../node/backups/targets/target.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
@@ -340,5 +341,80 @@ describe('the locks of a target', () => {
     const suspended = hooked(target, (change) => change.startsWith('delete backups/') && (now += times.expiryMs));
     await expect(keepOnly(backup, suspended, () => now)).rejects.toThrow(/not renewed in time/);
     expect(await keysIn(target, 'indexes/')).toHaveLength(2);
+  });
+});
+
+describe('a target with backups of two clusters', () => {
+  async function setUpShared() {
+    const parts = await setUp();
+    const first = (await parts.make('a')).backup;
+    const { id, ...manifest } = (await parts.make('b')).backup;
+    const foreign = encodeManifest({ ...manifest, clusterId: 'other', madeAt: '2999-01-01T00:00:00.000Z' });
+    await parts.target.put(`backups/${foreign.id}`, foreign.bytes);
+    return { ...parts, first: first.id, last: id, foreign: foreign.id };
+  }
+
+  it('is read and pruned only for a chosen cluster', async () => {
+    const { target, first, last, foreign, intactBackups } = await setUpShared();
+    await expect(findBackup(target, {})).rejects.toThrow(/clusters other .*, c .*--cluster/);
+    await expect(findBackup(target, { cluster: 'c', backup: foreign })).rejects.toThrow(/only of other/);
+    expect((await findBackup(target, { cluster: 'c' })).id).toBe(last);
+    expect((await findBackup(target, { backup: first })).id).toBe(first);
+    await expect(prune(target, { keep: 1, signal })).rejects.toThrow(/--cluster/);
+    await expect(prune(target, { keep: 1, cluster: 'typo', signal })).rejects.toThrow(/no such backup/);
+    await prune(target, { keep: 1, cluster: 'c', signal });
+    expect(await intactBackups()).toEqual([last, foreign]);
+  });
+
+  it('does not pass over a damaged manifest that may be the wanted one', async () => {
+    const { target, last, foreign } = await setUpShared();
+    await target.put(`backups/${last}`, Buffer.from('{}'));
+    await expect(findBackup(target, {})).rejects.toThrow(/its cluster is unknown/);
+    await expect(findBackup(target, { cluster: 'c' })).rejects.toThrow(/wrong checksum/);
+    expect((await findBackup(target, { cluster: 'other' })).id).toBe(foreign);
+  });
+});
+
+describe.each([
+  ['with a lock', prune, 0],
+  ['without a lock', pruneWithoutLock, -1],
+])('pruning %s', (_, run, freeBytes) => {
+  const full = (target: Target): Target => ({
+    ...hooked(target, () => {}),
+    until: (until) => full(target.until(until)),
+    put: (key, content) =>
+      content instanceof Uint8Array && content.length <= freeBytes
+        ? target.put(key, content)
+        : Promise.reject(new Error('full')),
+  });
+
+  it('makes room in a full target, and keeps the secrets', async () => {
+    const { target, make } = await setUp();
+    const [first, second, last] = [await make('a', { passphrase: 'a passphrase' }), await make('b'), await make('c')];
+    expect(await run(full(target), { signal })).toEqual({ backups: [], bytes: 0 });
+    expect((await run(full(target), { keep: 1, signal })).backups).toEqual([second.backup.id]);
+    const kept = [first, last].flatMap(({ backup }) => [`backups/${backup.id}`, ...objectsOf(backup)]);
+    expect(await keysIn(target)).toEqual([...kept, 'quorate-backups.json'].toSorted());
+  });
+
+  it('removes what a first backup has left, but nothing in a folder of another program', async () => {
+    const { target, make } = await setUp();
+    await target.delete(`backups/${(await make('a')).backup.id}`);
+    await run(full(target), { keep: 1, signal });
+    expect(await keysIn(target)).toEqual(['quorate-backups.json']);
+    await target.delete('quorate-backups.json');
+    await expect(run(target, { signal })).rejects.toMatchObject({ code: 'notFound' });
+  });
+
+  it('removes nothing while a backup runs, or if the last one lacks an object', async () => {
+    const { target, make } = await setUp();
+    await make('a');
+    await target.delete(objectsOf((await make('b')).backup).at(-1)!);
+    const lock = 'locks/backup-0000000000000000';
+    await target.put(lock, Buffer.alloc(0));
+    await expect(run(target, { keep: 1, signal })).rejects.toThrow(/has locked/);
+    await moveTime(target, lock, -2 * times.expiryMs);
+    await expect(run(target, { keep: 1, signal })).rejects.toThrow(/missing from the last backup/);
+    expect(await listBackupIds(target)).toHaveLength(2);
   });
 });

@@ -1,0 +1,69 @@
+import { Rejection } from '../../../src/base/errors.ts';
+import { DATA_PREFIXES } from '../format/layout.ts';
+import { objectsOf } from '../format/manifest.ts';
+import { damaged, expectRepository, findBackup, listBackupIds, readManifest } from '../format/repository.ts';
+import type { Target } from '../targets/target.ts';
+import { hasRecentLock, Lock, LOCK_TIMES } from './lock.ts';
+import { backupsOfCluster, type Guard, guardOf, oldAmong, removeBackups } from './remove-old.ts';
+
+export interface PruneOptions {
+  /** Absent: all, so that only unused data is deleted. */
+  readonly keep?: number | undefined;
+  /** As for `findBackup`. */
+  readonly cluster?: string | undefined;
+  readonly signal: AbortSignal;
+}
+
+export interface Pruned {
+  readonly backups: readonly string[];
+  readonly bytes: number;
+}
+
+/** Like `removeOld`, without a new backup. @throws Rejection `conflict` while the target is in use; as `findBackup` */
+export async function prune(all: Target, options: PruneOptions): Promise<Pruned> {
+  const { signal } = options;
+  await expectRepository(all.until(signal));
+  await using lock = await Lock.announce(all, 'removal', LOCK_TIMES, signal);
+  // The newest manifest may be that of a running backup, which can still withdraw it.
+  if ((await lock.excludedBy(signal)).size > 0) throw inUse(all);
+  const target = all.until(AbortSignal.any([signal, lock.signal]));
+  return await pruneWith(target, guardOf(lock, target, signal), options);
+}
+
+/** For a target that refuses every write. A backup that begins meanwhile may be damaged. @throws as `prune` */
+export async function pruneWithoutLock(all: Target, options: PruneOptions): Promise<Pruned> {
+  const target = all.until(options.signal);
+  const beforeStep = async (): Promise<void> => {
+    if (await hasRecentLock(target, LOCK_TIMES)) throw inUse(target);
+  };
+  await expectRepository(target);
+  await beforeStep();
+  return await pruneWith(target, { beforeStep, beforeChange() {}, async retire() {} }, options);
+}
+
+async function pruneWith(target: Target, guard: Guard, options: PruneOptions): Promise<Pruned> {
+  const ids = await listBackupIds(target);
+  const backups = await chooseOld(target, ids, options);
+  return { backups, bytes: await removeBackups(target, guard, ids, backups) };
+}
+
+async function chooseOld(target: Target, ids: readonly string[], { keep, cluster }: PruneOptions): Promise<string[]> {
+  if (keep === undefined || ids.length === 0) return [];
+  const newest = await findBackup(target, { cluster });
+  const own = await backupsOfCluster(target, ids, newest);
+  const { id } = own[0] ?? newest;
+  await expectObjects(target, id);
+  return oldAmong(own, { certain: id, keep, uncertain: 1 });
+}
+
+async function expectObjects(target: Target, id: string): Promise<void> {
+  const absent = new Set(objectsOf(await readManifest(target, id)));
+  for (const prefix of DATA_PREFIXES) for await (const { key } of target.list(prefix)) absent.delete(key);
+  const [key] = absent;
+  if (key !== undefined) throw damaged(target, key, `is missing from the last backup, ${id}, so nothing was deleted`);
+}
+
+function inUse({ name }: Target): Rejection {
+  const when = `when it has ended, or ${LOCK_TIMES.expiryMs / 60_000} minutes after it was killed`;
+  return new Rejection('conflict', `another process has locked ${name}: try again ${when}`);
+}
