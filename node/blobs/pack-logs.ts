@@ -68,6 +68,18 @@ export async function packLogs(folder: string, attempts: readonly AttemptKey[], 
   return { blob: formatName(digest), logs, left, large };
 }
 
+/** The pack of one log that is small enough to be read at once; null if it is missing or larger than `maxBytes`. */
+export function packShortLog(
+  folder: string,
+  key: AttemptKey,
+  maxBytes: number,
+): (FoundLog['sizes'] & { readonly pack: Buffer }) | null {
+  const found = findLog(attemptLayout(folder, key));
+  if (found === null || !found.segments.every((segment) => segment instanceof Uint8Array)) return null;
+  const pack = Buffer.concat(found.segments);
+  return pack.length > maxBytes ? null : { ...found.sizes, pack };
+}
+
 /** Null when this node has no output of the attempt. */
 function findLog(layout: AttemptLayout): FoundLog | null {
   const stdout = look(layout, 'stdout');

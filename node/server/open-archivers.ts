@@ -4,8 +4,9 @@ import { systemDisk } from '../blobs/bytes/disk.ts';
 import { Semaphore } from '../../src/async/semaphore.ts';
 import type { HostedLogs } from './hosted/hosted-logs.ts';
 import type { EndedAttempt } from '../../src/jobs/job.ts';
+import { levelOf } from '../../src/state/tables/cluster-level.ts';
 import { createLogReader } from '../worker/logs/log-reader.ts';
-import { DurableEnds } from './logs/durable-ends.ts';
+import { DurableEnds, movesToBlob } from './logs/durable-ends.ts';
 import { isWhole } from './logs/whole-logs.ts';
 import { LogMirror } from './logs/log-mirror.ts';
 import { LogArchiver, type LogArchiverDependencies } from './logs/log-archiver.ts';
@@ -85,16 +86,21 @@ export function archiveLogs(
 /** @param folder of the logs, in the layout of the runner */
 export function durableEnds(
   { countLogs }: Foundation,
+  replica: Replica,
   { blobs, jobs }: Pick<Services, 'blobs' | 'jobs'>,
   folder: string,
 ): DurableEnds {
-  const ends = new DurableEnds({ packs: blobs, projectOf: projectIn(jobs), now: Date.now }, folder);
+  const ends = new DurableEnds(
+    { packs: blobs, projectOf: projectIn(jobs), level: () => levelOf(replica.state), now: Date.now },
+    folder,
+  );
   countLogs(ends);
   return ends;
 }
 
 async function endWithoutLog(jobs: Services['jobs'], { job, attempt }: AttemptKey): Promise<EndedAttempt | undefined> {
-  if ((await jobs.findWholeLog(job, attempt)) !== null) return undefined;
+  const log = await jobs.findWholeLog(job, attempt);
+  if (log !== null && !movesToBlob(log)) return undefined;
   return (await jobs.find(job))?.past.find((past) => past.attempt === attempt);
 }
 

@@ -188,7 +188,7 @@ export async function createServices(
     id === self ? (await blobs.handOver()).left : await inquiry.handOver(id);
   const execHere = new ExecHere({ logger, supervisor: running.supervisor }, { mode: config.exec });
   const workerAttempts = new WorkerAttempts({ self, network, locator });
-  const ends = durableEnds(foundation, { blobs, jobs }, hostedLogs.folder);
+  const ends = durableEnds(foundation, replica, { blobs, jobs }, hostedLogs.folder);
   const workerLogs = new WorkerLogs({ replica, logs: hostedLogs, ends, logger, now: Date.now });
   const attemptWait: MemberInquiry['attemptWait'] = (runner, attempt) =>
     isWorkerId(runner) ? workerAttempts.waitOf(runner, attempt) : inquiry.attemptWait(runner, attempt);

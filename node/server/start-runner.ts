@@ -74,7 +74,7 @@ function controlOf(foundation: Foundation, replica: Replica, services: Services,
   const { config, network, logger, reactions } = foundation;
   const { core, duties, jobTokens, mirror, sealer, tracer } = services;
   const { self } = network;
-  const ends = durableEnds(foundation, services, runnerLayout(runnerRoot(config.dataDir)).attempts);
+  const ends = durableEnds(foundation, replica, services, runnerLayout(runnerRoot(config.dataDir)).attempts);
   return {
     self,
     assignments: assignmentsOf(replica, self),

@@ -76,13 +76,16 @@ export class ArchivedLogs {
   ): AsyncGenerator<Uint8Array, void> {
     const base = beginOf(log, stream);
     const end = Math.min(log[stream], from + (maxBytes ?? Infinity) + PIECE_BYTES);
-    const blob = await this.#blobs.open(parseName(log.blob), { start: base + from, end: base + end });
-    yield* blob.stream;
+    yield* this.#range(log, base + from, base + end);
   }
 
   async #bytes(log: LogRecord, start: number, end: number): Promise<Uint8Array> {
-    const { stream } = await this.#blobs.open(parseName(log.blob), { start, end });
-    return Buffer.concat(await Array.fromAsync(stream));
+    return Buffer.concat(await Array.fromAsync(this.#range(log, start, end)));
+  }
+
+  async *#range(log: LogRecord, start: number, end: number): AsyncGenerator<Uint8Array, void> {
+    if ('bytes' in log) yield Uint8Array.fromBase64(log.bytes).subarray(start, end);
+    else yield* (await this.#blobs.open(parseName(log.blob), { start, end })).stream;
   }
 }
 

@@ -2,8 +2,11 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import type { ArchiveLogsCommand } from '../../../src/state/commands/archive-logs.ts';
 import type { EndedCommand } from '../../../src/state/commands/ended.ts';
+import { type KeepLogCommand, KEPT_LOGS } from '../../../src/state/commands/keep-log.ts';
 import type { Command } from '../../../src/state/proposal.ts';
+import type { LogRecord } from '../../../src/state/tables/records.ts';
 import type { LogPack, LogPacks } from '../../blobs/api/log-packs.ts';
+import { packShortLog } from '../../blobs/pack-logs.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import { createLru } from '../../platform/lru.ts';
 import { COPIES_WAIT_MS, isUnavailable, messageOf } from '../../worker/files/file-failures.ts';
@@ -12,11 +15,18 @@ import { LOG_ARCHIVE_LIMITS } from './limits.ts';
 export interface DurableEndsDependencies {
   readonly packs: LogPacks;
   readonly projectOf: (attempt: AttemptKey) => Promise<string | undefined>;
+  /** The level of the cluster. */
+  readonly level: () => number;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
 }
 
 type Ending = Pick<EndedCommand, 'job' | 'attempt' | 'end'>;
+
+interface Archived {
+  readonly records: readonly ArchiveLogsCommand[];
+  readonly failures: ReadonlyMap<EndedCommand, unknown>;
+}
 
 /** Stores the logs of attempts before their ends are proposed, so that a result and its log are committed together. */
 export class DurableEnds {
@@ -45,11 +55,46 @@ export class DurableEnds {
   async withLogs(commands: readonly Command[]): Promise<readonly Command[]> {
     const ends = commands.filter(hasLog);
     if (ends.length === 0) return commands;
+    const short = this.#shortLogs(ends);
+    const { records, failures } = await this.#archive(ends.filter((end) => !short.has(end)));
+    const logs = [...short.values(), ...records.flatMap((record) => record.logs)];
+    const sizes = new Map(logs.map(({ job, stdout, stderr }) => [job, stdout + stderr]));
+    const checked = commands.map((command) => {
+      if (!hasLog(command)) return command;
+      if (failures.has(command)) return { ...command, end: this.#withoutLog(command, failures.get(command)) };
+      // A power failure may have cut the files after the runner recorded the end.
+      if ((sizes.get(command.job) ?? 0) >= (command.end.logBytes ?? 0)) return command;
+      return { ...command, end: withoutSuccess(withReason(command.end, 'its machine has lost a part of its log')) };
+    });
+    this.figures.archived += logs.length - [...short.values()].filter(movesToBlob).length;
+    return [...checked, ...short.values(), ...records];
+  }
+
+  #shortLogs(ends: readonly EndedCommand[]): ReadonlyMap<EndedCommand, KeepLogCommand> {
+    const { shortLogBytes, shortLogsBytes } = LOG_ARCHIVE_LIMITS;
+    const short = new Map<EndedCommand, KeepLogCommand>();
+    let room = this.#parts.level() >= KEPT_LOGS ? shortLogsBytes : 0;
+    for (const ended of ends) {
+      const { job, attempt, end } = ended;
+      if ((end.logBytes ?? Infinity) > Math.min(shortLogBytes, room)) continue;
+      try {
+        const found = packShortLog(this.#folder, ended, shortLogBytes);
+        if (found === null) continue;
+        const { pack, ...sizes } = found;
+        short.set(ended, { kind: 'keepLog', job, attempt, ...sizes, bytes: pack.toString('base64') });
+        room -= pack.length;
+      } catch {
+        // `#archive` reports why the log cannot be read.
+      }
+    }
+    return short;
+  }
+
+  async #archive(ends: readonly EndedCommand[]): Promise<Archived> {
     const records: ArchiveLogsCommand[] = [];
-    const changed = new Map<Command, Command>();
-    const { long = [], short = [] } = Object.groupBy(ends, (end) => (isLong(end) ? 'long' : 'short'));
+    const failures = new Map<EndedCommand, unknown>();
     // The loop also visits the groups that it adds.
-    const groups = [short, ...long.map((end) => [end])];
+    const groups = [ends.filter((end) => !isLong(end)), ...ends.filter(isLong).map((end) => [end])];
     for (const group of groups) {
       const [first] = group;
       if (first === undefined) continue;
@@ -59,17 +104,10 @@ export class DurableEnds {
         groups.push(among(group, left), ...among(group, large).map((end) => [end]));
       } catch (error) {
         if (group.length > 1 && !(error instanceof Fault)) groups.push(...group.map((end) => [end]));
-        else for (const end of group) changed.set(end, { ...end, end: this.#withoutLog(end, error) });
+        else for (const end of group) failures.set(end, error);
       }
     }
-    const stored = new Map(records.flatMap(({ logs }) => logs.map((log) => [log.job, log.stdout + log.stderr])));
-    for (const end of ends) {
-      // A power failure may have cut the files after the runner recorded the end.
-      if (changed.has(end) || (stored.get(end.job) ?? 0) >= (end.end.logBytes ?? 0)) continue;
-      changed.set(end, { ...end, end: withoutSuccess(withReason(end.end, 'its machine has lost a part of its log')) });
-    }
-    this.figures.archived += stored.size;
-    return [...commands.map((command) => changed.get(command) ?? command), ...records];
+    return { records, failures };
   }
 
   #withoutLog({ end, endedAt }: EndedCommand, error: unknown): AttemptEnd {
@@ -92,6 +130,11 @@ export class DurableEnds {
     const attempts = endings.map(({ job, attempt }) => ({ job, attempt }));
     return this.#parts.packs.packLogs(this.#folder, attempts, project);
   }
+}
+
+/** Whether this is a log in the state that `LogArchiver` should still pack. */
+export function movesToBlob(log: LogRecord | KeepLogCommand): boolean {
+  return 'bytes' in log && log.times + log.stdout + log.stderr > LOG_ARCHIVE_LIMITS.stayingLogBytes;
 }
 
 /** The end of a lost attempt frees its job, and must not wait for anything. */

@@ -6,6 +6,11 @@ const MIB = 1024 * 1024;
 export const LOG_ARCHIVE_LIMITS = {
   /** Running jobs whose logs are checked before the event loop runs again. */
   jobsPerTurn: 64,
+  /** A log up to this size is part of the entry that ends its attempt, as long as all of one report fit the second. */
+  shortLogBytes: 4096,
+  shortLogsBytes: 128 * 1024,
+  /** A short log of more bytes than this moves from the state to a blob afterwards. */
+  stayingLogBytes: 256,
   /** A longer log is stored alone before its end. This many of them are remembered, in case an end is repeated. */
   longLogBytes: MIB,
   longLogs: 256,

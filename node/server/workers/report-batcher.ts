@@ -5,7 +5,7 @@ import type { Command, CommandResult } from '../../../src/state/proposal.ts';
 import type { Replica } from '../replica/replica.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
 
-/** A proposal takes no further report once it has this many commands. */
+/** A proposal takes no further report once it has this many commands. They fit into an entry also with short logs. */
 const PROPOSAL_COMMANDS = 512;
 /** The commands of one worker that wait for their result. */
 const WORKER_COMMANDS_MAX = 2048;

@@ -35,19 +35,19 @@ export interface ArchivedLog {
 /** Logs in one blob, so that no entry takes long. */
 export const LOGS_PER_PACK = 1000;
 
-const isArchivedLog = shape({
+export const ARCHIVED_LOG_CHECKS = {
   job: isNewJobId,
   attempt: isPositive,
   times: isCount,
   stdout: isCount,
   stderr: isCount,
-} satisfies ChecksOf<ArchivedLog>);
+} satisfies ChecksOf<ArchivedLog>;
 
 export const archiveLogs: CommandDefinition<ArchiveLogsCommand> = {
   kind: 'archiveLogs',
   isValid: fieldsOf<ArchiveLogsCommand>({
     blob: isName,
-    logs: listOf(LOGS_PER_PACK, isArchivedLog),
+    logs: listOf(LOGS_PER_PACK, shape(ARCHIVED_LOG_CHECKS)),
     copied: optional(oneOf(true)),
   }),
   scope: null,

@@ -15,6 +15,7 @@ export { endDeadlock } from './end-deadlock.ts';
 export { started } from './started.ts';
 export { ended } from './ended.ts';
 export { archiveLogs } from './archive-logs.ts';
+export { keepLog } from './keep-log.ts';
 export { purge } from './purge.ts';
 export { clock } from './clock.ts';
 export { setClock } from './set-clock.ts';

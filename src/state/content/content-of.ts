@@ -11,7 +11,7 @@ const NONE: readonly ContentRoot[] = [];
  */
 const CONTENT: { readonly [Table in StateTable]: ((value: StateTables[Table]) => readonly ContentRoot[]) | null } = {
   job: (job) => [...inputsOf(job.spec), ...outputsOf(job)],
-  log: ({ blob: digest }) => [blob(digest)],
+  log: (log) => ('blob' in log ? [blob(log.blob)] : []),
   contentName: ({ content, digest, parts }) => [{ content, digest }, ...parts.map(blob)],
   schedule: ({ spec }) => inputsOf(spec),
   pipeline: ({ record }) => [blob(record)],

@@ -264,10 +264,13 @@ export interface RetiredKey {
 }
 
 /** Where the archived log of an attempt lies: `times`, `stdout` and `stderr` bytes, one after the other. */
-export interface LogRecord {
-  /** As `sha256:…`. */
-  readonly blob: string;
-  /** Its offset in the blob. */
+export type LogRecord = LogExtent & LogPlace;
+
+/** A blob as `sha256:…`, or a short pack itself in base64. */
+type LogPlace = { readonly blob: string } | { readonly bytes: string };
+
+interface LogExtent {
+  /** Its offset in the pack. */
   readonly at: number;
   readonly times: number;
   readonly stdout: number;

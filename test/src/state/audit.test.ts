@@ -62,6 +62,7 @@ describe('the audit log', () => {
         "ended",
         "fireSchedule",
         "handBack",
+        "keepLog",
         "leaveRunner",
         "lendPermit",
         "loseRunner",

@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { packLogs } from '../../../../node/blobs/pack-logs.ts';
 import { type AttemptKey, attemptLayout } from '../../../../node/platform/attempts/attempt-layout.ts';
+import { ArchivedLogs } from '../../../../node/server/logs/archived-logs.ts';
 import { DurableEnds } from '../../../../node/server/logs/durable-ends.ts';
 import { COPIES_WAIT_MS } from '../../../../node/worker/files/file-failures.ts';
 import { Fault } from '../../../../src/base/errors.ts';
@@ -14,13 +15,16 @@ const MIB = 1024 * 1024;
 
 function setUp() {
   const folder = tempDataDir();
-  const world = { now: START, puts: 0, failure: null as Error | null };
+  const world = { now: START, level: 4, puts: 0, failure: null as Error | null };
   const put = async () => {
     if (world.failure !== null) throw world.failure;
     world.puts += 1;
   };
   const packs = { packLogs: (at: string, attempts: readonly AttemptKey[]) => packLogs(at, attempts, put) };
-  const ends = new DurableEnds({ packs, projectOf: async () => 'web', now: () => world.now }, folder);
+  const ends = new DurableEnds(
+    { packs, projectOf: async () => 'web', level: () => world.level, now: () => world.now },
+    folder,
+  );
   const end = (n: number, logBytes: number, more: Partial<AttemptEnd> = {}): EndedCommand => {
     const key = { job: jobId(n), attempt: 1 };
     const { root, stdout } = attemptLayout(folder, key);
@@ -51,6 +55,24 @@ it('costs one blob for the logs of several ends, and none for silent or lost att
     ],
   };
   expect([await ends.withLogs(reported), world.puts]).toMatchObject([[...reported, record], 1]);
+});
+
+it('costs no blob for a short log, which is read from its record, but only from level 4 on', async () => {
+  const { ends, end, world } = setUp();
+  const [, kept] = await ends.withLogs([end(1, 5)]);
+  if (kept?.kind !== 'keepLog') throw new Error('the log is not in the entry');
+  const query = { stream: 'both', from: { stdout: 2, stderr: 0 }, maxBytes: null } as const;
+  const pieces = new ArchivedLogs({} as never).read({ ...kept, at: 0 }, query, new AbortController().signal);
+  expect([await Array.fromAsync(pieces, ({ data }) => Buffer.from(data).toString()), world.puts]).toEqual([['xxx'], 0]);
+  world.level = 3;
+  expect((await ends.withLogs([end(2, 5)])).map(({ kind }) => kind)).toEqual(['ended', 'archiveLogs']);
+});
+
+it('limits the logs in one entry', async () => {
+  const { ends, end } = setUp();
+  const commands = await ends.withLogs(Array.from({ length: 40 }, (_, n) => end(n + 1, 4000)));
+  expect(commands.filter(({ kind }) => kind === 'keepLog')).toHaveLength(32);
+  expect(commands.at(-1)).toMatchObject({ kind: 'archiveLogs', logs: { length: 8 } });
 });
 
 it('records every log when they need several blobs, and stores a long one only once', async () => {

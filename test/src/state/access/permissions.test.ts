@@ -87,6 +87,7 @@ const COMMANDS: Readonly<Record<CommandKind, Command>> = {
   deleteManifest: { kind: 'deleteManifest', project: 'p', path: 'app', digest: 'sha256:1' },
   useName: { kind: 'useName', space: 'cache', project: 'p', name: 'deps' },
   archiveLogs: archiveLogs(`sha256:${'0'.repeat(64)}`, 1),
+  keepLog: { kind: 'keepLog', job: jobId(1), attempt: 1, times: 0, stdout: 1, stderr: 0, bytes: 'eA==' },
   noteInvocation: noteInvocation('build', 0, 1),
   createTestRun: createTestRun('run'),
   updateTestRun: updateTestRun('run', 1),
