@@ -190,7 +190,7 @@ describe('a hosted runner that is lost', () => {
     replica.local(submit(1, { spec: ASKS }));
     ask(replica);
     replica.system({ kind: 'forgetNode', node: H1 });
-    expect([replica.job(1).state, replica.state.runners.size]).toEqual(['queued', 0]);
+    expect([replica.job(1).state, replica.state.runners.size]).toEqual(['waiting', 0]);
     expect(replica.system(registerHosted(H1))).toEqual([{ ok: true }]);
   });
 });
