@@ -304,6 +304,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   shell: 'test/e2e/cluster/three-nodes.test.ts',
   'backup create': 'test/e2e/cluster/backup.test.ts',
   'backup list': 'test/e2e/cluster/full-backup.test.ts',
+  'backup prune': 'test/e2e/cluster/backup-schedule.test.ts',
   'backup schedule': 'test/e2e/cluster/backup-schedule.test.ts',
   'backup verify': 'test/e2e/cluster/full-backup.test.ts',
   restore: 'test/e2e/cluster/backup.test.ts',
