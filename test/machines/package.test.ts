@@ -115,6 +115,17 @@ describe('the package', () => {
     expect(await node.result(id)).toMatchObject(OUT_OF_MEMORY);
   });
 
+  it('ends a job that exceeds its memory while the node is stopped', async () => {
+    const script = `${waitFor('go')}; exec python3 -c 'import time; held = b"x" * 2**28; time.sleep(900)'`;
+    const id = await node.start(script, { ...LIMITED, isolation: 'sandbox' });
+    await machine.run(`systemctl stop quorate
+      touch "$(find /var/lib/quorate -type d -path '*/${id}-1/work')/go"
+      timeout 120 sh -c 'while pgrep -f "[h]eld = " >/dev/null; do sleep 1; done'
+      systemctl start quorate`);
+    await node.ready();
+    expect(await node.result(id)).toMatchObject(OUT_OF_MEMORY);
+  });
+
   it('gives a worker sandboxes and limits', async () => {
     await node.run(`printf 'QUORATE_%s\\n' URL=http://127.0.0.1:8750 LABEL=role=worker >>/etc/quorate/worker-environment
       (umask 077; quorate token create --worker --pool linux >/etc/quorate/worker.token)
@@ -165,9 +176,7 @@ describe('the package', () => {
 
   it.each(SERVICES)('runs images in $unit', ({ there }) => expectImages(node, there));
 
-  const lostLogs: string[] = [];
-
-  it('loses no acknowledged job or output when the power fails', async () => {
+  it('loses no acknowledged job, output or log when the power fails', async () => {
     const spec = { outputs: ['result'] };
     const acknowledged: string[] = [];
     const succeeded = new Map<string, JobView>();
@@ -194,15 +203,11 @@ describe('the package', () => {
     for (const id of acknowledged) {
       const { state, log, attempts } = await node.result(id);
       const output = await node.run(`api /jobs/${id}/outputs/result`);
-      expect.soft({ state, output }).toEqual({ state: 'succeeded', output: `${id}\n` });
-      if (log.includes('logUnavailable')) lostLogs.push(id);
-      else expect.soft(log).toBe(`${id}\n`);
+      expect.soft({ state, output, log }).toEqual({ state: 'succeeded', output: `${id}\n`, log: `${id}\n` });
       if (succeeded.get(id)?.state === 'succeeded') expect.soft(attempts).toEqual(succeeded.get(id)?.attempts);
     }
     process.stderr.write(`${acknowledged.length} jobs were acknowledged, ${succeeded.size} were seen to end\n`);
   });
-
-  it('loses no log either when the power fails', () => expect(lostLogs).toEqual([]));
 
   it.each(['root', 'ada'])('has sandboxes, limits and images in a login of %s', async (user) => {
     const data = `/srv/${user}`;

@@ -5,8 +5,10 @@ import { type AttemptLimits, type LimitName, limitNames } from '../../../src/job
 import { signalProcess } from '../processes/process-group.ts';
 import type { Launcher } from '../launch/launcher.ts';
 import type { ControlGroup } from './control-group.ts';
+import type { GroupFiles } from './group-files.ts';
 import { type Counters, NOTHING_COUNTED } from './group-version.ts';
 import { joinGroups } from './join-groups.ts';
+import { exceededLimit } from './measure-processes.ts';
 
 /** Most short jobs end before this delay. Without limits of their own, one hierarchy is enough for them. */
 const SETTLE_DELAY_MS = 100;
@@ -14,6 +16,7 @@ const SETTLE_DELAY_MS = 100;
 export interface GroupedProcessesDependencies {
   readonly logger: Logger;
   readonly group: ControlGroup;
+  readonly files: Pick<GroupFiles, 'read'>;
   readonly launcher: Pick<Launcher, 'inGroup' | 'leftBehind'>;
   /** Called with the counters if the group can be used for another attempt, otherwise with null. */
   readonly release: (counters: Counters | null) => void;
@@ -41,7 +44,7 @@ export class GroupedProcesses implements JobProcesses {
   #wasKilled = false;
   #wasEntered = false;
   #processes: OutOfMemory['processes'] = 'own';
-  /** The processes needed more memory than the limit before it was set. */
+  /** The processes needed more memory than the limit before it was set, or while the controllers were off. */
   #isLimitTooLow = false;
   readonly #unenforced: LimitName[] = [];
   #wasRestored = false;
@@ -113,14 +116,28 @@ export class GroupedProcesses implements JobProcesses {
     }
   }
 
+  /** Stands in for the controllers once they were off, since they never count what was allocated before their return. */
+  check(): void {
+    const { files } = this.#dependencies;
+    const { kind, limits } = this.#options;
+    if (kind === 'usual' || this.#wasKilled || !this.#hadGap()) return;
+    const exceeded = exceededLimit(files, this.#pids() ?? [], limits);
+    if (exceeded === 'memory') this.#isLimitTooLow = true;
+    if (exceeded !== null) this.#kill();
+  }
+
+  #hadGap(): boolean {
+    return this.#wasRestored || (this.#options.kind === 'own' && !this.#dependencies.group.hasControllers);
+  }
+
   close(): ProcessesReport {
     const { group, release } = this.#dependencies;
     this.#isClosed = true;
     if (this.#settleTimer !== null) clearTimeout(this.#settleTimer);
     const isOutside = this.#leave();
-    const { kind, limits } = this.#options;
+    const { limits } = this.#options;
     const before = this.#wasRestored ? withoutControllers(this.#options.before) : this.#options.before;
-    const hadGap = this.#wasRestored || (kind === 'own' && !group.hasControllers);
+    const hadGap = this.#hadGap();
     const hasCounted = this.#isSpread || group.countsFromStart;
     // Read after each attempt, since the next one in this group must not report it.
     const after = hasCounted ? group.counters() : before;
@@ -223,7 +240,7 @@ export class GroupedProcesses implements JobProcesses {
     const { memoryBytes: limitBytes } = this.#options.limits;
     const peakBytes = after.memoryPeakBytes;
     const processes = this.#processes;
-    if (this.#isLimitTooLow) return { peakBytes, limitBytes, processes };
+    if (this.#isLimitTooLow) return { peakBytes: this.#wasRestored ? null : peakBytes, limitBytes, processes };
     if (after.memoryKills <= before.memoryKills) return null;
     const isOwnLimit = after.memoryLimitHits > before.memoryLimitHits;
     return { peakBytes, limitBytes: isOwnLimit ? limitBytes : null, processes };

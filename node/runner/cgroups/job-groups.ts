@@ -64,7 +64,7 @@ export class JobGroups implements JobProcessesFactory {
     };
     const before = free?.counters ?? NOTHING_COUNTED;
     const processes = new GroupedProcesses(
-      { logger: this.#logger, launcher: this.#launcher, group, release },
+      { logger: this.#logger, launcher: this.#launcher, files: this.#files, group, release },
       { limits, kind, before },
     );
     this.#running.add(processes);
@@ -78,6 +78,7 @@ export class JobGroups implements JobProcessesFactory {
 
   check(): void {
     this.#restore();
+    for (const processes of this.#running) processes.check();
     for (const group of this.#ending) {
       try {
         group.kill();

@@ -48,6 +48,24 @@ describe('a service whose unit has created the subgroup', () => {
     expect(start(LIMITED).close().unenforced).toEqual([]);
   });
 
+  test.each([
+    ['kills a job with too much memory', { memoryBytes: 4096 }, 8, ''],
+    ['counts shared pages once', { memoryBytes: 4096 }, 4, `${CHILD}\n`],
+    ['kills a job with too many threads', { processes: 2 }, 4, ''],
+  ])('%s while the node is stopped', (_, limits, ownKib, left) => {
+    const { files, groups, start } = setUp();
+    start({ ...USUAL_LIMITS, ...limits });
+    const procs = `${SERVICE}/job-1/cgroup.procs`;
+    files.write(procs, String(CHILD));
+    files.proc.set(`/proc/${CHILD}/status`, 'RssAnon:\t8 kB\nRssFile:\t900 kB\nThreads:\t3\n');
+    files.proc.set(`/proc/${CHILD}/smaps_rollup`, `Pss_Anon: ${ownKib} kB\nPss_File: 900 kB\n`);
+    groups.check();
+    expect(files.read(procs)).toBe(`${CHILD}\n`);
+    files.restartService(SERVICE, NEXT_NODE);
+    groups.check();
+    expect(files.read(procs)).toBe(left);
+  });
+
   test('does not use a free group that systemd has removed', () => {
     const { files, start } = setUp();
     start(USUAL_LIMITS).close();

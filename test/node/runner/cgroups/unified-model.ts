@@ -11,6 +11,8 @@ interface Group {
 /** Behaves like the file system of control groups in version 2, with their rule about inner groups. */
 export class UnifiedModel implements GroupFiles {
   readonly groups = new Map<string, Group>();
+  /** The contents of files in /proc. */
+  readonly proc = new Map<string, string>();
 
   /** @param groups the processes in each group */
   constructor(groups: Readonly<Record<string, readonly number[]>>) {
@@ -52,6 +54,7 @@ export class UnifiedModel implements GroupFiles {
   }
 
   read(path: string): string {
+    if (this.proc.has(path)) return this.proc.get(path) ?? '';
     const { controllers, enabled, pids, written } = this.#group(dirname(path));
     switch (basename(path)) {
       case 'cgroup.controllers':
