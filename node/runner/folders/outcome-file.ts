@@ -1,4 +1,4 @@
-import { closeSync, openSync, readFileSync, renameSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, renameSync, writeFileSync, writeSync } from 'node:fs';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
@@ -15,6 +15,14 @@ export interface Ending {
 }
 
 const VERSION = 1;
+const BOOT_ID = '/proc/sys/kernel/random/boot_id';
+/** Undefined where the system does not tell, and in the files of versions before 0.4. */
+const THIS_BOOT = existsSync(BOOT_ID) ? readFileSync(BOOT_ID, 'latin1').trim() : undefined;
+
+interface StoredEnding extends Ending {
+  readonly version: number;
+  readonly boot?: string;
+}
 
 /**
  * Shorter outcomes are padded with spaces to this size, so that one can be overwritten by another without truncating
@@ -28,7 +36,7 @@ export const OUTCOME_BYTES = 1024;
  * @throws a system error, for example when the disk is full
  */
 export function writeOutcome(layout: AttemptLayout, ending: Ending): void {
-  const bytes = Buffer.from(JSON.stringify({ version: VERSION, ...ending }).padEnd(OUTCOME_BYTES));
+  const bytes = Buffer.from(JSON.stringify({ version: VERSION, boot: THIS_BOOT, ...ending }).padEnd(OUTCOME_BYTES));
   const unused = bytes.length === OUTCOME_BYTES ? openUnused(layout) : null;
   if (unused === null) return writeFileSync(layout.outcome, bytes, { mode: FILE_MODE });
   try {
@@ -51,8 +59,12 @@ function openUnused(layout: AttemptLayout): number | null {
 /** Null when the file is missing or was written only partially. */
 export function readOutcome(layout: AttemptLayout): Ending | null {
   try {
-    const { version, ...ending } = JSON.parse(readFileSync(layout.outcome, 'utf8')) as Ending & { version: number };
-    return version === VERSION ? ending : null;
+    const { version, boot = THIS_BOOT, ...ending } = JSON.parse(readFileSync(layout.outcome, 'utf8')) as StoredEnding;
+    if (version !== VERSION) return null;
+    if (boot === THIS_BOOT || ending.end.outcome !== 'succeeded') return ending;
+    // This file may have reached the disk before the outputs and the log did.
+    const reason = 'its machine was restarted before its outputs and its log were stored';
+    return { ...ending, end: { ...ending.end, outcome: 'lost', reason } };
   } catch {
     return null;
   }
