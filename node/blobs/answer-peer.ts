@@ -38,8 +38,8 @@ const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 export interface PeerAnswersDependencies {
   readonly local: LocalStore;
   readonly peers: Pick<Peers, 'read'>;
-  readonly holders: Pick<Holders, 'selfLeaves' | 'requiredCopies'>;
-  readonly count: Pick<CopyCount, 'leastOf' | 'evictedElsewhere'>;
+  readonly holders: Pick<Holders, 'selfLeaves' | 'requiredCopies' | 'agreesWith'>;
+  readonly count: Pick<CopyCount, 'least'>;
   readonly pieces: Pick<PieceFetches, 'openRange'>;
   readonly distributions: Pick<Distributions, 'assign'>;
   /** Opens the table for the first request for a result. */
@@ -182,13 +182,14 @@ export class PeerAnswers {
 
   async #have(request: Extract<BulkRequest, { kind: 'have' }>): Promise<Uint8Array> {
     const { holders, count } = this.#parts;
-    if (request.evicts === true) count.evictedElsewhere();
     const found = await this.#holdings(request);
     const leaving = holders.selfLeaves;
-    const leastCopies = Math.min(count.leastOf(request.names), holders.requiredCopies());
+    const disagrees = request.view !== undefined && !holders.agreesWith(request.view);
+    // This node may still count copies on a member or a disk that is gone.
+    const leastCopies = disagrees ? 1 : Math.min(count.least, holders.requiredCopies());
     // A member that asks without sizes removes its own copy if this node has one.
     const isHidden = leaving && request.sizes === undefined;
-    return encodeHoldings({ found: isHidden ? found.map(() => 'none') : found, leaving, leastCopies });
+    return encodeHoldings({ found: isHidden ? found.map(() => 'none') : found, leaving, leastCopies, disagrees });
   }
 
   async #holdings({

@@ -71,7 +71,9 @@ export class BlobHost {
   static async open(data: BlobThreadData, logger: Logger, network: StartNetwork = startNetwork): Promise<BlobHost> {
     const limits = { ...BLOB_LIMITS, ...data.limits };
     const local = await openLocalStore(data.folder, { capacityBytes: data.capacityBytes, limits });
-    return new BlobHost(local, { data, limits, network }, logger);
+    const host = new BlobHost(local, { data, limits, network }, logger);
+    await host.#replication.resumeLeaving();
+    return host;
   }
 
   private constructor(

@@ -38,6 +38,9 @@ export interface ReplicationOptions {
   readonly limits: BlobLimits;
 }
 
+/** The note in the index with the time until which this node counts as leaving, in milliseconds since the epoch. */
+const LEAVES_UNTIL = 'leavesUntil';
+
 /** Connects the parts that decide where blobs are, and keeps their view of the members current. */
 export class Replication {
   readonly peers: Peers;
@@ -61,7 +64,7 @@ export class Replication {
     this.#limits = limits;
     if (local.index.blobs > 0) this.#count.lower(1);
     const peers = new Peers(network, limits.stallMs);
-    const holders = new Holders(clock, { self, copies, goneAfterMs: limits.goneAfterMs });
+    const holders = new Holders(clock, { self, store: local.index.storeId, copies, goneAfterMs: limits.goneAfterMs });
     const onLeaving = (id: NodeId): void => this.#setReport(id, { leaving: true, leastCopies: 1 });
     const shared = { ...dependencies, peers, holders, count: this.#count, sleep, onLeaving };
     const distributions = new Distributions(shared, limits);
@@ -83,16 +86,28 @@ export class Replication {
     );
   }
 
+  /** To be awaited before the first request: a node that has handed over may be removed although it has restarted. */
+  async resumeLeaving(): Promise<void> {
+    const { local, now } = this.#parts;
+    const until = Number(await local.index.note(LEAVES_UNTIL));
+    if (until > now()) this.holders.leaveFor(Math.min(until - now(), this.#limits.leavingMs));
+  }
+
   setMembers(members: BlobMembers): void {
+    // The last member cannot be removed, for example after a recovery.
+    if (members.members.length === 0) this.holders.leaveFor(0);
     if (this.holders.update(members) === 'copiesLost') this.#count.lower(1);
     this.#membersChanged();
   }
 
   /** Stops accepting copies, and hands over for a limited time. @returns as `Repair.handOver` */
   async handOver(): Promise<number> {
-    this.holders.leaveFor(this.#limits.leavingMs);
+    const { local, clock, now } = this.#parts;
+    const { leavingMs, handOverMs } = this.#limits;
+    this.holders.leaveFor(leavingMs);
     this.#membersChanged();
-    return await this.repair.handOver(this.#parts.clock() + this.#limits.handOverMs);
+    await local.index.setNote(LEAVES_UNTIL, String(now() + leavingMs), { sync: true });
+    return await this.repair.handOver(clock() + handOverMs);
   }
 
   stop(): void {
@@ -116,7 +131,9 @@ export class Replication {
     const isWanted = (): boolean => !this.#isStopped && this.holders.unsettled().includes(id);
     this.#followed.add(id);
     while (isWanted()) {
-      const report = await this.peers.report(id).catch(() => null);
+      const view = this.holders.view();
+      const report = await this.peers.report(id, view, []).catch(() => null);
+      if (!this.holders.hasView(view)) continue;
       if (report !== null) this.#setReport(id, report);
       if (isWanted()) await sleep(this.#limits.reportEveryMs, { ref: false });
     }

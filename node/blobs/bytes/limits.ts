@@ -191,6 +191,8 @@ export const BLOB_LIMITS = {
   keptPart: 1 / 4,
   /** Blobs that are fetched at a time for a caller that needs several. */
   fetchesAtOnce: 3,
+  /** Small blobs that get their missing copies at a time, before they are reported as present. */
+  smallCopiesAtOnce: 64,
 
   /** Concurrent repair copies of large blobs and of batches of small ones, and their total rate. */
   repairsAtOnce: 2,

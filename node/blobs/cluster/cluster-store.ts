@@ -1,8 +1,6 @@
 import { type BlobName, isEmptyBlob, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
-import type { HolderReport } from '../peers/bulk-messages.ts';
-import type { CopyCount } from './copy-count.ts';
 import type { Durability } from './durability.ts';
 import { type ByteRange, concat } from '../bytes/blob-bytes.ts';
 import type { Holders } from '../peers/holders.ts';
@@ -15,7 +13,7 @@ import type {
   PutOptions,
   Stored,
 } from '../local/local-store.ts';
-import type { Peers } from '../peers/peers.ts';
+import type { Held, Peers } from '../peers/peers.ts';
 import { noSuchBlob, RemoteBlobs, type RemoteBlobsDependencies, type RemoteBlobsOptions } from './remote-blobs.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
@@ -25,10 +23,16 @@ export interface ClusterStoreDependencies extends RemoteBlobsDependencies {
   readonly peers: Peers;
   readonly holders: Holders;
   readonly durability: Durability;
-  readonly count: CopyCount;
 }
 
 type CopyOptions = Omit<PutOptions, 'size'>;
+
+interface Counted {
+  readonly name: WantedBlob;
+  isFound: boolean;
+  /** On members that stay. */
+  copies: number;
+}
 
 export interface PutCopies extends Stored {
   /** Durable copies when the put was acknowledged. */
@@ -91,15 +95,10 @@ export class ClusterStore {
   }
 
   async #putSmall(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
-    const { local, peers, durability, count } = this.#parts;
+    const { local, peers, durability } = this.#parts;
     if (blobs.length === 0) return [];
-    const names = blobs.map(({ name }) => name);
-    return await this.#write(names, async () => {
-      const stored = await local.putMany(blobs, options).catch((error: unknown) => {
-        // A part of the batch may be stored.
-        count.lower(1);
-        throw error;
-      });
+    return await this.#write(async () => {
+      const stored = await local.putMany(blobs, options);
       await durability.copy(blobs, (to, some) => peers.giveMany(to, some, options));
       return stored;
     });
@@ -113,7 +112,7 @@ export class ClusterStore {
   /** Like `put`, for a blob that `store` adds to this node. */
   async replicate(name: BlobName, store: () => Promise<Stored>, options: CopyOptions): Promise<PutCopies> {
     const { local, peers, durability } = this.#parts;
-    return await this.#write([name], async () => {
+    return await this.#write(async () => {
       const stored = await store();
       const copies = await durability.copy([{ name }], async (to) => {
         if (stored.size > this.#options.limits.shortBytes) await peers.take(to, name, stored.size, options);
@@ -151,31 +150,56 @@ export class ClusterStore {
    * @throws as `put`
    */
   async missing(names: readonly WantedBlob[], acknowledge: Acknowledge): Promise<readonly WantedBlob[]> {
-    const { local, holders, peers, durability, count } = this.#parts;
-    const { foundMs, fetchesAtOnce } = this.#options.limits;
+    const { shortBytes, fetchesAtOnce, smallCopiesAtOnce } = this.#options.limits;
+    const lacking = await this.#lackingCopies(names, acknowledge);
+    const {
+      absent = [],
+      small = [],
+      large = [],
+    } = Object.groupBy(lacking, ({ name, isFound }) => {
+      if (!isFound) return 'absent';
+      return name.size !== undefined && name.size <= shortBytes ? 'small' : 'large';
+    });
+    const copy = async ({ name }: Counted): Promise<void> => {
+      await this.replicate(name, () => this.#bringHere(name), { keepUntil: null, acknowledge });
+    };
+    await forEachAtOnce(small, smallCopiesAtOnce, copy);
+    await forEachAtOnce(large, fetchesAtOnce, copy);
+    return absent.map(({ name }) => name);
+  }
+
+  /** One copy says nothing about the others: its write may have been refused, or they were evicted. */
+  async #lackingCopies(names: readonly WantedBlob[], acknowledge: Acknowledge): Promise<readonly Counted[]> {
+    const { local, holders, peers, durability } = this.#parts;
     const sizes = await local.useAll(names, acknowledge);
     const required = holders.requiredCopies();
-    const own = copiesShownBy({ leaving: holders.selfLeaves, leastCopies: count.leastOf(names) });
-    const open = names.flatMap((name, at) => {
-      const isHere = isWanted(name, isEmptyBlob(name) ? 0 : (sizes[at] ?? null));
-      return isHere && (own >= required || isEmptyBlob(name)) ? [] : [{ name, isHere }];
-    });
+    const own = holders.selfLeaves ? 0 : 1;
+    const isLacking = ({ copies }: Counted): boolean => copies < required;
+    const open = names
+      .map((name, at): Counted => {
+        if (isEmptyBlob(name) && isWanted(name, 0)) return { name, isFound: true, copies: required };
+        const isFound = isWanted(name, sizes[at] ?? null);
+        return { name, isFound, copies: isFound ? own : 0 };
+      })
+      .filter(isLacking);
     if (open.length === 0) return [];
     if (!durability.isWritable) await durability.expectWritable();
+    const enough = Promise.withResolvers<void>();
+    let answers = 0;
+    const count = ({ found, leaving }: Held): void => {
+      answers += 1;
+      for (const blob of open.filter((_, at) => found[at] === 'here')) {
+        blob.isFound = true;
+        if (!leaving) blob.copies += 1;
+      }
+      if (!open.some(isLacking)) enough.resolve();
+    };
     const asked = open.map(({ name }) => name);
-    const asking = holders.reachable().map((peer) => peers.use(peer, asked, foundMs, acknowledge).catch(() => []));
-    const answers = (await Promise.all(asking)).flat();
-    durability.expectCopies(1 + answers.length, []);
-    const { absent = [], scarce = [] } = Object.groupBy(open, ({ isHere }, at) => {
-      const shown = answers.filter(({ found }) => found[at] === 'here').map(copiesShownBy);
-      if (isHere) shown.push(own);
-      if (shown.length === 0) return 'absent';
-      return Math.max(shown.filter((copies) => copies > 0).length, ...shown) < required ? 'scarce' : 'safe';
-    });
-    await forEachAtOnce(scarce, fetchesAtOnce, async ({ name }) => {
-      await this.replicate(name, () => this.#bringHere(name), { keepUntil: null, acknowledge });
-    });
-    return absent.map(({ name }) => name);
+    const { foundMs } = this.#options.limits;
+    const asking = holders.reachable().map((peer) => peers.use(peer, asked, foundMs, acknowledge).then(count));
+    await Promise.race([enough.promise, Promise.allSettled(asking)]);
+    durability.expectCopies(1 + answers, []);
+    return open.filter(isLacking);
   }
 
   async #bringHere(name: BlobName): Promise<Stored> {
@@ -203,12 +227,12 @@ export class ClusterStore {
     await Promise.all(fetching);
   }
 
-  async #write<Result>(names: readonly BlobName[], write: () => Promise<Result>): Promise<Result> {
-    const { durability, count } = this.#parts;
+  async #write<Result>(write: () => Promise<Result>): Promise<Result> {
+    const { durability } = this.#parts;
     if (!durability.isWritable) await durability.expectWritable();
     this.#active += 1;
     try {
-      return await count.whileWriting(names, write);
+      return await write();
     } finally {
       this.#active -= 1;
     }
@@ -222,11 +246,6 @@ export class ClusterStore {
       this.#active -= 1;
     }
   }
-}
-
-/** The copies that a blob certainly has if this member has it. One that it was given shows only that of the sender. */
-function copiesShownBy({ leaving, leastCopies }: HolderReport): number {
-  return leaving ? 0 : Math.min(leastCopies, 2);
 }
 
 async function* nothing(): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {}

@@ -74,18 +74,18 @@ export class Durability {
     const { copies: wanted } = this.#options;
     const accepting = holders.accepting();
     const rank = accepting.length > 1 ? holderRanking(accepting) : () => accepting;
-    // A node that leaves may have handed over its blobs already, so its own copy does not count.
-    const own = accepting.includes(self) ? 1 : 0;
+    // Members may begin to leave meanwhile, this node too. That lowers the required number, so their copies do not count.
+    const staying = (at: readonly NodeId[]): number => at.filter((id) => holders.stays(id)).length;
     const plans = blobs.map((blob) => {
       const ranked = rank(blob.name);
-      return { blob, isOwner: ranked.slice(0, wanted).includes(self), left: [...ranked], copies: own };
+      return { blob, isOwner: ranked.slice(0, wanted).includes(self), left: [...ranked], at: [self] };
     });
     const failures = new Map<NodeId, unknown>();
     for (;;) {
       const batches = new Map<NodeId, typeof plans>();
       for (const plan of plans) {
         plan.left = plan.left.filter((id) => id !== self && !failures.has(id));
-        for (const to of plan.left.splice(0, wanted - plan.copies))
+        for (const to of plan.left.splice(0, wanted - staying(plan.at)))
           batches.getOrInsertComputed(to, () => []).push(plan);
       }
       if (batches.size === 0) break;
@@ -95,7 +95,7 @@ export class Durability {
             to,
             batch.map(({ blob }) => blob),
           );
-          for (const plan of batch) plan.copies += 1;
+          for (const plan of batch) plan.at.push(to);
           this.#copied += batch.length;
         } catch (err) {
           failures.set(to, err);
@@ -105,7 +105,7 @@ export class Durability {
       });
       await Promise.all(sending);
     }
-    const least = plans.reduce((fewest, { copies }) => Math.min(fewest, copies), wanted);
+    const least = plans.reduce((fewest, { at }) => Math.min(fewest, staying(at)), wanted);
     count.lower(Math.max(least, 1));
     for (const { blob, isOwner } of plans) if (!isOwner || failures.size > 0) onMisplaced(blob.name);
     this.expectCopies(least, [...failures.values()]);

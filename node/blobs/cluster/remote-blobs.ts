@@ -14,11 +14,13 @@ import { isDamage } from '../local/stored-blobs.ts';
 
 export interface RemoteBlobsDependencies {
   readonly local: Pick<LocalStore, 'openIfHere' | 'put'>;
-  readonly peers: Pick<Peers, 'read'>;
-  readonly holders: Pick<Holders, 'reachable' | 'mayBeElsewhere'>;
+  readonly peers: Pick<Peers, 'read' | 'report'>;
+  readonly holders: Pick<Holders, 'reachable' | 'mayBeElsewhere' | 'view' | 'hasView'>;
   readonly pieces: Pick<PieceFetches, 'fetch' | 'isFetchable' | 'isReadable' | 'read'>;
   readonly readers: Pick<OtherReaders, 'watch'>;
   readonly logger: Logger;
+  /** Called for a member that says that it is leaving. Others may already acknowledge fewer copies because of that. */
+  readonly onLeaving: (id: NodeId) => void;
 }
 
 export interface RemoteBlobsOptions {
@@ -106,9 +108,25 @@ export class RemoteBlobs {
 
   /** Null only if the blob is certainly absent. @throws Fault as `ClusterStore.read` */
   async #search(name: BlobName, range: ByteRange): Promise<Found | null> {
-    const asked = this.#candidates(name);
-    const found = await this.#find(name, range, [...asked]);
-    if (found !== null || !this.#parts.holders.mayBeElsewhere(asked)) return found;
+    return (await this.#find(name, range, this.#candidates(name))) ?? (await this.#searchAgain(name, range));
+  }
+
+  /**
+   * During the first search, the blob may have moved to this node or to a member that was already asked. It is pinned
+   * there, so it cannot escape a second one. It may also be on a member that only the others know yet.
+   */
+  async #searchAgain(name: BlobName, range: ByteRange): Promise<Found | null> {
+    const { local, peers, holders, onLeaving } = this.#parts;
+    const [view, asked] = [holders.view(), holders.reachable()];
+    const answers = await Promise.all(asked.map((id) => peers.report(id, view, [name]).catch(() => null)));
+    for (const id of asked.filter((_, at) => answers[at]?.leaving)) onLeaving(id);
+    const having = asked.filter((_, at) => answers[at]?.found[0] === 'here');
+    const here = await local.openIfHere(name, range);
+    if (here !== null) return { blob: { ...here, close: () => {} }, candidates: having };
+    const found = await this.#find(name, range, having);
+    if (found !== null) return found;
+    const isAgreed = holders.hasView(view) && answers.every((answer) => answer !== null && answer.disagrees !== true);
+    if (isAgreed && !holders.mayBeElsewhere(asked)) return null;
     const detail = `no reachable member has the blob ${formatName(name)}, and members that may have it cannot be reached`;
     throw new Fault('blobUnavailable', detail);
   }
@@ -156,9 +174,12 @@ export class RemoteBlobs {
           { blob: formatName(name), at, err: error },
           'reading a blob failed at one member and continues at another',
         );
-        if (candidates.length === 0 && (rounds += 1) <= 1) candidates = this.#candidates(name);
-        const next = await this.#find(name, { start: at, end }, candidates);
-        if (next === null) throw error;
+        const rest = { start: at, end };
+        let next = await this.#find(name, rest, candidates);
+        if (next === null && (rounds += 1) <= 1) next = await this.#search(name, rest);
+        if (next === null) {
+          throw error instanceof Fault ? error : new Fault('peerUnreachable', 'a blob was removed while it was read');
+        }
         ({ blob, candidates } = next);
       }
     }

@@ -255,7 +255,6 @@ export class Repair {
         if (holding === undefined) incomplete.add(blob.name);
         else if (holding === 'none' || (holding === 'full' && (await this.#isWorthRoom(blob))))
           lacking.push({ blob, to, keeping: await this.#keepingOf(blob) });
-        else if (holding === 'full') this.#parts.count.evictedElsewhere();
       }
     }
     const { small = [], large = [] } = Object.groupBy(lacking, (copy) => (this.#isSmall(copy) ? 'small' : 'large'));
@@ -367,7 +366,9 @@ export class Repair {
 
   /** Removes copies that this node need not hold, after the holders have confirmed that theirs stay. */
   async #removeSurplus(surplus: readonly PlacedBlob[]): Promise<void> {
-    const { local, now } = this.#parts;
+    const { local, holders, now } = this.#parts;
+    // If this node stays after all, the others may never learn that its copies were gone.
+    if (holders.selfLeaves) return;
     const { surplusAfterMs, keepMs } = this.#options.limits;
     const unused = surplus.filter(({ blob }) => {
       const idleMs = now() - blob.lastUse;
@@ -392,7 +393,7 @@ export class Repair {
       await Promise.all(
         asked.map(async (id) => {
           const theirs = names.filter((_, at) => wanted[at]?.includes(id));
-          const found = await peers.beforeEviction(id, theirs).catch(() => []);
+          const found = await peers.have(id, theirs, 0).catch(() => []);
           return [id, new Map(theirs.map((name, at) => [name, found[at] ?? null]))] as const;
         }),
       ),

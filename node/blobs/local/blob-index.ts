@@ -293,9 +293,9 @@ export class BlobIndex {
     return value === undefined ? null : Buffer.from(value).toString();
   }
 
-  async setNote(name: string, text: string): Promise<void> {
+  async setNote(name: string, text: string, { sync = false } = {}): Promise<void> {
     const put: Operation = { type: 'put', key: noteKey(name), value: Buffer.from(text) };
-    await this.#change([put], NO_BLOBS);
+    await this.#change([put], NO_BLOBS, sync);
   }
 
   async close(): Promise<void> {

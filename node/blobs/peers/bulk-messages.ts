@@ -36,8 +36,8 @@ export const haveRequest = z.object({
   sizes: z.array(count.nullable()).max(NAMES_MAX).readonly().optional(),
   /** `written`: the blobs that are marked as used need not be durable. Versions before 0.3 ignore it. */
   acknowledge: z.enum(['durable', 'written']).optional(),
-  /** The sender is about to evict its copies. Versions before 0.4 ignore it. */
-  evicts: z.boolean().optional(),
+  /** The `View` of the sender. Versions before 0.4 ignore it. */
+  view: z.record(text, text.nullable()).optional(),
 });
 
 /** A request from one member to another on a stream of the bulk network (docs/adr/0021-blobs.md). */
@@ -75,6 +75,7 @@ const head = z.object({ size: count });
 const holdings = z.object({
   holdings: z.instanceof(Uint8Array),
   leaving: z.boolean().default(false),
+  disagrees: z.boolean().default(false),
   leastCopies: count.default(Number.MAX_SAFE_INTEGER),
 });
 const progress = z.object({ state: z.enum(['underWay', 'durable']) });
@@ -85,6 +86,9 @@ const progress = z.object({ state: z.enum(['underWay', 'durable']) });
  */
 export const HOLDINGS = ['none', 'here', 'full'] as const;
 export type Holding = (typeof HOLDINGS)[number];
+
+/** The store of each member that a node knows, including itself, by id. Null: the member has not reported one. */
+export type View = Readonly<Record<string, string | null>>;
 
 /** What a member says about itself with each answer to `have` (docs/adr/0103-durability-of-content.md). */
 export interface HolderReport {
@@ -97,6 +101,8 @@ export interface HolderReport {
 export interface Holdings extends HolderReport {
   /** In the order of the names. */
   readonly found: readonly Holding[];
+  /** It knows of a member or a store that is not in the view of the request. */
+  readonly disagrees?: boolean;
 }
 
 type Sent =
@@ -107,7 +113,7 @@ type Sent =
       readonly keepMs: number;
       readonly sizes?: readonly (number | null)[];
       readonly acknowledge?: Acknowledge;
-      readonly evicts?: true;
+      readonly view?: View;
     }
   | {
       readonly kind: 'take';

@@ -1,5 +1,6 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../../../src/base/ids.ts';
-import type { HolderReport } from './bulk-messages.ts';
+import type { HolderReport, View } from './bulk-messages.ts';
 
 /** A member as reported by the main thread. */
 export interface BlobMember {
@@ -23,6 +24,8 @@ export interface BlobMembers {
 
 export interface HoldersOptions {
   readonly self: NodeId;
+  /** As `BlobMember.store`, of this node. */
+  readonly store: string;
   /** The number of members that should have each blob. */
   readonly copies: number;
   /** A member that is disconnected for this long no longer counts as a holder until it returns. */
@@ -50,14 +53,37 @@ export class Holders {
     const isLost = this.members.some(
       ({ id, store }) => !stores.has(id) || (store !== null && stores.get(id) !== store),
     );
+    const before = this.view();
     this.#known = known;
     const away = new Set(known.members.filter(({ connected }) => !connected).map(({ id }) => id));
     for (const id of this.#awaySince.keys()) if (!away.has(id)) this.#awaySince.delete(id);
     for (const id of away) if (!this.#awaySince.has(id)) this.#awaySince.set(id, this.#clock());
-    if (isLost) this.#reports.clear();
+    if (!this.hasView(before)) {
+      for (const [id, { leaving }] of this.#reports) {
+        if (stores.has(id)) this.#reports.set(id, { leaving, leastCopies: 1 });
+        else this.#reports.delete(id);
+      }
+    }
     return isLost ? 'copiesLost' : 'copiesKept';
   }
 
+  view(): View {
+    const { self, store: own } = this.#options;
+    return Object.fromEntries([[self, own], ...this.members.map(({ id, store }) => [id, store] as const)]);
+  }
+
+  hasView(view: View): boolean {
+    return isDeepStrictEqual(view, this.view());
+  }
+
+  /** Whether the view of another member has all members that this node knows, and no other store for any of them. */
+  agreesWith(view: View): boolean {
+    return Object.entries(this.view()).every(
+      ([id, store]) => id in view && (store === null || view[id] === null || view[id] === store),
+    );
+  }
+
+  /** Its bound holds until the view changes. */
   setReport(id: NodeId, report: HolderReport): void {
     this.#reports.set(id, report);
   }
@@ -74,6 +100,11 @@ export class Holders {
 
   get selfLeaves(): boolean {
     return this.#known.selfLeaves || this.#clock() < this.#handsOverUntil;
+  }
+
+  stays(id: NodeId): boolean {
+    if (id === this.#options.self) return !this.selfLeaves;
+    return this.members.some((member) => member.id === id && !this.#leaves(member));
   }
 
   /** The copies that a write needs. A majority of the voters is enough, so writes work whenever the log does. */

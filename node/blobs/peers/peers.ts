@@ -8,10 +8,10 @@ import {
   decodeHoldings,
   decodeProgress,
   encodeBulk,
-  type HolderReport,
   type Holding,
   type Holdings,
   NAMES_MAX,
+  type View,
 } from './bulk-messages.ts';
 import type { Acknowledge, BatchOptions, HeldBlob, PutOptions } from '../local/local-store.ts';
 import type { MirroredContent } from '../api/registry-mirror.ts';
@@ -38,6 +38,8 @@ export interface RemoteBlob {
   /** For a caller that does not read the stream. */
   readonly close: () => void;
 }
+
+export type Held = Pick<Holdings, 'found' | 'leaving'>;
 
 const NEVER = new AbortController().signal;
 /** Blobs of a batch that are given at a time when each needs a request. */
@@ -126,17 +128,17 @@ export class Peers {
     return (await this.#ask(at, names, (some) => ({ kind: 'have', names: some, keepMs }))).found;
   }
 
-  /** Like `have`, for blobs that this node wants to evict. The member may evict them too, since nothing needs them. */
-  async beforeEviction(at: NodeId, names: readonly BlobName[]): Promise<readonly Holding[]> {
-    return (await this.#ask(at, names, (some) => ({ kind: 'have', names: some, keepMs: 0, evicts: true }))).found;
-  }
-
-  async report(at: NodeId): Promise<HolderReport> {
-    return await this.#holdings(at, encodeBulk({ kind: 'have', names: [], keepMs: 0 }));
+  /** What the member says about itself, about this view, and about a few blobs even if it is leaving. */
+  async report(at: NodeId, view: View, names: readonly BlobName[]): Promise<Holdings> {
+    const sizes = names.map(() => null);
+    return await this.#holdings(
+      at,
+      encodeBulk({ kind: 'have', names, keepMs: 0, sizes, acknowledge: 'written', view }),
+    );
   }
 
   /** Like `have`, for a client that will rely on the blobs and knows their sizes. */
-  async use(at: NodeId, names: readonly WantedBlob[], keepMs: number, acknowledge: Acknowledge): Promise<Holdings> {
+  async use(at: NodeId, names: readonly WantedBlob[], keepMs: number, acknowledge: Acknowledge): Promise<Held> {
     return await this.#ask(at, names, (some) => {
       return { kind: 'have', names: some, keepMs, sizes: some.map(({ size }) => size ?? null), acknowledge };
     });
@@ -146,17 +148,16 @@ export class Peers {
     at: NodeId,
     names: readonly Name[],
     requestFor: (some: readonly Name[]) => Parameters<typeof encodeBulk>[0],
-  ): Promise<Holdings> {
+  ): Promise<Held> {
     const found: Holding[] = [];
-    let [leaving, leastCopies] = [false, Number.POSITIVE_INFINITY];
+    let leaving = false;
     for (let from = 0; from < names.length; from += NAMES_MAX) {
       const some = names.slice(from, from + NAMES_MAX);
       const answer = await this.#holdings(at, encodeBulk(requestFor(some)));
       found.push(...some.map((_, position) => answer.found[position] ?? 'none'));
       leaving ||= answer.leaving;
-      leastCopies = Math.min(leastCopies, answer.leastCopies);
     }
-    return { found, leaving, leastCopies };
+    return { found, leaving };
   }
 
   async #holdings(at: NodeId, request: Uint8Array): Promise<Holdings> {

@@ -1,7 +1,10 @@
 import { pino } from 'pino';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { RemoteBlobs } from '../../../../node/blobs/cluster/remote-blobs.ts';
+import type { Holdings } from '../../../../node/blobs/peers/bulk-messages.ts';
+import { Holders } from '../../../../node/blobs/peers/holders.ts';
+import type { RemoteBlob } from '../../../../node/blobs/peers/peers.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
@@ -17,12 +20,18 @@ test.each([
     {
       local: { openIfHere: async () => null, put: async () => await Promise.reject(new Error('not expected')) },
       peers: {
+        report: async () => await Promise.reject(new Error('not expected')),
         read: async (_from, _name, { start, end }) => {
           const stream = singleChunk(new Uint8Array(BYTES.subarray(start, end)));
           return { size: BYTES.length, stream, close: () => {} };
         },
       },
-      holders: { reachable: () => ['holder' as NodeId], mayBeElsewhere: () => false },
+      holders: {
+        reachable: () => ['holder' as NodeId],
+        mayBeElsewhere: () => false,
+        view: () => ({}),
+        hasView: () => true,
+      },
       pieces: {
         fetch: async () => {},
         isFetchable: () => true,
@@ -33,10 +42,76 @@ test.each([
         },
       },
       readers: { watch: async () => ({ hasOthers: true, stop: () => {} }) },
+      onLeaving: () => {},
       logger: pino({ level: 'silent' }),
     },
     { copies: 1, limits: BLOB_LIMITS },
   );
   const { stream } = await blobs.read(nameOf(BYTES), { start: 0, end: BYTES.length });
   expect((await bytesOf(stream)).equals(BYTES)).toBe(true);
+});
+
+describe('a blob that the first search misses', () => {
+  const [SELF, VOTER, LEARNER] = ['self', 'voter', 'learner'] as [NodeId, NodeId, NodeId];
+  const GONE = new Rejection('notFound', 'no such blob');
+  const opened = () => ({ size: BYTES.length, stream: singleChunk(new Uint8Array(BYTES)), close: () => {} });
+  const removedWhileRead = () => ({
+    ...opened(),
+    stream: { [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(GONE) }) },
+  });
+
+  interface Case {
+    /** The answers of the voter to reads, in order; null and further ones are `notFound`. */
+    readonly reads?: readonly (RemoteBlob | null)[];
+    readonly report?: Partial<Holdings>;
+    readonly here?: RemoteBlob;
+  }
+
+  /** The learner is down, and has promised that its blobs have two copies. */
+  async function read({ reads = [], report, here }: Case): Promise<Buffer> {
+    const holders = new Holders(() => 0, { self: SELF, store: 's', copies: 2, goneAfterMs: 100 });
+    const members = [VOTER, LEARNER].map((id) => ({
+      id,
+      addresses: [],
+      store: 's',
+      connected: id === VOTER,
+      leaving: false,
+    }));
+    holders.update({ members, learners: [LEARNER], selfLeaves: false });
+    holders.setReport(LEARNER, { leaving: false, leastCopies: 2 });
+    const answers = reads.values();
+    const unused = (): never => expect.fail();
+    const blobs = new RemoteBlobs(
+      {
+        local: { openIfHere: async () => here ?? null, put: unused },
+        peers: {
+          read: async () => answers.next().value ?? (await Promise.reject(GONE)),
+          report: async () => ({ found: ['none'], leaving: false, leastCopies: 2, ...report }),
+        },
+        holders,
+        pieces: { fetch: unused, isFetchable: unused, isReadable: () => false, read: unused },
+        readers: { watch: unused },
+        onLeaving: (id) => holders.setReport(id, { leaving: true, leastCopies: 1 }),
+        logger: pino({ level: 'silent' }),
+      },
+      { copies: 2, limits: BLOB_LIMITS },
+    );
+    return await bytesOf((await blobs.read(nameOf(BYTES), { start: 0, end: BYTES.length })).stream);
+  }
+
+  test.each<[string, Case]>([
+    ['to a member that was already asked', { reads: [null, opened()], report: { found: ['here'] } }],
+    ['to this node', { here: opened() }],
+    ['to this node after it was opened', { reads: [removedWhileRead()], here: opened() }],
+  ])('is found if it has moved %s', async (_, moved) => {
+    expect((await read(moved)).equals(BYTES)).toBe(true);
+  });
+
+  test.each<[string, string, Case]>([
+    ['notFound', 'the members agree', {}],
+    ['blobUnavailable', 'a member knows other members or disks', { report: { disagrees: true } }],
+    ['blobUnavailable', 'one copy has become enough because a voter leaves', { report: { leaving: true } }],
+  ])('is %s if %s', async (code, _, missed) => {
+    await expect(read(missed)).rejects.toMatchObject({ code });
+  });
 });

@@ -31,8 +31,10 @@ export async function startMembers(onShort: (kind: string, at: NodeId) => void =
       return await handlers.request(from, body);
     },
   });
+  const folders = await tempFolder();
+  /** For a member that was closed, this is a restart. */
   const start = async (self: NodeId): Promise<BlobHost> => {
-    const folder = await tempFolder();
+    const folder = join(folders, self);
     const keys = { privateKey: new Uint8Array(), clusterKey: new Uint8Array(), clusterId: 'test' };
     const host = await BlobHost.open(
       {
@@ -49,11 +51,11 @@ export async function startMembers(onShort: (kind: string, at: NodeId) => void =
     );
     onTestFinished(() => host.close());
     const others = IDS.filter((id) => id !== self);
-    const members = others.map((id) => ({ id, addresses: [id], store: id, connected: true, leaving: false }));
+    const members = others.map((id) => ({ id, addresses: [id], store: null, connected: true, leaving: false }));
     await host.call({ method: 'members', members, selfLeaves: false });
     await host.call({ method: 'level', level });
     return host;
   };
   const [a, b, c] = (await Promise.all(IDS.map(start))) as [BlobHost, BlobHost, BlobHost];
-  return { a, b, c, sent, network };
+  return { a, b, c, sent, network, start };
 }

@@ -20,7 +20,7 @@ function member(id: string, changed: Partial<BlobMember> = {}): BlobMember {
 
 function holdersOf(copies = 2) {
   const time = { now: 0 };
-  const holders = new Holders(() => time.now, { self: SELF, copies, goneAfterMs: 100 });
+  const holders = new Holders(() => time.now, { self: SELF, store: 's', copies, goneAfterMs: 100 });
   const update = (members: readonly BlobMember[], selfLeaves = false) => holders.update({ members, selfLeaves });
   return { holders, time, update };
 }

@@ -60,7 +60,7 @@ export class PieceCluster {
     for (const { id, blobs } of members) {
       const others = members.filter((member) => member.id !== id);
       const known = others.map((other) => {
-        return { id: other.id, addresses: [], store: other.id, connected: true, leaving: false };
+        return { id: other.id, addresses: [], store: null, connected: true, leaving: false };
       });
       await blobs.setMembers({ members: known, selfLeaves: false });
     }
