@@ -21,6 +21,11 @@ const CORE: readonly Step[] = [
   { name: 'types', lane: 'sources', command: atLowPriority(`sh -c 'tsc --checkers 1 && tsc -p console --checkers 1'`) },
   { name: 'unused', lane: 'sources', command: atLowPriority('knip') },
   { name: 'sim', lane: 'sources', command: atLowPriority(simulate('--fixed 20 --minutes 0')) },
+  {
+    name: 'content',
+    lane: 'sources',
+    command: atLowPriority('node test/sim/main.ts --content --fixed 40 --minutes 0'),
+  },
   { name: 'lint', lane: 'lint', command: `GOMAXPROCS=1 ${atLowPriority('oxlint --type-aware --deny-warnings')}` },
 ];
 
@@ -50,7 +55,8 @@ function searchSteps(): readonly Step[] {
     `To repeat this search or one of its failures, set TEST_SEED=${seed} TEST_RUNS=${process.env['TEST_RUNS']}.`,
   );
   const files = [...filesWithRandomInputs(), 'test/differential'].join(' ');
-  const command = `${vitest()} --testTimeout 0 ${files} && ${simulate(`--from ${seed} --minutes 2`)}`;
+  const searches = ['--minutes 2', '--content --minutes 1'].map((flags) => simulate(`--from ${seed} ${flags}`));
+  const command = [`${vitest()} --testTimeout 0 ${files}`, ...searches].join(' && ');
   return [{ name: 'search', lane: 'tests', command }];
 }
 

@@ -1,4 +1,8 @@
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
+import { CUT_OFF_ACKNOWLEDGES, LEAVER_ACKNOWLEDGES } from './content/content-mistakes.ts';
 import { findMistake } from './find-mistakes.ts';
 import { MISTAKES } from './mistakes.ts';
 
@@ -14,5 +18,22 @@ describe('the simulator', () => {
     const { seed, invariant } = await findMistake(mistake, MINUTES);
     expect(seed).not.toBeNull();
     expect(invariant).not.toMatch(/no unexpected error/);
+  });
+});
+
+describe('the simulation of content', { timeout: (MINUTES + 1) * 60_000 }, () => {
+  it.each([
+    { ...CUT_OFF_ACKNOWLEDGES, loss: /has 1 of \d after put/ },
+    { ...LEAVER_ACKNOWLEDGES, loss: /has \d of \d after (the removal|put)/ },
+  ])('finds this mistake: $name', async ({ loss, ...mistake }) => {
+    expect((await findMistake(mistake, MINUTES, ['--content'])).invariant).toMatch(loss);
+  });
+
+  it('replays a seed exactly, with or without a trace', async () => {
+    const hashOf = async (...flags: string[]): Promise<string | undefined> => {
+      const args = [join(import.meta.dirname, 'main.ts'), '--content', '--seed', '48', ...flags];
+      return /trace (\w+)$/m.exec((await promisify(execFile)(process.execPath, args)).stdout)?.[1];
+    };
+    expect(await hashOf('--trace')).toBe((await hashOf()) ?? 'no hash');
   });
 });

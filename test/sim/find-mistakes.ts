@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { makeMutant } from '../support/mutant.ts';
-import { MISTAKES, type Mistake } from './mistakes.ts';
+import type { Mistake } from './mistakes.ts';
 
 export interface Search {
   /** Null: nothing was found in the given time. */
@@ -10,12 +10,16 @@ export interface Search {
   readonly seconds: number;
 }
 
-/** Searches seeds of a copy of the sources with this mistake in it until one shows it. */
-export async function findMistake({ mutations }: Mistake, minutes: number): Promise<Search> {
+/** Searches seeds of a copy of the sources with this mistake in it until one shows it. @param flags of `main.ts` */
+export async function findMistake(
+  { mutations }: Mistake,
+  minutes: number,
+  flags: readonly string[] = [],
+): Promise<Search> {
   await using mutant = await makeMutant(mutations);
   const began = performance.now();
   const main = join(mutant.folder, 'test/sim/main.ts');
-  const child = spawn(process.execPath, [main, '--minutes', String(minutes), '--from', '1', '--first'], {
+  const child = spawn(process.execPath, [main, ...flags, '--minutes', String(minutes), '--from', '1', '--first'], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   let said = '';
@@ -32,10 +36,14 @@ export async function findMistake({ mutations }: Mistake, minutes: number): Prom
 }
 
 /** Prints a row a mistake. @returns how many were not found */
-export async function findMistakes(filter: string, minutes: number): Promise<number> {
+export async function findMistakes(
+  mistakes: readonly Mistake[],
+  minutes: number,
+  flags: readonly string[],
+): Promise<number> {
   let missed = 0;
-  for (const mistake of MISTAKES.filter(({ name }) => name.includes(filter))) {
-    const { seed, invariant, seconds } = await findMistake(mistake, minutes);
+  for (const mistake of mistakes) {
+    const { seed, invariant, seconds } = await findMistake(mistake, minutes, flags);
     if (seed === null) missed += 1;
     const result = seed === null ? 'NOT FOUND' : `seed ${seed}: ${invariant}`;
     console.log(`${seconds.toFixed(1).padStart(6)} s  ${mistake.name}\n          ${result}`);

@@ -1,18 +1,21 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
+import { CONTENT_MISTAKES } from './content/content-mistakes.ts';
 import { findMistakes } from './find-mistakes.ts';
+import { MISTAKES } from './mistakes.ts';
 import { search, type SearchOptions } from './search.ts';
-import { simulate } from './simulation.ts';
 import { Totals, type TotalsData } from './totals.ts';
 
 const USAGE = `scripts/sim --seed S [--trace]      replays one seed
 scripts/sim --minutes N [--fixed F] searches new seeds, after the seeds 1 to F
             [--from S] [--workers 2] [--first]
-scripts/sim --mutants [--only TEXT] shows that known mistakes are found`;
+scripts/sim --mutants [--only TEXT] shows that known mistakes are found
+scripts/sim --content …             the same for the simulation of content`;
 
 const { values } = parseArgs({
   options: {
+    content: { type: 'boolean', default: false },
     seed: { type: 'string' },
     trace: { type: 'boolean', default: false },
     minutes: { type: 'string' },
@@ -27,6 +30,11 @@ const { values } = parseArgs({
     worker: { type: 'string' },
   },
 });
+
+const subject = values.content ? ['--content'] : [];
+const simulate = values.content
+  ? (await import('./content/simulate-content.ts')).simulateContent
+  : (await import('./simulation.ts')).simulate;
 
 /** Far from the fixed seeds. */
 function anySeed(): number {
@@ -47,7 +55,9 @@ async function replay(seed: number): Promise<void> {
 }
 
 function printViolation(seed: number, violation: string): void {
-  console.log(`VIOLATION seed ${seed}: ${violation}\n  replay: scripts/sim --seed ${seed} --trace`);
+  console.log(
+    `VIOLATION seed ${seed}: ${violation}\n  replay: ${['scripts/sim', ...subject].join(' ')} --seed ${seed} --trace`,
+  );
 }
 
 async function searchAlone(options: SearchOptions): Promise<TotalsData> {
@@ -71,6 +81,7 @@ async function searchFor(minutes: number): Promise<void> {
   const worker = Number(values.worker ?? 0);
   const all = Array.from({ length: Number(values.fixed) }, (_, i) => i + 1);
   const options: SearchOptions = {
+    simulate,
     fixed: all.filter((seed) => seed % workers === worker),
     first: from + worker,
     step: workers,
@@ -84,7 +95,7 @@ async function searchFor(minutes: number): Promise<void> {
   if (all.length > 0) console.log(`fixed seeds 1 to ${all.length}`);
   if (minutes > 0) console.log(`seeds from ${from} for ${minutes} min with ${workers} worker(s)`);
   const began = performance.now();
-  const args = ['--minutes', String(minutes), '--fixed', values.fixed, '--from', String(from)];
+  const args = [...subject, '--minutes', String(minutes), '--fixed', values.fixed, '--from', String(from)];
   const parts =
     workers === 1
       ? [await searchAlone(options)]
@@ -97,7 +108,8 @@ async function searchFor(minutes: number): Promise<void> {
 
 if (values.seed !== undefined) await replay(Number(values.seed));
 else if (values.mutants) {
-  if ((await findMistakes(values.only, Number(values.minutes ?? 2))) > 0) process.exitCode = 1;
+  const mistakes = (values.content ? CONTENT_MISTAKES : MISTAKES).filter(({ name }) => name.includes(values.only));
+  if ((await findMistakes(mistakes, Number(values.minutes ?? 2), subject)) > 0) process.exitCode = 1;
 } else if (values.minutes !== undefined) await searchFor(Number(values.minutes));
 else {
   console.error(USAGE);

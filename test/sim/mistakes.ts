@@ -6,7 +6,7 @@ export interface Mistake {
   readonly mutations: readonly Mutation[];
 }
 
-function mistake(name: string, file: string, find: string, replace: string): Mistake {
+export function mistake(name: string, file: string, find: string, replace: string): Mistake {
   return { name, mutations: [{ file, find, replace }] };
 }
 

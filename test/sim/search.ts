@@ -1,7 +1,8 @@
-import { simulate } from './simulation.ts';
+import type { RunOptions, RunReport } from './simulation.ts';
 import { Totals } from './totals.ts';
 
 export interface SearchOptions {
+  readonly simulate: (options: RunOptions) => Promise<RunReport>;
   /** These first, however long they take. */
   readonly fixed: readonly number[];
   /** Then this one and so on, until the time is over. */
@@ -13,7 +14,7 @@ export interface SearchOptions {
 }
 
 /** Runs one seed after another. */
-export async function search({ fixed, first, step, ms, until, found }: SearchOptions): Promise<Totals> {
+export async function search({ simulate, fixed, first, step, ms, until, found }: SearchOptions): Promise<Totals> {
   const totals = new Totals();
   const end = performance.now() + ms;
   const run = async (seed: number): Promise<void> => {

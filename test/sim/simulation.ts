@@ -14,7 +14,7 @@ import { SimNetwork } from './support/sim-network.ts';
 import { Storm } from './storm.ts';
 import { Tally } from './support/tally.ts';
 import { Trace } from './support/trace.ts';
-import { Violation } from './support/violation.ts';
+import { asViolation, Violation } from './support/violation.ts';
 import { ErraticRunner } from './erratic-runner.ts';
 import { Fleet } from './fleet/fleet.ts';
 import { call } from './caller.ts';
@@ -34,7 +34,9 @@ export interface RunReport {
   readonly entries: number;
   readonly faults: Tally;
   readonly tally: Tally;
-  readonly history: History;
+  /** Requests of clients, and those that succeeded. */
+  readonly operations: number;
+  readonly acknowledged: number;
 }
 
 const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };
@@ -90,8 +92,7 @@ export class Simulation implements World {
       this.watch(this.#script());
       await this.loop.run();
     } catch (error) {
-      violation =
-        error instanceof Violation ? error : new Violation('no unexpected error', String(error), { cause: error });
+      violation = asViolation(error);
       this.trace.note(`violation: ${violation.message}`);
     }
     return {
@@ -103,7 +104,8 @@ export class Simulation implements World {
       entries: this.invariants.reference.last,
       faults: this.faults,
       tally: this.tally,
-      history: this.history,
+      operations: this.history.operations.length,
+      acknowledged: this.history.acknowledged,
     };
   }
 

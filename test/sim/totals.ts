@@ -40,14 +40,14 @@ export class Totals {
     return this.#findings;
   }
 
-  add({ seed, violation, virtualMs, events, entries, faults, tally, history }: RunReport): void {
+  add({ seed, violation, virtualMs, events, entries, faults, tally, acknowledged, operations }: RunReport): void {
     this.take({
       runs: 1,
       virtualMs,
       events,
       entries,
-      acknowledged: history.acknowledged,
-      operations: history.operations.length,
+      acknowledged,
+      operations,
       faults: [...faults.counts],
       tally: [...tally.counts],
       findings: violation === null ? [] : [{ seed, violation: violation.message }],

@@ -10,6 +10,10 @@ export class Violation extends Error {
   }
 }
 
+export function asViolation(error: unknown): Violation {
+  return error instanceof Violation ? error : new Violation('no unexpected error', String(error), { cause: error });
+}
+
 export function ensure(holds: boolean, invariant: string, message: () => string): void {
   if (!holds) throw new Violation(invariant, message());
 }

@@ -1,0 +1,153 @@
+import { hash } from 'node:crypto';
+import { concat } from '../../../node/blobs/bytes/blob-bytes.ts';
+import type { ClusterStore } from '../../../node/blobs/cluster/cluster-store.ts';
+import { singleChunk } from '../../../node/platform/streams/single-chunk.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { EPOCH } from '../node-process.ts';
+import { ensure } from '../support/violation.ts';
+import type { ContentCluster } from './content-cluster.ts';
+import type { Content, Reference } from './content-ledger.ts';
+import type { ContentMember } from './content-member.ts';
+import { labelOf } from './world.ts';
+
+const WHOLE = { start: 0, end: Number.MAX_SAFE_INTEGER };
+/** Like the outputs of a job, some blobs are kept until long after the run. */
+const KEPT_UNTIL = EPOCH + 24 * 3_600_000;
+/** Half of the repeated requests are for one of this many latest blobs, whose copies may still be on their way. */
+const RECENT = 3;
+
+/** Requests of clients. One may fail with a fault, but only during a storm. */
+export class ContentClients {
+  operations = 0;
+  acknowledged = 0;
+  pending = 0;
+  readonly #cluster: ContentCluster;
+  readonly #contents: Content[] = [];
+
+  constructor(cluster: ContentCluster) {
+    this.#cluster = cluster;
+  }
+
+  /** A random request to any machine that runs, even one that is cut off or was removed. */
+  async request(): Promise<void> {
+    const { world, machines, ledger } = this.#cluster;
+    const { chance } = world;
+    const up = machines.filter(({ isUp }) => isUp);
+    if (up.length === 0) return;
+    const at = chance.pick(up);
+    const { acknowledged } = ledger;
+    const requests = [
+      () => this.put(at),
+      () => this.put(at, this.#earlier(this.#contents)),
+      () => this.#putMany(at, [this.#earlier(this.#contents), this.#create()]),
+      () => this.#missing(at, [this.#earlier(this.#contents)]),
+      () => this.#missing(at, [this.#earlier(this.#contents), this.#earlier(this.#contents)]),
+      () => this.read(at, this.#earlier(acknowledged)),
+      () => this.read(at, this.#earlier(acknowledged)),
+      async () => ledger.release(chance.pick(this.#contents).name),
+    ];
+    await (acknowledged.length === 0 ? this.put(at) : chance.pick(requests)());
+  }
+
+  async put(at: ContentMember, content = this.#create()): Promise<void> {
+    await this.#write(at, 'put', [content], async (store) => {
+      await store.put(content.name, singleChunk(content.bytes), { size: content.name.size, ...this.#keeping() });
+      return [];
+    });
+  }
+
+  async read(at: ContentMember, reference: Reference): Promise<void> {
+    const { ledger, world } = this.#cluster;
+    const { name, bytes } = reference;
+    const kind = world.chance.pick(['read', 'read', 'stat', 'fetch']);
+    const isFound = await this.#call(at, kind, [reference], async (store) => {
+      try {
+        if (kind === 'stat') return (await store.stat(name))?.size === name.size;
+        if (kind === 'fetch') await store.fetchAll([name]);
+        return Buffer.compare(await concat((await store.read(name, WHOLE)).stream), bytes) === 0;
+      } catch (error) {
+        if (error instanceof Rejection && error.code === 'notFound') return false;
+        throw error;
+      }
+    });
+    const isWrong = isFound === false && ledger.acknowledged.includes(reference);
+    ensure(!isWrong, 'acknowledged content is never absent', () => `${kind} of ${labelOf(name)} at ${at.id}`);
+  }
+
+  /** Clients of a registry upload only what it calls absent. */
+  async statAbsent(at: ContentMember): Promise<void> {
+    const content = this.#create();
+    await this.#call(at, 'stat of absent content', [content], (store) => store.stat(content.name));
+  }
+
+  async #putMany(at: ContentMember, contents: readonly Content[]): Promise<void> {
+    await this.#write(at, 'putMany', contents, (store) => store.putMany(contents, this.#keeping()).then(() => []));
+  }
+
+  async #missing(at: ContentMember, contents: readonly Content[]): Promise<void> {
+    const names = contents.map(({ name }) => name);
+    await this.#write(at, 'missing', contents, (store) => store.missing(names, 'durable'));
+  }
+
+  /** @param write returns the names that it does not acknowledge */
+  async #write(
+    at: ContentMember,
+    kind: string,
+    contents: readonly Content[],
+    write: (store: ClusterStore) => Promise<readonly object[]>,
+  ): Promise<void> {
+    const { ledger } = this.#cluster;
+    const { index } = at.view;
+    const references = contents.map((content) => ledger.refer(content));
+    const absent = await this.#call(at, kind, contents, write);
+    if (absent === null) return;
+    for (const reference of references) if (!absent.includes(reference.name)) reference.acknowledgedIn ??= index;
+    ledger.checkCopies(`${kind} at ${at.id}`);
+  }
+
+  /** Null after a fault. */
+  async #call<Result>(
+    at: ContentMember,
+    kind: string,
+    contents: readonly Content[],
+    work: (store: ClusterStore) => Promise<Result>,
+  ): Promise<Result | null> {
+    const { trace, tally, phase } = this.#cluster.world;
+    const what = `${kind} ${contents.map(({ name }) => labelOf(name)).join()} at ${at.id}`;
+    trace.note(what);
+    this.operations += 1;
+    this.pending += 1;
+    try {
+      const result = await at.call(({ cluster }) => work(cluster));
+      trace.note(`${what} is answered`);
+      this.acknowledged += 1;
+      return result;
+    } catch (error) {
+      ensure(error instanceof Fault, 'a valid request is not rejected', () => `${what}: ${String(error)}`);
+      ensure(phase === 'storm', 'a working cluster serves requests', () => `${what}: ${String(error)}`);
+      trace.note(`${what} fails: ${String(error)}`);
+      tally.add(`${kind} unavailable`);
+      return null;
+    } finally {
+      this.pending -= 1;
+    }
+  }
+
+  #create(): Content {
+    const { chance, profile } = this.#cluster.world;
+    const size = profile.limits.shortBytes + chance.pick([0, 0, 1]);
+    const bytes = new TextEncoder().encode(`${this.#contents.length} ${chance.below(2 ** 30)}`.padEnd(size));
+    const content: Content = { name: { function: 'sha256', hash: hash('sha256', bytes), size }, bytes };
+    this.#contents.push(content);
+    return content;
+  }
+
+  #earlier<Item>(items: readonly Item[]): Item {
+    const { chance } = this.#cluster.world;
+    return chance.pick(chance.happens(0.5) ? items.slice(-RECENT) : items);
+  }
+
+  #keeping(): { readonly keepUntil: number | null } {
+    return { keepUntil: this.#cluster.world.chance.pick([null, KEPT_UNTIL]) };
+  }
+}

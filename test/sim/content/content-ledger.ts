@@ -1,0 +1,84 @@
+import type { NodeId } from '../../../src/base/ids.ts';
+import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
+import { Violation } from '../support/violation.ts';
+import type { ContentCluster } from './content-cluster.ts';
+import { labelOf } from './world.ts';
+
+export interface Content {
+  readonly name: Digest;
+  readonly bytes: Uint8Array;
+}
+
+/** It begins with the first upload, so nothing may be evicted between an acknowledgement and its job. */
+export interface Reference extends Content {
+  /** The index of the membership that the acknowledging member knew; null until one has acknowledged. */
+  acknowledgedIn: number | null;
+}
+
+/** What the cluster owes its clients. It is computed from the log and the disks, without the code under test. */
+export class ContentLedger {
+  /** The members that an operator has asked to hand over. */
+  readonly askedToLeave = new Set<NodeId>();
+  readonly #cluster: ContentCluster;
+  readonly #references = new Map<string, Reference>();
+  /** The index of the membership when the cluster last had time for its repairs, and the disks lost since. */
+  #repairedIn = 0;
+  #lostDisks = 0;
+
+  constructor(cluster: ContentCluster) {
+    this.#cluster = cluster;
+  }
+
+  get acknowledged(): readonly Reference[] {
+    return [...this.#references.values()].filter(({ acknowledgedIn }) => acknowledgedIn !== null);
+  }
+
+  refer(content: Content): Reference {
+    return this.#references.getOrInsert(content.name.hash, { ...content, acknowledgedIn: null });
+  }
+
+  release({ hash }: BlobName): void {
+    this.#references.delete(hash);
+  }
+
+  isReferenced({ hash }: BlobName): boolean {
+    return this.#references.has(hash);
+  }
+
+  /** Counts the loss of a disk if the cluster is configured to survive it. */
+  admitLoss(): boolean {
+    if (this.#lostDisks + 1 >= this.#requiredSince(this.#repairedIn)) return false;
+    this.#lostDisks += 1;
+    return true;
+  }
+
+  /** From now on, each blob must survive as many losses as the current membership allows. */
+  expectRepaired(): void {
+    this.#repairedIn = this.#cluster.membership.index;
+    this.#lostDisks = 0;
+    this.askedToLeave.clear();
+    this.checkCopies('the cluster has had time for repairs');
+  }
+
+  /** A missing copy is a violation even before the loss of the other disks shows it. */
+  checkCopies(event: string): void {
+    const { members, world } = this.#cluster;
+    for (const { name, acknowledgedIn } of this.acknowledged) {
+      const copies = members.filter(({ disk }) => disk.blobs.has(name.hash)).length;
+      if (copies >= world.profile.copies) continue;
+      const owed = Math.max(1, this.#requiredSince(Math.max(acknowledgedIn ?? 0, this.#repairedIn)) - this.#lostDisks);
+      if (copies >= owed) continue;
+      const detail = `${labelOf(name)} has ${copies} of ${owed} after ${event}`;
+      world.loop.fail(new Violation('acknowledged content keeps its copies', detail));
+    }
+  }
+
+  #requiredSince(index: number): number {
+    const { log, world } = this.#cluster;
+    const majorities = log.slice(index).map(({ members, learners }) => {
+      const staying = members.filter((id) => !learners.includes(id) && !this.askedToLeave.has(id));
+      return Math.floor(staying.length / 2) + 1;
+    });
+    return Math.min(world.profile.copies, ...majorities);
+  }
+}

@@ -1,0 +1,193 @@
+import { type ByteRange, clampRange, concat } from '../../../node/blobs/bytes/blob-bytes.ts';
+import type { BlobIndex, UsedBlob } from '../../../node/blobs/local/blob-index.ts';
+import { Eviction, type EvictionDependencies } from '../../../node/blobs/local/eviction.ts';
+import type { BatchOptions, HeldBlob, LocalStore, OpenBlob, Stored } from '../../../node/blobs/local/local-store.ts';
+import { Pins } from '../../../node/blobs/local/pins.ts';
+import { singleChunk } from '../../../node/platform/streams/single-chunk.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { BlobName } from '../../../src/content/cas/digest.ts';
+import type { NodeProcess } from '../node-process.ts';
+import { delayOf, labelOf, type World } from './world.ts';
+
+/** What outlasts a process. */
+export interface BlobDisk {
+  readonly id: string;
+  /** By hash. */
+  readonly blobs: Map<string, UsedBlob & { readonly bytes: Uint8Array }>;
+  readonly notes: Map<string, string>;
+  /** A new blob has to displace another one. */
+  isFull: boolean;
+}
+
+export interface SimStoreDependencies {
+  readonly world: World;
+  readonly process: NodeProcess;
+  readonly disk: BlobDisk;
+  readonly isNeeded: (name: BlobName) => boolean;
+  readonly mayEvict: EvictionDependencies['mayEvict'];
+  readonly onRemoved: (name: BlobName) => void;
+}
+
+type Reading = 'stat' | 'sizes' | 'useAll' | 'use' | 'open' | 'openIfHere' | 'readManyUnused' | 'isNeeded';
+type Changing = 'put' | 'putMany' | 'pin' | 'remove' | 'reclaim';
+
+/** `LocalStore` in memory, with the real pins and eviction. An operation takes effect at some time before it returns. */
+export class SimStore implements Pick<LocalStore, Reading | Changing> {
+  readonly index: Pick<
+    BlobIndex,
+    'storeId' | 'blobs' | 'rows' | 'listAfter' | 'leastUsed' | 'projectOf' | 'note' | 'setNote'
+  >;
+  readonly space: { readonly isFull: boolean };
+  readonly #parts: SimStoreDependencies;
+  readonly #blobs: BlobDisk['blobs'];
+  readonly #pins: Pins;
+  readonly #eviction: Eviction;
+
+  constructor(dependencies: SimStoreDependencies) {
+    const { world, process, disk, isNeeded, mayEvict } = dependencies;
+    const now = (): number => process.date();
+    this.#parts = dependencies;
+    this.#blobs = disk.blobs;
+    this.#pins = new Pins(now);
+    this.space = disk;
+    this.index = {
+      storeId: disk.id,
+      get blobs() {
+        return disk.blobs.size;
+      },
+      rows: (names) => this.#io(() => names.map(({ hash }) => disk.blobs.get(hash) ?? null)),
+      listAfter: (after, limit) => this.#list(limit, byName, (blob) => blob.name.hash > (after?.hash ?? '')),
+      leastUsed: (limit, after, times) => {
+        const { from = 0, to = Number.POSITIVE_INFINITY } = times ?? {};
+        const isNext = (blob: UsedBlob): boolean => (after === null ? blob.lastUse >= from : byUse(blob, after) > 0);
+        return this.#list(limit, byUse, (blob) => isNext(blob) && blob.lastUse <= to);
+      },
+      note: async (name) => disk.notes.get(name) ?? null,
+      setNote: (name, text) => this.#io(() => void disk.notes.set(name, text)),
+      projectOf: async () => undefined,
+    };
+    const needed = { mark: async () => true, has: isNeeded, forgetStale: () => false };
+    this.#eviction = new Eviction(
+      { index: this.index, needed, quotas: () => new Map(), mayEvict, remove: (name) => this.remove(name), now },
+      world.profile.limits,
+    );
+  }
+
+  /** @returns the bytes that were freed */
+  async evict(bytes: number): Promise<number> {
+    const freed = await this.#eviction.free({ bytes, least: bytes, room: 0, project: null });
+    this.#parts.world.tally.add('bytes evicted', freed);
+    return freed;
+  }
+
+  async put(name: BlobName, source: AsyncIterable<Uint8Array>, { keepUntil }: BatchOptions): Promise<Stored> {
+    const { disk, world } = this.#parts;
+    const bytes = new Uint8Array(await concat(source));
+    const size = bytes.length;
+    if (disk.isFull && !disk.blobs.has(name.hash) && (await this.evict(size)) === 0)
+      throw new Fault('diskFull', 'no room');
+    return await this.#io(() => {
+      const existed = disk.blobs.has(name.hash);
+      if (!existed) {
+        world.trace.note(`${disk.id} stores ${labelOf(name)}`);
+        disk.blobs.set(name.hash, { name, bytes, size, lastUse: 0, inline: true, project: null });
+      }
+      this.#use(name, keepUntil);
+      return { size, existed };
+    });
+  }
+
+  async putMany(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
+    const puts = blobs.map(({ name, bytes }) => this.put(name, singleChunk(bytes), options));
+    await Promise.allSettled(puts);
+    return await Promise.all(puts);
+  }
+
+  stat({ hash }: BlobName): Promise<{ readonly size: number } | null> {
+    return this.#io(() => this.#blobs.get(hash) ?? null);
+  }
+
+  async sizes(names: readonly BlobName[]): Promise<readonly (number | null)[]> {
+    return (await this.index.rows(names)).map((row) => row?.size ?? null);
+  }
+
+  async useAll(names: readonly BlobName[]): Promise<readonly (number | null)[]> {
+    return names.length === 0 ? [] : await this.#io(() => names.map((name) => this.#use(name, null)?.length ?? null));
+  }
+
+  use(name: BlobName, keepUntil: number | null): Promise<boolean> {
+    return this.#io(() => this.#use(name, keepUntil) !== null);
+  }
+
+  async open(name: BlobName, range: ByteRange): Promise<OpenBlob> {
+    const opened = await this.openIfHere(name, range);
+    if (opened === null) throw new Rejection('notFound', `${this.#parts.disk.id} has no blob ${labelOf(name)}`);
+    return opened;
+  }
+
+  async openIfHere(name: BlobName, range: ByteRange): Promise<OpenBlob | null> {
+    const bytes = await this.#io(() => this.#use(name, null));
+    if (bytes === null) return null;
+    const { start, end } = clampRange(range, bytes.length);
+    return { size: bytes.length, stream: singleChunk(bytes.slice(start, end)) };
+  }
+
+  readManyUnused(names: readonly BlobName[]): Promise<readonly (Uint8Array | null)[]> {
+    return this.#io(() => names.map(({ hash }) => this.#blobs.get(hash)?.bytes ?? null));
+  }
+
+  async pin(name: BlobName, forMs: number): Promise<boolean> {
+    if (!this.#blobs.has(name.hash)) return false;
+    this.#pins.add(name, forMs);
+    return true;
+  }
+
+  /** It takes effect at once, because the real store locks the blob. */
+  remove(name: BlobName): Promise<boolean> {
+    const { world, disk, process, onRemoved } = this.#parts;
+    const isRemoved = process.life === 'up' && !this.#pins.has(name) && this.#blobs.delete(name.hash);
+    if (isRemoved) {
+      world.trace.note(`${disk.id} removes ${labelOf(name)}`);
+      world.tally.add('copies removed');
+      onRemoved(name);
+    }
+    return this.#io(() => isRemoved);
+  }
+
+  async isNeeded(name: BlobName): Promise<boolean> {
+    return this.#parts.isNeeded(name);
+  }
+
+  async reclaim(): Promise<void> {}
+
+  #use({ hash }: BlobName, keepUntil: number | null): Uint8Array | null {
+    const blob = this.#blobs.get(hash);
+    if (blob === undefined) return null;
+    this.#blobs.set(hash, { ...blob, lastUse: Math.max(blob.lastUse, this.#parts.process.date(), keepUntil ?? 0) });
+    return blob.bytes;
+  }
+
+  #list(limit: number, order: typeof byUse, isListed: (blob: UsedBlob) => boolean): Promise<readonly UsedBlob[]> {
+    return this.#io(() => [...this.#blobs.values()].filter(isListed).toSorted(order).slice(0, limit));
+  }
+
+  #io<Result>(operate: () => Result): Promise<Result> {
+    const { world, process } = this.#parts;
+    const later = (act: () => void): void => world.loop.in(delayOf(world, world.profile.diskMs), process, act);
+    return new Promise((resolve) => {
+      if (process.life === 'dead' || world.chance.happens(0.5)) return later(() => resolve(operate()));
+      const result = operate();
+      later(() => resolve(result));
+    });
+  }
+}
+
+type Listed = Pick<UsedBlob, 'name' | 'lastUse'>;
+
+function byName({ name: left }: Listed, { name: right }: Listed): number {
+  return Number(left.hash > right.hash) - Number(left.hash < right.hash);
+}
+
+function byUse(left: Listed, right: Listed): number {
+  return left.lastUse - right.lastUse || byName(left, right);
+}

@@ -1,0 +1,28 @@
+import type { EventLoop, Owner } from '../support/event-loop.ts';
+
+/** It owns its event, so that the loop skips the event of a timer that was cleared. */
+class VirtualTimer implements Owner {
+  life: Owner['life'] = 'up';
+
+  defer(): void {}
+
+  unref(): this {
+    return this;
+  }
+}
+
+/** Runs the timers of the whole process in virtual time, so nothing else may run in the process meanwhile. */
+export function useVirtualTimers(loop: EventLoop): Disposable {
+  const real = { setTimeout, clearTimeout };
+  Object.assign(globalThis, {
+    setTimeout(action: () => void, ms: number): VirtualTimer {
+      const timer = new VirtualTimer();
+      loop.in(Math.max(ms, 1), timer, action, 'timer');
+      return timer;
+    },
+    clearTimeout(timer: unknown): void {
+      if (timer instanceof VirtualTimer) timer.life = 'dead';
+    },
+  });
+  return { [Symbol.dispose]: () => void Object.assign(globalThis, real) };
+}
