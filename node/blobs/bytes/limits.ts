@@ -203,6 +203,8 @@ export const BLOB_LIMITS = {
   /** Blobs whose holders are queried together. */
   reviewBatch: 512,
   reviewEveryMs: 10 * 60_000,
+  /** The review after a loss is repeated after this time: a member that did not know of it may have removed a copy. */
+  reviewAgainMs: 30_000,
   /** Delay after a change of the members, since more changes may follow. */
   reviewDelayMs: 500,
   retryMs: 5000,

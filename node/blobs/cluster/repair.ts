@@ -79,6 +79,8 @@ export class Repair {
   #isWoken = false;
   /** By the monotonic clock. While puts continue, their misplaced blobs are gathered until then. */
   #nextNotedAt = 0;
+  /** By the monotonic clock; see `reviewAgainMs`. */
+  #againAt = Number.POSITIVE_INFINITY;
   #notedTimer: NodeJS.Timeout | null = null;
   #repaired = 0;
   #restored = 0;
@@ -136,7 +138,11 @@ export class Repair {
       const { clock, holders, count, logger } = this.#parts;
       const members = holders.fingerprint();
       const isDue = members !== this.#seen || clock() - reviewedAt >= limits.reviewEveryMs;
-      if (isDue || count.least < Math.min(holders.requiredCopies(), holders.all().length)) this.#all = 'wanted';
+      const isLacking = count.least < Math.min(holders.requiredCopies(), holders.all().length);
+      const isRepeated = clock() >= this.#againAt;
+      if (isDue || isLacking || isRepeated) this.#all = 'wanted';
+      if (isLacking) this.#againAt = clock() + limits.reviewAgainMs;
+      else if (isRepeated) this.#againAt = Number.POSITIVE_INFINITY;
       this.#seen = members;
       try {
         const removed = this.#removed;
@@ -188,7 +194,9 @@ export class Repair {
 
   #pauseAfter(isComplete: boolean): number {
     const { limits } = this.#options;
-    return Math.min(isComplete ? limits.reviewEveryMs : limits.retryMs, this.#parts.holders.nextChangeMs() + 1);
+    const { holders, clock } = this.#parts;
+    const againMs = Math.max(0, this.#againAt - clock());
+    return Math.min(isComplete ? limits.reviewEveryMs : limits.retryMs, holders.nextChangeMs() + 1, againMs);
   }
 
   async #waitForWork(ms: number): Promise<void> {
@@ -377,7 +385,7 @@ export class Repair {
     });
     const answers = await this.#queryHoldings(unused, keepMs);
     const removals = unused.map(async ({ blob: { name }, at }) => {
-      const isConfirmed = at.every((id) => answers.get(id)?.get(name) === 'here');
+      const isConfirmed = at.every((id) => holders.stays(id) && answers.get(id)?.get(name) === 'here');
       if (isConfirmed && (await local.remove(name))) this.#removed += 1;
     });
     await Promise.all(removals);

@@ -1,0 +1,60 @@
+import { pino } from 'pino';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
+import { CopyCount } from '../../../../node/blobs/cluster/copy-count.ts';
+import { Repair, type RepairDependencies } from '../../../../node/blobs/cluster/repair.ts';
+import { Holders } from '../../../../node/blobs/peers/holders.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import { rankHolders } from '../../../../src/content/cas/placement.ts';
+import { nameOf, sample } from '../support.ts';
+
+const BLOB = { name: nameOf(sample(1, 10)), size: 10, lastUse: 0, inline: true };
+const [FIRST, SECOND, SELF] = rankHolders(BLOB.name, ['a', 'b', 'c'] as NodeId[]) as [NodeId, NodeId, NodeId];
+
+/** This node has a surplus copy, and the holders have theirs. */
+function startRepair() {
+  vi.useFakeTimers();
+  const holders = new Holders(Date.now, { self: SELF, store: 's', copies: 2, goneAfterMs: 100 });
+  const count = new CopyCount();
+  const have = vi.fn(async (_at: NodeId, _names: unknown, _keepMs: number) => ['here']);
+  const remove = vi.fn(async () => false);
+  const index = { listAfter: async (after: unknown) => (after === null ? [BLOB] : []), rows: async () => [] };
+  const fakes = { local: { index, remove }, peers: { have } } as unknown as RepairDependencies;
+  const repair = new Repair(
+    { ...fakes, self: SELF, holders, count, logger: pino({ level: 'silent' }), clock: Date.now, now: Date.now },
+    { copies: 2, limits: BLOB_LIMITS },
+  );
+  const setMembers = (...ids: NodeId[]): void => {
+    const members = ids.map((id) => ({ id, addresses: [], store: 's', connected: true, leaving: false }));
+    if (holders.update({ members, selfLeaves: false }) === 'copiesLost') count.lower(1);
+    repair.membersChanged();
+  };
+  setMembers(FIRST, SECOND);
+  const running = repair.run();
+  onTestFinished(async () => {
+    repair.stop();
+    await running;
+    vi.useRealTimers();
+  });
+  return { have, remove, setMembers };
+}
+
+test.each([
+  ['is removed once its holders have confirmed theirs', [FIRST, SECOND], 1],
+  ['stays if a holder is removed while it confirms its own', [FIRST], 0],
+])('a surplus copy %s', async (_, members, removals) => {
+  const { have, remove, setMembers } = startRepair();
+  have.mockImplementation(async (_at, _names, keepMs) => {
+    if (keepMs > 0) setMembers(...members);
+    return ['here'];
+  });
+  await vi.advanceTimersByTimeAsync(BLOB_LIMITS.retryMs);
+  expect(remove).toHaveBeenCalledTimes(removals);
+});
+
+test('the review after a loss is repeated once', async () => {
+  const { have, setMembers } = startRepair();
+  setMembers(FIRST);
+  await vi.advanceTimersByTimeAsync(BLOB_LIMITS.reviewEveryMs / 2);
+  expect(have).toHaveBeenCalledTimes(2);
+});
