@@ -10,6 +10,8 @@ export class Semaphore<Job extends Ordered> {
   readonly capacity: number;
   /** Jobs that hold a permit: they are queued or have a live attempt. */
   readonly holders = new Set<JobId>();
+  /** Permits of lost attempts that may still run. */
+  leased = 0;
   readonly #waiting = new SortedRun<Job>();
 
   constructor(capacity: number) {
@@ -17,7 +19,7 @@ export class Semaphore<Job extends Ordered> {
   }
 
   get inside(): number {
-    return this.holders.size;
+    return this.holders.size + this.leased;
   }
 
   get waiting(): number {

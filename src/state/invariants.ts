@@ -141,6 +141,11 @@ function checkRelations(state: ClusterState): void {
     }
     for (const semaphore of semaphoresHeld(state, job)) inside.set(semaphore, (inside.get(semaphore) ?? 0) + 1);
   }
+  for (const { key } of [...state.leasedPermits.values()].flatMap(({ semaphores }) => semaphores)) {
+    const semaphore = relations.semaphores.get(key);
+    assert(semaphore !== undefined, 'a semaphore with a leased permit is stored');
+    inside.set(semaphore, (inside.get(semaphore) ?? 0) + 1);
+  }
   for (const [key, semaphore] of relations.semaphores) {
     assert(semaphore.inside === (inside.get(semaphore) ?? 0), 'a semaphore counts the jobs that hold a permit');
     const isLent = key.startsWith('group ') && lends(state);

@@ -55,6 +55,7 @@ export function finishLoading(state: ClusterState): void {
   }
   for (const record of state.runners.values()) allocate(state, record);
   for (const job of state.jobs.values()) if (holdsRunner(job)) enterJob(state, job);
+  for (const { semaphores } of state.leasedPermits.values()) state.relations.countLeased(semaphores, 1);
   // Queued jobs were loaded before all settings were known.
   state.use.regroup();
   dropMetDependencies(state);

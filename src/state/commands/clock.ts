@@ -5,6 +5,7 @@ import type { ChangeSet } from '../tables/change-set.ts';
 import { DONE } from '../checks/command-result.ts';
 import type { Due } from '../tables/due-times.ts';
 import { removeRunner } from '../cluster/members.ts';
+import { releasePermits } from '../jobs/leased-permits.ts';
 import { removePipeline } from '../pipelines/pipelines.ts';
 import { isLive } from '../tables/state.ts';
 import type { StateTable } from '../tables/tables.ts';
@@ -44,6 +45,8 @@ function carryOut(changes: ChangeSet, { kind, key }: Due): void {
     case 'runner':
     case 'workerCredential':
       return removeRunner(changes, key as NodeId, 'lost');
+    case 'leasedPermits':
+      return releasePermits(changes, key);
     case 'testRun':
       return expireTestRun(changes, key);
     case 'pipeline':

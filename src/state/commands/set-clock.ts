@@ -4,6 +4,7 @@ import { refuse } from '../../base/refusal.ts';
 import { firedAfter, type Schedule, type Timing } from '../../schedules/schedule.ts';
 import { isTime } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
+import { restartLeases } from '../jobs/leased-permits.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**
@@ -33,6 +34,7 @@ export const setClock: CommandDefinition<SetClockCommand> = {
     state.cluster = { ...cluster, clock: at };
     // What follows in this entry must not use the time that was ahead.
     changes.now = { ...now, at };
+    restartLeases(changes);
     // Sorted, because the order in memory is not the same at every replica.
     for (const key of [...state.schedules.keys()].toSorted()) {
       const schedule = state.schedules.get(key);

@@ -23,6 +23,7 @@ const CONTENT: { readonly [Table in StateTable]: ((value: StateTables[Table]) =>
   cluster: null,
   exchange: null,
   followUp: null,
+  leasedPermits: null,
   gitlab: null,
   group: null,
   idempotency: null,

@@ -6,6 +6,7 @@ import { countRunnersLost } from '../../jobs/retry.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
+import { leasePermits } from './leased-permits.ts';
 import { storedText } from './stored-text.ts';
 
 /** Attempts that one command loses, so that no entry takes long. Later entries lose the rest. */
@@ -116,6 +117,7 @@ function lose(
   const lost = loseJob(job, { reason, runnersLost, lostWith, waitMs: leaseMs + waitMs }, now);
   const next = isFinal(lost) && lost.reason !== null ? { ...lost, reason: storedText(state, lost.reason) } : lost;
   if (state.cluster !== null && !isFinal(next)) state.cluster = { ...state.cluster, lostPace: used };
+  if (leaseMs > 0) leasePermits(changes, job, leaseMs);
   changes.putJob(job, next);
 }
 

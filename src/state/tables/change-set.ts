@@ -11,7 +11,6 @@ import {
 } from '../../jobs/group.ts';
 import { type Claim, isFinal, isUnmet, type Job, type LiveJob, type UnmetJob } from '../../jobs/job.ts';
 import { cancelBeforeQueueing, giveUpClaim, waitForTurn, releaseJob, takeOverRoom } from '../../jobs/lifecycle.ts';
-import type { JobPlan } from '../../jobs/plan.ts';
 import { takesJobs } from '../../matching/feasibility.ts';
 import { cancelledPipeline, type Pipeline, wokenPipeline } from '../../pipelines/pipeline.ts';
 import { isInProject } from '../../projects/project-settings.ts';
@@ -23,6 +22,7 @@ import { allocate, deallocate, enterJob, leaveJob, setScheduleDue } from './deri
 import { keyOfFollowUp } from './follow-up-key.ts';
 import { JobTally, NO_TOTALS } from './job-totals.ts';
 import type { ClusterRecord, FollowUpRecord, ProjectRecord, QueueRecord, RunnerRecord } from './records.ts';
+import type { Passage } from './relations.ts';
 import { type ClusterState, isLive } from './state.ts';
 import { StorageTally } from './storage-tally.ts';
 import { TableChanges } from './table-changes.ts';
@@ -95,7 +95,7 @@ export class ChangeSet extends TableChanges {
       this.putFollowUp({ kind: 'children', job: after.id, by: `its parent ${after.id}`, after: 0, at: this.now.at });
     }
     if (before !== null && isLive(before) && !isLive(after)) this.closeTestRunsOf(after.id, this.now.at);
-    this.#letThrough(after.plan);
+    this.letThrough(this.state.relations.passagesOf(after.plan));
     if (before !== null && isLive(before) && !isLive(after)) {
       this.#countAtWorker(before, after);
       this.#passOn(before);
@@ -271,9 +271,9 @@ export class ChangeSet extends TableChanges {
     if (job !== undefined && isLive(job)) this.putJob(job, takeOverRoom(job, current, this.now));
   }
 
-  /** Queues the jobs that can now acquire the semaphores of this plan. */
-  #letThrough(plan: JobPlan): void {
-    for (const { semaphore } of this.state.relations.passagesOf(plan)) {
+  /** Queues the jobs that can now acquire these semaphores. */
+  letThrough(passages: readonly Passage[]): void {
+    for (const { semaphore } of passages) {
       for (let next = semaphore.next(); next !== null; next = semaphore.next()) {
         // The follow-up of its group will cancel it, and then the jobs after it get their turn.
         if (this.#cancellationFor(next) !== null) break;

@@ -201,6 +201,19 @@ export type FollowUpRecord =
       readonly at: Timestamp;
     };
 
+export interface SemaphoreKey {
+  readonly why: 'resourceGroup' | 'group';
+  readonly key: string;
+  readonly capacity: number;
+}
+
+/** The permits of an attempt on a removed runner. They stay taken for its lease, whatever becomes of the job. */
+export interface LeasedPermitsRecord {
+  readonly semaphores: readonly SemaphoreKey[];
+  readonly leaseMs: number;
+  readonly until: Timestamp;
+}
+
 /** The settings of a queue. One without a record has the defaults. */
 export interface QueueRecord extends QueueSettings {
   /** The log index of the entry that last changed it. */

@@ -6,21 +6,16 @@ import type { JobPlan } from '../../jobs/plan.ts';
 import { keyOfScoped } from '../../projects/scoped-name.ts';
 import { Semaphore } from '../../queue/semaphore.ts';
 import { SortedRun } from '../../queue/sorted-run.ts';
+import type { SemaphoreKey } from './records.ts';
 
 /** A semaphore that a job acquires before it is queued. They are acquired in the order of `why`. */
 export interface Passage {
-  readonly why: 'resourceGroup' | 'group';
+  readonly why: SemaphoreKey['why'];
   readonly semaphore: Semaphore<WaitingJob>;
 }
 
 /** Jobs that are not final, in the order of submission. */
 export type JobsInOrder = Pick<SortedRun<JobId>, 'size' | 'values' | 'valuesFrom'>;
-
-interface SemaphoreKey {
-  readonly why: Passage['why'];
-  readonly key: string;
-  readonly capacity: number;
-}
 
 const NO_KEYS: readonly SemaphoreKey[] = [];
 const NO_PASSAGES: readonly Passage[] = [];
@@ -76,7 +71,7 @@ export class Relations {
 
   /** The semaphores for jobs of this plan, read-only: one that no job has reached yet is not stored. */
   passagesOf(plan: JobPlan): readonly Passage[] {
-    const keys = this.#keysOf(plan);
+    const keys = this.keysOf(plan);
     if (keys === NO_KEYS) return NO_PASSAGES;
     return keys.map(({ why, key, capacity }) => ({
       why,
@@ -86,7 +81,7 @@ export class Relations {
 
   /** The semaphore that the job waits for; null: none. */
   semaphoreOf(job: WaitingJob): Semaphore<WaitingJob> | null {
-    const waitsAt = semaphoreKeyOf(job, this.#keysOf(job.plan));
+    const waitsAt = semaphoreKeyOf(job, this.keysOf(job.plan));
     return waitsAt === null ? null : this.#semaphore(waitsAt);
   }
 
@@ -99,7 +94,7 @@ export class Relations {
     if (job.state === 'waiting' && job.why === 'dependencies') {
       for (const on of job.missing) this.#dependents.insert(on, sequence, id);
     }
-    const keys = this.#keysOf(plan);
+    const keys = this.keysOf(plan);
     if (keys === NO_KEYS) return;
     for (const key of keys.slice(0, passed(job, keys))) this.#semaphore(key).holders.add(id);
     if (job.state === 'waiting') this.semaphoreOf(job)?.wait(job);
@@ -114,7 +109,7 @@ export class Relations {
     if (job.state === 'waiting' && job.why === 'dependencies') {
       for (const on of job.missing) this.#dependents.delete(on, sequence);
     }
-    const keys = this.#keysOf(plan);
+    const keys = this.keysOf(plan);
     if (keys === NO_KEYS) return;
     for (const key of keys.slice(0, passed(job, keys))) this.#semaphore(key).holders.delete(job.id);
     if (job.state === 'waiting') {
@@ -122,6 +117,16 @@ export class Relations {
       assert(semaphore === null || semaphore.remove(job), 'a job that waits for a semaphore is registered there');
     }
     for (const { key } of keys) if (this.#semaphores.get(key)?.isIdle === true) this.#semaphores.delete(key);
+  }
+
+  /** Takes or returns a leased permit of each of these semaphores. */
+  countLeased(keys: readonly SemaphoreKey[], change: 1 | -1): readonly Passage[] {
+    return keys.map((key) => {
+      const semaphore = this.#semaphore(key);
+      semaphore.leased += change;
+      if (semaphore.isIdle) this.#semaphores.delete(key.key);
+      return { why: key.why, semaphore };
+    });
   }
 
   /** Some dependencies of the job are met, and nothing else changes. The cost does not depend on how many are left. */
@@ -138,14 +143,15 @@ export class Relations {
     return withParent === 'cancelled' ? this.#children : this.#detached;
   }
 
-  #keysOf({ project, group, resourceGroup }: JobPlan): readonly SemaphoreKey[] {
+  keysOf({ project, group, resourceGroup }: JobPlan): readonly SemaphoreKey[] {
     const maxRunning = group === null ? null : (this.#groups.get(group)?.maxRunning ?? null);
     if (resourceGroup === null && maxRunning === null) return NO_KEYS;
     const keys: SemaphoreKey[] = [];
     if (resourceGroup !== null) {
       keys.push({ why: 'resourceGroup', key: `resourceGroup ${project} ${resourceGroup}`, capacity: 1 });
     }
-    if (maxRunning !== null) keys.push({ why: 'group', key: `group ${group}`, capacity: maxRunning });
+    // Leased permits can outlive their group, whose id may then be used with another capacity.
+    if (maxRunning !== null) keys.push({ why: 'group', key: `group ${group} ${maxRunning}`, capacity: maxRunning });
     return keys;
   }
 

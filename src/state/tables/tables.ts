@@ -27,6 +27,7 @@ import type {
   FollowUpRecord,
   IdempotencyRecord,
   JoinTokenRecord,
+  LeasedPermitsRecord,
   LogRecord,
   NodeRecord,
   ProjectRecord,
@@ -133,6 +134,11 @@ export class Tables {
   });
   /** Key: its kind, a blank and the id, or the name of the schedule. */
   readonly followUps = new Table<'followUp', string, FollowUpRecord>('followUp', { letter: 'u' });
+  /** Key: the job id, a blank and the attempt. */
+  readonly leasedPermits = new Table<'leasedPermits', string, LeasedPermitsRecord>('leasedPermits', {
+    level: 4,
+    expiresAt: ({ until }) => until,
+  });
   /** Queues with settings of their own. Key: the name. */
   readonly queues = new Table<'queue', string, QueueRecord>('queue', {
     letter: 'q',

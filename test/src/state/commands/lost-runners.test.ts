@@ -7,7 +7,9 @@ import {
   amounts,
   assign,
   cancel,
+  createGroup,
   ended,
+  groupId,
   I1,
   I2,
   jobId,
@@ -189,6 +191,34 @@ describe('a job whose member is removed', () => {
 
   it('is queued again only when the lease of its attempt has certainly ended', () => {
     expect(stateAfter(4, forget)).toEqual(['waiting', 'waiting', 'queued']);
+  });
+
+  function removedWith(spec: object, level = 4): TestReplica {
+    const replica = TestReplica.founded();
+    replica.system({ kind: 'raiseLevel', level }, { ...register(R1, I1), lostAfterMs: 45_000 } as Command);
+    replica.local(createGroup(1, { maxRunning: 1 }), submit(1, { spec }), submit(2, { spec }));
+    replica.system(assign(1, 1, R1), started(1, 1), forget);
+    return replica;
+  }
+
+  it.each([{ resourceGroup: 'db' }, { resourceGroup: 'db', retry: 'never' }, { group: groupId(1) }])(
+    'keeps other jobs out until then, even if it is final: %j',
+    (spec) => {
+      const replica = removedWith(spec);
+      replica.reload();
+      replica.pass(44_000);
+      expect(replica.state.counts.queued).toBe(0);
+      replica.pass(1000);
+      expect([replica.state.counts.queued, replica.state.leasedPermits.size]).toEqual([1, 0]);
+      expect(removedWith(spec, 3).state.counts.queued).toBe(1);
+    },
+  );
+
+  it('keeps them out no longer than that if the time of the log is set back', () => {
+    const replica = removedWith({ resourceGroup: 'db' });
+    const at = replica.at - 3_600_000;
+    replica.system({ kind: 'setClock', at });
+    expect([...replica.state.leasedPermits.values()]).toMatchObject([{ until: at + 45_000 }]);
   });
 
   it('is queued at once after the loss of that member, after a recovery, and below level 4', () => {
