@@ -12,6 +12,7 @@ export const NODE_WARNING_CODES = [
   'credentialsLeft',
   'noLogReserve',
   'bulkPortInUse',
+  'bulkUnreachable',
   'protectionDropped',
   'certificateProblem',
   'settingDiffers',

@@ -5,6 +5,7 @@ import { Semaphore } from '../../src/async/semaphore.ts';
 import type { HostedLogs } from './hosted/hosted-logs.ts';
 import type { EndedAttempt } from '../../src/jobs/job.ts';
 import { levelOf } from '../../src/state/tables/cluster-level.ts';
+import { isLive } from '../../src/state/tables/state.ts';
 import { createLogReader } from '../worker/logs/log-reader.ts';
 import { DurableEnds, movesToBlob } from './logs/durable-ends.ts';
 import { isWhole } from './logs/whole-logs.ts';
@@ -56,7 +57,7 @@ export function archiveHostedLogs(
     { folder: logs.folder, logs: 'own' },
   );
   countLogs(archiver);
-  logs.archiveWith(archiver, lacksLog);
+  logs.archiveWith(archiver, lacksLog, (id) => jobs.find(id));
   return logs;
 }
 
@@ -90,8 +91,13 @@ export function durableEnds(
   { blobs, jobs }: Pick<Services, 'blobs' | 'jobs'>,
   folder: string,
 ): DurableEnds {
+  const canSucceed = ({ job: id, attempt }: AttemptKey): boolean => {
+    const job = replica.state.jobs.get(id);
+    // After a restart, this replica may not know the attempt yet.
+    return job === undefined || !isLive(job) || job.current.attempt !== attempt || job.cancel === null;
+  };
   const ends = new DurableEnds(
-    { packs: blobs, projectOf: projectIn(jobs), level: () => levelOf(replica.state), now: Date.now },
+    { packs: blobs, projectOf: projectIn(jobs), canSucceed, level: () => levelOf(replica.state), now: Date.now },
     folder,
   );
   countLogs(ends);

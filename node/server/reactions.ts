@@ -35,7 +35,7 @@ export interface ReactingParts {
   readonly feed: EventFeed;
   readonly audit: Pick<AuditLog, 'changed'>;
   readonly hosted: Pick<HostedRunners, 'changed'>;
-  readonly hostedLogs: Pick<HostedLogs, 'changed'>;
+  readonly hostedLogs: Pick<HostedLogs, 'changed' | 'restored'>;
   readonly watch: JobWatch;
   readonly metrics: JobMetrics;
   readonly tracer: Pick<Tracer, 'changed' | 'restored'> | null;
@@ -190,6 +190,7 @@ export class Reactions implements ReplicaListener {
     neededBlobs.restored();
     membership.refresh();
     watch.restored();
+    this.#parts.hostedLogs.restored();
     this.#parts.tracer?.restored();
     feed.restored(replica.applier.applied);
     audit.changed();

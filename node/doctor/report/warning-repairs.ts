@@ -65,6 +65,7 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   credentialsLeft: ['warning', repair(`remove the cause, and ${RESTART}`, START)],
   noLogReserve: ['problem', repair('free space on its disk', DOCTOR_THERE)],
   bulkPortInUse: ['warning', repair(`${RESTART} with a free port`, 'quorate up … --bulk HOST:PORT')],
+  bulkUnreachable: ['problem', repair("check that the members reach each other's --bulk port", 'nc -vz HOST PORT')],
   protectionDropped: ['warning', repair(`${RESTART} with all settings that you want`, 'quorate up …')],
   certificateProblem: ['warning', ASK_ITS_DOCTOR],
   settingDiffers: ['warning', repair(`${RESTART} with the value of the others`, 'quorate up …')],

@@ -50,6 +50,7 @@ interface Waiting {
 const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 /** That content is no longer needed waits at most this long for another message, instead of waking the thread. */
 const DROPPED_NEEDS_MS = 100;
+const WRITES_OF_JOBS: ReadonlySet<BlobCall['method']> = new Set(['keep', 'packLogs', 'putForWorker', 'checkTree']);
 
 /** The main thread's client of the blob store: it starts the blob thread and forwards requests to it. */
 export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror, WorkerBlobs {
@@ -61,6 +62,8 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
       this.#call({ method: 'finishUpload', upload, name, keepUntil }),
     drop: async (upload) => void (await this.#call({ method: 'dropUpload', upload })),
   };
+  /** Called with each write of outputs or logs. */
+  onJobWrite: (write: Promise<unknown>) => void = () => {};
   readonly #worker: Worker;
   readonly #logger: Logger;
   readonly #streams: ThreadStreams;
@@ -318,6 +321,7 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
     });
     this.#postNeeds();
     this.#post({ kind: 'call', id, call }, transfer);
+    if (WRITES_OF_JOBS.has(call.method)) this.onJobWrite(answer);
     return { id, answer };
   }
 

@@ -14,6 +14,7 @@ import type { DataFolder } from '../storage/data-folder.ts';
 import { BlobClient } from './blob-client.ts';
 import { registerBlobMetrics } from './blob-metrics.ts';
 import { checkBulkPort } from './check-bulk-port.ts';
+import { CopiesWarning } from './copies-warning.ts';
 import { MemberFeed } from './member-feed.ts';
 import { NeedFeed, type NeedFeedDependencies } from './need-feed.ts';
 import { StorageAdmission } from './storage-admission.ts';
@@ -76,6 +77,8 @@ export async function openBlobs(
   );
   await blobs.setKeys(dependencies.keys.networkKeys());
   registerBlobMetrics(registry, blobs);
+  const warning = new CopiesWarning(dependencies.warnings);
+  blobs.onJobWrite = (write) => warning.observe(write);
   const setMembers: BlobClient['setMembers'] = async (known) => {
     await blobs.setMembers(known);
     if (known.members.length > 0) await checkBulkPort({ ...dependencies, blobs }, config.bulk.port);

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import type { Logger } from 'pino';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { Fault } from '../../../src/base/errors.ts';
-import type { NodeId } from '../../../src/base/ids.ts';
+import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { AttemptEnd, Job } from '../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
@@ -59,6 +59,7 @@ export class HostedLogs {
   readonly #moves = new Map<string, Set<AbortController>>();
   #archiver: Pick<LogArchiver, 'start' | 'stop' | 'ended'> | null = null;
   #lacksLog: (key: AttemptKey) => Promise<boolean> = async () => true;
+  #findJob: (id: JobId) => Promise<Job | null> = async () => null;
   #timer: NodeJS.Timeout | null = null;
 
   constructor(
@@ -79,9 +80,11 @@ export class HostedLogs {
   archiveWith(
     archiver: Pick<LogArchiver, 'start' | 'stop' | 'ended'>,
     lacksLog: (key: AttemptKey) => Promise<boolean>,
+    findJob: (id: JobId) => Promise<Job | null>,
   ): void {
     this.#archiver = archiver;
     this.#lacksLog = lacksLog;
+    this.#findJob = findJob;
   }
 
   start(): void {
@@ -187,6 +190,23 @@ export class HostedLogs {
         if (hasJustEnded || this.#isInUse(key)) this.#release(key, via === this.self ? 'ended' : 'moved');
       }
     }
+  }
+
+  /** A snapshot has replaced the state, so no event reports the attempts that have ended or moved meanwhile. */
+  restored(): void {
+    const names = new Set([...this.#open.keys(), ...this.#changing.keys(), ...this.#moves.keys()]);
+    for (const key of [...names].flatMap((name) => parseAttemptName(name) ?? [])) {
+      this.#inTurn(key, () => this.#closeIfOver(key)).catch((err: unknown) =>
+        this.#logger.warn({ err, job: key.job }, 'could not close the log of a hosted runner'),
+      );
+    }
+  }
+
+  async #closeIfOver(key: AttemptKey): Promise<void> {
+    const job = await this.#findJob(key.job);
+    const isCurrent = job !== null && isLive(job) && job.current.attempt === key.attempt;
+    if (isCurrent && (job.current.via ?? this.self) === this.self) return;
+    await this.#close(key, job?.past[key.attempt - 1]?.via === this.self ? 'ended' : 'moved');
   }
 
   #isInUse(key: AttemptKey): boolean {

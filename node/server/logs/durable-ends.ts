@@ -15,6 +15,8 @@ import { LOG_ARCHIVE_LIMITS } from './limits.ts';
 export interface DurableEndsDependencies {
   readonly packs: LogPacks;
   readonly projectOf: (attempt: AttemptKey) => Promise<string | undefined>;
+  /** False once its job is being cancelled. */
+  readonly canSucceed: (attempt: AttemptKey) => boolean;
   /** The level of the cluster. */
   readonly level: () => number;
   /** Milliseconds since the epoch. */
@@ -53,17 +55,20 @@ export class DurableEnds {
    * @throws Fault while too few members are reachable to store the log of a success
    */
   async withLogs(commands: readonly Command[]): Promise<readonly Command[]> {
-    const ends = commands.filter(hasLog);
+    // A user may cancel a job because its success waits here.
+    const ends = commands
+      .filter(hasLog)
+      .filter((one) => one.end.outcome !== 'succeeded' || this.#parts.canSucceed(one));
     if (ends.length === 0) return commands;
     const short = this.#shortLogs(ends);
     const { records, failures } = await this.#archive(ends.filter((end) => !short.has(end)));
     const logs = [...short.values(), ...records.flatMap((record) => record.logs)];
-    const sizes = new Map(logs.map(({ job, stdout, stderr }) => [job, stdout + stderr]));
+    const sizes = new Map(logs.map((log) => [attemptName(log), log.stdout + log.stderr]));
     const checked = commands.map((command) => {
-      if (!hasLog(command)) return command;
+      if (!hasLog(command) || !ends.includes(command)) return command;
       if (failures.has(command)) return { ...command, end: this.#withoutLog(command, failures.get(command)) };
       // A power failure may have cut the files after the runner recorded the end.
-      if ((sizes.get(command.job) ?? 0) >= (command.end.logBytes ?? 0)) return command;
+      if ((sizes.get(attemptName(command)) ?? 0) >= (command.end.logBytes ?? 0)) return command;
       return { ...command, end: withoutSuccess(withReason(command.end, 'its machine has lost a part of its log')) };
     });
     this.figures.archived += logs.length - [...short.values()].filter(movesToBlob).length;
@@ -148,7 +153,7 @@ function isLong({ end }: Ending): boolean {
 }
 
 function among(ends: readonly EndedCommand[], attempts: readonly AttemptKey[]): EndedCommand[] {
-  return ends.filter((end) => attempts.some(({ job }) => job === end.job));
+  return ends.filter((end) => attempts.some(({ job, attempt }) => job === end.job && attempt === end.attempt));
 }
 
 function withReason(end: AttemptEnd, why: string): AttemptEnd {

@@ -2,8 +2,10 @@ import type { Logger } from 'pino';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import type { Incarnation, JobId } from '../../../src/base/ids.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
+import { isLive } from '../../../src/state/tables/state.ts';
 import type { RunnerEvent } from '../../runner/protocol/ports.ts';
 import type { Assignments, EndedEvent, ReportSink } from '../control/control.ts';
+import { isUnavailable } from '../files/file-failures.ts';
 
 /** A start is delayed by this time, so that the start and end of a short job share one command. */
 const START_DELAY_MS = 20;
@@ -62,6 +64,8 @@ export class Reports {
   readonly #unsettled = new Map<string, Start>();
   readonly #ends = new Map<string, EndedEvent>();
   readonly #proposing = new Map<string, EndedEvent>();
+  /** Ends whose proposal has failed because members were unreachable. */
+  readonly #delayed = new WeakSet<EndedEvent>();
   /**
    * Only one proposal of ends is made at a time, so that the next jobs are chosen from a state that includes the
    * earlier ends.
@@ -187,13 +191,21 @@ export class Reports {
     this.#endTimer = null;
     this.#endsDueAt = Infinity;
     this.#room = 'passedOn';
-    const ends = [...this.#ends].slice(0, MAX_PER_PROPOSAL);
+    const [oldest = []] = Map.groupBy(this.#ends, ([, event]) => this.#mayWaitForCopies(event)).values();
+    const ends = oldest.slice(0, MAX_PER_PROPOSAL);
     for (const [key, event] of ends) {
       this.#ends.delete(key);
       this.#proposing.set(key, event);
     }
     if (this.#ends.size > 0) this.#endsDueAt = 0;
     return ends;
+  }
+
+  /** A success whose log lacks its copies fails the whole proposal, so other ends are proposed without it. */
+  #mayWaitForCopies(event: EndedEvent): boolean {
+    if (!this.#delayed.has(event) || event.end.outcome !== 'succeeded' || event.end.silent === true) return false;
+    const job = this.#assignments.job(event.job);
+    return job === undefined || !isLive(job) || job.cancel === null;
   }
 
   /** A start is dropped once its end is known, because the end includes the start. */
@@ -218,7 +230,10 @@ export class Reports {
   }
 
   async #proposeEnds(ends: readonly (readonly [string, EndedEvent])[]): Promise<void> {
-    this.#endsInFlight = true;
+    // Each try to store copies can take as long as several timeouts.
+    const isAwaited = !ends.some(([, event]) => this.#mayWaitForCopies(event));
+    if (isAwaited) this.#endsInFlight = true;
+    else this.#reviewEnds();
     try {
       const events = ends.map(([, event]) => event);
       const results = await this.#sink.ended(events, events.every(wasShort) ? 'some' : 'none');
@@ -234,11 +249,12 @@ export class Reports {
       setTimeout(() => {
         for (const [key, event] of ends) {
           this.#proposing.delete(key);
+          if (isUnavailable(error)) this.#delayed.add(event);
           this.ended(event, 'free');
         }
       }, this.#backoff.nextDelayMs());
     } finally {
-      this.#endsInFlight = false;
+      if (isAwaited) this.#endsInFlight = false;
       this.#reviewEnds();
     }
   }

@@ -136,7 +136,7 @@ export class JobFiles {
    */
   async withOutputs(
     { job, attempt }: AttemptKey,
-    { spec, plan, shared }: Pick<Job, 'spec' | 'plan' | 'shared'>,
+    { spec, plan, shared, cancel = null }: Pick<Job, 'spec' | 'plan' | 'shared'> & Partial<Pick<LiveJob, 'cancel'>>,
     end: AttemptEnd,
   ): Promise<AttemptEnd> {
     const { work, outputs, tmp } = attemptLayout(this.#attempts, { job, attempt });
@@ -158,7 +158,7 @@ export class JobFiles {
         ...namedAs(spec),
       };
       // A user who cancels a job waits for its end, not for its outputs.
-      kept = await (end.outcome === 'cancelled'
+      kept = await (end.outcome === 'cancelled' || cancel !== null
         ? this.#keep(places, 0)
         : this.#keepWithCopies({ job, attempt }, places));
     } catch (error) {
@@ -176,12 +176,15 @@ export class JobFiles {
     const giveUpAt = performance.now() + COPIES_WAIT_MS;
     const stopped = new AbortController();
     this.#working.set(attemptName(attempt), stopped);
+    // A try can take long. Only the first is not abandoned, because it usually succeeds.
+    const abandoned = Promise.withResolvers<never>();
     try {
       for (let retries = 0; ; retries += 1) {
         try {
-          return await this.#keep(places, STORE_WAIT_MS);
+          return await Promise.race([this.#keep(places, STORE_WAIT_MS), abandoned.promise]);
         } catch (err) {
-          if (!isUnavailable(err) || performance.now() >= giveUpAt) throw err;
+          if (!isUnavailable(err) || performance.now() >= giveUpAt || stopped.signal.aborted) throw err;
+          if (retries === 0) stopped.signal.addEventListener('abort', () => abandoned.reject(err));
           this.#dependencies.logger.warn({ err, ...attempt }, 'the outputs of a job wait for unreachable members');
           const pauseMs = backoffMs(retries, { minMs: RETRY_MS, maxMs: LONGEST_PAUSE_MS });
           await sleepOrAbort(pauseMs, { signal: stopped.signal, ref: false });

@@ -16,9 +16,12 @@ const PATIENCE_MS = 60_000;
 const PAUSES = { minMs: 50, maxMs: 5_000 };
 const PROBLEM_BYTES = 64 * 1024;
 
+/** A member has answered that it cannot reach the others. */
+class OthersUnreachable extends Fault {}
+
 /** No member has answered, so every job of this machine would fail alike. */
 export function isUnreachable(error: unknown): error is Fault {
-  return error instanceof Fault && error.code === 'peerUnreachable';
+  return error instanceof Fault && error.code === 'peerUnreachable' && !(error instanceof OthersUnreachable);
 }
 
 /** The requests of a worker for files. All of them are safe to repeat, at any member. */
@@ -99,6 +102,7 @@ async function errorOf(answer: HttpAnswer): Promise<Error> {
   const problem = await jsonOf<SentProblem | null>(answer, PROBLEM_BYTES);
   const { code, detail = answer.summary, limit } = problem ?? {};
   if (code === 'blobUnavailable' || code === 'diskFull') return new Fault(code, detail);
+  if (code === 'peerUnreachable') return new OthersUnreachable(code, detail);
   if (code === 'tooManyRequests') return new Fault('overloaded', detail);
   const isRefused = code !== undefined && (!answer.isTemporaryFailure || code === 'storageFull');
   if (isRefused) return new Rejection(code as RejectionCode, detail, limit === undefined ? {} : { limit });

@@ -44,7 +44,11 @@ async function setUp(logBytes = 2 ** 20) {
       stop: () => {},
       ended: ({ job, attempt }: typeof KEY) => archived.push([job, attempt]),
     };
-    logs.archiveWith(archiver, async ({ job }) => lacking.has(job));
+    logs.archiveWith(
+      archiver,
+      async ({ job }) => lacking.has(job),
+      async () => replica.job(1),
+    );
     return logs;
   };
   const start = async (logs: HostedLogs): Promise<void> => {
@@ -76,6 +80,24 @@ describe('the log of a hosted runner', () => {
     lacking.clear();
     await logs.sweep();
     expect(existsSync(join(logs.folder, `${KEY.job}-1`))).toBe(false);
+  });
+
+  it('is closed if its attempt has ended inside a snapshot, and given up if it has moved there', async () => {
+    const { replica, open, start, archived } = await setUp();
+    const [previous, last] = [open('a'), open('b')];
+    await start(previous);
+    await start(last);
+    await last.append(KEY, [piece(0, 'one\n')], NOTHING);
+    const reads = Promise.allSettled(
+      [previous, last].map((logs) => textOf(logs.readerWith(NO_OWN).read(KEY, FOLLOW, NEVER))),
+    );
+    last.restored();
+    await last.append(KEY, [piece(4, 'two\n')], { stdout: 4, stderr: 0 });
+    expect(archived).toEqual([]);
+    replica.system(ended(1, 1));
+    for (const logs of [previous, last]) logs.restored();
+    await expect.poll(() => archived).toEqual([[KEY.job, 1]]);
+    expect(await reads).toMatchObject([{ reason: { code: 'peerUnreachable' } }, { value: 'one\ntwo\n' }]);
   });
 
   it('is cut while the disk is nearly full, until the runner sends it again', async () => {

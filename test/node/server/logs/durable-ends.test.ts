@@ -15,18 +15,24 @@ const MIB = 1024 * 1024;
 
 function setUp() {
   const folder = tempDataDir();
-  const world = { now: START, level: 4, puts: 0, failure: null as Error | null };
+  const world = { now: START, level: 4, puts: 0, canSucceed: true, failure: null as Error | null };
   const put = async () => {
     if (world.failure !== null) throw world.failure;
     world.puts += 1;
   };
   const packs = { packLogs: (at: string, attempts: readonly AttemptKey[]) => packLogs(at, attempts, put) };
   const ends = new DurableEnds(
-    { packs, projectOf: async () => 'web', level: () => world.level, now: () => world.now },
+    {
+      packs,
+      projectOf: async () => 'web',
+      level: () => world.level,
+      now: () => world.now,
+      canSucceed: () => world.canSucceed,
+    },
     folder,
   );
-  const end = (n: number, logBytes: number, more: Partial<AttemptEnd> = {}): EndedCommand => {
-    const key = { job: jobId(n), attempt: 1 };
+  const end = (n: number, logBytes: number, more: Partial<AttemptEnd> = {}, attempt = 1): EndedCommand => {
+    const key = { job: jobId(n), attempt };
     const { root, stdout } = attemptLayout(folder, key);
     mkdirSync(root, { recursive: true });
     writeFileSync(stdout, Buffer.alloc(logBytes, 'x'));
@@ -93,6 +99,19 @@ it('lets no attempt succeed while too few members can store its log', async () =
   ]);
   world.now += COPIES_WAIT_MS;
   expect(await ends.withLogs([end(1, 5000)])).toMatchObject([{ end: { outcome: 'lost' } }]);
+});
+
+it('does not wait for the log of a success whose job was cancelled meanwhile', async () => {
+  const { ends, end, world } = setUp();
+  world.failure = new Fault('peerUnreachable', 'the others are unreachable');
+  world.canSucceed = false;
+  expect(await ends.withLogs([end(1, 5000)])).toMatchObject([{ kind: 'ended' }]);
+});
+
+it('does not confuse the logs of two attempts of a job', async () => {
+  const { ends, end } = setUp();
+  const [second] = await ends.withLogs([end(1, 50, {}, 2), end(1, 5, { outcome: 'failed' })]);
+  expect(second).toMatchObject({ end: { outcome: 'succeeded' } });
 });
 
 it('says so when there is no space for a log', async () => {

@@ -67,7 +67,11 @@ async function setUp({ logBytes = 2 ** 30 } = {}) {
     const options = { dataDir: join(path, self), roomNow: () => disk, logBytes };
     const logs = new HostedLogs({ self: self as NodeId, state: () => replica.state, logger }, options);
     const archived: unknown[] = [];
-    logs.archiveWith({ start() {}, stop() {}, ended: ({ job }) => archived.push(job) }, async () => true);
+    logs.archiveWith(
+      { start() {}, stop() {}, ended: ({ job }) => archived.push(job) },
+      async () => true,
+      async () => null,
+    );
     const propose: Replica['propose'] = async (_by, commands) => commit(...commands);
     const workerLogs = new WorkerLogs({
       replica: { propose },

@@ -46,7 +46,7 @@ async function pass(ms = 50): Promise<void> {
   }
 }
 
-function setUp() {
+function setUp(jobs = new Map<string, never>()) {
   const proposed: Command[][] = [];
   const forgotten: AttemptKey[] = [];
   const behaviour = {
@@ -67,7 +67,7 @@ function setUp() {
     replica.state.allocations.set(RUNNER, { record, tieBreaker: 0, free: NOTHING, jobs });
   };
   const reports = new Reports({
-    assignments: { ...assignmentsOf(replica, RUNNER), job: (id) => (id.startsWith('shared') ? SHARED : undefined) },
+    assignments: { ...assignmentsOf(replica, RUNNER), job: (id) => (id.startsWith('shared') ? SHARED : jobs.get(id)) },
     reports: reportsTo(replica, RUNNER, DEFAULT_TIMING),
     settled,
     logger: pino({ level: 'silent' }),
@@ -294,4 +294,26 @@ describe('costs', () => {
     reports.started(started('shared 2'), INCARNATION);
     expect(await kindsAfter(1000, proposed)).toHaveLength(3);
   });
+});
+
+it('reports other ends, and those of cancelled jobs, while successes wait for copies of their logs', async () => {
+  const jobs = new Map<string, never>();
+  const { reports, behaviour, forgotten } = setUp(jobs);
+  behaviour.answer = async (commands) => {
+    if (commands.some((command) => 'job' in command && command.job === 'waits'))
+      throw new Fault('peerUnreachable', 'too few members');
+    return commands.map(() => ({ ok: true }));
+  };
+  const failed = { ...ended('failed'), end: { ...ended('failed').end, outcome: 'failed' as const } };
+  for (const event of [ended('waits'), ended('cancelled'), failed]) reports.ended(event, 'free');
+  await pass(4000);
+  jobs.set('cancelled', { state: 'running', cancel: { at: 0, by: 'a user' } } as never);
+  await pass(4000);
+  expect(forgotten.map(({ job }) => job)).toEqual(['failed', 'cancelled']);
+  const { answer } = behaviour;
+  behaviour.answer = (commands) => answer(commands).catch(() => new Promise(() => {}));
+  await pass(4000);
+  reports.ended(ended('later'), 'free');
+  await pass();
+  expect(forgotten.at(-1)?.job).toBe('later');
 });

@@ -337,3 +337,17 @@ it.each([
   await vi.advanceTimersByTimeAsync(11 * 60_000);
   expect(await end).toMatchObject(expected);
 });
+
+it.each(['before', 'during'])('outputs do not wait for members if the job is cancelled %s that wait', async (when) => {
+  vi.useFakeTimers();
+  const refusals = [new Fault('peerUnreachable', 'too few members')];
+  const keep = () => new Promise<never>((_, reject) => refusals.splice(0).forEach(reject));
+  const files = await open({ trees: { keep } });
+  const cancel = when === 'before' ? { at: 0, by: 'a user' } : null;
+  const onEnd = vi.fn();
+  void files.withOutputs(key, { ...jobWith({ outputs: ['a'] }), cancel }, ending()).then(onEnd);
+  await vi.advanceTimersByTimeAsync(10_000);
+  if (when === 'during') files.stop(key);
+  await vi.advanceTimersByTimeAsync(0);
+  expect(onEnd).toHaveBeenCalledOnce();
+});

@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { pino } from 'pino';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { isUnavailable } from '../../../../node/worker/files/file-failures.ts';
 import { digestHeader, NO_RECEIPT } from '../../../../node/blobs/workers/transfer-format.ts';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { createNodeKey, encodeNodeKey, nodeIdOf } from '../../../../node/platform/libp2p/identity.ts';
@@ -199,6 +200,13 @@ describe('a worker', () => {
     await expect(transfers.checkDisk([])).rejects.toMatchObject({ causedBy: 'machine' });
     await transfers.checkDisk([]);
     expect(await keep(transfers, job, work)).toMatchObject({ outputs: { bytes: 4 } });
+  });
+
+  it('does not blame its machine if the members cannot reach each other, so that its outputs wait', async () => {
+    const member = await serveFiles(store);
+    const [job, transfers] = [member.assign(1, {}), await member.transfers(0)];
+    member.troubles.push('tooFewCopies');
+    await expect(keep(transfers, job, await workWith({ file: 'text' }))).rejects.toSatisfy(isUnavailable);
   });
 
   it('gets caches, and images of the cluster and of its mirror', async () => {

@@ -24,7 +24,7 @@ export const RETENTION_MS = 24 * 3_600_000;
 export const TREE_BYTES = 8 * 1024 * 1024;
 
 /** What a proxy does with the answer to a request. `cut` passes only its first half. */
-type Trouble = 'none' | 'cut' | 'changed' | 'badGateway';
+type Trouble = 'none' | 'cut' | 'changed' | 'badGateway' | 'tooFewCopies';
 
 /** A member with the real routes behind a proxy, and the worker `one`. Tokens are the ids of workers. */
 export async function serveFiles(store: BlobClient, more: Partial<WorkerFilesDependencies> = {}) {
@@ -98,6 +98,7 @@ async function startProxy(port: number) {
     paths.push(path.replace(/.*\/|\?.*/g, ''));
     const trouble = troubles.shift() ?? 'none';
     if (trouble === 'badGateway') return void response.writeHead(502).end('<h1>Bad Gateway</h1>');
+    if (trouble === 'tooFewCopies') return void response.writeHead(503).end('{"code":"peerUnreachable"}');
     const target = { host: '127.0.0.1', port, path, method, headers: { ...headers, host: `127.0.0.1:${port}` } };
     const sent = forward(target, (answer) => {
       response.writeHead(answer.statusCode ?? 0, answer.headers);
