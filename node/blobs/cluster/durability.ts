@@ -124,7 +124,8 @@ export class Durability {
     const areFull =
       failures.length > 0 && failures.every(isFull) && holders.reachable().length === holders.members.length;
     const why = cause instanceof Error ? `another member failed: ${cause.message}` : 'the others are unreachable';
-    const detail = `only ${copies} of the required ${required} members can store the content; ${why}`;
+    const leaving = holders.selfLeaves ? 'this member is leaving the cluster, and ' : '';
+    const detail = `${leaving}only ${copies} of the required ${required} members can store the content; ${why}`;
     throw new Fault(areFull ? 'diskFull' : 'peerUnreachable', detail);
   }
 }

@@ -62,6 +62,8 @@ export class BulkNetwork {
   readonly #advertise: readonly string[];
   readonly #meter = new TrafficMeter(undefined);
   readonly #requests: BulkRequests;
+  /** When each member last answered, by the monotonic clock. */
+  readonly #heardAt = new Map<NodeId, number>();
   #members: ReadonlyMap<NodeId, readonly string[]> = new Map();
 
   /** @throws Rejection as `listenError` */
@@ -125,6 +127,7 @@ export class BulkNetwork {
   /** Closes the connections of all other peers. */
   setMembers(members: ReadonlyMap<NodeId, readonly string[]>): void {
     this.#members = members;
+    for (const id of this.#heardAt.keys()) if (!members.has(id)) this.#heardAt.delete(id);
     this.#gate.setMembers(new Set(members.keys()));
     for (const connection of this.#host.getConnections()) {
       const peer = connection.remotePeer.toString() as NodeId;
@@ -150,7 +153,7 @@ export class BulkNetwork {
     const both = AbortSignal.any([signal, stalled.signal]);
     const watch = (): NodeJS.Timeout =>
       setTimeout(() => stalled.abort(new Fault('timedOut', 'the member stopped sending')), stallMs);
-    let timer = watch();
+    let [timer, since] = [watch(), performance.now()];
     try {
       const connection = await this.#dial(to, both);
       const chunks = readBytes(
@@ -161,9 +164,13 @@ export class BulkNetwork {
       );
       for await (const chunk of chunks) {
         clearTimeout(timer);
+        this.#heardAt.set(to, performance.now());
         yield chunk;
-        timer = watch();
+        [timer, since] = [watch(), performance.now()];
       }
+    } catch (error) {
+      if (!signal.aborted) this.#dropIfSilent(to, since, error);
+      throw error;
     } finally {
       clearTimeout(timer);
     }
@@ -171,7 +178,22 @@ export class BulkNetwork {
 
   /** A short request with a short answer. @throws as `BulkRequests.request` */
   async request(to: NodeId, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
-    return await this.#requests.request(to, body, timeoutMs);
+    const since = performance.now();
+    try {
+      const answer = await this.#requests.request(to, body, timeoutMs);
+      this.#heardAt.set(to, performance.now());
+      return answer;
+    } catch (error) {
+      this.#dropIfSilent(to, since, error);
+      throw error;
+    }
+  }
+
+  /** TCP takes minutes to give up a connection that a firewall has forgotten, while a new one would work. */
+  #dropIfSilent(to: NodeId, since: number, error: unknown): void {
+    const isUnanswered = error instanceof Fault && (error.code === 'timedOut' || error.code === 'peerUnreachable');
+    const silentMs = performance.now() - Math.max(since, this.#heardAt.get(to) ?? 0);
+    if (isUnanswered && silentMs >= this.#limits.streamOpenTimeoutMs) this.drop(to);
   }
 
   async close(): Promise<void> {

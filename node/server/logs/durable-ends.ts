@@ -9,7 +9,7 @@ import type { LogPack, LogPacks } from '../../blobs/api/log-packs.ts';
 import { packShortLog } from '../../blobs/pack-logs.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import { createLru } from '../../platform/lru.ts';
-import { COPIES_WAIT_MS, isUnavailable, messageOf } from '../../worker/files/file-failures.ts';
+import { COPIES_WAIT_MS, isMachineFault, isUnavailable, messageOf } from '../../worker/files/file-failures.ts';
 import { LOG_ARCHIVE_LIMITS } from './limits.ts';
 
 export interface DurableEndsDependencies {
@@ -50,8 +50,8 @@ export class DurableEnds {
   }
 
   /**
-   * Returns the commands in their order, followed by those that record the logs of the ends among them. An end says so
-   * if its log could not be stored; `LogArchiver` then keeps trying.
+   * Returns the commands in their order, followed by those that record the logs of the ends among them. An end whose log
+   * could not be stored says so, and is no success; `LogArchiver` then keeps trying.
    * @throws Fault while too few members are reachable to store the log of a success
    */
   async withLogs(commands: readonly Command[]): Promise<readonly Command[]> {
@@ -116,9 +116,10 @@ export class DurableEnds {
   }
 
   #withoutLog({ end, endedAt }: EndedCommand, error: unknown): AttemptEnd {
-    const noted = withReason(end, `its log is only on one machine: ${messageOf(error)}`);
+    const noted = withReason(end, `its log could not be stored: ${messageOf(error)}`);
     const isTemporary = isUnavailable(error) || (error instanceof Fault && error.code === 'stopping');
-    if (!isTemporary || end.outcome !== 'succeeded') return noted;
+    if (end.outcome !== 'succeeded') return noted;
+    if (!isTemporary) return { ...noted, outcome: isMachineFault(error) ? 'lost' : 'failed' };
     if (this.#parts.now() - endedAt < COPIES_WAIT_MS) throw error;
     return withoutSuccess(noted);
   }

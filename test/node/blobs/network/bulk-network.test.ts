@@ -1,4 +1,4 @@
-import { createServer } from 'node:net';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { once } from 'node:events';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { BulkNetwork } from '../../../../node/blobs/network/bulk-network.ts';
@@ -71,6 +71,28 @@ describe('short requests of the bulk network', () => {
     const large = 'x'.repeat(200_000);
     await Promise.all(Array.from({ length: 20 }, () => request(a, b, large)));
     for (let at = 0; at < 600; at += 1) expect(await request(a, at % 2 === 0 ? b : c, 'small')).toBe('small');
+  });
+
+  test('use a new connection when the old one has become silent', async () => {
+    const [a, b] = [await start({ limits: { streamOpenTimeoutMs: 500 } }), await start()];
+    const sockets: Socket[] = [];
+    const firewall = createServer((inner) => {
+      const outer = connect(Number(b.network.addresses()[0]?.split('/').at(-1)), '127.0.0.1');
+      for (const socket of [inner, outer]) sockets.push(socket.on('error', () => {}));
+      inner.pipe(outer).pipe(inner);
+    }).listen(0, '127.0.0.1');
+    onTestFinished(() => {
+      for (const socket of sockets) socket.destroy();
+      firewall.close();
+    });
+    await once(firewall, 'listening');
+    a.network.setMembers(new Map([[b.id, [`/ip4/127.0.0.1/tcp/${(firewall.address() as AddressInfo).port}`]]]));
+    knows(b, a);
+    const isAnswered = () => a.network.request(b.id, Buffer.from('x'), 600).then(Boolean, () => false);
+    await expect.poll(isAnswered).toBe(true);
+    for (const socket of sockets) socket.unpipe();
+    expect(await isAnswered()).toBe(false);
+    await expect.poll(isAnswered).toBe(true);
   });
 
   test('are accepted from members only', async () => {

@@ -114,11 +114,14 @@ it('does not confuse the logs of two attempts of a job', async () => {
   expect(second).toMatchObject({ end: { outcome: 'succeeded' } });
 });
 
-it('says so when there is no space for a log', async () => {
+it.each([
+  [null, 'failed'],
+  ['machine', 'lost'],
+] as const)('ends an attempt without space for its log (caused by %s) as %s', async (causedBy, outcome) => {
   const { ends, end, world } = setUp();
-  world.failure = new Fault('diskFull', 'there is no room');
+  world.failure = new Fault('diskFull', 'there is no room', { causedBy });
   expect(await ends.withLogs([end(1, 5000)])).toMatchObject([
-    { end: { outcome: 'succeeded', reason: 'its log is only on one machine: there is no room' } },
+    { end: { outcome, reason: 'its log could not be stored: there is no room' } },
   ]);
 });
 
