@@ -4,7 +4,7 @@ import { objectsOf } from '../format/manifest.ts';
 import { damaged, expectRepository, findBackup, listBackupIds, readManifest } from '../format/repository.ts';
 import type { Target } from '../targets/target.ts';
 import { hasRecentLock, Lock, LOCK_TIMES } from './lock.ts';
-import { backupsOfCluster, type Guard, guardOf, oldAmong, removeBackups } from './remove-old.ts';
+import { backupsOfCluster, type Guard, guardOf, oldAmong, type OldBackups, removeBackups } from './remove-old.ts';
 
 export interface PruneOptions {
   /** Absent: all, so that only unused data is deleted. */
@@ -14,8 +14,7 @@ export interface PruneOptions {
   readonly signal: AbortSignal;
 }
 
-export interface Pruned {
-  readonly backups: readonly string[];
+export interface Pruned extends OldBackups {
   readonly bytes: number;
 }
 
@@ -43,12 +42,12 @@ export async function pruneWithoutLock(all: Target, options: PruneOptions): Prom
 
 async function pruneWith(target: Target, guard: Guard, options: PruneOptions): Promise<Pruned> {
   const ids = await listBackupIds(target);
-  const backups = await chooseOld(target, ids, options);
-  return { backups, bytes: await removeBackups(target, guard, ids, backups) };
+  const old = await chooseOld(target, ids, options);
+  return { ...old, bytes: await removeBackups(target, guard, ids, old.backups) };
 }
 
-async function chooseOld(target: Target, ids: readonly string[], { keep, cluster }: PruneOptions): Promise<string[]> {
-  if (keep === undefined || ids.length === 0) return [];
+async function chooseOld(target: Target, ids: readonly string[], { keep, cluster }: PruneOptions): Promise<OldBackups> {
+  if (keep === undefined || ids.length === 0) return { backups: [] };
   const newest = await findBackup(target, { cluster });
   const own = await backupsOfCluster(target, ids, newest);
   const { id } = own[0] ?? newest;

@@ -8,10 +8,16 @@ import { Lock, type LockTimes } from './lock.ts';
 
 const CHANGES_AT_ONCE = 8;
 
+export interface OldBackups {
+  readonly backups: readonly string[];
+  /** Those that stay only because newer ones have no secrets, if there are any. */
+  readonly keptForSecrets?: readonly string[];
+}
+
 export type Removal =
-  | { readonly kind: 'done'; readonly backups: readonly string[]; readonly bytes: number }
+  | (OldBackups & { readonly kind: 'done'; readonly bytes: number })
   /** Another process uses the target, or did until it was killed. No space was freed. */
-  | { readonly kind: 'postponed'; readonly backups: readonly string[] };
+  | (OldBackups & { readonly kind: 'postponed' });
 
 export interface RemovalOptions {
   /** It is always kept. Backups of other clusters than its own are kept too. */
@@ -35,10 +41,11 @@ export async function removeOld(all: Target, { newest, keep, times, signal }: Re
   if (!ids.includes(newest.id)) throw new Fault('corrupt', `${target.name} does not list the backup ${newest.id}`);
   const own = await backupsOfCluster(target, ids, newest);
   const old = oldAmong(own, { certain: newest.id, keep, uncertain: others.has('backup') ? Infinity : 1 });
-  if (!others.has('backup')) return { kind: 'done', backups: old, bytes: await removeBackups(target, guard, ids, old) };
+  if (!others.has('backup'))
+    return { kind: 'done', ...old, bytes: await removeBackups(target, guard, ids, old.backups) };
   // A running backup needs no manifest, but may reuse any pack.
-  await step(guard, old, (id) => target.delete(`${MANIFESTS}${id}`));
-  return { kind: 'postponed', backups: old };
+  await step(guard, old.backups, (id) => target.delete(`${MANIFESTS}${id}`));
+  return { kind: 'postponed', ...old };
 }
 
 /** Keeps a removal from deleting what another process uses. Its checks throw. */
@@ -63,10 +70,12 @@ export function guardOf(lock: Lock, target: Target, signal: AbortSignal): Guard 
 export function oldAmong(
   own: readonly OwnBackup[],
   { certain, keep, uncertain }: { readonly certain: string; readonly keep: number; readonly uncertain: number },
-): string[] {
+): OldBackups {
   const withSecrets = own.flatMap(({ id, hasSecrets }) => (hasSecrets ? [id] : []));
   const kept = new Set([certain, ...withSecrets.slice(0, withSecrets.includes(certain) ? 1 : uncertain + 1)]);
-  return own.slice(keep).flatMap(({ id }) => (kept.has(id) ? [] : [id]));
+  const older = own.slice(keep).map(({ id }) => id);
+  const keptForSecrets = older.filter((id) => kept.has(id) && id !== certain);
+  return { backups: older.filter((id) => !kept.has(id)), ...(keptForSecrets.length > 0 && { keptForSecrets }) };
 }
 
 /** Deletes the `old` backups among all `ids`, and the data that the others do not need. @returns the bytes of that data */

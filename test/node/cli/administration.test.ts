@@ -95,7 +95,9 @@ describe('quorate runners, cluster, token, blob', () => {
 
   it('names the other nodes when the contacted one is removed', async () => {
     cli.api.handler = (_request, response) => answerJson(response, { ...cluster, node: 'n2' });
-    expect((await cli.quorate(['cluster', 'remove', 'n2'])).stderr).toContain('Use another: --url http://a');
+    const stderr = expect.stringContaining('Use another: --url http://a');
+    expect(await cli.quorate(['cluster', 'remove', 'n2'])).toEqual({ code: 0, stdout: '', stderr });
+    expect(JSON.parse((await cli.quorate(['cluster', 'remove', 'n2', '--json'])).stdout)).toMatchObject({ node: 'n2' });
     expect((await cli.quorate(['cluster', 'remove', 'n1'])).stderr).toBe('');
   });
 

@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import { Rejection } from '../../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { Backup } from '../../../backups/format/manifest.ts';
 import type { BackupChoice } from '../../../backups/format/repository.ts';
 import { openKeys } from '../../../backups/format/sealed-keys.ts';
@@ -7,6 +7,8 @@ import { readText } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { storageError } from '../../../platform/fs/storage-error.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
+
+const CHOOSE_OTHER = 'To use another backup, see quorate backup list TARGET and add --backup ID';
 
 const SHORTEST_PASSPHRASE = 8;
 
@@ -41,8 +43,14 @@ export async function keysOf({ id, keys }: Backup, passphrase: string): Promise<
   if (keys !== null) return await openKeys(keys, passphrase);
   throw new Rejection(
     'notFound',
-    `a passphrase was given, but the backup ${id} was made without one and has no secrets`,
+    `a passphrase was given, but the backup ${id} was made without one and has no secrets. ${CHOOSE_OTHER}`,
   );
+}
+
+/** Throws the error again, with advice if a backup is damaged. */
+export function suggestOtherBackup(error: unknown): never {
+  if (!(error instanceof Fault) || error.code !== 'corrupt') throw error;
+  throw new Fault('corrupt', `${error.message}. ${CHOOSE_OTHER}`, { cause: error });
 }
 
 export function isUrl(target: string): boolean {

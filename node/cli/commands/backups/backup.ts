@@ -30,7 +30,7 @@ import { reportError } from '../../terminal/report-error.ts';
 import type { ActionContext, Result } from '../../terminal/result.ts';
 import type { BACKUP } from './backup-commands.ts';
 import { backupToFile, fileResult } from './backup-file.ts';
-import { isBackupFile, isUrl, keysOf, readNewPassphrase, readPassphrase } from './backup-input.ts';
+import { isBackupFile, isUrl, keysOf, readNewPassphrase, readPassphrase, suggestOtherBackup } from './backup-input.ts';
 import { backupSchedule } from './backup-schedule.ts';
 import { reported } from './report-backup.ts';
 
@@ -118,10 +118,10 @@ export const backup: Action<typeof BACKUP> = {
     if (await isBackupFile(name, options)) return await verifyFile(resolve(name));
     const passphrase = await readPassphrase(context, options);
     const target = await openTarget(name, context.env);
-    const found = await findBackup(target, options);
+    const found = await findBackup(target, options).catch(suggestOtherBackup);
     if (passphrase !== null) await keysOf(found, passphrase);
     using progress = new Progress(context, { what: 'blobs verified', total: null, quiet: options.json });
-    await verifyBackup(target, found, () => progress.increment());
+    await verifyBackup(target, found, () => progress.increment()).catch(suggestOtherBackup);
     const isChecked = passphrase !== null;
     const about = isChecked
       ? ', and the passphrase is correct'
@@ -155,7 +155,9 @@ function reusedText({ bytes, checkedBytes }: BackedUp['reused']): string {
 
 function removalText(removal: BackedUp['removal']): string {
   if (removal === null || removal.kind === 'failed') return '';
-  const removed = `\nRemoved ${formatCount(removal.backups.length, 'old backup')}`;
+  const ids = removal.keptForSecrets?.join(', ');
+  const kept = ids === undefined ? '' : `\nKept ${ids} for the secrets, because the newest backup has none.`;
+  const removed = `${kept}\nRemoved ${formatCount(removal.backups.length, 'old backup')}`;
   if (removal.kind === 'done') return `${removed} and ${formatSize(removal.bytes)}.`;
   return `${removed}. A later backup frees the space, because another process has locked the target.`;
 }

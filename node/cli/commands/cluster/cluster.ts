@@ -25,12 +25,12 @@ export const cluster: Action<typeof CLUSTER> = {
   },
   async remove(context, { id }, { force = false, ...options }) {
     const view = await connect(context, options).cluster.remove(id, { force });
-    await context.print(clusterResult(view));
+    // A removed node no longer knows the leader, or the health of the others.
+    await context.print(view.node === id ? { value: view } : clusterResult(view));
     const others = view.members.flatMap((member) => (member.id === id ? [] : (member.http ?? [])));
-    if (view.node === id && others.length > 0) {
-      await context.stderr.line(
-        `The contacted node was removed and is stopping. Use another: --url ${others.join(',')}`,
-      );
+    if (view.node === id) {
+      const next = others.length > 0 ? ` Use another: --url ${others.join(',')}` : '';
+      await context.stderr.line(`The contacted node was removed and is stopping.${next}`);
     }
     return EXIT.done;
   },

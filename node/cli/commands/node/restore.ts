@@ -9,7 +9,7 @@ import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { Progress } from '../../terminal/progress.ts';
 import type { ActionContext } from '../../terminal/result.ts';
-import { isBackupFile, keysOf, readPassphrase } from '../backups/backup-input.ts';
+import { isBackupFile, keysOf, readPassphrase, suggestOtherBackup } from '../backups/backup-input.ts';
 import { describeSettled } from './describe-settled.ts';
 import { dataDirOf } from './recover.ts';
 import type { RESTORE } from './recovery-commands.ts';
@@ -60,7 +60,7 @@ async function restoreComplete(
 ): Promise<Outcome> {
   const passphrase = options.withoutSecrets === true ? null : await readPassphrase(context, options);
   const target = await openTarget(name, context.env);
-  const backup = await findBackup(target, options);
+  const backup = await findBackup(target, options).catch(suggestOtherBackup);
   if (backup.keys !== null && passphrase === null && options.withoutSecrets !== true) {
     const next = 'add --passphrase-file FILE, or --without-secrets to set them again afterwards';
     throw new UsageError(`the backup ${backup.id} has secrets, which need its passphrase`, next);
@@ -73,7 +73,7 @@ async function restoreComplete(
       backupSource(target.until(signal), backup, { keys, onBlob: () => progress.increment() }),
       dataDir,
       originalOf(options),
-    ),
+    ).catch(suggestOtherBackup),
   );
   const secrets = keys === null ? '; secrets must be set again' : ' and the secrets';
   const space =

@@ -254,6 +254,15 @@ describe('a damaged backup', () => {
     await expect(verifyBackup(target, { ...backup, packs: catalog.usedPacks() })).rejects.toThrow(deep.hash);
   });
 
+  test.each(['backups/', 'packs/'])('in %s suggests another backup', async (prefix) => {
+    const { cluster, target, quorate, restore } = await setUp();
+    cluster.names.set('name', { content: 'blob', digest: cluster.add('content') });
+    await cluster.backUp();
+    for await (const { key } of target.list(prefix)) await truncate(join(target.name, key), 1);
+    const failed = { code: 1, stderr: expect.stringMatching(/backup list.*--backup ID/) };
+    expect([await quorate(['backup', 'verify', target.name]), await restore()]).toMatchObject([failed, failed]);
+  });
+
   test('does not hide the others in the list', async () => {
     const { cluster, target, quorate } = await setUp();
     const [{ backup: bad }, { backup: good }] = [await cluster.backUp(), await cluster.backUp()];
@@ -300,7 +309,7 @@ describe('the commands', () => {
     expect(await quorate(create, wrong)).toMatchObject({ code: 2, stderr: expect.stringContaining('at least 8') });
     expect(await quorate(['backup', 'verify', target.name, '--backup', plain.backup.id], wrong)).toMatchObject({
       code: 4,
-      stderr: expect.stringContaining('has no secrets'),
+      stderr: expect.stringMatching(/has no secrets.*backup list.*--backup ID/s),
     });
     await expectNoFolder();
     expect(await restore(['--without-secrets'], wrong)).toMatchObject({ code: 0 });

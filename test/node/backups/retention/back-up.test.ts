@@ -392,7 +392,10 @@ describe.each([
     const { target, make } = await setUp();
     const [first, second, last] = [await make('a', { passphrase: 'a passphrase' }), await make('b'), await make('c')];
     expect(await run(full(target), { signal })).toEqual({ backups: [], bytes: 0 });
-    expect((await run(full(target), { keep: 1, signal })).backups).toEqual([second.backup.id]);
+    expect(await run(full(target), { keep: 1, signal })).toMatchObject({
+      backups: [second.backup.id],
+      keptForSecrets: [first.backup.id],
+    });
     const kept = [first, last].flatMap(({ backup }) => [`backups/${backup.id}`, ...objectsOf(backup)]);
     expect(await keysIn(target)).toEqual([...kept, 'quorate-backups.json'].toSorted());
   });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { nextAfterResponse, nextOnThisMachine } from '../../../../node/cli/terminal/next-steps.ts';
 import { listenError } from '../../../../node/platform/net/listen-error.ts';
-import { Rejection } from '../../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 
 it.each([
   ['HTTP', '--http HOST:PORT'],
@@ -33,4 +33,8 @@ it('suggests another idempotency key only to commands that have one', () => {
   expect(nextAfterResponse('gone', 'submit')).toContain('--idempotency-key');
   expect(nextAfterResponse('gone', 'tests')).toContain('quorate tests runs');
   expect(nextAfterResponse('gone', 'get')).toBeNull();
+});
+
+it('says how to get a backup while the holder of a blob is down', () => {
+  expect(nextOnThisMachine(new Fault('blobUnavailable', ''), 'backup')).toMatch(/start.*remove/);
 });
