@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator, Mapping
 from http.client import HTTPResponse
 from typing import Any
 
+from ._errors import ApiError, is_quorum_loss
 from ._transport import Request, Transport, json_bytes, parse_object
 
 # Some proxies end requests that are silent for a minute.
@@ -56,10 +57,21 @@ def pages(transport: Transport, path: str, query: Mapping[str, object]) -> Itera
 def poll(transport: Transport, path: str, is_over: Callable[[Any], bool], timeout: float | None) -> Any:
     """Repeats a long poll until `is_over` accepts its result, or raises TimeoutError."""
     ends = math.inf if timeout is None else time.monotonic() + timeout
+
+    def seconds() -> float:
+        return min(POLL_SECONDS, max(0, ends - time.monotonic()))
+
+    def query() -> dict[str, str]:
+        return {"timeout": f"{math.ceil(seconds() * 1000)}ms"}
+
     while True:
-        seconds = min(POLL_SECONDS, max(0, ends - time.monotonic()))
-        query = {"timeout": f"{math.ceil(seconds * 1000)}ms"}
-        value = transport.send(Request("GET", path, query, patient=True, waits=seconds), read_json)
+        request = Request("GET", path, query, patient=True, waits=seconds(), awaits_quorum_until=ends)
+        try:
+            value = transport.send(request, read_json)
+        except ApiError as error:
+            if not is_quorum_loss(error):
+                raise
+            raise TimeoutError(f"no reachable member has a quorum after {timeout} s") from error
         if is_over(value):
             return value
         if time.monotonic() >= ends:

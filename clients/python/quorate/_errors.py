@@ -31,6 +31,11 @@ class ApiError(QuorateError):
         return self.status in RETRYABLE_STATUSES
 
 
+def is_quorum_loss(error: ApiError) -> bool:
+    """Whether a member has refused a request because it has no quorum. The request has had no effect."""
+    return "limit" in error.problem and error.problem["limit"]["name"] == "quorumLossMs"
+
+
 class UnreachableError(QuorateError):
     """No address responded. `failed` has the reason for each."""
 

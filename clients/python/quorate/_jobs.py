@@ -155,9 +155,10 @@ class Jobs:
         attempt: int | None = None,
     ) -> Generator[LogChunk, None, None]:
         """Yields each byte of the output once. `follow` continues until the job is final, also through retries."""
-        request = Request("GET", f"/v1/jobs/{segment(id)}", patient=True)
 
         def get_job() -> Job:
+            until = self._transport.follows_until if follow else None
+            request = Request("GET", f"/v1/jobs/{segment(id)}", patient=True, awaits_quorum_until=until)
             return cast(Job, self._transport.send(request, lambda response: parse_object(response.read())))
 
         first = max(1, len(get_job()["attempts"])) if attempt is None else attempt

@@ -40,7 +40,10 @@ def follow(
     failures = 0
     while True:
         headers = {"accept": accept, **({"last-event-id": after} if after else {})}
-        connection, response = transport.open(Request("GET", path, query, headers, patient=True))
+        # Only a log can be read without following it.
+        until = transport.follows_until if query.get("follow", True) else None
+        request = Request("GET", path, query, headers, patient=True, awaits_quorum_until=until)
+        connection, response = transport.open(request)
         url, reason = transport.url, "the stream ended early"
         try:
             with closing(connection), response:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import json
+import math
 import os
 import random
 import re
@@ -17,7 +18,7 @@ from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnec
 from typing import Any, TypeVar, cast
 from urllib.parse import quote, urlencode, urlsplit
 
-from ._errors import ApiError, OutcomeUnknownError, ProtocolError, UnreachableError
+from ._errors import ApiError, OutcomeUnknownError, ProtocolError, UnreachableError, is_quorum_loss
 from .types import Problem
 
 T = TypeVar("T")
@@ -51,7 +52,7 @@ class Timeouts:
 class Request:
     method: str
     path: str
-    query: Mapping[str, object] = field(default_factory=dict)
+    query: Mapping[str, object] | Callable[[], Mapping[str, object]] = field(default_factory=dict)
     headers: Mapping[str, str] = field(default_factory=dict)
     body: Callable[[], bytes | Iterable[bytes]] | None = None
     """Called for each try."""
@@ -61,6 +62,8 @@ class Request:
     """Whether it is repeated for `Timeouts.reconnect`."""
     waits: float = 0
     """How long the node may take in addition to `Timeouts.answer`."""
+    awaits_quorum_until: float | None = None
+    """Until this monotonic time, it is repeated while a member responds that it has no quorum."""
 
 
 class Transport:
@@ -69,6 +72,8 @@ class Transport:
         self.token = token
         self.tls = tls
         self.timeouts = timeouts
+        self.follows_until: float | None = None
+        """`awaits_quorum_until` for a followed stream, which waits only if the cluster has served this client."""
         self._current = 0
         self._lock = threading.Lock()
         self._idle: list[tuple[tuple[int, str], float, HTTPConnection]] = []
@@ -102,6 +107,8 @@ class Transport:
         ends = time.monotonic() + (self.timeouts.reconnect if request.patient else self.timeouts.unreachable)
         failed: dict[str, str] = {}
         busy: ApiError | None = None
+        outage: ApiError | None = None
+        outage_try, until = 0, request.awaits_quorum_until
         first = self._current
         tries = itertools.count(1)
         while True:
@@ -111,19 +118,27 @@ class Transport:
             try:
                 value = self._try(url, request, use)
             except ApiError as error:
-                had_no_effect = "limit" in error.problem and error.problem["limit"]["name"] == "quorumLossMs"
-                if not error.retryable or not (request.repeatable or had_no_effect):
+                if not error.retryable or not (request.repeatable or is_quorum_loss(error)):
                     raise
-                if busy is None:
-                    # The time begins now, because an upload may be refused only at its end.
-                    ends = max(ends, time.monotonic() + self.timeouts.busy)
-                busy = error
+                if until is not None and is_quorum_loss(error):
+                    outage, outage_try, ends = error, number, time.monotonic() + self.timeouts.reconnect
+                else:
+                    if busy is None:
+                        # The time begins now, because an upload may be refused only at its end.
+                        ends = max(ends, time.monotonic() + self.timeouts.busy)
+                    busy = error
             except NETWORK_ERRORS as error:
                 failed[url] = reason_of(error)
             else:
-                self._current = position
+                self._current, self.follows_until = position, math.inf
                 return value
-            if number >= len(self.urls) and time.monotonic() >= ends:
+            if number < len(self.urls):
+                continue
+            # A member's response counts until its next turn, however long the other addresses take to fail.
+            if until is not None and outage is not None and number - outage_try < len(self.urls):
+                if time.monotonic() >= until:
+                    raise outage
+            elif time.monotonic() >= ends:
                 raise busy or UnreachableError(failed)
             if number % len(self.urls) == 0:
                 pause(number // len(self.urls))
@@ -134,7 +149,8 @@ class Transport:
             headers["authorization"] = f"Bearer {self.token}"
         if request.method == "POST" and TRACEPARENT.fullmatch(traceparent := os.environ.get("TRACEPARENT", "")):
             headers["traceparent"] = traceparent
-        target = urlsplit(url).path + request.path + _query_text(request.query)
+        query = request.query() if callable(request.query) else request.query
+        target = urlsplit(url).path + request.path + _query_text(query)
         # The node may have closed an idle connection, which would leave the outcome unknown.
         connection = (self._reuse(url) if request.repeatable else None) or self._connect(url)
         try:

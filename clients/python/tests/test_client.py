@@ -33,6 +33,9 @@ def problem(status: int, code: str) -> dict[str, Any]:
     return {"status": status, "code": code, "detail": f"about {code}"}
 
 
+NO_QUORUM = response({**problem(503, "noLeader"), "limit": {"name": "quorumLossMs", "value": 5000}}, 503)
+
+
 def stream(*events: tuple[str, str, object], rest: str = "") -> bytes:
     text = "".join(f"id: {id}\nevent: {name}\ndata: {json.dumps(data)}\n\n" for id, name, data in events)
     return response((text + rest).encode(), kind="text/event-stream")
@@ -73,9 +76,26 @@ def test_never_repeats_a_request_without_a_key(node: FakeNode, answer: bytes, er
 
 
 def test_repeats_any_request_that_a_member_without_a_quorum_has_refused(node: FakeNode) -> None:
-    refusal = {**problem(503, "noLeader"), "limit": {"name": "quorumLossMs", "value": 5000}}
-    node.responses = [response(refusal, 503), response({"id": "a"})]
+    node.responses = [NO_QUORUM, response({"id": "a"})]
     assert Client([node.url, node.url], timeouts=NO_WAITING).jobs.retry("a")["id"] == "a"
+
+
+def test_waits_for_a_quorum_while_a_member_responds(node: FakeNode, dead_url: str) -> None:
+    jobs = Client([node.url, dead_url], timeouts=NO_WAITING).jobs
+    node.responses = [NO_QUORUM, NO_QUORUM, response({"state": "succeeded"}), NO_QUORUM, NO_QUORUM, LOST]
+    assert jobs.wait("a")["state"] == "succeeded"
+    with pytest.raises(TimeoutError, match="quorum"):
+        jobs.wait("a", timeout=0)
+    with pytest.raises(UnreachableError):
+        jobs.wait("a")
+
+
+def test_only_an_open_stream_waits_for_a_quorum(node: FakeNode) -> None:
+    client = Client(node.url, timeouts=NO_WAITING)
+    node.responses = [NO_QUORUM, stream(), NO_QUORUM, NO_QUORUM, stream(("1", "gap", {"resumed": "1"}))]
+    with pytest.raises(ApiError):
+        next(client.events())
+    assert next(client.events()).kind == "gap"
 
 
 def test_continues_an_upload_at_the_next_address(node: FakeNode) -> None:

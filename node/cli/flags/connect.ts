@@ -35,6 +35,7 @@ export function connect(
       urls,
       token: token === '' ? null : token,
       onWarning,
+      onQuorumWait: () => onWarning('no reachable member has a quorum; waiting until one has'),
       fetch: inTrace(createLightFetch(env), env['TRACEPARENT']),
     });
   } catch (error) {

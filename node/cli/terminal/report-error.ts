@@ -36,7 +36,7 @@ export function reportError(
   error: unknown,
   { format, command = null }: { readonly format: OutputFormat; readonly command?: string | null },
 ): Promise<number> {
-  return printReport(stderr, describe(error, command), format);
+  return printReport(stderr, describeError(error, command), format);
 }
 
 /** Writes a report and returns its exit code. Used directly for what is not an error, such as a timeout of a wait. */
@@ -70,7 +70,7 @@ const TITLES: Readonly<Record<number, string>> = {
   [EXIT.none]: 'Nothing found',
 };
 
-function describe(error: unknown, command: string | null): ErrorReport {
+export function describeError(error: unknown, command: string | null): ErrorReport {
   if (error instanceof UsageError) {
     return { exitCode: EXIT.usage, what: error.message, code: error.code, next: error.next };
   }

@@ -1,5 +1,5 @@
 import type { Bytes, Endpoints } from '../../api/endpoints/table.ts';
-import { ApiError, UnreachableError } from './client-error.ts';
+import { ApiError, isQuorumLoss, UnreachableError } from './client-error.ts';
 import { failureOf } from './network-failure.ts';
 import { type FetchedResponse, readChunks, readJson, readNothing } from './read-body.ts';
 import type { ApiRequest, Transport } from './transport.ts';
@@ -103,20 +103,38 @@ export class Calls {
     { timeoutMs, signal }: WaitOptions,
   ): Promise<AnswerOf<Name>> {
     const endsAt = timeoutMs === undefined ? Infinity : performance.now() + timeoutMs;
-    for (;;) {
-      const pollMs = Math.round(Math.min(POLL_MS, Math.max(0, endsAt - performance.now())));
+    const nextPoll = (): ApiRequest => {
+      const waitsMs = Math.round(Math.min(POLL_MS, Math.max(0, endsAt - performance.now())));
       // Both endpoints have the same parameters.
-      const request = toRequest(name as 'GET /v1/jobs/:id/wait', {
+      return toRequest(name as 'GET /v1/jobs/:id/wait', {
         params: { id },
-        query: { timeout: `${pollMs}ms` },
-        waitsMs: pollMs,
+        query: { timeout: `${waitsMs}ms` },
+        waitsMs,
         signal,
       });
-      const value = await this.transport.send(
-        { ...request, unreachableMs: this.reconnectMs },
-        readJson<AnswerOf<Name>>,
-      );
-      if (isOver(value) || performance.now() >= endsAt) return value;
+    };
+    try {
+      for (;;) {
+        const request = {
+          ...nextPoll(),
+          get path() {
+            return nextPoll().path;
+          },
+          unreachableMs: this.reconnectMs,
+          awaitsQuorumUntil: endsAt,
+        };
+        const value = await this.transport.send(request, readJson<AnswerOf<Name>>);
+        if (isOver(value) || performance.now() >= endsAt) return value;
+      }
+    } catch (error) {
+      if (!isQuorumLoss(error)) throw error;
+      // The time is over. A stale state can report that, but not a result: the job may have been retried since.
+      const read = name === 'GET /v1/jobs/:id/wait' ? 'GET /v1/jobs/:id' : 'GET /v1/groups/:id';
+      const stale = toRequest(read, { params: { id }, query: { consistency: 'stale' }, signal });
+      const value = await this.transport.send(stale, readJson<AnswerOf<Name>>).catch(() => null);
+      signal?.throwIfAborted();
+      if (value === null || isOver(value)) throw error;
+      return value;
     }
   }
 

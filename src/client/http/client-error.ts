@@ -27,6 +27,11 @@ export class ApiError extends Error {
   }
 }
 
+/** Whether a member has refused a request because it has no quorum. The request has had no effect. */
+export function isQuorumLoss(error: unknown): boolean {
+  return error instanceof ApiError && error.problem.limit?.name === 'quorumLossMs';
+}
+
 export interface FailedAddress {
   readonly url: string;
   /** A human-readable cause, such as "connection refused". */

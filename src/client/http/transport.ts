@@ -2,7 +2,14 @@ import type { Problem } from '../../api/views/views.ts';
 import { sleep } from '../../async/sleep.ts';
 import { backoffMs, withJitter } from '../../base/backoff.ts';
 import { unreachable } from '../../base/errors.ts';
-import { ApiError, type FailedAddress, OutcomeUnknownError, ProtocolError, UnreachableError } from './client-error.ts';
+import {
+  ApiError,
+  type FailedAddress,
+  isQuorumLoss,
+  OutcomeUnknownError,
+  ProtocolError,
+  UnreachableError,
+} from './client-error.ts';
 import { failureOf, type NetworkFailure } from './network-failure.ts';
 import type { FetchedResponse } from './read-body.ts';
 
@@ -30,13 +37,15 @@ export interface TransportOptions {
   readonly busyMs?: number;
   /** How long unreachable addresses are tried again, after each was tried once. */
   readonly unreachableMs?: number;
+  /** Called the first time that a stream or wait has to wait for a quorum. */
+  readonly onQuorumWait?: () => void;
 }
 
 export type RequestBody = NonNullable<RequestInit['body']>;
 
 export interface ApiRequest {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE';
-  /** With the query, from the root of the API. */
+  /** With the query, from the root of the API. It is read for each try. */
   readonly path: string;
   /** Called for each try: a stream can be read only once. */
   readonly body?: () => RequestBody;
@@ -48,6 +57,10 @@ export interface ApiRequest {
   readonly waitsMs?: number;
   /** Replaces `unreachableMs`, for callers that continue after a restart. */
   readonly unreachableMs?: number;
+  /** Replaces `busyMs`. */
+  readonly busyMs?: number;
+  /** Until this time of `performance.now`, the request is repeated while a member answers that it has no quorum. */
+  readonly awaitsQuorumUntil?: number | undefined;
 }
 
 /** A node may need 30 s to answer that it found no leader, which says more than a timeout of the client. */
@@ -64,6 +77,8 @@ export class Transport {
   readonly #fetch: Fetch;
   readonly #options: Required<Pick<TransportOptions, 'answerTimeoutMs' | 'busyMs' | 'unreachableMs'>>;
   #current = 0;
+  #wasServed = false;
+  #onQuorumWait: (() => void) | undefined;
 
   /** @throws TypeError when there is no address or one is not a URL */
   constructor(options: TransportOptions) {
@@ -71,6 +86,7 @@ export class Transport {
     this.#urls = options.urls.map(baseUrl);
     this.#token = options.token ?? null;
     this.#fetch = options.fetch ?? globalThis.fetch.bind(globalThis);
+    this.#onQuorumWait = options.onQuorumWait;
     this.#options = {
       answerTimeoutMs: options.answerTimeoutMs ?? DEFAULTS.answerTimeoutMs,
       busyMs: options.busyMs ?? DEFAULTS.busyMs,
@@ -83,15 +99,21 @@ export class Transport {
     return { url: this.#urls[this.#current] ?? '', token: this.#token };
   }
 
+  /** `awaitsQuorumUntil` for a followed stream. It fails like other requests if the cluster never served this client. */
+  get followsUntil(): number | undefined {
+    return this.#wasServed ? Infinity : undefined;
+  }
+
   /**
    * Returns what `read` makes of the first answer with status 2xx. A connection that breaks meanwhile counts as lost.
    * @throws ApiError, UnreachableError, OutcomeUnknownError, ProtocolError, or the signal's reason
    */
   async send<Value>(request: ApiRequest, read: (response: FetchedResponse) => Promise<Value> | Value): Promise<Value> {
     const failed = new Map<string, FailedAddress>();
-    const { unreachableMs = this.#options.unreachableMs } = request;
+    const { unreachableMs = this.#options.unreachableMs, busyMs = this.#options.busyMs, awaitsQuorumUntil } = request;
     let givesUpAt = performance.now() + unreachableMs;
     let busy: ApiError | null = null;
+    let outage: { readonly error: ApiError; readonly tries: number; readonly until: number } | null = null;
     // Each request has its own order, so that concurrent failures make none of them skip an address.
     const first = this.#current;
     for (let tries = 1; ; tries += 1) {
@@ -100,16 +122,26 @@ export class Transport {
       const result = await this.#try(url, request, read);
       if (result.kind === 'answered') {
         if (tries > 1) this.#current = position;
+        this.#wasServed = true;
         return result.value;
       }
       this.leave(url);
       if (request.repeat !== 'always') refuseRepetition(result, url);
-      if (result.kind === 'busy') {
+      if (result.kind === 'busy' && awaitsQuorumUntil !== undefined && isQuorumLoss(result.error)) {
+        outage = { error: result.error, tries, until: awaitsQuorumUntil };
+        givesUpAt = performance.now() + unreachableMs;
+      } else if (result.kind === 'busy') {
         // The time begins now, because an upload may be refused only at its end.
-        if (busy === null) givesUpAt = Math.max(givesUpAt, performance.now() + this.#options.busyMs);
+        if (busy === null) givesUpAt = Math.max(givesUpAt, performance.now() + busyMs);
         busy = result.error;
       } else failed.set(url, failedAddress(url, result));
-      if (tries >= this.#urls.length && performance.now() >= givesUpAt) {
+      if (tries < this.#urls.length) continue;
+      // A member's answer counts until its next turn, however long the other addresses take to fail.
+      if (outage !== null && tries - outage.tries < this.#urls.length) {
+        this.#onQuorumWait?.();
+        this.#onQuorumWait = undefined;
+        if (performance.now() >= outage.until) throw outage.error;
+      } else if (performance.now() >= givesUpAt) {
         throw busy ?? new UnreachableError([...failed.values()]);
       }
       if (tries % this.#urls.length === 0) await sleepBeforeRetry(tries / this.#urls.length, request.signal);
@@ -170,7 +202,7 @@ type Attempt<Value> = { readonly kind: 'answered'; readonly value: Value } | Una
 function refuseRepetition(result: Unanswered, url: string): void {
   switch (result.kind) {
     case 'busy':
-      if (result.error.problem.limit?.name === 'quorumLossMs') return;
+      if (isQuorumLoss(result.error)) return;
       throw result.error;
     case 'lost':
       throw new OutcomeUnknownError(url, result.reason, { cause: result.cause });

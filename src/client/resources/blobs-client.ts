@@ -46,7 +46,12 @@ export class BlobsClient {
         size: Number(headers.get('content-length')),
       }));
     } catch (error) {
-      // An answer to HEAD has no body, and so no message.
+      // An answer to HEAD has no body, and so no message. GET fails in the same way, and names the cause.
+      if (error instanceof ApiError && error.status === 503) {
+        const request = toRequest('GET /v1/blobs/sha256/:hash', { params: { hash }, signal });
+        const once = { ...request, unreachableMs: 0, busyMs: 0 };
+        await this.#calls.transport.send(once, ({ body }) => body?.getReader().cancel());
+      }
       if (!(error instanceof ApiError) || error.code !== 'notFound') throw error;
       throw new ApiError({ ...error.problem, detail: 'there is no such blob' }, error.url);
     }

@@ -186,7 +186,10 @@ export class JobsClient {
   logs(id: string, options: LogOptions = {}): AsyncGenerator<LogChunk, void> {
     const { transport, reconnectMs } = this.#calls;
     const request = toRequest('GET /v1/jobs/:id', { params: { id }, signal: options.signal });
-    const job = () => transport.send({ ...request, unreachableMs: reconnectMs }, readJson<JobView>);
+    const job = () => {
+      const awaitsQuorumUntil = options.follow === true ? transport.followsUntil : undefined;
+      return transport.send({ ...request, unreachableMs: reconnectMs, awaitsQuorumUntil }, readJson<JobView>);
+    };
     return followLogs({ transport, job, reconnectMs, silentMs: this.#silentMs }, id, options);
   }
 

@@ -17,6 +17,8 @@ export interface EventRequest {
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly accept: string;
+  /** Whether it waits for what happens next, and so also for a quorum. */
+  readonly follow: boolean | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -34,7 +36,7 @@ export class LostConnection extends Error {
  */
 export async function* readConnection(
   source: EventSource,
-  { path, headers, accept, signal }: EventRequest,
+  { path, headers, accept, follow, signal }: EventRequest,
 ): AsyncGenerator<StreamEvent, never> {
   const stalled = new AbortController();
   const response = await source.transport.send(
@@ -44,6 +46,7 @@ export async function* readConnection(
       headers: { accept, ...headers },
       repeat: 'always',
       unreachableMs: source.reconnectMs,
+      awaitsQuorumUntil: follow === true ? source.transport.followsUntil : undefined,
       signal: signal === undefined ? stalled.signal : AbortSignal.any([signal, stalled.signal]),
     },
     (answer) => answer,

@@ -111,7 +111,7 @@ async function* readAttempt(
   const { path } = toRequest('GET /v1/jobs/:id/logs', { params: { id }, query });
   const accept = 'text/event-stream; encoding=base64';
   const headers: Record<string, string> = lastId === '' ? {} : { 'last-event-id': lastId };
-  for await (const { event, data, id: eventId } of readConnection(source, { path, accept, headers, signal })) {
+  for await (const { event, data, id: eventId } of readConnection(source, { path, accept, headers, follow, signal })) {
     if (event === 'end') return;
     if (event === 'log') yield { event: parseLogEvent(data), id: eventId };
     if (event === 'truncated') yield { event: parseTruncation(data), id: eventId };

@@ -24,8 +24,9 @@ export async function* followStream(
   let idleTries = 0;
   for (;;) {
     const headers: Readonly<Record<string, string>> = last === '' ? {} : { 'last-event-id': last };
+    const request = { path, accept: 'text/event-stream', headers, follow: true, signal };
     try {
-      for await (const event of readConnection(source, { path, accept: 'text/event-stream', headers, signal })) {
+      for await (const event of readConnection(source, request)) {
         last = event.id;
         idleTries = 0;
         yield event;

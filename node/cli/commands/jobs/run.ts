@@ -6,6 +6,7 @@ import { describeEnd, exitCodeOfJob } from '../../../client/job-exit.ts';
 import { printConsoleLink } from '../../terminal/console-link.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { randomKeyOption } from '../../flags/random-key.ts';
+import { isTemporary } from '../../../client/retry-request.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { awaitedHere } from '../../../client/waiting-job.ts';
 import { connect } from '../../flags/connect.ts';
@@ -14,7 +15,7 @@ import { filesFromFlags, withFiles } from '../../flags/files-from-flags.ts';
 import { specFromFlags } from '../../flags/spec-from-flags.ts';
 import type { StopSignal } from '../../terminal/command-context.ts';
 import { interruptExitCode } from '../../terminal/interrupt.ts';
-import { printReport, reportError } from '../../terminal/report-error.ts';
+import { describeError, printReport, reportError } from '../../terminal/report-error.ts';
 import { awaitedJobs } from '../../../client/watch-waits.ts';
 import { reportWaits } from '../../terminal/report-waits.ts';
 import type { ActionContext } from '../../terminal/result.ts';
@@ -63,8 +64,15 @@ class ForegroundJob {
       if (job.state === 'cancelled' && this.#interruptedBy !== null) return interruptExitCode(this.#interruptedBy);
       return exitCodeOfJob(job);
     } catch (error) {
-      if (!this.#detach.signal.aborted) throw error;
-      return await this.#reportDetached();
+      if (this.#detach.signal.aborted) return await this.#reportDetached();
+      if (this.#id === null || !isTemporary(error)) throw error;
+      const report = describeError(error, 'run');
+      const what = `${report.what}; job ${this.#id} may still be running`;
+      return await printReport(
+        this.#context.stderr,
+        { ...report, what, next: nextFor(this.#id) },
+        this.#context.format,
+      );
     } finally {
       stopListening();
     }
@@ -99,8 +107,9 @@ class ForegroundJob {
         if (stdout.closed) onClosed();
       }
     } catch (error) {
-      // Without a valid token, the job cannot be awaited either.
-      if (this.#detach.signal.aborted || !(error instanceof ApiError) || error.status === 401) throw error;
+      if (this.#detach.signal.aborted || !(error instanceof ApiError)) throw error;
+      // Without a valid token or a leader, the job cannot be awaited either.
+      if (error.status === 401 || error.code === 'noLeader') throw error;
       await reportError(stderr, error, { format: this.#context.format, command: 'run' });
     } finally {
       stopChecking();
@@ -128,25 +137,32 @@ class ForegroundJob {
         this.#detach.abort(new Error('the output was closed'));
     } catch (error) {
       if (this.#detach.signal.aborted || (error instanceof ApiError && error.code === 'alreadyFinal')) return;
+      if (isTemporary(error)) return this.#detach.abort(error);
       await reportError(stderr, error, { format: this.#context.format, command: 'run' });
     }
   }
 
   #reportDetached(): Promise<number> {
     const id = this.#id;
+    const reason = this.#detach.signal.reason as Error;
     const report =
       id === null
         ? { what: 'interrupted before the response; the job may have been submitted', next: 'quorate jobs' }
         : {
-            what:
-              this.#interruptedBy === 'SIGPIPE'
+            what: isTemporary(reason)
+              ? `could not cancel job ${id}, which may still be running: ${reason.message}`
+              : this.#interruptedBy === 'SIGPIPE'
                 ? `the output was closed, so the cancellation of job ${id} was requested`
                 : `detached from job ${id}, which may still be running`,
-            next: `quorate status ${id}, quorate logs -f ${id}, quorate cancel ${id}`,
+            next: nextFor(id),
           };
     const exitCode = interruptExitCode(this.#interruptedBy ?? 'SIGINT');
     return printReport(this.#context.stderr, { ...report, code: 'interrupted', exitCode }, this.#context.format);
   }
+}
+
+function nextFor(id: string): string {
+  return `quorate status ${id}, quorate logs -f ${id}, quorate cancel ${id}`;
 }
 
 /** The command's own exit code needs no explanation, unless the machine has more to say, as of limits that did not hold. */
