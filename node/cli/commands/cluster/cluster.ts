@@ -28,7 +28,7 @@ export const cluster: Action<typeof CLUSTER> = {
     // A removed node no longer knows the leader, or the health of the others.
     await context.print(view.node === id ? { value: view } : clusterResult(view));
     const others = view.members.flatMap((member) => (member.id === id ? [] : (member.http ?? [])));
-    if (view.node === id) {
+    if (view.node === id && (others.length > 0 || context.format !== 'json')) {
       const next = others.length > 0 ? ` Use another: --url ${others.join(',')}` : '';
       await context.stderr.line(`The contacted node was removed and is stopping.${next}`);
     }
