@@ -114,6 +114,7 @@ describe('the commands', () => {
           'secret set',
           'backup create',
           'backup list',
+          'backup prune',
           'backup verify',
           'backup schedule',
           'restore',

@@ -15,8 +15,11 @@ async function missingInputWith(open: Parameters<typeof readListed>[0]['open']) 
 }
 
 it.each([0, 2])('finds the missing blob in the reason of an attempt, with %i members away', async (away) => {
-  const holders = { reachable: () => [], mayBeElsewhere: () => away > 0 };
-  const blobs = new RemoteBlobs({ holders } as never, { copies: 2, limits: BLOB_LIMITS });
+  const holders = { reachable: () => [], mayBeElsewhere: () => away > 0, view: () => ({}), hasView: () => true };
+  const blobs = new RemoteBlobs({ holders, local: { openIfHere: async () => null } } as never, {
+    copies: 2,
+    limits: BLOB_LIMITS,
+  });
   expect(await missingInputWith((name) => blobs.read(name, { start: 0, end: 1 }))).toBe(INPUT.hash);
 });
 
