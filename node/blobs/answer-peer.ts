@@ -38,7 +38,7 @@ const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 export interface PeerAnswersDependencies {
   readonly local: LocalStore;
   readonly peers: Pick<Peers, 'read'>;
-  readonly holders: Pick<Holders, 'selfLeaves' | 'requiredCopies' | 'agreesWith'>;
+  readonly holders: Pick<Holders, 'selfLeaves' | 'promisedCopies' | 'agreesWith'>;
   readonly count: Pick<CopyCount, 'least'>;
   readonly pieces: Pick<PieceFetches, 'openRange'>;
   readonly distributions: Pick<Distributions, 'assign'>;
@@ -186,7 +186,7 @@ export class PeerAnswers {
     const leaving = holders.selfLeaves;
     const disagrees = request.view !== undefined && !holders.agreesWith(request.view);
     // This node may still count copies on a member or a disk that is gone.
-    const leastCopies = disagrees ? 1 : Math.min(count.least, holders.requiredCopies());
+    const leastCopies = disagrees ? 1 : Math.min(count.least, holders.promisedCopies());
     // A member that asks without sizes removes its own copy if this node has one.
     const isHidden = leaving && request.sizes === undefined;
     return encodeHoldings({ found: isHidden ? found.map(() => 'none') : found, leaving, leastCopies, disagrees });

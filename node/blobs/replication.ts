@@ -90,7 +90,7 @@ export class Replication {
   async resumeLeaving(): Promise<void> {
     const { local, now } = this.#parts;
     const until = Number(await local.index.note(LEAVES_UNTIL));
-    if (until > now()) this.holders.leaveFor(Math.min(until - now(), this.#limits.leavingMs));
+    if (until > now()) this.#leaveFor(Math.min(until - now(), this.#limits.leavingMs));
   }
 
   setMembers(members: BlobMembers): void {
@@ -104,7 +104,7 @@ export class Replication {
   async handOver(): Promise<number> {
     const { local, clock, now } = this.#parts;
     const { leavingMs, handOverMs } = this.#limits;
-    this.holders.leaveFor(leavingMs);
+    this.#leaveFor(leavingMs);
     this.#membersChanged();
     await local.index.setNote(LEAVES_UNTIL, String(now() + leavingMs), { sync: true });
     return await this.repair.handOver(clock() + handOverMs);
@@ -113,6 +113,12 @@ export class Replication {
   stop(): void {
     this.#isStopped = true;
     this.repair.stop();
+  }
+
+  /** If this node stays after all, the others can promise more copies again. */
+  #leaveFor(ms: number): void {
+    this.holders.leaveFor(ms);
+    setTimeout(() => this.#membersChanged(), ms + this.#limits.reportEveryMs).unref();
   }
 
   #setReport(id: NodeId, report: HolderReport): void {

@@ -127,7 +127,7 @@ export class RemoteBlobs {
     if (found !== null) return found;
     const isAgreed = holders.hasView(view) && answers.every((answer) => answer !== null && answer.disagrees !== true);
     if (isAgreed && !holders.mayBeElsewhere(asked)) return null;
-    const detail = `no reachable member has the blob ${formatName(name)}, and members that may have it cannot be reached`;
+    const detail = `no reachable member has the blob ${formatName(name)}, and a member that may have it is unreachable`;
     throw new Fault('blobUnavailable', detail);
   }
 

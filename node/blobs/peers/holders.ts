@@ -109,9 +109,18 @@ export class Holders {
 
   /** The copies that a write needs. A majority of the voters is enough, so writes work whenever the log does. */
   requiredCopies(): number {
+    return this.#copiesWithout(0);
+  }
+
+  /** The copies that writes still need after one more voter has begun to leave, which not all members learn at once. */
+  promisedCopies(): number {
+    return this.#copiesWithout(1);
+  }
+
+  #copiesWithout(leavers: number): number {
     const staying = this.#withSelf(this.members.filter((member) => !this.#leaves(member)));
     const voters = staying.filter((id) => this.#known.learners?.includes(id) !== true);
-    return Math.min(this.#options.copies, Math.floor(voters.length / 2) + 1);
+    return Math.min(this.#options.copies, Math.floor(Math.max(0, voters.length - leavers) / 2) + 1);
   }
 
   /** The members that copies are distributed over, including this node unless it is leaving. */
@@ -137,9 +146,9 @@ export class Holders {
 
   /** Reachable members whose report is missing or will change. */
   unsettled(): readonly NodeId[] {
-    const required = this.requiredCopies();
+    const promised = this.promisedCopies();
     return this.reachable().filter(
-      (id) => this.#reports.get(id)?.leaving === true || this.#leastCopiesAt(id) < required,
+      (id) => this.#reports.get(id)?.leaving === true || this.#leastCopiesAt(id) < promised,
     );
   }
 
@@ -157,7 +166,7 @@ export class Holders {
   }
 
   #leastCopiesAt(id: NodeId): number {
-    return Math.min(this.#reports.get(id)?.leastCopies ?? 1, this.requiredCopies());
+    return Math.min(this.#reports.get(id)?.leastCopies ?? 1, this.promisedCopies());
   }
 
   #withSelf(others: readonly BlobMember[]): readonly NodeId[] {

@@ -52,7 +52,7 @@ test.each([
 });
 
 describe('a blob that the first search misses', () => {
-  const [SELF, VOTER, LEARNER] = ['self', 'voter', 'learner'] as [NodeId, NodeId, NodeId];
+  const [SELF, LEARNER, ...VOTERS] = ['self', 'learner', 'a', 'b'] as [NodeId, NodeId, ...NodeId[]];
   const GONE = new Rejection('notFound', 'no such blob');
   const opened = () => ({ size: BYTES.length, stream: singleChunk(new Uint8Array(BYTES)), close: () => {} });
   const removedWhileRead = () => ({
@@ -61,7 +61,7 @@ describe('a blob that the first search misses', () => {
   });
 
   interface Case {
-    /** The answers of the voter to reads, in order; null and further ones are `notFound`. */
+    /** The answers of the voters to reads, in order; null and further ones are `notFound`. */
     readonly reads?: readonly (RemoteBlob | null)[];
     readonly report?: Partial<Holdings>;
     readonly here?: RemoteBlob;
@@ -70,11 +70,11 @@ describe('a blob that the first search misses', () => {
   /** The learner is down, and has promised that its blobs have two copies. */
   async function read({ reads = [], report, here }: Case): Promise<Buffer> {
     const holders = new Holders(() => 0, { self: SELF, store: 's', copies: 2, goneAfterMs: 100 });
-    const members = [VOTER, LEARNER].map((id) => ({
+    const members = [...VOTERS, LEARNER].map((id) => ({
       id,
       addresses: [],
       store: 's',
-      connected: id === VOTER,
+      connected: id !== LEARNER,
       leaving: false,
     }));
     holders.update({ members, learners: [LEARNER], selfLeaves: false });
@@ -100,7 +100,7 @@ describe('a blob that the first search misses', () => {
   }
 
   test.each<[string, Case]>([
-    ['to a member that was already asked', { reads: [null, opened()], report: { found: ['here'] } }],
+    ['to a member that was already asked', { reads: [null, null, opened()], report: { found: ['here'] } }],
     ['to this node', { here: opened() }],
     ['to this node after it was opened', { reads: [removedWhileRead()], here: opened() }],
   ])('is found if it has moved %s', async (_, moved) => {
@@ -110,7 +110,7 @@ describe('a blob that the first search misses', () => {
   test.each<[string, string, Case]>([
     ['notFound', 'the members agree', {}],
     ['blobUnavailable', 'a member knows other members or disks', { report: { disagrees: true } }],
-    ['blobUnavailable', 'one copy has become enough because a voter leaves', { report: { leaving: true } }],
+    ['blobUnavailable', 'one copy has become enough because voters leave', { report: { leaving: true } }],
   ])('is %s if %s', async (code, _, missed) => {
     await expect(read(missed)).rejects.toMatchObject({ code });
   });

@@ -120,3 +120,11 @@ test('the rate limiter limits the bytes per second', async () => {
   await limiter.take(1);
   expect(now).toBe(10_000);
 });
+
+test('with two voters, a member that is down may have the only copy, because a voter may have begun to leave', () => {
+  const { holders } = holdersOf();
+  const [voter, learner] = [member('a'), member('b', { connected: false })];
+  holders.update({ members: [voter, learner], learners: [learner.id], selfLeaves: false });
+  holders.setReport(learner.id, { leaving: false, leastCopies: 2 });
+  expect(holders.mayBeElsewhere([voter.id])).toBe(true);
+});
