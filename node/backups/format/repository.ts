@@ -55,12 +55,15 @@ export async function readManifest(target: Target, id: string): Promise<Backup> 
 export interface BackupChoice {
   /** Absent: the newest. */
   readonly backup?: string | undefined;
-  /** Absent: the only one that has backups in the target. */
+  /** Absent: all that have backups in the target. */
   readonly cluster?: string | undefined;
 }
 
-/** @throws as `readManifest`; Rejection `conflict` if the choice leaves several clusters */
-export async function findBackup(target: Target, { backup, cluster }: BackupChoice): Promise<Backup> {
+/** The chosen backup of each chosen cluster, the newest first. @throws as `readManifest` */
+export async function findBackups(
+  target: Target,
+  { backup, cluster }: BackupChoice,
+): Promise<readonly [Backup, ...Backup[]]> {
   await expectRepository(target);
   const newest = new Map<string, Backup>();
   for (const id of backup === undefined ? (await listBackupIds(target)).toReversed() : [backup]) {
@@ -72,19 +75,18 @@ export async function findBackup(target: Target, { backup, cluster }: BackupChoi
       throw new Fault('corrupt', `${error.message}, so its cluster is unknown: choose one with --cluster ID`);
     });
     if (found === null) continue;
-    if (found.clusterId === cluster) return found;
+    if (found.clusterId === cluster) return [found];
     newest.getOrInsert(found.clusterId, found);
   }
-  const [first] = newest.values();
+  const [first, ...others] = newest.values();
   if (first === undefined) throw new Rejection('notFound', `there is no complete backup in ${target.name}`);
-  if (cluster === undefined && newest.size === 1) return first;
-  const clusters = Array.from(newest, ([id, { madeAt }]) => `${id} (${madeAt})`).join(', ');
-  if (cluster === undefined)
-    throw new Rejection(
-      'conflict',
-      `${target.name} has backups of the clusters ${clusters}: choose one with --cluster ID`,
-    );
+  if (cluster === undefined) return [first, ...others];
+  const clusters = clustersOf([first, ...others]);
   throw new Rejection('notFound', `found no such backup of cluster ${cluster} in ${target.name}, only of ${clusters}`);
+}
+
+export function clustersOf(backups: readonly Backup[]): string {
+  return backups.map(({ clusterId, madeAt }) => `${clusterId} (${madeAt})`).join(', ');
 }
 
 /** @throws Fault `corrupt` also if it is absent */

@@ -1,7 +1,14 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { DATA_PREFIXES } from '../format/layout.ts';
 import { objectsOf } from '../format/manifest.ts';
-import { damaged, expectRepository, findBackup, listBackupIds, readManifest } from '../format/repository.ts';
+import {
+  clustersOf,
+  damaged,
+  expectRepository,
+  findBackups,
+  listBackupIds,
+  readManifest,
+} from '../format/repository.ts';
 import type { Target } from '../targets/target.ts';
 import { hasRecentLock, Lock, LOCK_TIMES } from './lock.ts';
 import { backupsOfCluster, type Guard, guardOf, oldAmong, type OldBackups, removeBackups } from './remove-old.ts';
@@ -9,7 +16,7 @@ import { backupsOfCluster, type Guard, guardOf, oldAmong, type OldBackups, remov
 export interface PruneOptions {
   /** Absent: all, so that only unused data is deleted. */
   readonly keep?: number | undefined;
-  /** As for `findBackup`. */
+  /** Required if the target has backups of several. */
   readonly cluster?: string | undefined;
   readonly signal: AbortSignal;
 }
@@ -18,7 +25,7 @@ export interface Pruned extends OldBackups {
   readonly bytes: number;
 }
 
-/** Like `removeOld`, without a new backup. @throws Rejection `conflict` while the target is in use; as `findBackup` */
+/** Like `removeOld`, without a new backup. @throws Rejection `conflict` while the target is in use; as `findBackups` */
 export async function prune(all: Target, options: PruneOptions): Promise<Pruned> {
   const { signal } = options;
   await expectRepository(all.until(signal));
@@ -48,7 +55,14 @@ async function pruneWith(target: Target, guard: Guard, options: PruneOptions): P
 
 async function chooseOld(target: Target, ids: readonly string[], { keep, cluster }: PruneOptions): Promise<OldBackups> {
   if (keep === undefined || ids.length === 0) return { backups: [] };
-  const newest = await findBackup(target, { cluster });
+  const found = await findBackups(target, { cluster });
+  if (found.length > 1) {
+    throw new Rejection(
+      'conflict',
+      `${target.name} has backups of the clusters ${clustersOf(found)}: choose one with --cluster ID`,
+    );
+  }
+  const [newest] = found;
   const own = await backupsOfCluster(target, ids, newest);
   const { id } = own[0] ?? newest;
   await expectObjects(target, id);

@@ -8,7 +8,7 @@ export const PASSPHRASE_FLAG = defineFlags({
 });
 
 const CLUSTER_FLAG = defineFlags({
-  '--cluster <ID>': 'use only the backups of this cluster; required if the target has those of several',
+  '--cluster <ID>': 'use only the backups of this cluster, if the target has those of several',
 });
 
 export const BACKUP_CHOICE_FLAGS = defineFlags({

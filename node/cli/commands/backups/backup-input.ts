@@ -70,3 +70,8 @@ export async function isBackupFile(operand: string, options: PassphraseOptions &
     `--cluster, --backup and --passphrase-file are for backups made with --full, and ${operand} is not a folder`,
   );
 }
+
+/** The field of a result that names further clusters with backups in its target, if there are any. */
+export function otherClusters(others: readonly Backup[]): { readonly otherClusters?: readonly string[] } {
+  return others.length === 0 ? {} : { otherClusters: others.map(({ clusterId }) => clusterId) };
+}

@@ -5,8 +5,9 @@ import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { Backup } from '../../../backups/format/manifest.ts';
 import {
+  clustersOf,
   expectRepository,
-  findBackup,
+  findBackups,
   listBackupIds,
   readManifest,
   readMissing,
@@ -30,7 +31,15 @@ import { reportError } from '../../terminal/report-error.ts';
 import type { ActionContext, Result } from '../../terminal/result.ts';
 import type { BACKUP } from './backup-commands.ts';
 import { backupToFile, fileResult } from './backup-file.ts';
-import { isBackupFile, isUrl, keysOf, readNewPassphrase, readPassphrase, suggestOtherBackup } from './backup-input.ts';
+import {
+  isBackupFile,
+  isUrl,
+  keysOf,
+  otherClusters,
+  readNewPassphrase,
+  readPassphrase,
+  suggestOtherBackup,
+} from './backup-input.ts';
 import { backupSchedule } from './backup-schedule.ts';
 import { reported } from './report-backup.ts';
 
@@ -118,10 +127,19 @@ export const backup: Action<typeof BACKUP> = {
     if (await isBackupFile(name, options)) return await verifyFile(resolve(name));
     const passphrase = await readPassphrase(context, options);
     const target = await openTarget(name, context.env);
-    const found = await findBackup(target, options).catch(suggestOtherBackup);
+    const [found, ...others] = await findBackups(target, options).catch(suggestOtherBackup);
     if (passphrase !== null) await keysOf(found, passphrase);
     using progress = new Progress(context, { what: 'blobs verified', total: null, quiet: options.json });
-    await verifyBackup(target, found, () => progress.increment()).catch(suggestOtherBackup);
+    for (const one of [found, ...others]) {
+      await verifyBackup(target, one, () => progress.increment()).catch((error: unknown) => {
+        if (others.length > 0 && error instanceof Fault) error.message = `cluster ${one.clusterId}: ${error.message}`;
+        return suggestOtherBackup(error);
+      });
+    }
+    const rest =
+      others.length === 0
+        ? ''
+        : `\nThe last backups of other clusters are intact too; their passphrases were not checked: ${clustersOf(others)}.`;
     const isChecked = passphrase !== null;
     const about = isChecked
       ? ', and the passphrase is correct'
@@ -130,8 +148,8 @@ export const backup: Action<typeof BACKUP> = {
         : '; the passphrase was not checked';
     const missing = (await readMissing(target, found)).map(formatName);
     return {
-      value: { target: target.name, ...viewOf(found), missing, passphraseChecked: isChecked },
-      text: `${describe(found)}\nThe backup is intact${about}.`,
+      value: { target: target.name, ...viewOf(found), missing, passphraseChecked: isChecked, ...otherClusters(others) },
+      text: `${describe(found)}\nThe backup is intact${about}.${rest}`,
     };
   },
 };

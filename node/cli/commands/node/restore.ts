@@ -1,5 +1,6 @@
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { findBackup } from '../../../backups/format/repository.ts';
+import type { Backup } from '../../../backups/format/manifest.ts';
+import { clustersOf, findBackups } from '../../../backups/format/repository.ts';
 import { backupSource } from '../../../backups/restore/backup-source.ts';
 import { openTarget } from '../../../backups/targets/open-target.ts';
 import { formatCount, formatSize } from '../../../client/format.ts';
@@ -9,7 +10,7 @@ import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { Progress } from '../../terminal/progress.ts';
 import type { ActionContext } from '../../terminal/result.ts';
-import { isBackupFile, keysOf, readPassphrase, suggestOtherBackup } from '../backups/backup-input.ts';
+import { isBackupFile, keysOf, otherClusters, readPassphrase, suggestOtherBackup } from '../backups/backup-input.ts';
 import { describeSettled } from './describe-settled.ts';
 import { dataDirOf } from './recover.ts';
 import type { RESTORE } from './recovery-commands.ts';
@@ -19,13 +20,18 @@ type Options = OptionsOf<typeof RESTORE>;
 interface Outcome extends Restored {
   /** The ID of a complete backup. */
   readonly backup: string | null;
+  /** The last backups of other clusters in the target, unless the user has chosen. */
+  readonly others: readonly Backup[];
   /** What was restored besides the state. */
   readonly summary: string;
 }
 
 export const restore: Action<typeof RESTORE> = async (context, { target }, options) => {
   const dataDir = dataDirOf(context, options);
-  const { head, nodeId, clusterId, level, backup, summary, lost, detached } = (await isBackupFile(target, options))
+  const { head, nodeId, clusterId, level, backup, others, summary, lost, detached } = (await isBackupFile(
+    target,
+    options,
+  ))
     ? await restoreFile(target, dataDir, options)
     : await restoreComplete(context, target, dataDir, options);
   const raised = `The level rises from ${head.level} to ${level}, so nodes of earlier versions cannot join.`;
@@ -36,7 +42,7 @@ export const restore: Action<typeof RESTORE> = async (context, { target }, optio
   to add more nodes:      quorate token create --join
 
 All tokens except join tokens remain valid. ${summary}`;
-  const value = { dataDir, nodeId, clusterId, from: head, backup, lost, detached };
+  const value = { dataDir, nodeId, clusterId, from: head, backup, lost, detached, ...otherClusters(others) };
   return {
     value,
     text: [text, ...(head.level < level ? [raised] : []), ...describeSettled({ lost, detached })].join('\n\n'),
@@ -49,7 +55,12 @@ function originalOf({ takeOver }: Options): 'gone' | 'mayRun' {
 
 async function restoreFile(file: string, dataDir: string, options: Options): Promise<Outcome> {
   const summary = 'This backup has no content and no secrets; one made with --full has them.';
-  return { ...(await restoreBackup(fileSource(file), dataDir, originalOf(options))), backup: null, summary };
+  return {
+    ...(await restoreBackup(fileSource(file), dataDir, originalOf(options))),
+    backup: null,
+    others: [],
+    summary,
+  };
 }
 
 async function restoreComplete(
@@ -60,7 +71,13 @@ async function restoreComplete(
 ): Promise<Outcome> {
   const passphrase = options.withoutSecrets === true ? null : await readPassphrase(context, options);
   const target = await openTarget(name, context.env);
-  const backup = await findBackup(target, options).catch(suggestOtherBackup);
+  const [backup, ...others] = await findBackups(target, options).catch(suggestOtherBackup);
+  if (others.length > 0) {
+    const choice = `restoring cluster ${backup.clusterId}, whose backup is the newest`;
+    await context.print({
+      note: `quorate: warning: ${choice}. The target also has other clusters: ${clustersOf(others)}. Choose with --cluster ID`,
+    });
+  }
   if (backup.keys !== null && passphrase === null && options.withoutSecrets !== true) {
     const next = 'add --passphrase-file FILE, or --without-secrets to set them again afterwards';
     throw new UsageError(`the backup ${backup.id} has secrets, which need its passphrase`, next);
@@ -79,5 +96,5 @@ async function restoreComplete(
   const space =
     bytes > LIMITS.blobSpaceBytes ? ' Start the node with a larger --blob-space than that, or it evicts content.' : '';
   const summary = `Restored ${formatCount(blobs, 'blob')} (${formatSize(bytes)})${secrets}.${space}`;
-  return { ...restored, backup: backup.id, summary };
+  return { ...restored, backup: backup.id, others, summary };
 }

@@ -2,7 +2,7 @@ import { readFile, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type Backup, encodeManifest, objectsOf } from '../../../../node/backups/format/manifest.ts';
-import { findBackup, listBackupIds, readManifest } from '../../../../node/backups/format/repository.ts';
+import { findBackups, listBackupIds, readManifest } from '../../../../node/backups/format/repository.ts';
 import { verifyBackup } from '../../../../node/backups/restore/verify-backup.ts';
 import { backUp, type BackUpOptions } from '../../../../node/backups/retention/back-up.ts';
 import { Lock, LOCK_TIMES } from '../../../../node/backups/retention/lock.ts';
@@ -354,12 +354,12 @@ describe('a target with backups of two clusters', () => {
     return { ...parts, first: first.id, last: id, foreign: foreign.id };
   }
 
-  it('is read and pruned only for a chosen cluster', async () => {
+  it('is read for each cluster, and pruned only for a chosen one', async () => {
     const { target, first, last, foreign, intactBackups } = await setUpShared();
-    await expect(findBackup(target, {})).rejects.toThrow(/clusters other .*, c .*--cluster/);
-    await expect(findBackup(target, { cluster: 'c', backup: foreign })).rejects.toThrow(/only of other/);
-    expect((await findBackup(target, { cluster: 'c' })).id).toBe(last);
-    expect((await findBackup(target, { backup: first })).id).toBe(first);
+    expect((await findBackups(target, {})).map(({ id }) => id)).toEqual([foreign, last]);
+    await expect(findBackups(target, { cluster: 'c', backup: foreign })).rejects.toThrow(/only of other/);
+    expect(await findBackups(target, { cluster: 'c' })).toMatchObject([{ id: last }]);
+    expect(await findBackups(target, { backup: first })).toMatchObject([{ id: first }]);
     await expect(prune(target, { keep: 1, signal })).rejects.toThrow(/--cluster/);
     await expect(prune(target, { keep: 1, cluster: 'typo', signal })).rejects.toThrow(/no such backup/);
     await prune(target, { keep: 1, cluster: 'c', signal });
@@ -369,9 +369,9 @@ describe('a target with backups of two clusters', () => {
   it('does not pass over a damaged manifest that may be the wanted one', async () => {
     const { target, last, foreign } = await setUpShared();
     await target.put(`backups/${last}`, Buffer.from('{}'));
-    await expect(findBackup(target, {})).rejects.toThrow(/its cluster is unknown/);
-    await expect(findBackup(target, { cluster: 'c' })).rejects.toThrow(/wrong checksum/);
-    expect((await findBackup(target, { cluster: 'other' })).id).toBe(foreign);
+    await expect(findBackups(target, {})).rejects.toThrow(/its cluster is unknown/);
+    await expect(findBackups(target, { cluster: 'c' })).rejects.toThrow(/wrong checksum/);
+    expect(await findBackups(target, { cluster: 'other' })).toMatchObject([{ id: foreign }]);
   });
 });
 

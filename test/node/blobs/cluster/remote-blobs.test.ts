@@ -52,7 +52,7 @@ test.each([
 });
 
 describe('a blob that the first search misses', () => {
-  const [SELF, LEARNER, ...VOTERS] = ['self', 'learner', 'a', 'b'] as [NodeId, NodeId, ...NodeId[]];
+  const [SELF, LEARNER, ...VOTERS] = ['self', 'learner', 'a', 'b'] as NodeId[] as [NodeId, NodeId, ...NodeId[]];
   const GONE = new Rejection('notFound', 'no such blob');
   const opened = () => ({ size: BYTES.length, stream: singleChunk(new Uint8Array(BYTES)), close: () => {} });
   const removedWhileRead = () => ({
