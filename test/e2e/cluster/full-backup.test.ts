@@ -75,9 +75,17 @@ it('restores all that two teams had from a backup under load, and continues thei
     expect(await waitUntil('the pipeline to end', ended)).toMatchObject({ status: 'success', counts: { success: 2 } });
   }
   expect(existsSync(`${node.dataDir}.restoring`)).toBe(false);
+
+  // The target now gets the backups of a second cluster.
+  const { id } = await (await callerAt(node, admin.token)).json<Made>(['backup', '--full', target]);
+  const others = { otherClusters: [newer.clusterId] };
+  expect(await admin.json(['backup', 'verify', target])).toMatchObject({ id, ...others });
+  const again = ['restore', target, '--data', join(shared.path, 'again')];
+  expect(await admin.json(again)).toMatchObject({ backup: id, ...others });
 });
 
 interface Made {
+  readonly clusterId: string;
   readonly id: string;
   readonly content: { readonly blobs: number; readonly bytes: number };
   readonly sent: Made['content'];
