@@ -12,9 +12,14 @@ export interface Driver {
   readonly isAnonymous?: true;
   /** The shortest time between two calls of `list`, for engines that limit requests. */
   readonly listIntervalMs?: number;
+  /** How long `start` may take, for engines that answer only when the machine exists. Other calls have a minute. */
+  readonly startCallMs?: number;
   /** Asks whether the engine would accept the machine, and starts none. @returns what was checked, as a sentence */
   check(request: MachineRequest, signal: AbortSignal): Promise<string>;
-  /** After an unknown outcome it is repeated with the same request, if a later `list` lacks the machine. */
+  /**
+   * After an unknown outcome it is repeated with the same request, if a later `list` lacks the machine. Several calls
+   * run at one time, and each may wait for its turn.
+   */
   start(request: MachineRequest, signal: AbortSignal): Promise<{ readonly id?: string }>;
   /** All machines of this cluster and pool, and no others. A new one may be missing for a while. */
   list(signal: AbortSignal): Promise<readonly EngineMachine[]>;
@@ -44,8 +49,13 @@ export interface EngineMachine {
   readonly name: string | null;
   /** `ended` machines still need `stop`. A state that the driver does not know is `running`. */
   readonly state: 'pending' | 'running' | 'stopping' | 'ended';
-  /** The engine's reason why it waits or has ended. */
+  /** The engine's reason why it waits, is being stopped or has ended. */
   readonly message?: string;
+  /**
+   * Of a pending machine, if the engine's reason shows that this is no ordinary wait. `refused`: it can never start, and
+   * is removed. `shortage`: it keeps its place, but other pools take its jobs at once.
+   */
+  readonly problem?: 'refused' | 'shortage';
   /** Of an anonymous machine, by which its worker is recognised. */
   readonly addresses?: readonly string[];
 }

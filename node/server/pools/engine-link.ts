@@ -26,6 +26,7 @@ const listed = z
       name: id.nullable(),
       state: z.enum(['pending', 'running', 'stopping', 'ended']),
       message: z.string().optional(),
+      problem: z.enum(['refused', 'shortage']).optional(),
       addresses: z.array(id).optional(),
     }),
   )
@@ -82,7 +83,8 @@ export class EngineLink {
   }
 
   async start(request: MachineRequest): Promise<string | undefined> {
-    return (await this.#call(started, (driver, signal) => driver.start(request, signal))).id;
+    if (this.#driver === null) await this.#call(z.unknown(), async () => undefined);
+    return (await this.#call(started, (driver, signal) => driver.start(request, signal), this.#driver?.startCallMs)).id;
   }
 
   async list(): Promise<readonly EngineMachine[]> {
@@ -91,10 +93,15 @@ export class EngineLink {
       throw new EngineError('unreachable', 'the engine has listed a machine without a name');
     }
     const cleaned = new Map<string, string>();
-    return machines.map(({ message, addresses, ...machine }) => {
+    return machines.map(({ message, addresses, problem, ...machine }) => {
       if (message && !cleaned.has(message)) cleaned.set(message, this.#clean(message));
       const text = cleaned.get(message ?? '');
-      return { ...machine, ...(text && { message: text }), ...(addresses && { addresses }) };
+      return {
+        ...machine,
+        ...(text && { message: text }),
+        ...(addresses && { addresses }),
+        ...(problem && { problem }),
+      };
     });
   }
 
@@ -121,8 +128,8 @@ export class EngineLink {
   async #call<Answer>(
     schema: z.ZodType<Answer>,
     work: (driver: Driver, signal: AbortSignal) => Promise<unknown>,
+    callMs = this.#options.callMs,
   ): Promise<Answer> {
-    const { callMs } = this.#options;
     const ended = new AbortController();
     const run = async (): Promise<unknown> => {
       this.#closed.signal.throwIfAborted();
