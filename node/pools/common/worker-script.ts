@@ -1,20 +1,34 @@
 import { quote } from '../../../src/base/quote.ts';
+import { formatSources, SOURCES_VARIABLE, type VariableSources } from '../../../src/pools/job-variables.ts';
 import type { MachineRequest } from '../driver.ts';
 
 export interface WorkerScriptOptions {
   /** The words that run `quorate` on the machine. */
   readonly program: readonly string[];
-  /** Shell text that runs first. A command that fails ends the script. */
+  /** Shell text that runs first. A command that fails ends the script. The variables that it changes are for jobs. */
   readonly setup?: string | undefined;
+  /** Of the variables with which the script starts. Default: jobs get none of them. */
+  readonly variables?: VariableSources;
   /** For `--data`. Default: `$TMPDIR`, or else `/tmp`, with a new folder in it that the worker removes at its end. */
   readonly dataFolder?: string | undefined;
 }
+
+/** Prints `,NAME` for each exported variable that differs from `quorate_before`. A line may also be part of a value. */
+const LIST_CHANGED = `quorate_changed() {
+  command -p env | while IFS='=' read -r quorate_name quorate_value; do
+    case $quorate_name in ''|[0-9]*|*[!A-Za-z0-9_]*) continue; esac
+    eval "quorate_value=\\\${$quorate_name+$quorate_name=\\$$quorate_name}"
+    case "\n\n$quorate_before\n" in *"\n$quorate_value\n"*) ;; *) printf ,%s "$quorate_name"; esac
+  done
+}`;
 
 /**
  * A POSIX script that becomes the worker of a machine, so that the worker receives the engine's signals. It contains
  * the token, which is in no argument of a process, and whose file is removed before the worker starts.
  */
-export function workerScript(request: MachineRequest, { program, setup, dataFolder }: WorkerScriptOptions): string {
+export function workerScript(request: MachineRequest, options: WorkerScriptOptions): string {
+  const { program, setup, variables = {}, dataFolder } = options;
+  const sources = `export ${SOURCES_VARIABLE}=${quote(formatSources(variables))}`;
   const { token, ca, workerArguments } = request;
   const command = [
     ...[...program, 'worker', ...workerArguments].map(quote),
@@ -24,7 +38,15 @@ export function workerScript(request: MachineRequest, { program, setup, dataFold
   return [
     '#!/bin/sh',
     'set -e',
-    ...(setup === undefined ? [] : [setup, 'set +x']),
+    ...(setup === undefined
+      ? [sources]
+      : [
+          'quorate_before=$(command -p env && echo .)',
+          setup,
+          'set +x',
+          LIST_CHANGED,
+          `${sources}"$(quorate_changed)"`,
+        ]),
     'private=$(mktemp -d "${TMPDIR:-/tmp}/quorate-start.XXXXXX")',
     `printf '%s\\n' ${quote(token)} >"$private/token"`,
     `printf '%s\\n' ${quote(ca ?? '')} >"$private/ca"`,

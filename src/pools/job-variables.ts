@@ -1,0 +1,61 @@
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** The variable by which a driver passes `VariableSources` to its worker. */
+export const SOURCES_VARIABLE = 'QUORATE_VARIABLE_SOURCES';
+/** The variable in which an operator lists further variables for jobs. */
+const LIST_VARIABLE = 'QUORATE_JOB_VARIABLES';
+
+/** What a driver knows about the variables of a machine. A worker sees only names and values. */
+export interface VariableSources {
+  /** The operator has set these as plain configuration. */
+  readonly plain?: readonly string[];
+  /** These come from a store of secrets, or are built from such a variable. */
+  readonly secret?: readonly string[];
+  /** `image`: the rest comes from the machine's image and its engine. Default: it may come from anywhere. */
+  readonly others?: 'image' | 'unknown';
+}
+
+const IMAGE = '@image';
+/** An engine may add credentials to the variables of an image, so only those that describe installed software pass. */
+const OF_SOFTWARE =
+  /^(?:TZ|LANG|LANGUAGE|LC_\w+|CC|CXX|FC|(?:C|CPP|CXX|F|LD)FLAGS|VIRTUAL_ENV|\w*(?:PATH|HOME|ROOT|_PREFIX|_VERSION))$/;
+/** They describe the worker's own process. Each job has its own values, or none. */
+const OF_WORKER =
+  /^(?:QUORATE_.*|PATH|HOME|TMPDIR|USER|LOGNAME|SHELL|(?:OLD)?PWD|SHLVL|_|XDG_RUNTIME_DIR|NODE_COMPILE_CACHE|\w+_VISIBLE_DEVICES)$/;
+
+const CREDENTIAL_NAME =
+  /SECRET|PASSW|PASSPHRASE|CREDENTIAL|(?:TOKEN|KEY|JWT|AUTH|AUTHORIZATION|COOKIE)(?![A-Z])|(?<![A-Z])(?:PASS|PWD|PAT|CREDS)(?![A-Z])/i;
+/** A user in a URL, a password in an address without a scheme or in options, a private key, or a JWT. */
+const CREDENTIAL_VALUE =
+  /:\/\/[^\s/@]+@|^(?:\w+:\/\/)?[^\s:/]+:(?!\/\/)\S+@|(?:password|pwd|secret|token|key|authorization|sig)"?[=:]|PRIVATE KEY|\beyJ[\w-]{8,200}\.eyJ/i;
+/** A shorter value occurs in others by chance. */
+const CREDENTIAL_LENGTH_MIN = 8;
+
+/** The value of `SOURCES_VARIABLE`: words between commas. Appending `,NAME` adds a plain variable. */
+export function formatSources({ plain = [], secret = [], others }: VariableSources): string {
+  const names = plain.filter((name) => /^\w[\w.-]*$/.test(name));
+  return [...names, ...secret.map((name) => `!${name}`), ...(others === 'image' ? [IMAGE] : [])].join();
+}
+
+/**
+ * The variables of a worker that are meant for its jobs, and the names of the others. The source of a variable decides.
+ * As a second check, nothing passes that looks like a credential or contains one.
+ */
+export function jobVariables(env: Environment): { passed: Record<string, string>; withheld: string[] } {
+  const passed: Record<string, string> = {};
+  const withheld: string[] = [];
+  if ((env[SOURCES_VARIABLE] ?? env[LIST_VARIABLE]) === undefined) return { passed, withheld };
+  const words = new Set([SOURCES_VARIABLE, LIST_VARIABLE].flatMap((name) => env[name]?.split(/[\s,]+/) ?? []));
+  const variables = Object.entries(env).flatMap(([name, value]) =>
+    value === undefined || OF_WORKER.test(name) ? [] : [{ name, value }],
+  );
+  const isSecret = (name: string): boolean => words.has(`!${name}`) || CREDENTIAL_NAME.test(name);
+  const secrets = variables.filter(({ name, value }) => isSecret(name) && value.length >= CREDENTIAL_LENGTH_MIN);
+  for (const { name, value } of variables) {
+    const isMeant = words.has(name) || (words.has(IMAGE) && OF_SOFTWARE.test(name));
+    const hasSecret = CREDENTIAL_VALUE.test(value) || secrets.some((secret) => value.includes(secret.value));
+    if (isMeant && !isSecret(name) && !hasSecret) passed[name] = value;
+    else withheld.push(name);
+  }
+  return { passed, withheld };
+}
