@@ -402,6 +402,10 @@ export const LIMITS = {
   workerMemoryBytes: 64 * 1024 ** 4,
   /** The disk space that one worker offers. */
   workerDiskBytes: 1024 ** 5,
+  /** The memory that a worker keeps for itself, and to end a job before its container has none left. */
+  workerReservedMemoryBytes: 384 * 1024 * 1024,
+  /** The same for disk space, without its cache. */
+  workerReservedDiskBytes: 512 * 1024 * 1024,
   /** The amount of each custom resource that one worker offers. */
   workerCustomUnits: 1_000_000,
   /** The labels of one worker and the names of its custom resources, together. */
