@@ -10,6 +10,19 @@ export interface Constraint {
 /** The label in which the runner of a member has its id. */
 export const RUNNER_LABEL = 'runner.id';
 
+/** The labels that say what a machine is, with other common names for their values. */
+const PLATFORM_NAMES: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
+  os: { darwin: ['macos', 'osx'], win32: ['windows'] },
+  arch: { amd64: ['x86-64', 'x86_64', 'x64'], ia32: ['x86-32'], arm64: ['arm-a64', 'aarch64'], arm: ['arm-a32'] },
+};
+export const PLATFORM_LABELS: readonly string[] = Object.keys(PLATFORM_NAMES);
+
+/** A value of one of the `PLATFORM_LABELS` as a runner reports it: `amd64` for `x86_64`. */
+export function platformName(label: string, value: string): string {
+  const lower = value.toLowerCase();
+  return Object.entries(PLATFORM_NAMES[label] ?? {}).find(([, others]) => others.includes(lower))?.[0] ?? lower;
+}
+
 const MAX_LENGTH = 1024;
 const LABEL = /[A-Za-z0-9][A-Za-z0-9._/-]*/y;
 const VALUE = /"[^"]*"|[A-Za-z0-9._/:+@-]+/y;

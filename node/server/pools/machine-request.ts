@@ -1,5 +1,6 @@
 import { formatDuration } from '../../../src/base/units.ts';
 import type { PoolSettings } from '../../../src/pools/pool.ts';
+import { PLATFORM_LABELS } from '../../../src/resources/constraint.ts';
 import type { MachineRequest } from '../../pools/driver.ts';
 import { MANAGER_TIMES } from './limits.ts';
 
@@ -21,7 +22,8 @@ export function machineRequest(settings: PoolSettings, { name, token, urls }: Id
     gpu: [total.gpu > 0 && total.gpu],
     resource: pairsOf(declared.resources),
     device: declared.devices ?? [],
-    label: pairsOf(declared.labels),
+    // The worker reports its real platform, which is then compared with the declared one.
+    label: pairsOf(declared.labels).filter((pair) => !PLATFORM_LABELS.some((label) => pair.startsWith(`${label}=`))),
     isolation: declared.isolation ?? [],
     deadline: [lifetimeMs !== undefined && formatDuration(lifetimeMs)],
     'max-jobs': [jobsPerMachine],

@@ -5,6 +5,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { type Refusal, refuse, toRejection } from '../../../src/base/refusal.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
+import { spellAsPool } from '../../../src/state/cluster/machines.ts';
 import { endOf } from '../../../src/state/commands/ended.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { levelOf } from '../../../src/state/tables/cluster-level.ts';
@@ -83,7 +84,7 @@ export class WorkerReports {
       runner: id,
       incarnation,
       total,
-      labels,
+      labels: spellAsPool(this.#dependencies.replica.state, id, labels),
       lostAfterMs: lostAfterOf(this.#timing, request.leaseMs),
       ...(ended.length > 0 && { ended: ended.filter((job) => this.#holds(id, job)) }),
       ...(remainingMs !== undefined && { remainingMs }),

@@ -4,11 +4,16 @@ import type { WorkerTerms } from '../../matching/worker.ts';
 import type { Machine } from '../../pools/machine.ts';
 import type { MachineSettings } from '../../pools/pool.ts';
 import { demandsOf } from '../../matching/demands.ts';
+import { PLATFORM_LABELS, platformName } from '../../resources/constraint.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
+import { levelOf } from '../tables/cluster-level.ts';
 import type { RunnerRecord, WorkerCredentialRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /** Keeps the record of a machine and the records of its worker in agreement (ADR 83). */
+
+/** From this level on, a machine that lacks what its pool declares gets no job. */
+const DRAINS_LACKING = 4;
 
 /** In the same order at every replica. */
 export function machinesOf({ machines }: Pick<ClusterState, 'machines'>, pool: string): Machine[] {
@@ -74,10 +79,22 @@ export function noteJoined(changes: ChangeSet, name: string): void {
     ...(lacks !== undefined && { lacks }),
   };
   putMachine(changes, machine);
+  if (lacks !== undefined && runner.state === 'ready' && levelOf(state) >= DRAINS_LACKING)
+    changes.putRunner({ ...runner, state: 'draining' });
   updateRunnerOf(changes, machine);
   if (!isNew) return;
   const tookMs = Math.max(0, now.at - known.requestedAt);
   changes.put(state.pools, pool.name, { ...pool, startMs: Math.round((3 * (pool.startMs ?? tookMs) + tookMs) / 4) });
+}
+
+/** The labels of a worker, with its pool's names for the same platform, because jobs for that pool use those. */
+export function spellAsPool(state: ClusterState, worker: NodeId, labels: RunnerRecord['labels']): typeof labels {
+  const machine = state.machines.get(state.workerCredentials.get(worker)?.machine ?? '');
+  const declared = state.pools.get(machine?.pool ?? '')?.settings.machine.labels ?? {};
+  const same = Object.entries(declared).filter(
+    ([name, value]) => PLATFORM_LABELS.includes(name) && platformName(name, value) === labels[name],
+  );
+  return { ...labels, ...Object.fromEntries(same) };
 }
 
 /** Free disk space varies, so it is not compared. */

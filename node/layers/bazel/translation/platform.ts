@@ -1,7 +1,7 @@
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { formatConstraint, parseConstraint } from '../../../../src/resources/constraint.ts';
+import { formatConstraint, parseConstraint, platformName } from '../../../../src/resources/constraint.ts';
 
 interface Property {
   readonly name: string;
@@ -11,20 +11,8 @@ interface Property {
 const IMAGE = 'container-image';
 const ISOLATION = 'isolation';
 const RESOURCES = new Set(['cpu', 'memory', 'gpu', 'disk']);
-/** Common names in clients for the labels that every runner has, and for their values. */
+/** Common names in clients for the labels that every runner has. */
 const KNOWN_LABELS: Readonly<Record<string, string>> = { osfamily: 'os', isa: 'arch', arch: 'arch' };
-const KNOWN_VALUES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  os: { macos: 'darwin', osx: 'darwin', windows: 'win32' },
-  arch: {
-    'x86-64': 'amd64',
-    x86_64: 'amd64',
-    x64: 'amd64',
-    'x86-32': 'ia32',
-    'arm-a64': 'arm64',
-    aarch64: 'arm64',
-    'arm-a32': 'arm',
-  },
-};
 
 /**
  * Translates platform properties to resources, the queue, an isolation, or labels that the runner must have.
@@ -123,6 +111,5 @@ function noLabels(what: string): Rejection {
 function labelConstraint(name: string, value: string): string {
   const label = KNOWN_LABELS[name.toLowerCase()];
   if (label === undefined) return formatConstraint({ label: name, operator: 'in', values: [value] });
-  const known = value.toLowerCase();
-  return formatConstraint({ label, operator: 'in', values: [KNOWN_VALUES[label]?.[known] ?? known] });
+  return formatConstraint({ label, operator: 'in', values: [platformName(label, value)] });
 }

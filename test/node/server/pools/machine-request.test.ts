@@ -22,6 +22,11 @@ describe('the arguments of a worker', () => {
     );
   });
 
+  it('do not replace the platform of its machine', () => {
+    const machine = { ...POOL_FILE.machine, labels: { os: 'linux', arch: 'arm64', archive: 'yes' } };
+    expect(argumentsOf({ machine }).match(/--label \S+/g)).toEqual(['--label archive=yes']);
+  });
+
   it.each([{ min: 1 }, { spare: 1 }])('do not end an idle machine that %o keeps', (some) => {
     expect(argumentsOf(some)).not.toContain('--idle-exit');
   });

@@ -5,6 +5,7 @@ import { makeWorkerCredential } from '../../../../src/access/worker-credential.t
 import { getPool, listPools } from '../../../../src/api/endpoints/pools.ts';
 import type { TokenId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { spellAsPool } from '../../../../src/state/cluster/machines.ts';
 import type { MachineChange } from '../../../../src/state/commands/change-machines.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
@@ -202,6 +203,20 @@ describe('a machine', () => {
     });
     replica.pass(HOUR_MS);
     expect(codesOf(replica.system(admit(2, B)))).toEqual(['tokenExpired']);
+  });
+
+  it.each([
+    ['x86_64', 'x86_64', 'ready'],
+    ['AMD64', 'AMD64', 'ready'],
+    ['arm64', 'amd64', 'draining'],
+    ['aarch64', 'amd64', 'draining'],
+  ])('of amd64 that is declared as %s has the label %s, and is %s', (declared, arch, state) => {
+    const replica = withPool({ machine: { cpu: 1, memory: '1GiB', labels: { arch: declared } } });
+    change(replica, to('request'));
+    replica.system(admit(1));
+    replica.system(connect(1, { labels: spellAsPool(replica.state, W1, LABELS) }));
+    change(replica, to('drain'), to('cancelDrain'));
+    expect(replica.state.runners.get(W1)).toMatchObject({ state, labels: { arch } });
   });
 
   it('gets no job while it drains, also after a loss, and stops only without one', () => {
