@@ -1,9 +1,12 @@
 import { z } from 'zod';
 import type { EngineMachine } from '../driver.ts';
+import { WORKER_CONTAINER } from './worker-pod.ts';
 
 const MESSAGE_LENGTH = 1000;
 /** Every Pod waits for these reasons for a moment. */
 const ORDINARY_WAITS = new Set(['ContainerCreating', 'PodInitializing']);
+/** The kubelet keeps trying, but only another Pod could succeed. */
+const ENDLESS_WAITS = new Set(['InvalidImageName', 'ErrImageNeverPull']);
 
 const explained = z.object({ reason: z.string().nullish(), message: z.string().nullish() });
 const containers = z
@@ -35,31 +38,54 @@ export const pod = z.object({
 });
 
 type Pod = z.output<typeof pod>;
+type Status = Pod['status'];
 
 export function machineOf({ metadata, status }: Pod): EngineMachine {
-  const message = reasonOf(status)?.slice(0, MESSAGE_LENGTH);
-  const state = metadata.deletionTimestamp ? 'stopping' : stateOf(status.phase);
-  return { id: metadata.uid, name: metadata.name, state, ...(message && { message }) };
+  const message = reasonOf(status)?.trim().slice(0, MESSAGE_LENGTH);
+  const state = metadata.deletionTimestamp ? 'stopping' : stateOf(status);
+  const isRefused =
+    state === 'pending' && containersOf(status).some((one) => ENDLESS_WAITS.has(one.state?.waiting?.reason ?? ''));
+  return {
+    id: metadata.uid,
+    name: metadata.name,
+    state,
+    ...(message && { message }),
+    ...(isRefused && { problem: 'refused' }),
+  };
 }
 
-function stateOf(phase = 'Pending'): EngineMachine['state'] {
-  if (phase === 'Pending') return 'pending';
-  return phase === 'Succeeded' || phase === 'Failed' ? 'ended' : 'running';
+function stateOf(status: Status): EngineMachine['state'] {
+  const { phase = 'Pending', containerStatuses } = status;
+  if (phase === 'Succeeded' || phase === 'Failed') return 'ended';
+  // An injected container keeps the phase from changing. Without one the phase follows soon, and an eviction's reason
+  // is published only then.
+  if (endedWorkerOf(status) && containerStatuses.some(({ state }) => !state?.terminated)) return 'ended';
+  return phase === 'Pending' ? 'pending' : 'running';
 }
 
-function reasonOf(status: Pod['status']): string | undefined {
+function endedWorkerOf({ containerStatuses }: Status) {
+  return containerStatuses.find(({ name, state }) => name === WORKER_CONTAINER && state?.terminated);
+}
+
+/** Those that can explain the state of the Pod. Sidecars are killed after the worker, which explains nothing. */
+function containersOf(status: Status): Status['containerStatuses'] {
+  const worker = endedWorkerOf(status);
+  return worker ? [worker] : [...status.initContainerStatuses, ...status.containerStatuses];
+}
+
+function reasonOf(status: Status): string | undefined {
   if (status.reason) return sentence(status.reason, status.message);
   const condition = status.conditions.find(
     ({ type, status: value }) =>
       (type === 'PodScheduled' && value === 'False') || (type === 'DisruptionTarget' && value === 'True'),
   );
   if (condition) return sentence(condition.reason, condition.message);
-  for (const { name, state } of [...status.initContainerStatuses, ...status.containerStatuses]) {
+  for (const { name, state } of containersOf(status)) {
     const { waiting, terminated } = state ?? {};
     if (waiting?.reason && !ORDINARY_WAITS.has(waiting.reason)) return sentence(waiting.reason, waiting.message);
     if (terminated && terminated.exitCode !== 0) {
-      // The message is the end of the container's log, whose last lines matter most.
-      const log = terminated.message?.trim().slice(-MESSAGE_LENGTH / 2);
+      // The message is the end of the container's log, whose last lines matter most, unless the kernel ended it.
+      const log = terminated.reason === 'OOMKilled' ? null : terminated.message?.trim().slice(-MESSAGE_LENGTH / 2);
       return sentence(`container ${name} exited with ${terminated.exitCode}`, terminated.reason, log);
     }
   }

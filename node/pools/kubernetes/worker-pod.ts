@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto';
 import type { KubernetesOptions } from '../../../src/pools/drivers/kubernetes.ts';
+import { PLATFORM_LABELS, platformName } from '../../../src/resources/constraint.ts';
 import type { DriverContext, MachineRequest } from '../driver.ts';
 
 type Context = Pick<DriverContext<KubernetesOptions, unknown>, 'clusterId' | 'pool' | 'settings' | 'options'>;
 
+export const WORKER_CONTAINER = 'worker';
 const DATA_FOLDER = '/var/lib/quorate-worker';
 const CA_FOLDER = '/etc/quorate-worker';
 const CA_ANNOTATION = 'quorate/ca';
@@ -12,10 +14,8 @@ const USER_ID = 10_001;
 /** A worker needs this long to end its jobs and send their logs. */
 const GRACE_SECONDS = 90;
 
-const DO_NOT_DISRUPT = {
-  'karpenter.sh/do-not-disrupt': 'true',
-  'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false',
-};
+/** The Cluster Autoscaler needs no annotation: it does not evict Pods without a controller. */
+const DO_NOT_DISRUPT = { 'karpenter.sh/do-not-disrupt': 'true' };
 /** What the Pod Security Standard `restricted` requires. */
 const POD_SECURITY = {
   runAsNonRoot: true,
@@ -33,13 +33,17 @@ export function labelsOf({ clusterId, pool }: Context): Record<string, string> {
 /** The template replaces the defaults, but not what identifies the Pod and its worker. */
 export function workerPod(context: Context, request: MachineRequest): object {
   const { metadata, spec = {} } = context.options.template ?? {};
-  const { lifetimeMs, startTimeoutMs } = context.settings;
+  const { machine, lifetimeMs, startTimeoutMs } = context.settings;
+  const platform = Object.entries(machine.labels)
+    .filter(([label]) => PLATFORM_LABELS.includes(label))
+    .map(([label, value]) => [`kubernetes.io/${label}`, platformName(label, value)] as const);
   const caFile = { path: 'ca.pem', fieldRef: { fieldPath: `metadata.annotations['${CA_ANNOTATION}']` } };
   const volumes = [
     { name: 'quorate-data', emptyDir: {} },
     ...(request.ca === undefined ? [] : [{ name: 'quorate-ca', downwardAPI: { items: [caFile] } }]),
   ];
   const defaults = {
+    nodeSelector: Object.fromEntries(platform),
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     terminationGracePeriodSeconds: GRACE_SECONDS,
@@ -74,7 +78,7 @@ function workerContainer({ options, settings }: Context, request: MachineRequest
     ...(gpu > 0 && { [options.gpuResource ?? 'nvidia.com/gpu']: String(gpu) }),
   };
   const defaults = {
-    name: 'worker',
+    name: WORKER_CONTAINER,
     image: options.image,
     resources: { requests: size, limits: size },
     securityContext: CONTAINER_SECURITY,

@@ -67,7 +67,8 @@ afterAll(async () => {
 
 function open(options: object = {}, engine: KubernetesEngine = {}): Driver {
   const own = engine.kubeconfig === undefined && { server: url, serverCa: certificate, tokenSecret: 'KUBE' };
-  const machine = { total: { ...ZERO, cpuMilli: 2000, memoryBytes: 1024, gpu: 1 }, labels: {} };
+  const labels = { os: 'linux', arch: 'aarch64', tools: 'go' };
+  const machine = { total: { ...ZERO, cpuMilli: 2000, memoryBytes: 1024, gpu: 1 }, labels };
   const counts = { min: 0, max: 1, maxStarting: 1, spare: 0, spareFactor: 0, periods: [], cost: 1 };
   return openDriver({
     clusterId: 'c1',
@@ -103,16 +104,15 @@ describe('a Pod', () => {
     expect(seen[0]?.url.href).toBe(`${url}/api/v1/namespaces/work/pods?fieldValidation=Strict`);
     expect(seen[0]?.headers.authorization).toBe('Bearer value-of-KUBE');
     expect(seen[0]?.body).not.toHaveProperty('spec.securityContext.runAsUser');
+    expect(seen[0]?.body).toHaveProperty('metadata.annotations', { 'karpenter.sh/do-not-disrupt': 'true' });
+    const nodeSelector = { zone: 'a', 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'arm64' };
+    expect(seen[0]?.body).toHaveProperty('spec.nodeSelector', nodeSelector);
     expect(seen[0]?.body).toMatchObject({
-      metadata: {
-        labels: { 'quorate/cluster': 'c1', 'quorate/pool': 'linux' },
-        annotations: { 'karpenter.sh/do-not-disrupt': 'true' },
-      },
+      metadata: { labels: LABELS },
       spec: {
         automountServiceAccountToken: false,
         restartPolicy: 'Never',
         activeDeadlineSeconds: 660,
-        nodeSelector: { zone: 'a' },
         securityContext: { runAsNonRoot: true },
         containers: [
           {
@@ -190,6 +190,45 @@ describe('the list', () => {
     ]);
     const query = { labelSelector: 'quorate/cluster=c1,quorate/pool=linux', continue: 'next' };
     expect(Object.fromEntries(seen[1]!.url.searchParams)).toMatchObject(query);
+  });
+
+  const exited = (name: string, exitCode: number, reason = 'Error') => ({
+    name,
+    state: { terminated: { exitCode, reason, message: 'last line\n' } },
+  });
+  it.each([
+    [
+      'a dead worker beside an injected container',
+      { phase: 'Running', containerStatuses: [{ name: 'proxy', state: { running: {} } }, exited('worker', 1)] },
+      { state: 'ended', message: 'container worker exited with 1: Error: last line' },
+    ],
+    [
+      'the end of the worker, not that of its sidecar',
+      {
+        phase: 'Failed',
+        initContainerStatuses: [exited('proxy', 143)],
+        containerStatuses: [exited('worker', 137, 'OOMKilled')],
+      },
+      { state: 'ended', message: 'container worker exited with 137: OOMKilled' },
+    ],
+    [
+      'no end before the kubelet could publish its reason',
+      { phase: 'Running', containerStatuses: [exited('worker', 0, 'Completed')] },
+      { state: 'running' },
+    ],
+    [
+      'an eviction after which the worker exited with 0',
+      { phase: 'Succeeded', reason: 'Evicted', message: 'Over the limit. ', containerStatuses: [exited('worker', 0)] },
+      { state: 'ended', message: 'Evicted: Over the limit.' },
+    ],
+    [
+      'a Pod that can never start',
+      { phase: 'Pending', containerStatuses: [{ name: 'worker', state: { waiting: { reason: 'InvalidImageName' } } }] },
+      { state: 'pending', message: 'InvalidImageName', problem: 'refused' },
+    ],
+  ])('shows %s', async (_, status, expected) => {
+    answers = [listOf([podWith(status)])];
+    expect(await open().list(signal)).toEqual([{ id: 'u1', name: 'm1', ...expected }]);
   });
 
   it('is filtered again, in case a gateway drops the selectors', async () => {
