@@ -12,7 +12,7 @@ import type { Incarnation } from '../../src/base/ids.ts';
 import { STOPPED_RUNNER } from './attempts/job-process.ts';
 import { createTryEnclosure } from './attempts/try-enclosure.ts';
 import { openJobGroups } from './cgroups/open-job-groups.ts';
-import { enterOwnScope } from './cgroups/own-scope.ts';
+import { enterOwnScope, SCOPE_STOP_SIGNAL } from './cgroups/own-scope.ts';
 import { closeInheritedDescriptors } from './system/close-inherited.ts';
 import { chooseLauncher } from './launch/choose-launcher.ts';
 import { runnerLayout, type RunnerLayout } from '../platform/attempts/attempt-layout.ts';
@@ -180,7 +180,7 @@ function runUntilEnd(
   return new Promise((resolve) => {
     let busyAt = performance.now();
     void runner.shutdownRequested().then(() => resolve('shutdown'));
-    process.on('SIGTERM', () => resolve('terminated'));
+    for (const signal of ['SIGTERM', SCOPE_STOP_SIGNAL]) process.on(signal, () => resolve('terminated'));
     process.on('SIGHUP', () => {});
     let pace: keyof typeof TICK_MS = 'busy';
     let ticks = every(TICK_MS[pace], tick);

@@ -9,7 +9,7 @@ import type { RetentionLimits } from './folders/retention.ts';
 const MIB = 1024 * 1024;
 
 /** The options of a runner process, which the supervisor passes as JSON. */
-export interface RunnerOptions extends Pick<JobProcessLimits, 'sameSignal'> {
+export interface RunnerOptions extends Pick<JobProcessLimits, 'signalOrder'> {
   /** The time between TERM and KILL. */
   readonly graceMs: number;
   /** How long processes of a job may write output after its first process has ended. */

@@ -1,6 +1,7 @@
 import { AssertionError } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Outcome } from '../../../src/jobs/job.ts';
+import { holdExit, type HoldOptions } from '../launch/exit-hold.ts';
 import type { Launcher, LaunchListener, LaunchRequest, ProcessExit } from '../launch/launcher.ts';
 import type { JobOutput } from '../output/job-output.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
@@ -47,14 +48,12 @@ export interface JobProcess {
   end(cause: EndCause, graceMs: number): void;
 }
 
-export interface JobProcessLimits {
+export interface JobProcessLimits extends HoldOptions {
   readonly timeoutMs: number | null;
   /** The grace period after the timeout, and the longest one once the first process has ended. */
   readonly graceMs: number;
   /** How long a job may last after its first process has ended, while others can still write its output. */
   readonly openOutputMs: number;
-  /** After which exits a job waits for the runner to get TERM too. Default: `afterTerm`. */
-  readonly sameSignal?: 'afterTerm' | 'afterEveryExit' | undefined;
 }
 
 interface ProcessDependencies {
@@ -72,12 +71,6 @@ const TIMER_MAX_MS = 2 ** 31 - 1;
  * are ending as well.
  */
 const REST_CHECK_MS = { first: 1, most: 20 };
-/**
- * Slurm and service managers may send TERM to all processes, one after another. So a job that an outside TERM may have
- * ended waits this long for the runner to get the signal too. One that handles the signal can exit with any code.
- */
-const SAME_SIGNAL_MS = 300;
-const TERMINATED_SHELL = 143;
 
 /**
  * A job lasts until its first process has ended and no other can write its output: one that filters the output may be
@@ -90,6 +83,7 @@ export function startProcess(
   done: (result: ProcessResult) => void,
 ): JobProcess {
   const startedAt = Date.now();
+  const launchedAt = performance.now();
   let cause: EndCause | null = null;
   let isEnding = false;
   let over = false;
@@ -101,11 +95,11 @@ export function startProcess(
   let killAt = Infinity;
   let restCheck: NodeJS.Timeout | null = null;
   let restMs = REST_CHECK_MS.first;
-  let sameSignal: NodeJS.Timeout | null = null;
+  let isHeld = false;
 
   function finish(result: ProcessResult): void {
     over = true;
-    for (const timer of [timeout, kill, restCheck, sameSignal]) if (timer !== null) clearTimeout(timer);
+    for (const timer of [timeout, kill, restCheck]) if (timer !== null) clearTimeout(timer);
     done(result);
   }
 
@@ -115,11 +109,10 @@ export function startProcess(
       exit = first;
       // After a stall of this process, the exit can come before the timer. When it happened is not known.
       if (!isEnding && performance.now() > timeoutAt) cause = timedOut();
-      const isTerminated = first.signal === 'SIGTERM' || first.exitCode === TERMINATED_SHELL;
-      if (!isEnding && (isTerminated || limits.sameSignal === 'afterEveryExit')) awaitSameSignal();
+      isHeld = !isEnding;
       onExit();
-      checkRest();
-      if (!over) killAfter(isEnding ? limits.graceMs : limits.openOutputMs);
+      if (isHeld) holdExit(first, performance.now() - launchedAt, limits, awaitRest);
+      else awaitRest();
     },
   };
   let pid: number | null = null;
@@ -140,14 +133,15 @@ export function startProcess(
     finish({ kind: 'exited', startedAt, exit: first, cause });
   }
 
-  function awaitSameSignal(): void {
-    // After a stall of this process, timers run before the handler of a signal that has arrived meanwhile.
-    sameSignal = setTimeout(() => setImmediate(() => (sameSignal = null)), SAME_SIGNAL_MS);
+  function awaitRest(): void {
+    isHeld = false;
+    if (!over) checkRest();
+    if (!over) killAfter(isEnding ? limits.graceMs : limits.openOutputMs);
   }
 
   function checkRest(): void {
     if (exit === null || pid === null) return;
-    const isWaiting = output.drain() === 'open' || (isEnding ? processes.hasSurvivors(pid) : sameSignal !== null);
+    const isWaiting = output.drain() === 'open' || (isEnding && processes.hasSurvivors(pid));
     if (!isWaiting || performance.now() >= killAt) return finishExited(exit);
     restCheck = setTimeout(checkRest, restMs);
     restMs = Math.min(restMs * 2, REST_CHECK_MS.most);
@@ -163,11 +157,11 @@ export function startProcess(
 
   function end(why: EndCause, graceMs: number): void {
     if (over || pid === null) return;
+    if (isHeld && why.causedBy === 'stoppedRunner') cause ??= why;
     if (!isEnding) {
       isEnding = true;
       // The first process has decided how the job ended, even if others still run.
-      const isSameSignal = why.causedBy === 'stoppedRunner' && sameSignal !== null;
-      if (exit === null || isSameSignal) cause = why;
+      if (exit === null) cause = why;
       signal('SIGTERM');
       // A stopped process handles TERM only after it continues.
       signal('SIGCONT');

@@ -18,7 +18,7 @@ export interface StartDependencies extends JobOutputDependencies {
   readonly processes: Pick<JobProcessesFactory, 'create'>;
 }
 
-export interface StartOptions extends Pick<JobProcessLimits, 'sameSignal'> {
+export interface StartOptions extends Pick<JobProcessLimits, 'signalOrder'> {
   /** The PATH of jobs; null for `DEFAULT_PATH`. */
   readonly path: string | null;
   /** The time between TERM and KILL. */
@@ -99,7 +99,7 @@ export function startAttempt(
     timeoutMs: assignment.timeoutMs,
     graceMs: options.graceMs,
     openOutputMs: options.openOutputMs,
-    sameSignal: options.sameSignal,
+    signalOrder: options.signalOrder,
   };
   const process = startProcess(
     {

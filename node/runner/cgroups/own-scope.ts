@@ -1,8 +1,15 @@
 import { execFile } from 'node:child_process';
+import { constants } from 'node:os';
 import { promisify } from 'node:util';
 import { sleep } from '../../../src/async/sleep.ts';
 import { findGroups } from './find-groups.ts';
 import { GROUP_FILES, type GroupFiles } from './group-files.ts';
+
+/**
+ * systemd signals the groups of a scope in any order. Processes ignore this signal by default, so it interrupts no job
+ * before the runner knows of the stop.
+ */
+export const SCOPE_STOP_SIGNAL = 'SIGURG';
 
 const SCOPE_MS = 20_000;
 const POLL_MS = 10;
@@ -43,6 +50,7 @@ export function scopeRequest(
   const properties = [
     ['PIDs', 'au', '1', String(pid)],
     ['Delegate', 'b', 'true'],
+    ['KillSignal', 'i', String(constants.signals[SCOPE_STOP_SIGNAL])],
     ['CollectMode', 's', 'inactive-or-failed'],
     ...(uid === 0 ? [['Slice', 's', slice]] : []),
   ];

@@ -31,8 +31,7 @@ export function spawnRunner(layout: RunnerLayout, options: Partial<RunnerOptions
   const log = openLog(layout.logFile);
   try {
     const args = [...NODE_FLAGS, PROGRAM, '--dir', layout.root];
-    // Slurm may send TERM to jobs before their runner, so there an exit with 0 is not yet a success.
-    const inSlurm: Partial<RunnerOptions> = process.env['SLURM_JOB_ID'] ? { sameSignal: 'afterEveryExit' } : {};
+    const inSlurm: Partial<RunnerOptions> = process.env['SLURM_JOB_ID'] ? { signalOrder: 'jobsFirst' } : {};
     const child = spawn(process.execPath, [...args, '--options', JSON.stringify({ ...inSlurm, ...options })], {
       cwd: layout.root,
       // Jobs can read the environment of a process of their own user, so no token goes there.

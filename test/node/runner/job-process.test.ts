@@ -33,15 +33,16 @@ function startFake(some: Partial<JobProcessLimits>) {
   return { job, exit, cause };
 }
 
-/** The cause of a job whose process exits 50 ms before the runner ends it. */
+/** The cause of a job whose process exits shortly before the runner ends it. */
 function causeAfter(
   how: Omit<ProcessExit, 'usage'>,
   late: EndCause | null,
-  sameSignal: JobProcessLimits['sameSignal'] = 'afterTerm',
+  { ranMs = 0, lateMs = 50, ...limits }: Partial<JobProcessLimits> & { ranMs?: number; lateMs?: number } = {},
 ): EndCause | null | undefined {
-  const { job, exit, cause } = startFake({ sameSignal });
+  const { job, exit, cause } = startFake({ isOverloaded: () => false, ...limits });
+  vi.advanceTimersByTime(ranMs);
   exit(how);
-  vi.advanceTimersByTime(50);
+  if (lateMs > 0) vi.advanceTimersByTime(lateMs);
   if (late !== null) job.end(late, 5_000);
   return cause();
 }
@@ -79,9 +80,18 @@ it('keeps every other end of a job as its own', () => {
   expect(causeAfter({ exitCode: 1, signal: null }, STOPPED_RUNNER)).toBeNull();
 });
 
-it.each([0, 1])('does not trust the exit code %i just before TERM, where all processes may get that', (exitCode) => {
-  expect(causeAfter({ exitCode, signal: null }, STOPPED_RUNNER, 'afterEveryExit')).toBe(STOPPED_RUNNER);
-  expect(causeAfter({ exitCode, signal: null }, null, 'afterEveryExit')).toBeNull();
+it.each([
+  { ranMs: 1, lateMs: 0, freeMs: 2 },
+  { ranMs: 1, lateMs: 0, freeMs: 2, isOverloaded: () => true },
+  { ranMs: 1_000, lateMs: 19, freeMs: 25 },
+  { ranMs: 100, lateMs: 99, freeMs: 105, isOverloaded: () => true },
+  { ranMs: 3_600_000, lateMs: 299, freeMs: 305, isOverloaded: () => true },
+  { ranMs: 1, lateMs: 299, freeMs: 305, signalOrder: 'jobsFirst' as const },
+])('does not trust the exit of a job of $ranMs ms if the runner gets TERM $lateMs ms later', ({ freeMs, ...some }) => {
+  for (const exit of [0, 1].map((exitCode) => ({ exitCode, signal: null }))) {
+    expect(causeAfter(exit, STOPPED_RUNNER, some)).toBe(STOPPED_RUNNER);
+    expect(causeAfter(exit, STOPPED_RUNNER, { ...some, lateMs: freeMs })).toBeNull();
+  }
 });
 
 it('holds back the success of a job in an allocation of Slurm', async () => {
