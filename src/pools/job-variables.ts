@@ -41,7 +41,10 @@ export function formatSources({ plain = [], secret = [], others }: VariableSourc
  * The variables of a worker that are meant for its jobs, and the names of the others. The source of a variable decides.
  * As a second check, nothing passes that looks like a credential or contains one.
  */
-export function jobVariables(env: Environment): { passed: Record<string, string>; withheld: string[] } {
+export function jobVariables(
+  env: Environment,
+  token: string | null,
+): { passed: Record<string, string>; withheld: string[] } {
   const passed: Record<string, string> = {};
   const withheld: string[] = [];
   if ((env[SOURCES_VARIABLE] ?? env[LIST_VARIABLE]) === undefined) return { passed, withheld };
@@ -50,12 +53,23 @@ export function jobVariables(env: Environment): { passed: Record<string, string>
     value === undefined || OF_WORKER.test(name) ? [] : [{ name, value }],
   );
   const isSecret = (name: string): boolean => words.has(`!${name}`) || CREDENTIAL_NAME.test(name);
-  const secrets = variables.filter(({ name, value }) => isSecret(name) && value.length >= CREDENTIAL_LENGTH_MIN);
+  const secrets = variables
+    .filter(({ name, value }) => isSecret(name) && value.length >= CREDENTIAL_LENGTH_MIN)
+    .map(({ value }) => value)
+    .concat(token ?? []);
   for (const { name, value } of variables) {
     const isMeant = words.has(name) || (words.has(IMAGE) && OF_SOFTWARE.test(name));
-    const hasSecret = CREDENTIAL_VALUE.test(value) || secrets.some((secret) => value.includes(secret.value));
+    const hasSecret = CREDENTIAL_VALUE.test(value) || secrets.some((secret) => value.includes(secret));
     if (isMeant && !isSecret(name) && !hasSecret) passed[name] = value;
     else withheld.push(name);
   }
-  return { passed, withheld };
+  return { passed: withDirectApi(passed), withheld };
+}
+
+/** Jobs reach the API at a local port, and must not send their tokens to a proxy. */
+function withDirectApi(env: Record<string, string>): Record<string, string> {
+  if (!Object.keys(env).some((name) => /^(?:http|all)_proxy$/i.test(name))) return env;
+  const given = env['no_proxy'] ?? env['NO_PROXY'];
+  const direct = given === '*' ? given : `${given ? `${given},` : ''}127.0.0.1`;
+  return { ...env, no_proxy: direct, NO_PROXY: direct };
 }

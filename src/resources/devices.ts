@@ -10,7 +10,12 @@ export interface Device {
   readonly labels: Labels;
   /** The variables by which a job finds the device. They also identify it. */
   readonly env: Readonly<Record<string, string>>;
+  /** How a container gets a GPU, instead of by `env`: by its name in the machine's CDI files, or by its position. */
+  readonly cdi?: string | number;
 }
+
+/** The kind of the devices behind the resource `gpu`. No custom resource has this name. */
+export const GPU_KIND = '';
 
 /** What an attempt needs of the devices of one kind. */
 export interface DeviceRequest {
@@ -59,9 +64,10 @@ export function deviceAmounts(devices: readonly Device[]): Resources['custom'] {
 
 /** The variables of a job that holds these devices. */
 export function deviceVariables(devices: readonly Device[]): Device['env'] {
+  const declared = devices.filter(({ kind }) => kind !== GPU_KIND).map(({ labels }) => labels);
   return {
     ...joinValues(devices.map(({ env }) => env)),
-    QUORATE_DEVICE_LABELS: JSON.stringify(joinValues(devices.map(({ labels }) => labels))),
+    ...(declared.length > 0 && { QUORATE_DEVICE_LABELS: JSON.stringify(joinValues(declared)) }),
   };
 }
 

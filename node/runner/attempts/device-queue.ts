@@ -39,13 +39,12 @@ export class DeviceQueue {
   /** To be called when an attempt has ended. */
   advance(): void {
     for (const [name, assignment] of this.#waiting) {
-      const { job, attempt, spec, devices: requests = [] } = assignment;
+      const { job, attempt, devices: requests = [] } = assignment;
       const devices = this.#choose(requests);
       if (devices === null) continue;
       this.#waiting.delete(name);
       this.#holders = [...this.#holders, { key: { job, attempt }, devices }];
-      const env = { ...spec.env, ...deviceVariables(devices) };
-      this.#dependencies.attempts.start({ ...assignment, spec: { ...spec, env } });
+      this.#dependencies.attempts.start(withDevices(assignment, devices));
     }
   }
 
@@ -73,6 +72,14 @@ export class DeviceQueue {
     const chosen = requests.map((request) => chooseFree(request, held));
     return chosen.every((devices) => devices !== null) ? chosen.flat() : null;
   }
+}
+
+/** A container sees only its own GPUs, so the machine's numbers for them would be wrong in it. */
+function withDevices(assignment: Assignment, devices: readonly Device[]): Assignment {
+  const { spec, isolation } = assignment;
+  const gpus = devices.flatMap(({ cdi }) => cdi ?? []);
+  const variables = deviceVariables(devices.filter(({ cdi }) => isolation !== 'image' || cdi === undefined));
+  return { ...assignment, spec: { ...spec, env: { ...spec.env, ...variables } }, ...(gpus.length > 0 && { gpus }) };
 }
 
 function chooseFree({ kind, count, among }: DeviceRequest, held: readonly Device[]): readonly Device[] | null {

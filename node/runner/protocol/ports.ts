@@ -50,6 +50,8 @@ export interface Assignment {
   readonly leavesNothing?: true;
   /** The attempt starts when these are free, and gets their variables. */
   readonly devices?: readonly DeviceRequest[];
+  /** `Device.cdi` of the GPUs among them, once the runner process has chosen. Absent: a container gets any GPUs. */
+  readonly gpus?: readonly (string | number)[];
 }
 
 /** The ways to run jobs on a machine. One that is in neither field is still being tried. */

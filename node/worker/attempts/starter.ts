@@ -3,7 +3,7 @@ import { attemptLimits } from '../../../src/jobs/attempt-limits.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { type Device, deviceRequests } from '../../../src/resources/devices.ts';
+import { type DeviceRequest, deviceRequests, GPU_KIND } from '../../../src/resources/devices.ts';
 import type { InputSharing } from '../../blobs/api/job-trees.ts';
 import { findJobAccount } from '../../runner/isolation/users/job-account.ts';
 import { failed, machineUnable } from '../../runner/launch/launch-failure.ts';
@@ -13,6 +13,7 @@ import { type Assignments, attemptOf, type Secrets } from '../control/control.ts
 import { revealSecrets } from '../control/reveal-secrets.ts';
 import type { JobCommandLine } from '../files/job-command-line.ts';
 import { enclosureOf, type Obstacle, type WantedIsolation } from '../machine/isolation-here.ts';
+import type { RunnerConfig } from '../machine/machine.ts';
 import type { JobImages, PreparedImages } from '../images/images.ts';
 import type { JobFiles, Prepared } from '../files/job-files.ts';
 
@@ -25,10 +26,12 @@ export interface StarterDependencies {
   readonly commandLine: Pick<JobCommandLine, 'prepare'>;
 }
 
-export interface StarterOptions extends Pick<WantedIsolation, 'jobUser' | 'sandboxPaths'> {
+export interface StarterOptions
+  extends
+    Pick<WantedIsolation, 'jobUser' | 'sandboxPaths'>,
+    Pick<RunnerConfig, 'devices' | 'gpus' | 'gpuVariables' | 'variables'> {
   /** How a job runs on this machine, or why it cannot. */
   readonly isolation: (spec: JobSpec) => Isolation | Obstacle;
-  readonly devices: readonly Device[];
   /** The incarnation of the connected runner process, or null if there is none or the node is stopping. */
   readonly incarnation: () => Incarnation | null;
   /** Called for an attempt that could not start because inputs, secrets or an image are missing. */
@@ -90,9 +93,9 @@ export class Starter {
    * @returns false if it needs something that `begin` prepares
    */
   sendAhead(job: LiveJob, after: AttemptKey, offered: readonly Isolation[]): boolean {
-    const { spec, plan } = job;
+    const { spec } = job;
     if (!needsNoFiles(spec) || spec.secrets !== undefined) return false;
-    if (deviceRequests(plan.demand.custom, this.#options.devices).length > 0) return false;
+    if (this.#devicesOf(job).length > 0) return false;
     const isolation = this.#options.isolation(spec);
     if (typeof isolation !== 'string' || !offered.includes(isolation)) return false;
     this.#dependencies.supervisor.start(this.#assignmentOf(job, isolation), after);
@@ -185,7 +188,7 @@ export class Starter {
       // The job is not retried, because the secrets are missing on every machine.
       return this.#fail(job, failed(null, `its secrets: ${secrets.reason}`));
     }
-    const devices = deviceRequests(job.plan.demand.custom, this.#options.devices);
+    const devices = this.#devicesOf(job);
     this.#dependencies.supervisor.start({
       ...this.#assignmentOf(job, isolation),
       ...(job.spec.secrets === undefined ? {} : { secrets: secrets.values }),
@@ -202,7 +205,7 @@ export class Starter {
       job: job.id,
       attempt,
       incarnation,
-      spec: job.spec,
+      spec: this.#specOf(job, isolation),
       timeoutMs: job.plan.timeoutMs,
       idleTimeoutMs: job.plan.idleTimeoutMs,
       env: this.#envOf(job),
@@ -210,6 +213,20 @@ export class Starter {
       ...(leavesNothing && assignments.level() >= OUTCOME_SLOTS_LEVEL && { leavesNothing }),
       ...enclosureOf(isolation, this.#options),
     };
+  }
+
+  #devicesOf({ plan: { demand } }: LiveJob): readonly DeviceRequest[] {
+    const { devices, gpus } = this.#options;
+    const requests = deviceRequests(demand.custom, devices);
+    if (gpus === undefined || demand.gpu === 0) return requests;
+    return [...requests, { kind: GPU_KIND, count: demand.gpu, among: gpus }];
+  }
+
+  /** Adds the variables of this machine, which do not describe the files of an image. */
+  #specOf({ spec }: LiveJob, isolation: Isolation): JobSpec {
+    const { variables, gpuVariables } = this.#options;
+    if (isolation === 'image' || (variables ?? gpuVariables) === undefined) return spec;
+    return { ...spec, env: { ...(spec.baseEnv !== 'none' && variables), ...spec.env, ...gpuVariables } };
   }
 
   /** A job with an empty base environment gets no extra variables, which also saves creating a token. */

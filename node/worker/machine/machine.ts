@@ -14,6 +14,12 @@ export interface RunnerConfig {
   /** Amounts of custom resources that are no devices. */
   readonly resources: Readonly<Record<string, number>>;
   readonly devices: readonly Device[];
+  /** The GPUs behind `gpu`. Absent: they are only counted. */
+  readonly gpus?: readonly Device[];
+  /** They keep a plain process from GPUs that it has not requested, so its own variables do not replace them. */
+  readonly gpuVariables?: Readonly<Record<string, string>>;
+  /** For jobs that have a base environment and no image. Their own variables take precedence. */
+  readonly variables?: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
   /** The allowed isolations. The first one that needs no image is the default. */
   readonly isolations: readonly Isolation[];

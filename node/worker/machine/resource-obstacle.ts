@@ -12,12 +12,14 @@ export interface DeclaredResources {
   readonly devices: readonly Device[];
 }
 
-/** Why a job cannot get its custom resources after a restart of the node. @param level that of the runner process */
+/** Why a job cannot get its GPUs or custom resources after a restart of the node. @param level that of the runner process */
 export function resourceObstacle(
   { resources }: JobSpec,
   { total, devices }: DeclaredResources,
   level: number,
 ): Obstacle | null {
+  if ((resources?.gpu ?? 0) > total.gpu)
+    return { kind: 'missing', reason: 'this machine no longer has the GPUs that the job requests' };
   if (resources?.custom === undefined) return null;
   const { custom } = demandFromSpec(resources);
   if (!fits({ ...ZERO, custom }, total))

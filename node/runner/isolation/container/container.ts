@@ -56,7 +56,7 @@ export function createContainers(dependencies: ContainerDependencies): Enclose {
     const { images } = assignment;
     if (images === undefined) return { kind: 'refused', end: machineFailed('its image was not prepared') };
     const count = demandFromSpec(assignment.spec.resources).gpu;
-    const gpus = dependencies.gpus.take(count);
+    const gpus = dependencies.gpus.take(count, assignment.gpus);
     const problems = count === 0 ? [] : dependencies.gpus.problems.map(shorten);
     if (gpus === null) return { kind: 'refused', end: machineFailed([NO_GPUS, ...problems].join('; ')) };
     let network: JobNetwork | null = null;

@@ -24,6 +24,8 @@ interface Dependencies {
 export interface FoundGpus {
   /** Each under one of its names. */
   readonly devices: readonly GpuDevice[];
+  /** Under all of their names. */
+  readonly named: readonly GpuDevice[];
   /** Why a file or a device is not used, for the user of a job. */
   readonly problems: readonly string[];
 }
@@ -32,7 +34,7 @@ export interface FoundGpus {
 export function findGpus({ logger }: Dependencies, folders: readonly string[] = FOLDERS): FoundGpus {
   const problems: string[] = [];
   const names = new Set<string>();
-  const found: GpuDevice[] = [];
+  const named: GpuDevice[] = [];
   for (const folder of folders.toReversed()) {
     const described = filesIn(folder).flatMap((path) => {
       try {
@@ -48,11 +50,13 @@ export function findGpus({ logger }: Dependencies, folders: readonly string[] = 
       if (device === undefined || names.has(name)) continue;
       names.add(name);
       if (others.length > 0) problems.push(`${name} is not used: ${folder} describes it more than once`);
-      else if (!found.some((other) => overlap(device, other))) found.push(device);
+      else named.push(device);
     }
   }
   for (const problem of problems) logger.warn({ problem }, 'a description of GPUs is not used');
-  return { devices: found, problems };
+  const devices: GpuDevice[] = [];
+  for (const device of named) if (!devices.some((other) => overlap(device, other))) devices.push(device);
+  return { devices, named, problems };
 }
 
 /** @throws as `readGpuSpecification` */
@@ -100,10 +104,14 @@ export class GpuPool {
     this.#folders = folders;
   }
 
-  /** Null: there are not enough. */
-  take(count: number): readonly GpuDevice[] | null {
+  /** Null: there are not enough. @param among `Device.cdi` of the only ones that may be taken */
+  take(count: number, among?: readonly (string | number)[]): readonly GpuDevice[] | null {
     if (count === 0) return [];
-    const free = this.#devices().filter((device) => !this.#taken.values().some((taken) => overlap(device, taken)));
+    const { devices, named } = this.#found();
+    const find = (id: string | number): GpuDevice | undefined =>
+      typeof id === 'number' ? devices[id] : named.find(({ name }) => name.endsWith(`=${id}`));
+    const allowed = among?.flatMap((id) => find(id) ?? []) ?? devices;
+    const free = allowed.filter((device) => !this.#taken.values().some((taken) => overlap(device, taken)));
     if (free.length < count) return null;
     const chosen = free.slice(0, count);
     for (const device of chosen) this.#taken.add(device);
@@ -119,12 +127,12 @@ export class GpuPool {
     for (const device of devices) this.#taken.delete(device);
   }
 
-  #devices(): readonly GpuDevice[] {
+  #found(): FoundGpus {
     const version = this.#folders.flatMap(filesIn).map(versionOf).join('\n');
     if (this.#known?.version !== version) {
       this.#known = { version, ...findGpus(this.#dependencies, this.#folders) };
     }
-    return this.#known.devices;
+    return this.#known;
   }
 }
 

@@ -4,6 +4,7 @@ import { Registry } from 'prom-client';
 import { withTimeout } from '../../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
+import { jobVariables } from '../../../../src/pools/job-variables.ts';
 import { MACHINE_TOKEN_PREFIX } from '../../../../src/pools/machine.ts';
 import { NodeWarnings } from '../../../platform/node-warnings.ts';
 import type { RunnerHost } from '../../attempts/runner-host.ts';
@@ -12,6 +13,7 @@ import { InputWaits } from '../../files/input-waits.ts';
 import { imagesFolder } from '../../images/image-engine.ts';
 import { removeTemporaryImages } from '../../images/open-image-engine.ts';
 import { removeFolder } from '../../images/own-user-namespace.ts';
+import { allocatedGpus } from '../../machine/allocated-gpus.ts';
 import { hasRootJobs, type RunnerConfig } from '../../machine/machine.ts';
 import { readProcessLimits } from '../../machine/process-limits.ts';
 import { whyJobsEnd } from '../../machine/why-jobs-end.ts';
@@ -167,7 +169,14 @@ async function openJobs(
   const awaitsProbes = config.runner.namedIsolations.length > 0;
   const host = await openWorker(
     { control, blobs, findJob, waits, logger, registry: new Registry(), warnings },
-    { ...withinAllocation(config), dataDir, leaseMs, keyFiles: config.keyFiles, awaitsProbes },
+    {
+      ...withinAllocation(config),
+      ...setUpForJobs(config, logger),
+      dataDir,
+      leaseMs,
+      keyFiles: config.keyFiles,
+      awaitsProbes,
+    },
     shutdown,
   );
   streams.connectRunner(host);
@@ -182,6 +191,17 @@ function withinAllocation({ runner, env }: WorkerConfig): RunnerConfig {
     cpu: runner.cpu ?? Math.min(slurm.cpus, own.cpus, cpus().length),
     memoryBytes: runner.memoryBytes ?? Math.min(slurm.memoryBytes, own.memoryBytes, totalmem()),
   };
+}
+
+function setUpForJobs({ runner, env, poolToken }: WorkerConfig, logger: Logger): Partial<RunnerConfig> {
+  const { passed, withheld } = jobVariables(env, poolToken);
+  const names = Object.keys(passed);
+  if (names.length + withheld.length > 0)
+    logger.info({ passed: names, withheld }, 'the variables for jobs were chosen');
+  const allocated = allocatedGpus(env, runner);
+  const { gpu = runner.gpu } = allocated;
+  if (gpu < runner.gpu) logger.warn({ gpu }, 'variables such as CUDA_VISIBLE_DEVICES name fewer GPUs than --gpu');
+  return { ...allocated, variables: passed };
 }
 
 function aborted(signal: AbortSignal): Promise<'signal'> {

@@ -1,0 +1,66 @@
+import { SOURCES_VARIABLE } from '../../../src/pools/job-variables.ts';
+import { type Device, GPU_KIND } from '../../../src/resources/devices.ts';
+import type { RunnerConfig } from './machine.ts';
+
+type Environment = Readonly<Record<string, string | undefined>>;
+type Lists = ReadonlyMap<string, readonly string[]>;
+
+const CUDA = 'CUDA_VISIBLE_DEVICES';
+const ROCR = 'ROCR_VISIBLE_DEVICES';
+/** With AMD's GPUs, these select among those that `ROCR` leaves visible. */
+const AFTER_ROCR = [CUDA, 'HIP_VISIBLE_DEVICES', 'GPU_DEVICE_ORDINAL'];
+const SELECTORS = [...AFTER_ROCR, ROCR, 'ZE_AFFINITY_MASK'];
+/** Some runtimes treat an empty list as no restriction. */
+const NO_GPU = '-1';
+const UUID = /^(?:GPU|MIG)-/;
+
+/**
+ * The GPUs that were allocated to a worker, as devices for its jobs. It offers no more than these. Empty if nothing
+ * says which they are, or if the operator has declared them as devices.
+ */
+export function allocatedGpus(
+  env: Environment,
+  { gpu, devices }: Pick<RunnerConfig, 'gpu' | 'devices'>,
+): Partial<Pick<RunnerConfig, 'gpu' | 'gpus' | 'gpuVariables'>> {
+  if (devices.some((device) => SELECTORS.some((name) => name in device.env))) return {};
+  const whole = Object.fromEntries(
+    [...SELECTORS, 'CUDA_DEVICE_ORDER'].flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]]])),
+  );
+  const isOfPool = env[SOURCES_VARIABLE] !== undefined;
+  // No job can request them, so all jobs share them.
+  if (gpu === 0) return isOfPool ? { gpuVariables: whole } : {};
+  const named = namedGpus(env);
+  if (named === null && !isOfPool) return {};
+  // An instance or a container sees only its own GPUs, but a job of Slurm may see those of others.
+  const ownCount = env['SLURM_JOB_ID'] === undefined ? gpu : 0;
+  const lists = [...(named ?? [[CUDA, Array.from({ length: ownCount }, (_, at) => String(at))] as const])];
+  // Slurm renumbers GPUs if it hides the others, and CDI uses the numbers of the node.
+  const onNode = idsIn(env['SLURM_STEP_GPUS'] ?? env['SLURM_JOB_GPUS'] ?? env[ROCR]);
+  const count = Math.min(gpu, ...lists.map(([, ids]) => ids.length));
+  const [, first = []] = lists[0] ?? [];
+  const isRenumbered = first.some((id) => !onNode.includes(id));
+  const gpus = first.slice(0, count).map((id, at): Device => ({
+    kind: GPU_KIND,
+    labels: {},
+    env: Object.fromEntries(lists.map(([name, ids]) => [name, ids[at] ?? NO_GPU])),
+    cdi: named === null ? at : ((isRenumbered ? onNode[Number(id)] : id) ?? id),
+  }));
+  return { gpu: count, gpus, gpuVariables: { ...whole, ...Object.fromEntries(lists.map(([name]) => [name, NO_GPU])) } };
+}
+
+/** The lists that are divided among jobs, by their variables. */
+function namedGpus(env: Environment): Lists | null {
+  const lists = new Map(SELECTORS.filter((name) => env[name] !== undefined).map((name) => [name, idsIn(env[name])]));
+  if (AFTER_ROCR.some((name) => lists.has(name))) lists.delete(ROCR);
+  if (lists.size > 0) return lists;
+  // Only container runtimes read this one. Its indices are those of the host, but a UUID is valid everywhere.
+  const uuids = idsIn(env['NVIDIA_VISIBLE_DEVICES']).filter((id) => UUID.test(id));
+  return uuids.length > 0 ? new Map([[CUDA, uuids]]) : null;
+}
+
+/** As CUDA reads a list: up to the first invalid entry, such as `-1` or Slurm's `NoDevFiles`. */
+function idsIn(list = ''): readonly string[] {
+  const ids = [...new Set(list.split(',').map((id) => id.trim()))];
+  const invalid = ids.findIndex((id) => !/^\d/.test(id) && !UUID.test(id));
+  return invalid === -1 ? ids : ids.slice(0, invalid);
+}
