@@ -22,6 +22,13 @@ export const [A, B] = ['a' as NodeId, 'b' as NodeId];
 const STEP_MS = 500;
 const logger = pino({ level: 'silent' });
 
+/** Replaces the global clocks and timers. @returns what advances them */
+function fakeTime(): (ms: number) => Promise<unknown> {
+  vi.useFakeTimers({ now: START });
+  onTestFinished(() => void vi.useRealTimers());
+  return (ms) => vi.advanceTimersByTimeAsync(ms);
+}
+
 /** The real state machine with two members and their managers, fake engines, and workers that run one job each. */
 export class PoolWorld {
   readonly replica = TestReplica.founded();
@@ -37,11 +44,11 @@ export class PoolWorld {
   /** The old state of each member that is cut off from the others. It still reaches the engines. */
   readonly #cut = new Map<NodeId, ClusterState>();
   readonly #jobs = new Map<number, { readonly ms: number; endsAt: number }>();
+  readonly #advance: (ms: number) => Promise<unknown>;
   #names = 0;
 
-  constructor() {
-    vi.useFakeTimers({ now: START });
-    onTestFinished(() => void vi.useRealTimers());
+  constructor(advance = fakeTime()) {
+    this.#advance = advance;
     this.system({ kind: 'raiseLevel', level: 3 }, announceEngines(A), announceEngines(B));
     for (const member of [A, B]) this.restart(member);
   }
@@ -174,11 +181,11 @@ export class PoolWorld {
 
   async run(ms: number): Promise<void> {
     for (let left = ms; left > 0; left -= STEP_MS) {
-      await vi.advanceTimersByTimeAsync(Math.min(left, STEP_MS));
+      await this.#advance(Math.min(left, STEP_MS));
       this.#chooseManagers();
       for (const [pool, { instances }] of this.engines)
-        for (const instance of instances) this.#runMachine(pool, instance);
-      this.#runJobs();
+        for (const instance of instances) this.runMachine(pool, instance);
+      this.runJobs();
     }
   }
 
@@ -218,7 +225,7 @@ export class PoolWorld {
     if (commands.length > 0) this.system(...commands);
   }
 
-  #runMachine(pool: string, instance: Instance): void {
+  protected runMachine(pool: string, instance: Instance): void {
     const { id, name, state, worker, startedAt } = instance;
     if (worker !== undefined && !this.state.workerCredentials.has(worker)) instance.state = 'ended';
     if (state !== 'pending' || Date.now() - startedAt < this.bootMs) return;
@@ -232,7 +239,7 @@ export class PoolWorld {
     this.register(instance.worker, this.pool(pool));
   }
 
-  #runJobs(): void {
+  protected runJobs(): void {
     for (const [n, run] of this.#jobs) {
       const job = this.replica.job(n);
       const attempt = job.past.length + 1;
