@@ -8,8 +8,16 @@ import { classKey } from '../queue/lane.ts';
 import { NO_USE, withOneMore } from '../queue/use.ts';
 import { subtract } from '../resources/resources.ts';
 import { roomInPools } from '../state/admission/pool-room.ts';
-import { findLimit, fitsWithLoan, lendersAmong, lends, withoutLent } from '../state/placement/lending.ts';
-import { type ClusterState, isLive, settingsOf } from '../state/tables/state.ts';
+import {
+  asHost,
+  findLimit,
+  fitsWithLoan,
+  hostsOf,
+  lendersAmong,
+  lends,
+  withoutLent,
+} from '../state/placement/lending.ts';
+import { type Allocation, type ClusterState, isLive, settingsOf } from '../state/tables/state.ts';
 
 /**
  * Which jobs count as waiting. `declared`: those that `awaitedBy` names. `presumed`: also parents of children that are
@@ -113,7 +121,8 @@ export class Deadlocks {
   }
 
   #classOf(plan: JobPlan): string {
-    const key = this.#classes.get(plan) ?? `${plan.queue} ${plan.project} ${classKey(plan)}`;
+    const hosts = () => hostsOf(this.#state, plan).map(({ record }) => record.id);
+    const key = this.#classes.get(plan) ?? `${plan.queue} ${plan.project} ${hosts().join()} ${classKey(plan)}`;
     this.#classes.set(plan, key);
     return key;
   }
@@ -151,22 +160,31 @@ export class Deadlocks {
 
   /** Lost and draining runners count, because they may come back, and so do the machines that pools can add. */
   #onRunners(plan: JobPlan, depth: number): Obstacle | null {
-    if (roomInPools(this.#state, plan).length > 0) return null;
     const by: LiveJob[] = [];
     const needs = new Set<string>();
-    for (const allocation of this.#state.allocations.values()) {
+    const hosts = hostsOf(this.#state, plan);
+    for (const allocation of hostsFirst(hosts, this.#state.allocations.values())) {
       const { record } = allocation;
       if (!couldHold(record, plan)) continue;
       const held = this.#stuckAt.get(record.id) ?? [];
       const free = held.reduce((left, job) => subtract(left, job.plan.demand), record.total);
       const lenders = held.filter((job) => depthOf(job) < depth);
-      if (fitsWithLoan(allocation, { free, attempts: held.length }, lenders, plan)) return null;
+      const offered = hosts.includes(allocation) ? asHost(allocation, held.length) : allocation;
+      if (fitsWithLoan(offered, { free, attempts: held.length }, lenders, plan)) return null;
       const missing = demandsOf(plan).filter(({ of, wanted }) => wanted > of(free));
       const { resource } = missing.find((one) => one.resource !== 'cpuMilli') ?? missing[0] ?? {};
       const isCounted = resource !== undefined && record.hosted?.resources !== 'uncounted';
       needs.add(isCounted ? (RESOURCE_NAMES[resource] ?? `the resource ${resource}`) : 'a job slot of a runner');
       by.push(...held);
     }
-    return by.length === 0 ? null : { needs: [...needs].join(' or '), by };
+    if (by.length === 0 || roomInPools(this.#state, plan).length > 0) return null;
+    return { needs: [...needs].join(' or '), by };
   }
+}
+
+/** A job usually fits on its host, which saves a search of all runners for each lender. */
+function* hostsFirst(hosts: readonly Allocation[], all: Iterable<Allocation>): Generator<Allocation, undefined> {
+  yield* new Set(hosts);
+  for (const allocation of all) if (!hosts.includes(allocation)) yield allocation;
+  return undefined;
 }

@@ -13,9 +13,11 @@ import { subtract } from '../resources/resources.ts';
 import { someRunnerCouldHold } from '../state/admission/some-runner.ts';
 import {
   acceptsLoan,
+  asHost,
   type Counted,
   findLimit,
   fitsWithLoan,
+  hostsOf,
   lendersAmong,
   lends,
   permitsWithLoans,
@@ -82,9 +84,10 @@ export function lendProcessors(state: ClusterState, options: LoanOptions): Assig
     const command = loans.take(first.job, depthOf(first.job));
     if (command === null) continue;
     commands.push(command);
+    assigned.add(command.job);
     offerNext(first.rest);
   }
-  return commands;
+  return [...commands, ...loans.takeAtHosts(assigned).take(MOST_LOANS - commands.length)];
 }
 
 /** Lets nested jobs into groups whose permits lenders hold. Each group serves one depth in a call. */
@@ -147,8 +150,27 @@ export class Loans {
     return dominantShare(this.#useOf(project), this.#state.use.capacity) / weight;
   }
 
+  /** Equal jobs differ in their hosts, so one that fits nowhere says nothing about the nested jobs of other lenders. */
+  *takeAtHosts(assigned: Set<JobId>): Generator<Assign, undefined> {
+    for (const host of this.#promising.filter(({ record }) => record.worker?.jobsLeft !== undefined)) {
+      const lenders = this.#lendersAt.get(host.record.id) ?? [];
+      for (const id of lenders.values().flatMap((lender) => this.#state.nested.below(lender.id))) {
+        if ((this.checks += 1) >= MAX_CHECKS) return undefined;
+        const job = this.#state.jobs.get(id);
+        if (job?.state !== 'queued' || assigned.has(id)) continue;
+        const command = this.take(job, depthOf(job), [host]);
+        // The end of a job there causes another round.
+        if (command === null && this.#roomAt(host).attempts > lenders.length) break;
+        if (command === null) continue;
+        assigned.add(id);
+        yield command;
+      }
+    }
+    return undefined;
+  }
+
   /** Places a job with what jobs above this depth lend; null: that is not enough. */
-  take(job: QueuedJob, depth: number): Assign | null {
+  take(job: QueuedJob, depth: number, only?: readonly Allocation[]): Assign | null {
     const { plan } = job;
     if (settingsOf(this.#state, plan.queue).state !== 'open') return null;
     const withPlaced: Counted = (use, covers) => {
@@ -159,7 +181,7 @@ export class Loans {
     const lent = withoutLent(() => this.#lenders.filter((lender) => depthOf(lender) < depth));
     const counted: Counted = (use, covers) => lent(withPlaced(use, covers), covers);
     if (isAtLimit && findLimit(this.#state, plan, counted) !== null) return null;
-    const allocation = this.#choose(isAtLimit ? this.#runners : this.#promising, job, depth);
+    const allocation = this.#choose(only ?? (isAtLimit ? this.#runners : this.#promising), job, depth);
     if (allocation === null) return null;
     this.#count(plan, allocation);
     const placement = { runner: allocation.record.id, incarnation: allocation.record.incarnation };
@@ -173,6 +195,7 @@ export class Loans {
   #choose(runners: readonly Allocation[], job: QueuedJob, depth: number): Allocation | null {
     const { plan } = job;
     const ancestors = ancestorsOf(this.#state, job);
+    const hosts = hostsOf(this.#state, plan);
     let best: { readonly allocation: Allocation; readonly cost: number } | null = null;
     let ready = 0;
     for (const allocation of runners.length <= COMPARE_ALL_UP_TO ? runners : this.#inTurn(runners, ancestors)) {
@@ -181,7 +204,8 @@ export class Loans {
       if (!hasTimeFor(record, plan, this.#state.cluster?.clock ?? 0)) continue;
       const lenders = this.#lendersAt.get(record.id)?.filter((lender) => depthOf(lender) < depth) ?? [];
       const room = this.#roomAt(allocation);
-      if (!fitsWithLoan(allocation, room, lenders, plan) || !acceptsLoan(allocation, lenders, plan)) continue;
+      const offered = hosts.includes(allocation) ? asHost(allocation, room.attempts) : allocation;
+      if (!fitsWithLoan(offered, room, lenders, plan) || !acceptsLoan(allocation, lenders, plan)) continue;
       // A reservation stands while it frees the runner. It cannot do so if the large job waits for lenders.
       if (this.#reserved.has(allocation) && lenders.length === 0 && room.free.cpuMilli < record.total.cpuMilli)
         continue;

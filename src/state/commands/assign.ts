@@ -9,7 +9,7 @@ import { isId, isPositive, optional } from '../checks/checks.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import { isPlacement } from '../checks/field-checks.ts';
 import { findJob, isJob, putStep } from '../jobs/job-steps.ts';
-import { checkLoan, LENDING_LEVEL } from '../placement/lending.ts';
+import { asHost, checkLoan, hostsOf, LENDING_LEVEL } from '../placement/lending.ts';
 import { checkPlacement, checkSuccession, currentAllocation, refuseAtWorker } from '../placement/placement.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
@@ -51,12 +51,14 @@ function assignAsProposed(changes: ChangeSet, command: AssignCommand): CommandRe
   if (!isJob(next) || job.state !== 'queued') return putStep(changes, job, next);
   if (borrowsAt !== undefined) {
     if (takesOverFrom !== null) return refuse('invalidRequest', 'a successor cannot borrow');
-    const allocation = currentAllocation(changes.state, placement);
-    const refusal =
-      'code' in allocation
-        ? allocation
-        : (refuseAtWorker(changes.state, allocation, job.plan) ?? checkLoan(changes.state, job, allocation, borrowsAt));
-    return refusal ?? putStep(changes, job, { ...next, current: { ...next.current, borrowsAt } });
+    const { state } = changes;
+    const found = currentAllocation(state, placement);
+    if ('code' in found) return found;
+    const allocation = hostsOf(state, job.plan).includes(found) ? asHost(found, found.jobs.size) : found;
+    const refusal = refuseAtWorker(state, allocation, job.plan) ?? checkLoan(state, job, allocation, borrowsAt);
+    if (refusal !== null) return refusal;
+    if (allocation !== found) changes.putRunner(allocation.record);
+    return putStep(changes, job, { ...next, current: { ...next.current, borrowsAt } });
   }
   const refusal =
     takesOverFrom === null

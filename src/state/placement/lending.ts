@@ -18,6 +18,7 @@ import { countingOf, findAbove, ownLimitInTheWay } from './project-limits.ts';
  * depth together stay within what there is (docs/internals/scheduling.md#lending).
  */
 export const LENDING_LEVEL = 3;
+const HOSTING_LEVEL = 4;
 
 export function lends(state: Pick<ClusterState, 'cluster'>): boolean {
   return levelOf(state) >= LENDING_LEVEL;
@@ -31,6 +32,26 @@ export function lendersAmong({ jobs, nested }: ClusterState, ids: Iterable<JobId
     if (job !== undefined && isLive(job) && depthOf(job) < depth) lenders.push(job);
   }
   return lenders;
+}
+
+/**
+ * The workers with a limit of jobs on which a job of the same project waits for this one. The limit keeps unrelated jobs
+ * apart, so it does not apply to this job: all machines of a pool could otherwise be held by jobs that wait.
+ */
+export function hostsOf(state: ClusterState, { parent, awaitedBy, project }: JobPlan): Allocation[] {
+  if (levelOf(state) < HOSTING_LEVEL) return [];
+  const waiters = [parent, awaitedBy].flatMap((id) => id ?? []);
+  return lendersAmong(state, waiters, Infinity).flatMap(({ plan, current }) => {
+    const allocation = state.allocations.get(current.runner);
+    return plan.project === project && allocation?.record.worker?.jobsLeft !== undefined ? [allocation] : [];
+  });
+}
+
+/** A host that holds this many attempts, with a limit that allows at least one more. */
+export function asHost(allocation: Allocation, attempts: number): Allocation {
+  const { record } = allocation;
+  if (record.worker?.jobsLeft === undefined || attempts < record.worker.jobsLeft) return allocation;
+  return { ...allocation, record: { ...record, worker: { ...record.worker, jobsLeft: attempts + 1 } } };
 }
 
 /** What a runner holds, or will hold after the decisions of a round. */

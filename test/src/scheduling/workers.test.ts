@@ -4,6 +4,7 @@ import { planOf } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { accepts, couldHold } from '../../../src/matching/feasibility.ts';
 import type { WorkerRunner } from '../../../src/matching/worker.ts';
+import { Deadlocks } from '../../../src/scheduling/deadlocks.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { needOf } from '../../../src/scheduling/need.ts';
 import { placeOne, scheduleRound } from '../../../src/scheduling/place.ts';
@@ -31,8 +32,8 @@ class Fleet {
   at = START;
   #index = 0;
 
-  constructor(count: number, termsOf: (n: number) => Partial<WorkerRunner> = () => ({})) {
-    const value = { clusterId: 'c', auth: 'loopbackOpen', clock: START, submissions: 0, level: LATEST_LEVEL } as const;
+  constructor(count: number, termsOf: (n: number) => Partial<WorkerRunner> = () => ({}), level = LATEST_LEVEL) {
+    const value = { clusterId: 'c', auth: 'loopbackOpen', clock: START, submissions: 0, level } as const;
     loadRecord(this.state, { table: 'cluster', key: 'cluster', value });
     for (let n = 0; n < count; n += 1) loadRecord(this.state, recordOf(n, termsOf(n)));
     finishLoading(this.state);
@@ -130,7 +131,7 @@ describe.each([3, 100])('with %i workers', (count) => {
     fleet.apply(...Array.from({ length: count }, (_, n) => child(1000 + n, n)));
     fleet.schedule();
     expect(fleet.state.queue.size).toBe(0);
-    expect([0, 1, count - 1].map((n) => fleet.runnerOf(1000 + n) === worker(n))).toEqual([false, false, true]);
+    expect([0, 1, count - 1].map((n) => fleet.runnerOf(1000 + n) === worker(n))).toEqual([false, true, true]);
   });
 
   describe('the files of a job', () => {
@@ -232,4 +233,39 @@ it('the indexes agree with a comparison of all workers while these and their job
     expect(shortfallsOf(kept.nearest(Infinity))).toEqual(shortfallsOf(able).toSorted((a, b) => a - b));
   }
   expect(waited).toBeGreaterThan(50);
+});
+
+describe('workers for one job, which waits for nested jobs', () => {
+  function held(level?: number): Fleet {
+    const fleet = new Fleet(2, () => ({ jobsLeft: 1 }), level);
+    fleet.apply(submit(1), submit(2), assign(1, 1, worker(0)), assign(2, 1, worker(1)));
+    return fleet;
+  }
+  const nested = (n: number, waiter: number, some: Partial<JobSpec> = {}): Command =>
+    submit(n, { spec: { awaitedBy: jobId(waiter), resources: { cpu: 4 }, ...some } });
+
+  it('run those of their own job and no others, and then drain', () => {
+    const fleet = held();
+    fleet.apply(nested(3, 1), nested(4, 1), nested(5, 2), submit(6));
+    expect(new Deadlocks(fleet.state, 'declared').stuck.size).toBe(0);
+    fleet.schedule();
+    expect([3, 4, 5, 6].map((n) => fleet.runnerOf(n))).toEqual([worker(0), null, worker(1), null]);
+    fleet.apply(ended(5, 1));
+    fleet.schedule();
+    expect([4, 6].map((n) => fleet.runnerOf(n))).toEqual([null, null]);
+    expect(() => fleet.apply({ ...assign(4, 1, worker(1)), borrowsAt: 1 } as Command)).toThrow('no further jobs');
+    fleet.apply(ended(2, 1));
+    expect(fleet.state.runners.get(worker(1))).toMatchObject({ state: 'draining', worker: { jobsLeft: 0 } });
+  });
+
+  it.each([
+    ['of another project', LATEST_LEVEL, { project: 'other' }],
+    ['before level 4', 3, {}],
+  ])('run none %s, which is a deadlock', (_, level, some) => {
+    const fleet = held(level);
+    fleet.apply(nested(3, 1, some), nested(4, 2, some));
+    fleet.schedule();
+    expect(new Deadlocks(fleet.state, 'declared').stuck.size).toBe(2);
+    expect(() => fleet.apply({ ...assign(3, 1, worker(0)), borrowsAt: 1 } as Command)).toThrow('no further jobs');
+  });
 });
