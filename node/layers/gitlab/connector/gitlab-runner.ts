@@ -14,12 +14,10 @@ import {
   runnerTokenName,
 } from '../../../../src/gitlab/connection.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
-import { planOf } from '../../../../src/jobs/plan.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { whyInfeasible } from '../../../../src/matching/infeasible.ts';
-import { placeOne } from '../../../../src/scheduling/place.ts';
 import type { ReceiveGitlabJobCommand } from '../../../../src/state/commands/receive-gitlab-job.ts';
-import { mayGrow, roomInPools } from '../../../../src/state/admission/pool-room.ts';
+import { demandOverLimit } from '../../../../src/state/admission/demand-over-limit.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
 import { VERSION } from '../../../platform/version.ts';
 import type { WorkContext } from '../../../server/layer-port.ts';
@@ -28,6 +26,7 @@ import { GITLAB_TIMES, type GitlabTimes } from './times.ts';
 import { GitlabClient, GitlabUnavailable } from './gitlab-client.ts';
 import { JobCalls, JobGone } from './job-calls.ts';
 import { JobReport } from './job-report.ts';
+import { hasRoomForJob, usualPlanOf } from './room-for-job.ts';
 import { jobHandle } from './translation/received-job.ts';
 import { every, type Repeating } from '../../../platform/every.ts';
 
@@ -82,7 +81,7 @@ export class GitlabRunner {
   readonly #context: WorkContext;
   readonly #times: GitlabTimes;
   readonly #running = new Set<string>();
-  readonly #requests = new Set<Promise<boolean>>();
+  readonly #requests = new Map<Promise<boolean>, GitlabConnection>();
   readonly #stopped = new AbortController();
   #timer: Repeating | null = null;
   /** Null while this node does not lead. */
@@ -102,7 +101,7 @@ export class GitlabRunner {
     this.#timer = null;
     this.#leading?.abort();
     this.#leading = null;
-    if ((await withTimeout(Promise.allSettled(this.#requests), STOP_MS)) === TIMED_OUT)
+    if ((await withTimeout(Promise.allSettled(this.#requests.keys()), STOP_MS)) === TIMED_OUT)
       this.#context.logger.warn('stopping during a request to a GitLab server; a job that it has given out is lost');
     this.#stopped.abort();
   }
@@ -182,36 +181,29 @@ export class GitlabRunner {
   }
 
   /** @throws GitlabUnavailable when the cluster could never run a job of the server, or may not submit it */
-  #roomFor({ name, maxJobs, template, owner }: GitlabConnection): 'free' | 'full' {
+  #roomFor(connection: GitlabConnection): 'free' | 'full' {
+    const { name, maxJobs, owner } = connection;
     const { state } = this.#context.replica;
     // The clock of the state stands still while nothing happens.
-    const identity = identify(state, owner, Math.max(state.cluster?.clock ?? 0, Date.now()));
+    const now = Math.max(state.cluster?.clock ?? 0, Date.now());
+    const identity = identify(state, owner, now);
     if ('code' in identity) {
       throw new GitlabUnavailable(
         `the token that connected it is not valid any more: connect it again (${identity.message})`,
       );
     }
-    const own = state.gitlab.jobsOf(name);
-    // One that is not submitted yet may need hours to get the artifacts of others.
-    const waiting = own.filter(({ job }) => {
-      const known = state.jobs.get(job);
-      return known?.state === 'queued' || known?.state === 'waiting';
-    }).length;
-    if (own.length >= maxJobs) return 'full';
-    const plan = planOf({ ...template, isolation: template.isolation ?? 'sandbox', command: ['true'] });
-    // A pool grows only for jobs that wait, so as many may wait as its further machines hold.
-    const growing = roomInPools(state, plan).filter(({ pool }) => mayGrow(pool, Date.now()));
-    if (waiting < growing.reduce((sum, { jobs }) => sum + jobs, 0)) return 'free';
-    if (waiting > 0) return 'full';
-    const infeasible = whyInfeasible(state.runners.values(), plan, state.pools.values());
+    if (state.gitlab.jobsOf(name).length >= maxJobs) return 'full';
+    const plan = usualPlanOf(connection);
+    const infeasible =
+      whyInfeasible(state.runners.values(), plan, state.pools.values()) ?? demandOverLimit(state, plan);
     if (infeasible !== null) throw new GitlabUnavailable(`no runner could run its jobs: ${infeasible.message}`);
-    return placeOne(state, plan, Math.random) === null ? 'full' : 'free';
+    return hasRoomForJob(state, connection, { now, asking: [...this.#requests.values()] }) ? 'free' : 'full';
   }
 
   /** A request continues if this node stops leading, because GitLab may already have given it a job. */
   #receive(connection: GitlabConnection): Promise<boolean> {
     const request = this.#request(connection).finally(() => this.#requests.delete(request));
-    this.#requests.add(request);
+    this.#requests.set(request, connection);
     return request;
   }
 

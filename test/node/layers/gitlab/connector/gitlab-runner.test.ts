@@ -373,6 +373,7 @@ it('accepts as many jobs as the further machines of a pool hold, and none for a 
   const { replica } = cluster;
   replica.system({ kind: 'raiseLevel', level: 3 }, announceEngines(R1));
   replica.local({ kind: 'drainRunner', runner: R1, mode: 'drain' }, setPool({ max: 1, jobsPerMachine: 1 }));
+  replica.system({ kind: 'setPoolManager', pool: 'ci', node: R1 });
   const taken = () => replica.state.gitlab.jobsOf('gitlab').length;
   const settled = async (): Promise<number> => {
     const { barriers } = cluster;
