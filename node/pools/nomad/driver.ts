@@ -1,15 +1,17 @@
 import { z } from 'zod';
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import type { NomadOptions } from '../../../src/pools/drivers/nomad.ts';
+import type { VariableSources } from '../../../src/pools/job-variables.ts';
 import { lastLines, OUTPUT_END_BYTES } from '../common/last-lines.ts';
 import { workerScript } from '../common/worker-script.ts';
 import { type Driver, type DriverContext, EngineError, type EngineMachine, type MachineRequest } from '../driver.ts';
 import type { NomadEngine } from './engine.ts';
 import { NomadApi } from './nomad-api.ts';
-import { failedAllocations, placementFailure } from './placement-failure.ts';
-import { MACHINE_KEY, missingInJob, registeredJob, workerJob } from './worker-job.ts';
+import { failedAllocations, placementFailure, waitsForRoom } from './placement-failure.ts';
+import { MACHINE_KEY, missingInJob, registeredJob, variablesInJob, workerJob } from './worker-job.ts';
 
 type Context = DriverContext<NomadOptions, NomadEngine>;
+type Explanation = Pick<EngineMachine, 'message' | 'problem'>;
 
 /** Nomad's own limit. */
 const PAYLOAD_BYTES = 16 * 1024;
@@ -27,7 +29,13 @@ const task = z.object({
   Events: z.array(z.object({ Type: z.string(), DisplayMessage: z.string() })).nullish(),
 });
 const allocations = z.array(
-  z.object({ ID: z.string(), ClientStatus: z.string(), TaskStates: z.record(z.string(), task).nullish() }),
+  z.object({
+    ID: z.string(),
+    CreateIndex: z.number(),
+    ClientStatus: z.string(),
+    DesiredDescription: z.string().optional(),
+    TaskStates: z.record(z.string(), task).nullish(),
+  }),
 );
 
 export function openDriver(context: Context): Driver {
@@ -54,14 +62,11 @@ class NomadDriver implements Driver {
   }
 
   async check(request: MachineRequest, signal: AbortSignal): Promise<string> {
-    this.#payload(request);
+    await this.#payload(request, signal);
     const { options, settings } = this.#context;
-    if (options.job !== undefined) {
-      await this.#checkOwnJob(signal);
-      return `The job ${options.job} of Nomad is suitable for workers.`;
-    }
+    if (options.job !== undefined) return `The job ${options.job} of Nomad is suitable for workers.`;
     const id = `${this.#parent}-plan`;
-    const body = { Job: workerJob(id, settings.machine.total, options, 'plain') };
+    const body = { Job: workerJob(id, settings.machine, options, 'plain') };
     const { FailedTGAllocs } = await this.#api.json({ method: 'POST', path: `${pathOf(id)}/plan`, body }, plan, signal);
     const failure = placementFailure(FailedTGAllocs);
     return `Nomad would accept the job, ${failure === null ? 'and has room for it' : `but cannot place it now: ${failure}`}.`;
@@ -69,14 +74,15 @@ class NomadDriver implements Driver {
 
   async start(request: MachineRequest, signal: AbortSignal): Promise<{ readonly id: string }> {
     const { options, settings } = this.#context;
-    const body = { Payload: this.#payload(request), Meta: { [MACHINE_KEY]: this.#prefix + request.name } };
+    const body = {
+      Payload: await this.#payload(request, signal),
+      Meta: { [MACHINE_KEY]: this.#prefix + request.name },
+    };
     const path = pathOf(this.#parent);
     return this.#lock.run(this.#parent, async () => {
       if (options.job === undefined) {
-        const Job = workerJob(this.#parent, settings.machine.total, options, 'parameterized');
+        const Job = workerJob(this.#parent, settings.machine, options, 'parameterized');
         await this.#api.text({ method: 'POST', path, body: { Job } }, signal);
-      } else {
-        await this.#checkOwnJob(signal);
       }
       const query = { idempotency_token: request.name };
       const answer = await this.#api.json(
@@ -96,8 +102,9 @@ class NomadDriver implements Driver {
     const explained: EngineMachine[] = [];
     for (const machine of machines) {
       const { id, state } = machine;
-      const message = state === 'ended' ? await this.#whyEnded(id, soon).catch(() => undefined) : blocked?.get(id);
-      explained.push(message === undefined ? machine : { ...machine, message });
+      const isOver = state === 'ended' || state === 'stopping';
+      const message = isOver ? await this.#whyEnded(id, soon).catch(() => undefined) : undefined;
+      explained.push({ ...machine, ...(state === 'pending' && blocked?.get(id)), ...(message && { message }) });
     }
     return explained;
   }
@@ -129,17 +136,23 @@ class NomadDriver implements Driver {
     });
   }
 
-  async #blocked(signal: AbortSignal): Promise<ReadonlyMap<string, string>> {
+  async #blocked(signal: AbortSignal): Promise<ReadonlyMap<string, Explanation>> {
     const found = await this.#api.json({ path: 'evaluations', query: { status: 'blocked' } }, evaluations, signal);
-    const reasonOf = (failed: z.output<typeof failedAllocations>): string =>
-      `Nomad cannot place the job: ${placementFailure(failed) ?? 'no node fits'}`;
+    const reasonOf = (failed: z.output<typeof failedAllocations>): Explanation => ({
+      message: `Nomad cannot place the job: ${placementFailure(failed) ?? 'no node fits'}`,
+      // Not `refused`, because an autoscaler may add a node for a blocked job.
+      ...(!waitsForRoom(failed) && { problem: 'shortage' }),
+    });
     return new Map(found.map(({ JobID, FailedTGAllocs }) => [JobID, reasonOf(FailedTGAllocs)]));
   }
 
   async #whyEnded(id: string, signal: AbortSignal): Promise<string | undefined> {
-    const [allocation] = await this.#api.json({ path: `${pathOf(id)}/allocations` }, allocations, signal);
+    const all = await this.#api.json({ path: `${pathOf(id)}/allocations` }, allocations, signal);
+    // Nomad may replace an allocation that it has evicted, but only the first could join.
+    const [allocation] = all.toSorted((a, b) => a.CreateIndex - b.CreateIndex);
     if (allocation === undefined) return undefined;
-    const summary = `the allocation ${allocation.ID.slice(0, 8)} of Nomad is ${allocation.ClientStatus}`;
+    const why = allocation.DesiredDescription ? ` (${lastLines(allocation.DesiredDescription)})` : '';
+    const summary = `the allocation ${allocation.ID.slice(0, 8)} of Nomad is ${allocation.ClientStatus}${why}`;
     const [name, failed] = Object.entries(allocation.TaskStates ?? {}).find(([, { Failed }]) => Failed) ?? [];
     if (name === undefined) return summary;
     const event = failed?.Events?.findLast(({ Type }) => /Fail|Terminated/.test(Type));
@@ -150,15 +163,21 @@ class NomadDriver implements Driver {
       .join(': ');
   }
 
-  async #checkOwnJob(signal: AbortSignal): Promise<void> {
-    const missing = missingInJob(await this.#api.json({ path: pathOf(this.#parent) }, registeredJob, signal));
+  /** Also checks a job of the user. Without an image, a task inherits the variables of Nomad's agent. */
+  async #variables(signal: AbortSignal): Promise<VariableSources> {
+    const { options } = this.#context;
+    if (options.job === undefined) return { others: options.image === undefined ? 'unknown' : 'image' };
+    const job = await this.#api.json({ path: pathOf(this.#parent) }, registeredJob, signal);
+    const missing = missingInJob(job);
     if (missing.length > 0) throw new EngineError('refused', `the job ${this.#parent} needs ${missing.join('; ')}`);
+    return variablesInJob(job);
   }
 
   /** Unlike metadata, it is in no list of jobs and in no variable of the task. */
-  #payload(request: MachineRequest): string {
+  async #payload(request: MachineRequest, signal: AbortSignal): Promise<string> {
+    const variables = await this.#variables(signal);
     const { program, setup = '' } = this.#context.engine;
-    const options = { program, setup: `${setup}\ncd "$NOMAD_TASK_DIR"`, dataFolder: 'quorate' };
+    const options = { program, setup: `${setup}\ncd "$NOMAD_TASK_DIR"`, variables, dataFolder: 'quorate' };
     const script = Buffer.from(workerScript(request, options));
     if (script.length <= PAYLOAD_BYTES) return script.toString('base64');
     throw new EngineError('refused', `the worker's script exceeds Nomad's ${PAYLOAD_BYTES} bytes; shorten ca or setup`);

@@ -28,6 +28,11 @@ export function placementFailure(failed: z.output<typeof failedAllocations>): st
   return reasons.join('; ') || 'no node fits';
 }
 
+/** Whether a node would take the allocation if it had room. */
+export function waitsForRoom(failed: z.output<typeof failedAllocations>): boolean {
+  return Object.values(failed ?? {}).every((group) => Object.keys(group.DimensionExhausted ?? {}).length > 0);
+}
+
 function nodesOf(count: number): string {
   return count === 1 ? '1 node' : `${count} nodes`;
 }

@@ -1,6 +1,8 @@
 import { z } from 'zod';
 import type { NomadOptions } from '../../../src/pools/drivers/nomad.ts';
-import type { Resources } from '../../../src/resources/resources.ts';
+import type { VariableSources } from '../../../src/pools/job-variables.ts';
+import type { PoolSettings } from '../../../src/pools/pool.ts';
+import { withWorkerReserve } from '../../../src/resources/worker-reserve.ts';
 
 /** The key of the metadata that ties a dispatched job to its cluster, pool and machine. */
 export const MACHINE_KEY = 'quorate-machine';
@@ -10,6 +12,9 @@ const SCRIPT = 'worker.sh';
 /** A worker needs up to 17 s for its jobs, its logs and leaving. By default, clients allow no more than 30 s. */
 const KILL_TIMEOUT_NS = 30e9;
 const KILL_TIMEOUT_MIN_NS = 20e9;
+const PLATFORM_ATTRIBUTES = { os: '${attr.kernel.name}', arch: '${attr.cpu.arch}' };
+/** Nomad can also insert tokens and secrets into a value. */
+const UNKNOWN_INSERTION = /\$\{(?!(?:attr|meta|node)\.|NOMAD_(?:ALLOC|TASK)_DIR\})/;
 
 /**
  * The job of a pool's workers, which runs its payload as a script. Nomad plans no allocations for a parameterized job,
@@ -17,11 +22,15 @@ const KILL_TIMEOUT_MIN_NS = 20e9;
  */
 export function workerJob(
   id: string,
-  total: Resources,
+  machine: PoolSettings['machine'],
   options: NomadOptions,
   form: 'parameterized' | 'plain',
 ): object {
   const { image, taskDriver = image === undefined ? 'exec' : 'docker', mhzPerCpu, gpuDevice = 'nvidia/gpu' } = options;
+  const total = withWorkerReserve(machine.total);
+  const platform = Object.entries(PLATFORM_ATTRIBUTES).flatMap(([label, attribute]) =>
+    label in machine.labels ? [{ attribute, operator: '=', value: machine.labels[label] }] : [],
+  );
   const cpus = total.cpuMilli / 1000;
   const args = [`\${NOMAD_TASK_DIR}/${SCRIPT}`];
   const task = {
@@ -44,7 +53,7 @@ export function workerJob(
     Region: options.region,
     Datacenters: options.datacenters ?? ['*'],
     NodePool: options.nodePool,
-    Constraints: options.constraints?.map(({ attribute, operator = '=', value }) => ({
+    Constraints: [...platform, ...(options.constraints ?? [])].map(({ attribute, operator = '=', value }) => ({
       LTarget: attribute,
       Operand: operator,
       RTarget: value,
@@ -79,11 +88,27 @@ export const registeredJob = z.object({
           RestartPolicy: policy.nullish(),
           KillSignal: z.string(),
           KillTimeout: z.number(),
+          Config: z.object({ image: z.unknown().optional() }).nullish(),
+          Env: z.record(z.string(), z.string()).nullish(),
+          Templates: z.array(z.object({ Envvars: z.boolean(), EmbeddedTmpl: z.string() })).nullish(),
         }),
       ),
     }),
   ),
 });
+
+/** Of the user's own job. Templates usually render secrets, and replace the variables of `env`. */
+export function variablesInJob({ TaskGroups }: z.output<typeof registeredJob>): VariableSources {
+  const task = TaskGroups.flatMap(({ Tasks }) => Tasks).find(({ DispatchPayload }) => DispatchPayload?.File);
+  const env = Object.entries(task?.Env ?? {});
+  const templates = (task?.Templates ?? []).filter(({ Envvars }) => Envvars);
+  const rendered = templates.flatMap(({ EmbeddedTmpl }) => EmbeddedTmpl.match(/\b\w+(?= *=)/g) ?? []);
+  return {
+    plain: env.map(([name]) => name),
+    secret: [...rendered, ...env.flatMap(([name, value]) => (UNKNOWN_INSERTION.test(value) ? [name] : []))],
+    others: task?.Config?.image === undefined || templates.length > 0 ? 'unknown' : 'image',
+  };
+}
 
 /** What the user's own job lacks for running one worker and ending it as planned. */
 export function missingInJob({ Stop, ParameterizedJob, TaskGroups }: z.output<typeof registeredJob>): string[] {

@@ -16,11 +16,19 @@ type NamedMachine = EngineMachine & { readonly name: string };
 
 /** They would change a request, or hide jobs from the list. */
 const OPTION_VARIABLES = /^(?:SBATCH|SQUEUE|SCANCEL)_/;
-/** Slurm has looked at the job and created none. After any other failure it may have. */
-const SHORTAGE = /MaxSubmit|job submit limit|queue full|temporarily unable to accept/i;
-const REFUSAL =
-  /invalid|denied|not permitted|not available|can ?not be satisfied|violates|unrecognized option|not specified|no partition|more processors/i;
-const UNKNOWN_OUTCOME = /unable to contact|timed out|zero bytes|connection/i;
+/** Texts of slurm_errno.c after which the controller may have created the job. */
+const UNKNOWN_OUTCOME =
+  /unable to contact|timed out|zero bytes|connection|communication|socket|standby|message (?:send|receive|length)/i;
+const SHORTAGE =
+  /MaxSubmit|job submit limit|MaxJobCount|queue full|temporarily|submissions disabled|rate limit|inactive or drain/i;
+/** `sbatch` has rejected its arguments, or reports any other answer of the controller. */
+const REFUSAL = /submission failed|allocation failure|invalid|denied|unrecognized option|can ?not be satisfied/i;
+
+/** Reasons of job_state_reason.c for a job that exceeds a limit by itself. By default, Slurm queues it for ever. */
+const NEVER_STARTS =
+  /Partition(?:TimeLimit|Config)|Max[A-Za-z]+Per(?:Job|Node|Limit)|QOSMin|NotAllowed|BadConstraints|NeverSatisfied|Reservation(?:Deleted|Invalid)/;
+/** Those for a job that waits for an administrator or for a quota, and not for its turn. */
+const BLOCKED = /^Partition|^(?:QOS|Assoc|Max)|[Hh]eld|ReqNodeNotAvail/;
 
 const STATES: ReadonlyMap<string, EngineMachine['state']> = new Map([
   ...['PENDING', 'CONFIGURING', 'RESV_DEL_HOLD'].map((state) => [state, 'pending'] as const),
@@ -42,6 +50,8 @@ class SlurmDriver implements Driver {
   readonly #context: Context;
   readonly #prefix: string;
   readonly #outputFolder: string | null;
+  /** The arguments with which `squeue` and `scancel` find what `sbatch` has submitted. */
+  readonly #scope: readonly string[];
   /** Slurm lists ended jobs for minutes and has no command to remove them, so `list` leaves these out. */
   readonly #stopped = new Set<string>();
   #ended: ReadonlySet<string> = new Set();
@@ -52,6 +62,7 @@ class SlurmDriver implements Driver {
     this.#context = context;
     this.#prefix = `quorate:${context.clusterId}:${context.pool}:`;
     this.#outputFolder = outputFolder;
+    this.#scope = scopeOf(context.engine);
   }
 
   async check(request: MachineRequest, signal: AbortSignal): Promise<string> {
@@ -68,9 +79,9 @@ class SlurmDriver implements Driver {
   }
 
   async list(signal: AbortSignal): Promise<readonly EngineMachine[]> {
-    const command = ['squeue', '--noheader', '--all', '--states=all', userArgument(), '--format=%i|%T|%j|%r'];
+    const command = ['squeue', '--noheader', '--all', '--states=all', ...this.#scope, '--format=%i|%T|%j|%r'];
     const jobs = linesOf(await this.#run(command, signal), this.#prefix).flatMap(
-      (line) => machineIn(line, this.#prefix) ?? [],
+      (line) => machineIn(line, this.#prefix, this.#context.options) ?? [],
     );
     jobs.sort((a, b) => PRECEDENCE.indexOf(b.state) - PRECEDENCE.indexOf(a.state));
     const byName = new Map(jobs.map((job) => [job.name, job]));
@@ -89,7 +100,7 @@ class SlurmDriver implements Driver {
   async stop({ name }: Pick<EngineMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void> {
     if (name === null) throw new EngineError('refused', 'a job of Slurm is stopped by its name');
     // By name, because Slurm uses ids again.
-    if (!this.#ended.has(name)) await this.#run(['scancel', userArgument(), `--name=${this.#prefix}${name}`], signal);
+    if (!this.#ended.has(name)) await this.#run(['scancel', ...this.#scope, `--name=${this.#prefix}${name}`], signal);
     this.#stopped.add(name);
     await this.#removeOutput(name);
   }
@@ -103,6 +114,8 @@ class SlurmDriver implements Driver {
     }
     const command = [
       'sbatch',
+      // The limits of a login node are not meant for jobs.
+      '--propagate=NONE',
       ...engine.sbatchArguments,
       mode,
       `--job-name=${this.#prefix}${request.name}`,
@@ -110,9 +123,9 @@ class SlurmDriver implements Driver {
       '--chdir=/',
       ...sbatchArguments(settings, options),
     ];
-    // The job starts without these variables. The worker needs the path to find `squeue`.
+    // The worker needs the path to find `squeue`. Slurm exports its own variables in any case, including that token.
     const variables = `export HOME=${quote(homedir())} PATH=${quote(process.env['PATH'] ?? '/usr/bin:/bin')}`;
-    const setup = `${variables}\n${engine.setup ?? ''}`;
+    const setup = `${variables}\nunset SLURM_JWT\n${engine.setup ?? ''}`;
     return this.#run(command, signal, workerScript(request, { program: engine.program, setup }));
   }
 
@@ -131,7 +144,8 @@ class SlurmDriver implements Driver {
 
   async #withOutput(job: NamedMachine): Promise<EngineMachine> {
     const file = this.#outputFile(job.name);
-    if (file === null) return job;
+    // In the other states, Slurm has ended the worker.
+    if (file === null || !/ is (?:FAILED|COMPLETED)/.test(job.message ?? '')) return job;
     const output = await lastLinesOfFile(file).catch(
       () => `no output in ${file}; do the compute nodes have that folder?`,
     );
@@ -147,14 +161,17 @@ class SlurmDriver implements Driver {
   }
 }
 
-/** The user's name may be unknown on this machine. */
-function userArgument(): string {
-  return `--user=${process.getuid?.() ?? userInfo().username}`;
+function scopeOf({ sbatchArguments: given, env }: SlurmEngine): readonly string[] {
+  const clusters = given.flatMap((one) => /^--clusters?=(.+)/.exec(one)?.[1] ?? []).at(-1) ?? env['SBATCH_CLUSTERS'];
+  // The user's name may be unknown on this machine.
+  const user = `--user=${process.getuid?.() ?? userInfo().username}`;
+  return clusters === undefined ? [user] : [user, `--clusters=${clusters}`];
 }
 
 function kindOf(errors: string): EngineError['kind'] {
   if (UNKNOWN_OUTCOME.test(errors)) return 'unreachable';
-  if (SHORTAGE.test(errors)) return 'shortage';
+  // The text for every limit of accounting mentions the submit limit.
+  if (SHORTAGE.test(errors) && !NEVER_STARTS.test(errors)) return 'shortage';
   return REFUSAL.test(errors) ? 'refused' : 'unreachable';
 }
 
@@ -173,15 +190,17 @@ function linesOf({ stdout, stderr }: ProgramResult, prefix: string): string[] {
   return unknown === undefined ? lines : refuse(`did not use the requested format: ${lastLines(unknown)}`);
 }
 
-function machineIn(line: string, prefix: string): NamedMachine | null {
+function machineIn(line: string, prefix: string, { partition = '' }: SlurmOptions): NamedMachine | null {
   const [id = '', state = '', jobName = '', ...rest] = line.trim().split('|');
   const name = jobName.slice(prefix.length);
   if (!jobName.startsWith(prefix) || !/^[a-z0-9-]+$/.test(name)) return null;
   const machine = { id, name, state: STATES.get(state) ?? 'running' };
   if (state === 'RUNNING') return machine;
   const reason = rest.join('|');
-  return {
-    ...machine,
-    message: `Slurm job ${id} is ${state}${reason === 'None' || reason === '' ? '' : ` (${reason})`}`,
-  };
+  const message = `Slurm job ${id} is ${state}${reason === 'None' || reason === '' ? '' : ` (${reason})`}`;
+  if (machine.state !== 'pending') return { ...machine, message };
+  // Slurm shows the reason for only one of several partitions.
+  if (NEVER_STARTS.test(reason))
+    return { ...machine, message, problem: partition.includes(',') ? 'shortage' : 'refused' };
+  return { ...machine, message, ...(BLOCKED.test(reason) && { problem: 'shortage' }) };
 }

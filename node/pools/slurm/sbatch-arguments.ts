@@ -1,16 +1,18 @@
 import type { SlurmOptions } from '../../../src/pools/drivers/slurm.ts';
 import type { PoolSettings } from '../../../src/pools/pool.ts';
+import { withWorkerReserve } from '../../../src/resources/worker-reserve.ts';
 
 const MIB = 1024 * 1024;
 
 /** The allocation of one machine. Slurm counts whole processors, mebibytes and minutes. */
 export function sbatchArguments(
-  { machine: { total }, lifetimeMs }: Pick<PoolSettings, 'machine' | 'lifetimeMs'>,
+  { machine, lifetimeMs }: Pick<PoolSettings, 'machine' | 'lifetimeMs'>,
   { partition, account, qos, constraint, gres }: SlurmOptions,
 ): string[] {
+  const total = withWorkerReserve(machine.total);
   const values = {
-    // The member's variables include tokens.
-    export: 'NIL',
+    // The member's variables include tokens. Unlike NIL, this means the same in all versions: those of a login.
+    export: 'NONE',
     nodes: 1,
     ntasks: 1,
     'cpus-per-task': Math.max(1, Math.ceil(total.cpuMilli / 1000)),

@@ -11,10 +11,12 @@ import { ZERO } from '../../../../src/resources/resources.ts';
 import { NEVER, programContext, programFolder, REQUEST } from '../common/program-context.ts';
 
 /** For answers that the Slurm of test/engines does not give. */
-async function driverWith(program: string, script: string): Promise<Driver> {
+async function driverWith(program: string, script: string, engine = {}, options = {}): Promise<Driver> {
   const folder = await programFolder();
   writeFileSync(join(folder, program), `#!/bin/sh\n${script}`, { mode: 0o755 });
-  return openDriver(programContext(folder, {}, slurmEngine.parse({ env: { PATH: folder }, outputFolder: null })));
+  return openDriver(
+    programContext(folder, options, slurmEngine.parse({ env: { PATH: folder }, outputFolder: null, ...engine })),
+  );
 }
 
 it('lists only its own jobs, each name once, and takes an unknown state for running', async () => {
@@ -50,9 +52,39 @@ it('accepts an empty list, and a line break in the name of another job', async (
 });
 
 it.each([
-  ['shortage', 'QOSMaxSubmitJobPerUserLimit\nJob violates accounting/QOS policy'],
-  ['refused', 'Invalid account or account/partition combination specified'],
-  ['unreachable', 'Socket timed out on send/recv operation'],
+  ['PartitionTimeLimit', 'short', 'refused'],
+  ['PartitionTimeLimit', 'short,long', 'shortage'],
+  ['QOSMaxWallDurationPerJobLimit', 'short', 'refused'],
+  ['QOSMaxJobsPerUserLimit', 'short', 'shortage'],
+  ['JobHeldAdmin', 'short', 'shortage'],
+  ['Priority', 'short', undefined],
+])('gives a job that waits for %s in %s the problem %s', async (reason, partition, problem) => {
+  const driver = await driverWith('squeue', `echo '1|PENDING|quorate:cluster:ci:ci-1|${reason}'`, {}, { partition });
+  expect((await driver.list(NEVER)).map((machine) => machine.problem)).toEqual([problem]);
+});
+
+it.each([{ sbatchArguments: ['--clusters=serial'] }, { sbatchArguments: ['--cluster=a', '--cluster=serial'] }])(
+  'lists and cancels in the cluster of %j',
+  async (engine) => {
+    const script = 'case "$*" in *--clusters=serial*) ;; *) exit 1; esac';
+    await expect((await driverWith('squeue', script, engine)).list(NEVER)).resolves.toEqual([]);
+    await (await driverWith('scancel', script, engine)).stop({ id: '1', name: 'ci-1' }, NEVER);
+  },
+);
+
+/** As sbatch.c prints the texts of slurm_errno.c. */
+const FAILED = 'sbatch: error: Batch job submission failed:';
+const POLICY = `${FAILED} Job violates accounting/QOS policy (job submit limit, user's size and/or time limits)`;
+
+it.each([
+  ['shortage', `sbatch: error: QOSMaxSubmitJobPerUserLimit\n${POLICY}`],
+  ['shortage', `${FAILED} MaxJobCount limit reached`],
+  ['shortage', `${FAILED} System submissions disabled`],
+  ['refused', `sbatch: error: QOSMaxWallDurationPerJobLimit\n${POLICY}`],
+  ['refused', `${FAILED} Time limit specification required, but not provided`],
+  ['refused', `${FAILED} Invalid account or account/partition combination specified`],
+  ['unreachable', `${FAILED} Socket timed out on send/recv operation`],
+  ['unreachable', `${FAILED} Unexpected message received`],
   ['unreachable', 'something new'],
 ])('fails as %s after "%s"', async (kind, words) => {
   const driver = await driverWith('sbatch', `echo ${quote(words)} >&2; exit 1`);
