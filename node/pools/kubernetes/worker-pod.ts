@@ -1,11 +1,17 @@
 import { createHash } from 'node:crypto';
 import type { KubernetesOptions } from '../../../src/pools/drivers/kubernetes.ts';
+import { formatSources, SOURCES_VARIABLE, type VariableSources } from '../../../src/pools/job-variables.ts';
 import { PLATFORM_LABELS, platformName } from '../../../src/resources/constraint.ts';
+import { DISK_LIMIT_VARIABLE, withWorkerReserve } from '../../../src/resources/worker-reserve.ts';
 import type { DriverContext, MachineRequest } from '../driver.ts';
 
 type Context = Pick<DriverContext<KubernetesOptions, unknown>, 'clusterId' | 'pool' | 'settings' | 'options'>;
+type Named = Readonly<Record<string, unknown>> & { readonly name: string };
 
 export const WORKER_CONTAINER = 'worker';
+const DISK = 'ephemeral-storage';
+const PLAIN_SOURCES = ['configMapKeyRef', 'fieldRef', 'resourceFieldRef'];
+const DATA_VOLUME = 'quorate-data';
 const DATA_FOLDER = '/var/lib/quorate-worker';
 const CA_FOLDER = '/etc/quorate-worker';
 const CA_ANNOTATION = 'quorate/ca';
@@ -39,7 +45,7 @@ export function workerPod(context: Context, request: MachineRequest): object {
     .map(([label, value]) => [`kubernetes.io/${label}`, platformName(label, value)] as const);
   const caFile = { path: 'ca.pem', fieldRef: { fieldPath: `metadata.annotations['${CA_ANNOTATION}']` } };
   const volumes = [
-    { name: 'quorate-data', emptyDir: {} },
+    { name: DATA_VOLUME, emptyDir: {} },
     ...(request.ca === undefined ? [] : [{ name: 'quorate-ca', downwardAPI: { items: [caFile] } }]),
   ];
   const defaults = {
@@ -68,15 +74,10 @@ export function workerPod(context: Context, request: MachineRequest): object {
   };
 }
 
-function workerContainer({ options, settings }: Context, request: MachineRequest): object {
+function workerContainer(context: Context, request: MachineRequest): object {
+  const { options } = context;
   const given = options.template?.spec?.containers?.[0];
-  const { cpuMilli, memoryBytes, diskBytes, gpu } = settings.machine.total;
-  const size = {
-    cpu: `${cpuMilli}m`,
-    ...(memoryBytes > 0 && { memory: String(memoryBytes) }),
-    ...(diskBytes > 0 && { 'ephemeral-storage': String(diskBytes) }),
-    ...(gpu > 0 && { [options.gpuResource ?? 'nvidia.com/gpu']: String(gpu) }),
-  };
+  const size = sizeOf(context);
   const defaults = {
     name: WORKER_CONTAINER,
     image: options.image,
@@ -85,18 +86,65 @@ function workerContainer({ options, settings }: Context, request: MachineRequest
     terminationMessagePolicy: 'FallbackToLogsOnError',
   };
   const mounts = [
-    { name: 'quorate-data', mountPath: DATA_FOLDER },
+    { name: DATA_VOLUME, mountPath: DATA_FOLDER },
     ...(request.ca === undefined ? [] : [{ name: 'quorate-ca', mountPath: CA_FOLDER, readOnly: true }]),
   ];
   const ca = request.ca === undefined ? [] : ['--ca', `${CA_FOLDER}/ca.pem`];
   // The kubelet replaces $(NAME) in arguments, and $$ by $.
   const literal = request.workerArguments.map((argument) => argument.split('$').join('$$'));
+  const merged = merge(defaults, given ?? {});
+  const env = joinByName(diskLimitOf(context, limitOf(merged, DISK)), given?.env);
+  const others = given?.['envFrom'] ? 'unknown' : 'image';
   return {
-    ...merge(defaults, given ?? {}),
+    ...merged,
     args: ['worker', ...literal, '--data', `${DATA_FOLDER}/data`, ...ca, ...(given?.args ?? [])],
-    env: joinByName(given?.env ?? [], [{ name: 'QUORATE_TOKEN', value: request.token }]),
+    env: joinByName(env, [
+      { name: 'QUORATE_TOKEN', value: request.token },
+      { name: SOURCES_VARIABLE, value: formatSources({ ...sourcesOf(given?.env ?? []), others }) },
+    ]),
     volumeMounts: [...mounts, ...(given?.volumeMounts ?? [])],
   };
+}
+
+function sizeOf({ options, settings }: Context): Record<string, string> {
+  const { total } = settings.machine;
+  const given = options.template?.spec?.containers?.[0];
+  // With the reserve, the request could exceed a limit of the template, which Kubernetes refuses.
+  const amountsFor = (resource: string) => (limitOf(given, resource) ? total : withWorkerReserve(total));
+  return {
+    cpu: `${total.cpuMilli}m`,
+    ...(total.memoryBytes > 0 && { memory: String(amountsFor('memory').memoryBytes) }),
+    ...(total.diskBytes > 0 && { [DISK]: String(amountsFor(DISK).diskBytes) }),
+    ...(total.gpu > 0 && { [options.gpuResource ?? 'nvidia.com/gpu']: String(total.gpu) }),
+  };
+}
+
+function limitOf(container: unknown, resource: string): unknown {
+  return ['resources', 'limits', resource].reduce((part, key) => (isObject(part) ? part[key] : undefined), container);
+}
+
+/** An emptyDir shows the free space of its node, so the worker must be told at which use its Pod is evicted. */
+function diskLimitOf({ options }: Context, limit: unknown): readonly Named[] {
+  const volume = options.template?.spec?.volumes?.find(({ name }) => name === DATA_VOLUME);
+  if (!limit || (volume && !volume['emptyDir'])) return [];
+  if (typeof limit === 'string' && /^\d+$/.test(limit)) return [{ name: DISK_LIMIT_VARIABLE, value: limit }];
+  // The kubelet converts any other quantity to bytes.
+  return [{ name: DISK_LIMIT_VARIABLE, valueFrom: { resourceFieldRef: { resource: `limits.${DISK}` } } }];
+}
+
+/** A value can include earlier variables as $(NAME), and is plain only if they are. */
+function sourcesOf(env: readonly Named[]): VariableSources {
+  const plain: string[] = [];
+  const secret: string[] = [];
+  for (const { name, value, valueFrom } of env) {
+    const isPlain = isObject(valueFrom)
+      ? Object.keys(valueFrom).every((source) => PLAIN_SOURCES.includes(source))
+      : [...String(value).matchAll(/\$\(([^()]*)\)/g)].every(
+          ([, used = '']) => plain.includes(used) && !secret.includes(used),
+        );
+    (isPlain ? plain : secret).push(name);
+  }
+  return { plain, secret };
 }
 
 /** As a JSON merge patch (RFC 7386): objects are merged, other values are replaced, and null removes a field. */
@@ -110,11 +158,11 @@ function merge(base: object, patch: object): Record<string, unknown> {
   return Object.fromEntries(merged);
 }
 
-function isObject(value: unknown): value is object {
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function joinByName<T extends { readonly name: string }>(first: readonly T[], winning: readonly T[] = []): T[] {
+function joinByName(first: readonly Named[], winning: readonly Named[] = []): Named[] {
   return [...first.filter(({ name }) => !winning.some((other) => other.name === name)), ...winning];
 }
 

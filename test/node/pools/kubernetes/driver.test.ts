@@ -27,6 +27,7 @@ const podWith = (status: object = {}, metadata: object = {}) => ({
 });
 const listOf = (items: readonly object[], metadata = {}): Answer => [200, { kind: 'PodList', metadata, items }];
 
+const MIB = 2 ** 20;
 const REQUEST = { name: 'm1', token: 'qt_machine', workerArguments: ['--label', 'a=$(HOME)'] };
 const { signal } = new AbortController();
 
@@ -68,7 +69,10 @@ afterAll(async () => {
 function open(options: object = {}, engine: KubernetesEngine = {}): Driver {
   const own = engine.kubeconfig === undefined && { server: url, serverCa: certificate, tokenSecret: 'KUBE' };
   const labels = { os: 'linux', arch: 'aarch64', tools: 'go' };
-  const machine = { total: { ...ZERO, cpuMilli: 2000, memoryBytes: 1024, gpu: 1 }, labels };
+  const machine = {
+    total: { ...ZERO, cpuMilli: 2000, memoryBytes: 1024 * MIB, diskBytes: 1024 * MIB, gpu: 1 },
+    labels,
+  };
   const counts = { min: 0, max: 1, maxStarting: 1, spare: 0, spareFactor: 0, periods: [], cost: 1 };
   return openDriver({
     clusterId: 'c1',
@@ -117,12 +121,48 @@ describe('a Pod', () => {
         containers: [
           {
             args: ['worker', '--label', 'a=$$(HOME)', '--data', '/var/lib/quorate-worker/data'],
-            env: [{ name: 'QUORATE_TOKEN', value: 'qt_machine' }],
-            resources: { requests: { cpu: '1', memory: '1024' }, limits: { cpu: '2000m', 'nvidia.com/gpu': '1' } },
+            env: [
+              { name: 'QUORATE_DISK_LIMIT', value: `${1792 * MIB}` },
+              { name: 'QUORATE_TOKEN', value: 'qt_machine' },
+              { name: 'QUORATE_VARIABLE_SOURCES' },
+            ],
+            resources: {
+              requests: { cpu: '1', memory: `${1408 * MIB}` },
+              limits: { cpu: '2000m', 'nvidia.com/gpu': '1' },
+            },
           },
         ],
       },
     });
+  });
+
+  async function containerWith(given: object, spec: object = {}) {
+    answers = [[201, podWith()]];
+    await open({ template: { spec: { ...spec, containers: [{ name: 'worker', ...given }] } } }).start(REQUEST, signal);
+    const { body } = seen.at(-1)!;
+    return (body as { spec: { containers: [{ env: { name: string; value?: string }[] }] } }).spec.containers[0];
+  }
+
+  it('requests no more than the limits of its template, and names only a limit that applies to its data', async () => {
+    const limited = await containerWith({ resources: { limits: { memory: '1Gi', 'ephemeral-storage': '3Gi' } } });
+    expect(limited).toHaveProperty('resources.requests.memory', `${1024 * MIB}`);
+    expect(limited.env[0]).toHaveProperty('valueFrom.resourceFieldRef.resource', 'limits.ephemeral-storage');
+    const unlimited = await containerWith({ resources: { limits: null } });
+    const onVolume = await containerWith({}, { volumes: [{ name: 'quorate-data', ephemeral: {} }] });
+    expect(JSON.stringify([unlimited, onVolume])).not.toContain('QUORATE_DISK_LIMIT');
+  });
+
+  it('says which of its variables come from a Secret', async () => {
+    const env = [
+      { name: 'TZ', value: 'UTC' },
+      { name: 'MAP', valueFrom: { configMapKeyRef: {} } },
+      { name: 'BOTH', value: '$(TZ) $(MAP)' },
+      { name: 'DB', valueFrom: { secretKeyRef: {} } },
+      { name: 'BUILT', value: '$(TZ) $(DB)' },
+      { name: 'OTHER', value: '$(INJECTED)' },
+    ];
+    expect((await containerWith({ env })).env.at(-1)?.value).toBe('TZ,MAP,BOTH,!DB,!BUILT,!OTHER,@image');
+    expect((await containerWith({ envFrom: [{ secretRef: {} }] })).env.at(-1)?.value).toBe('');
   });
 
   it('is checked by requests that change nothing', async () => {
