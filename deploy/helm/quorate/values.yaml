@@ -10,6 +10,8 @@ members:
   count: 3
   # Each member on a node of its own.
   separateNodes: true
+  # Evenly in at least three zones, so that the loss of one leaves a majority. Volumes cannot change their zone later.
+  separateZones: false
   resources:
     requests: { cpu: '1', memory: 2Gi }
     limits: { memory: 2Gi }
@@ -17,6 +19,12 @@ members:
   storageClass: ''
   nodeSelector: {}
   tolerations: []
+  # Also of the Job that sets the pools, which never ends if an injected container keeps running.
+  # For Istio without native sidecars, set the label sidecar.istio.io/inject: 'false'.
+  podLabels: {}
+  podAnnotations: {}
+  # Such as eks.amazonaws.com/role-arn, for backups.
+  serviceAccountAnnotations: {}
   # Further host names of the API, such as that of an Ingress.
   hosts: []
   # Further settings of `quorate up`, such as QUORATE_BLOB_SPACE.
@@ -30,5 +38,6 @@ workers:
 # Pool files by name. The chart supplies `url`, and `kind`, `image` and `namespace` of `driver`.
 pools:
   default:
+    # Without `disk`, a job can fill the disk of its node.
     machine: { cpu: 2, memory: 4GiB }
     max: 10

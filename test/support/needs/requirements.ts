@@ -84,6 +84,7 @@ export const REQUIREMENTS = {
   dpkg: program('dpkg-deb', 'apt', 'dpkg'),
   faketime: { probe: 'ls /usr/lib/*/faketime/libfaketime.so.1', packages: { apt: 'libfaketime' } },
   gcc: program('gcc c++', 'apt', 'g++'),
+  helm: program('helm', 'conda', 'kubernetes-helm=4.2.0'),
   make: program('make', 'apt'),
   prometheus: program('prometheus promtool', 'apt', 'prometheus'),
   ps: program('ps pgrep', 'apt', 'procps'),

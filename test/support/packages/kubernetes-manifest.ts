@@ -1,8 +1,18 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Ajv2020 } from 'ajv/dist/2020.js';
 import { parseAllDocuments } from 'yaml';
 
 const ROOT = join(import.meta.dirname, '../../..');
+const DEFINITIONS: Readonly<Record<string, string>> = {
+  Service: 'core.v1.Service',
+  PodDisruptionBudget: 'policy.v1.PodDisruptionBudget',
+  PersistentVolumeClaim: 'core.v1.PersistentVolumeClaim',
+  StatefulSet: 'apps.v1.StatefulSet',
+};
+
+const ajv = new Ajv2020({ allErrors: true, validateFormats: false, allowUnionTypes: true });
+ajv.addSchema(JSON.parse(readFileSync(join(import.meta.dirname, 'kubernetes-schema.json'), 'utf8')) as object, 'api');
 
 /** The fields of the manifest that tests use; the whole is checked against the schema of Kubernetes. */
 export interface StatefulSet {
@@ -32,6 +42,18 @@ interface Variable {
 export function readManifest(file = 'members.yaml'): readonly { readonly kind: string }[] {
   const text = readFileSync(join(ROOT, 'deploy/helm/quorate', file), 'utf8');
   return parseAllDocuments(text).map((document) => document.toJS({}) as { readonly kind: string });
+}
+
+/** By the schema of Kubernetes. Of kinds that our part of it lacks, only the metadata and the Pod are checked. */
+export function schemaErrors(object: {
+  readonly kind: string;
+  metadata?: object;
+  spec?: { template?: object };
+}): string[] {
+  const { kind, metadata, spec } = object;
+  const value = kind in DEFINITIONS ? object : (spec?.template ?? { metadata, spec });
+  const isValid = ajv.validate(`api#/$defs/io.k8s.api.${DEFINITIONS[kind] ?? 'core.v1.PodTemplateSpec'}`, value);
+  return isValid ? [] : [`${kind}: ${ajv.errorsText()}`];
 }
 
 export function readStatefulSet(): StatefulSet {

@@ -138,8 +138,12 @@ function letManagerLead(admin: QuorateClient, pool: string): Promise<string> {
   return waitUntil('the manager to lead', leadingManager, STEP);
 }
 
-async function startPipeline(urls: readonly string[], token: string): Promise<string> {
-  const { path } = await projectFolder(PROJECT);
+export async function startPipeline(
+  urls: readonly string[],
+  token: string,
+  files: Readonly<Record<string, string>> = PROJECT,
+): Promise<string> {
+  const { path } = await projectFolder(files);
   const env = { QUORATE_URL: urls.join(), QUORATE_TOKEN: token };
   const { stdout, stderr } = await startHere(['pipeline', 'run', '--detach', '-C', path], env).ended;
   return (/[0-9a-f-]{36}/.exec(stdout) ?? expect.fail(stderr))[0];

@@ -9,6 +9,10 @@
   {{- $_ = set $claim.resources.requests "storage" $members.storage }}
   {{- with $members.storageClass }}{{ $_ = set $claim "storageClassName" . }}{{ end }}
 
+  {{- $metadata := $object.spec.template.metadata }}
+  {{- with $members.podLabels }}{{ $_ = merge $metadata.labels . }}{{ end }}
+  {{- with $members.podAnnotations }}{{ $_ = set $metadata "annotations" . }}{{ end }}
+
   {{- $pod := $object.spec.template.spec }}
   {{- $_ = set $pod "serviceAccountName" "quorate" }}
   {{- $_ = set $pod "automountServiceAccountToken" true }}
@@ -17,6 +21,10 @@
   {{- $_ = set $pod "tolerations" $members.tolerations }}
   {{- $_ = set $pod "volumes" (append $pod.volumes (dict "name" "chart" "configMap" (dict "name" "quorate-setup"))) }}
   {{- if not $members.separateNodes }}{{ $_ = unset $pod "affinity" }}{{ end }}
+  {{- if $members.separateZones }}
+    {{- $spread := dict "topologyKey" "topology.kubernetes.io/zone" "maxSkew" 1 "minDomains" 3 "whenUnsatisfiable" "DoNotSchedule" "labelSelector" $object.spec.selector }}
+    {{- $_ = set $pod "topologySpreadConstraints" (list $spread) }}
+  {{- end }}
 
   {{- $container := first $pod.containers }}
   {{- $_ = set $container "image" (include "quorate.image" $) }}

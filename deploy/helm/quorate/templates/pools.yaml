@@ -25,6 +25,9 @@ metadata:
 spec:
   backoffLimit: 2
   template:
+    metadata:
+      labels: {{ toJson .Values.members.podLabels }}
+      annotations: {{ toJson .Values.members.podAnnotations }}
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false

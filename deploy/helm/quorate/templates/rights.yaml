@@ -2,6 +2,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: quorate
+  annotations: {{ toJson .Values.members.serviceAccountAnnotations }}
 ---
 # The first member stores the admin token here. It is kept like the volumes: without it, a quorate-0 that has lost its
 # volume would create a second cluster.
