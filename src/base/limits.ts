@@ -308,6 +308,14 @@ export const LIMITS = {
   preemptions: 3,
   /** Lost runners that ran one job and did not return. Then the job ends as `lost`, because it may be the cause. */
   runnersLost: 4,
+  /** Started attempts of one job that planned ends stop. Then it ends as `lost`, unless `retry.lostMax` allows more. */
+  plannedEnds: 4,
+  /** The same for attempts that had not started. */
+  plannedEndsUnstarted: 10,
+  /** Attempts of one job that end with their machines, after which it runs apart from other projects in pools. */
+  suspectAfter: 2,
+  /** How long such a job waits for a suitable machine, or one that outlasted its machine for a new one. */
+  precautionMs: 10 * 60 * 1000,
   /** The approximate total backoff of one job after attempts that could not be started. Then it ends as `lost`. */
   startPausesMs: 60 * 60 * 1000,
   /** Attempts of one job, including those that clients requested. */
@@ -470,6 +478,10 @@ export const LIMITS = {
   execProcesses: 256,
   /** How long the client of such a command may ignore pings, as while it is suspended. Then the command ends. */
   execSilentMs: 30 * 60 * 1000,
+  /** How long such a command waits for its client to resume it after a connection was lost. Then it ends. */
+  execResumeMs: 90_000,
+  /** The unacknowledged output that a machine keeps for such a command, and likewise its input. */
+  execBufferBytes: 1024 * 1024,
   /** Ended attempts whose output one machine keeps; the oldest are removed first. */
   keptAttempts: 20_000,
   /** How long one machine keeps the output of an ended attempt. */

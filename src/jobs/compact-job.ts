@@ -21,8 +21,8 @@ export function compactSpec(spec: JobSpec): JobSpec {
  */
 export function compactJob(stored: Job): Job {
   const spec = compactSpec(stored.spec);
-  const { submittedBy, past, limits, priorityScope } = stored;
-  const plan = planOf(spec);
+  const { submittedBy, past, limits, priorityScope, precaution } = stored;
+  const plan = precaution === undefined ? planOf(spec) : { ...planOf(spec), precaution };
   return {
     ...stored,
     ...(limits && { limits: allLimits.get(JSON.stringify(limits), () => limits) }),

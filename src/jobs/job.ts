@@ -1,7 +1,7 @@
 import type { JobLimits } from '../access/grants.ts';
 import type { Incarnation, JobId, NodeId, TokenId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
-import type { JobPlan } from './plan.ts';
+import type { JobPlan, Precaution } from './plan.ts';
 import type { JobSpec } from './spec.ts';
 
 /** The firing of a schedule that submitted a job. */
@@ -195,6 +195,8 @@ interface JobBase {
   readonly priorityScope?: 'project';
   /** The span that it was submitted in, in the format of W3C Trace Context. Absent: none, or traces were off. */
   readonly traceparent?: string;
+  /** Absent: none. The scheduler reads it from the plan, which is not stored. */
+  readonly precaution?: Precaution;
   /** The log index of the entry that last changed it. */
   readonly index: number;
 }

@@ -363,7 +363,7 @@ function queueOrWait<Base extends { readonly plan: JobPlan }>(base: Base, now: M
     : ({ ...base, state: 'queued', queuedAt: now.at } as const);
 }
 
-function finish(job: Job, state: FinalState, reason: string | null, now: Moment): FinalJob {
+export function finish(job: Job, state: FinalState, reason: string | null, now: Moment): FinalJob {
   return { ...baseOf(job, now), state, finalAt: now.at, reason };
 }
 
@@ -381,6 +381,7 @@ function baseOf(job: Job, now: Moment) {
     ...(inCi && { inCi }),
     ...(priorityScope && { priorityScope }),
     ...(traceparent && { traceparent }),
+    ...(job.precaution && { precaution: job.precaution }),
   };
 }
 

@@ -38,7 +38,16 @@ export interface JobPlan {
   /** Whether cancelling the parent cancels it. */
   readonly withParent: 'cancelled' | 'detached';
   readonly resourceGroup: string | null;
+  /** That of the job, not of its spec. Absent: none. */
+  readonly precaution?: Precaution;
 }
+
+/** Restricts the machines of pools for a job that has ended together with one. */
+export type Precaution =
+  /** It may have been the cause, so it shares a machine with no other project and no other such job. */
+  | { readonly kind: 'apart' }
+  /** Its machine had too little time left, so it waits for one that has joined since. */
+  | { readonly kind: 'newMachine'; readonly since: Timestamp };
 
 /** `failed`: any final state except `succeeded`. */
 export interface Dependency {

@@ -107,7 +107,7 @@ function failedToStart({ outcome, causedBy, startedAt }: EndedAttempt): boolean 
 }
 
 /** Whether its runner left the cluster as planned, which is no loss. */
-function runnerLeft({ lostWith, causedBy }: EndedAttempt): boolean {
+export function runnerLeft({ lostWith, causedBy }: EndedAttempt): boolean {
   return lostWith === 'leavingRunner' || causedBy === 'stoppedRunner';
 }
 

@@ -1,6 +1,7 @@
 import type { Constraint } from '../resources/constraint.ts';
 import type { Capacity } from './feasibility.ts';
 import { ListedSet } from './listed-set.ts';
+import type { Neighbours } from './precaution.ts';
 
 /** Something that is derived from the runners, and updated when it is used. */
 export interface RunnerView<Runner> {
@@ -31,7 +32,9 @@ const LEAST_JOURNAL = 256;
  * costs one entry in a journal. A view catches up with the journal when it is used, and is dropped when building it
  * again would be about as cheap. Replicas have different views and orders, so no result of `apply` may depend on them.
  */
-export class RunnerIndex<Runner extends { readonly record: Capacity; readonly claims?: object }> {
+export class RunnerIndex<
+  Runner extends { readonly record: Capacity; readonly claims?: object; readonly neighbours?: Neighbours },
+> {
   /** In no particular order. */
   readonly list: readonly Runner[];
   /** The runners at which queued jobs have claims. */
@@ -50,7 +53,7 @@ export class RunnerIndex<Runner extends { readonly record: Capacity; readonly cl
     this.list = this.#listed.list;
   }
 
-  /** Whether any worker is limited to some projects. */
+  /** Whether any worker is limited to some projects, by its pool or by a suspect that runs there. */
   get hasProjects(): boolean {
     return this.#withProjects.size > 0;
   }
@@ -82,7 +85,6 @@ export class RunnerIndex<Runner extends { readonly record: Capacity; readonly cl
   replace(runner: Runner, before: Capacity): void {
     if (!this.has(runner)) return;
     const { labels, worker } = runner.record;
-    include(this.#withProjects, runner, worker?.projects);
     include(this.#withEnds, runner, worker?.endsAt);
     if (before.labels !== labels) {
       this.#leaveLabels(runner, before.labels);
@@ -95,6 +97,7 @@ export class RunnerIndex<Runner extends { readonly record: Capacity; readonly cl
   change(runner: Runner): void {
     if (runner.record.hosted !== undefined) return;
     include(this.claimed, runner, runner.claims);
+    include(this.#withProjects, runner, runner.neighbours?.suspects || runner.record.worker?.projects);
     if (this.#views.size === 0) return;
     if (this.#journal.length >= Math.max(LEAST_JOURNAL, 2 * this.list.length)) this.#shortenJournal();
     this.#journal.push(runner);

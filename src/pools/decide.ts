@@ -71,6 +71,9 @@ function pack(packing: Packing, waiting: WaitingClass): Outlook {
     plan.queued = { jobs: plan.queued.jobs + jobs, resources };
   }
   function fill(bin: Bin): number {
+    const isAlone = waiting.isApart === true && bin.plan !== null;
+    if (isAlone && bin.isNeeded) return 0;
+    if (isAlone) bin.attemptsLeft = Math.min(bin.attemptsLeft, 1);
     const jobs = Math.min(left, bin.attemptsLeft, countFitting(waiting.demand, bin.free));
     if (jobs <= 0) return 0;
     bin.free = subtract(bin.free, times(waiting.demand, jobs));

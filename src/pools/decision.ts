@@ -47,6 +47,8 @@ export interface WaitingClass {
   readonly mismatches: readonly { readonly pool: string; readonly message: string }[];
   /** Whether this runner would accept such a job if it had room and were not draining. */
   readonly runsOn: (runner: string) => boolean;
+  /** Each of them needs a machine that no other waiting job gets. */
+  readonly isApart?: true;
   /** The usual duration of such jobs, and how many of them are running. Absent: not known. */
   readonly pace?: { readonly durationMs: number; readonly running: number };
 }

@@ -1,4 +1,4 @@
-import type { NodeId } from '../base/ids.ts';
+import type { JobId, NodeId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 
 /**
@@ -47,6 +47,8 @@ export interface Machine {
   readonly hasWorked?: true;
   /** When the last of them ended. Without jobs it is idle since then, or else since `joinedAt`. */
   readonly lastEndedAt?: Timestamp;
+  /** The jobs whose attempts have ended together with its worker. They get its `message`. Absent: none. */
+  readonly interrupted?: readonly JobId[];
 }
 
 export const MACHINE_NAME = /^[a-z][a-z0-9-]{0,61}[a-z0-9]$/;

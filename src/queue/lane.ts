@@ -8,7 +8,7 @@ import { SortedRun } from './sorted-run.ts';
 /** The range of sequence numbers within one priority. Keys stay safe integers, including the priority. */
 const SEQUENCES = 2 ** 45;
 
-/** Jobs with the same demand and constraints: if one of them does not fit on a runner, none does. */
+/** Jobs with the same demand, constraints and precaution: if one of them does not fit on a runner, none does. */
 export interface JobClass {
   /** The same in all lanes. */
   readonly key: string;
@@ -136,10 +136,10 @@ export function firstKeyOf(priority: number): number {
   return (LIMITS.priorityMax - priority + projectPriorities) * SEQUENCES;
 }
 
-export function classKey({ demand, constraints }: JobPlan): string {
+export function classKey({ demand, constraints, precaution }: JobPlan): string {
   const { cpuMilli, memoryBytes, gpu, diskBytes, custom } = demand;
   let key = `${cpuMilli} ${memoryBytes} ${gpu} ${diskBytes}`;
   for (const name of Object.keys(custom).toSorted()) key += ` ${name}=${custom[name]}`;
   for (const constraint of constraints) key += `\n${formatConstraint(constraint)}`;
-  return key;
+  return precaution === undefined ? key : `${key}\n${precaution.kind === 'apart' ? 'apart' : precaution.since}`;
 }

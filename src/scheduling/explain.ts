@@ -11,6 +11,7 @@ import { projectLimitInTheWay, countingOf } from '../state/placement/project-lim
 import { roomFor } from '../state/placement/claims.ts';
 import { demandsOf } from '../matching/demands.ts';
 import { boundsOf, couldHold, isOpenTo, maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
+import { meetsPrecautions } from '../matching/precaution.ts';
 import { hasTimeFor, servesProject } from '../matching/worker.ts';
 import { Deadlocks } from './deadlocks.ts';
 import { explainPools, type PoolOutlook } from './explain-pools.ts';
@@ -54,7 +55,7 @@ type OfState =
       readonly fitting: number;
       readonly reasons: readonly Reason[];
       /** Workers that are excluded as such. Absent: none. Programs of 0.2.0 fail on kinds of reasons that they do not know. */
-      readonly workers?: { readonly otherProjects: number; readonly endingSoon: number };
+      readonly workers?: { readonly otherProjects: number; readonly endingSoon: number; readonly precaution?: number };
       /** Absent: no pool serves its project. */
       readonly pools?: readonly PoolOutlook[];
       readonly turn: TurnOfJob;
@@ -196,8 +197,13 @@ function explainQueued(state: ClusterState, job: QueuedJob, now: Timestamp): Exp
   }));
   const open = runners.filter(({ record }) => takesJobs(record) && isOpenTo(record, plan));
   const serving = open.filter(({ record }) => servesProject(record, plan.project));
-  const ready = serving.filter(({ record }) => hasTimeFor(record, plan, now));
-  const workers = { otherProjects: open.length - serving.length, endingSoon: serving.length - ready.length };
+  const lasting = serving.filter(({ record }) => hasTimeFor(record, plan, now));
+  const ready = lasting.filter((allocation) => meetsPrecautions(allocation, plan));
+  const workers = {
+    otherProjects: open.length - serving.length,
+    endingSoon: serving.length - lasting.length,
+    ...(ready.length < lasting.length && { precaution: lasting.length - ready.length }),
+  };
   const held = queueReasons(state, plan, runners.length);
   const reasons: Reason[] = [
     ...held,

@@ -5,6 +5,7 @@ import { attemptOf } from '../jobs/lifecycle.ts';
 import { depthOf } from '../jobs/nesting.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { takesJobs } from '../matching/feasibility.ts';
+import { isSuspect, meetsPrecautions } from '../matching/precaution.ts';
 import { hasTimeFor } from '../matching/worker.ts';
 import { orderKey } from '../queue/lane.ts';
 import { pathOfShare } from '../queue/share-account.ts';
@@ -210,6 +211,8 @@ export class Loans {
       if (this.#reserved.has(allocation) && lenders.length === 0 && room.free.cpuMilli < record.total.cpuMilli)
         continue;
       const isOwn = lenders.some(({ id }) => ancestors.has(id));
+      // An ancestor may be waiting for this job, so its precaution does not keep the job out.
+      if ((!isOwn || isSuspect(plan)) && !meetsPrecautions(allocation, plan)) continue;
       const isDraining = record.state === 'draining';
       if (isDraining && !isOwn && this.#hasOtherRunner(plan)) continue;
       const rank = (isDraining ? 4 : 0) + (room.free.cpuMilli >= plan.demand.cpuMilli ? 0 : 2) + (isOwn ? 0 : 1);

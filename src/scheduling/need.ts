@@ -1,6 +1,7 @@
 import type { Timestamp } from '../base/time.ts';
-import type { JobPlan } from '../jobs/plan.ts';
+import type { JobPlan, Precaution } from '../jobs/plan.ts';
 import { accepts, type Wanted } from '../matching/feasibility.ts';
+import { meetsPrecautions } from '../matching/precaution.ts';
 import { hasTimeFor } from '../matching/worker.ts';
 import type { Allocation, ClusterState } from '../state/tables/state.ts';
 
@@ -13,6 +14,7 @@ export interface Need extends Wanted {
   readonly key: string;
   readonly timeoutMs: number | null;
   readonly now: Timestamp;
+  readonly precaution?: Precaution | undefined;
 }
 
 type Cluster = Pick<ClusterState, 'cluster' | 'runnerIndex'>;
@@ -21,14 +23,16 @@ type Cluster = Pick<ClusterState, 'cluster' | 'runnerIndex'>;
 export function needOf(
   { cluster, runnerIndex }: Cluster,
   { key, demand, constraints }: Wanted & { readonly key: string },
-  job: Partial<Pick<JobPlan, 'project' | 'timeoutMs'>>,
+  job: Partial<Pick<JobPlan, 'project' | 'timeoutMs' | 'precaution'>>,
 ): Need {
   const now = cluster?.clock ?? 0;
   const timeoutMs = runnerIndex.hasEnds ? (job.timeoutMs ?? null) : null;
   const timed = timeoutMs === null ? key : `${key}\ntimeout ${timeoutMs} ${periodOf(now)}`;
-  const { project } = job;
-  if (project === undefined || !runnerIndex.hasProjects) return { key: timed, demand, constraints, timeoutMs, now };
-  return { key: `${timed}\nproject ${project}`, demand, constraints, timeoutMs, now, project };
+  const { project, precaution } = job;
+  if (project === undefined || !(runnerIndex.hasProjects || precaution))
+    return { key: timed, demand, constraints, timeoutMs, now };
+  const own = `${timed}\nproject ${project} ${precaution?.kind}`;
+  return { key: own, demand, constraints, timeoutMs, now, project, precaution };
 }
 
 /** The same need for a view that is kept: it holds for every runner that meets the need later in this period. */
@@ -37,8 +41,14 @@ export function lasting(need: Need): Need {
 }
 
 /** Whether the runner accepts such a job now or when its other jobs have ended. */
-export function admits({ record, jobs }: Allocation, job: Omit<Need, 'key' | 'now'>, now: Timestamp): boolean {
-  return jobs.size < (record.worker?.jobsLeft ?? Infinity) && hasTimeFor(record, job, now) && accepts(record, job);
+export function admits(allocation: Allocation, job: Omit<Need, 'key' | 'now'>, now: Timestamp): boolean {
+  const { record, jobs } = allocation;
+  return (
+    jobs.size < (record.worker?.jobsLeft ?? Infinity) &&
+    hasTimeFor(record, job, now) &&
+    accepts(record, job) &&
+    meetsPrecautions(allocation, job)
+  );
 }
 
 function periodOf(now: Timestamp): Timestamp {

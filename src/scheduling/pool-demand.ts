@@ -5,6 +5,7 @@ import type { JobPlan } from '../jobs/plan.ts';
 import { demandsOf } from '../matching/demands.ts';
 import { couldHold, maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
 import { poolsFor } from '../matching/pool-fit.ts';
+import { isSuspect, meetsPrecautions } from '../matching/precaution.ts';
 import { hasTimeFor, servesProject } from '../matching/worker.ts';
 import { times } from '../pools/decide.ts';
 import type { MachineInput, PoolInput, RunnerRoom, WaitingClass } from '../pools/decision.ts';
@@ -56,8 +57,10 @@ export function poolInputOf(state: ClusterState, now: Timestamp, history = new P
     const { plan, queuedAt } = group.first;
     const { suitable, mismatches } = choosePools(state, history, plan);
     const runsOn = (id: string): boolean => {
-      const record = state.runners.get(id as NodeId);
-      return record !== undefined && couldHold(record, plan) && hasTimeFor(record, plan, now);
+      const at = state.allocations.get(id as NodeId);
+      return (
+        at !== undefined && couldHold(at.record, plan) && hasTimeFor(at.record, plan, now) && meetsPrecautions(at, plan)
+      );
     };
     // Jobs that can run nowhere at present must not use up the limits of the others.
     const canRun =
@@ -75,6 +78,7 @@ export function poolInputOf(state: ClusterState, now: Timestamp, history = new P
       pools: suitable,
       mismatches,
       runsOn,
+      ...(isSuspect(plan) && { isApart: true }),
       ...(pace && { pace }),
     });
   }

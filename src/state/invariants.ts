@@ -13,6 +13,7 @@ import { NestedJobs } from '../queue/nested-jobs.ts';
 import type { JobsInOrder } from './tables/relations.ts';
 import { checkResources } from './resource-invariants.ts';
 import { type ClusterState, isLive } from './tables/state.ts';
+import { waitEndsAt } from './tables/derived.ts';
 
 /** Checks the whole state. Tests do it after each step; it is too slow for a running cluster. @throws AssertionError */
 export function checkInvariants(state: ClusterState): void {
@@ -215,8 +216,7 @@ function semaphoresHeld({ relations }: ClusterState, job: UnfinishedJob): object
 
 function dueOf(job: UnfinishedJob): number | null {
   if (job.state === 'waiting') return 'until' in job ? job.until : null;
-  if (job.state !== 'queued' || job.plan.queueTimeoutMs === null) return null;
-  return job.queuedAt + job.plan.queueTimeoutMs;
+  return job.state === 'queued' && waitEndsAt(job) < Infinity ? waitEndsAt(job) : null;
 }
 
 function cancellationOf({ groups }: ClusterState, job: UnfinishedJob) {

@@ -82,6 +82,9 @@ const queued = z.object({
       z.object({
         otherProjects: count.describe('Their pools do not serve the project of the job.'),
         endingSoon: count.describe('They end before the timeout of the job would be reached.'),
+        precaution: z
+          .exactOptional(count)
+          .describe('This job, or one that runs there, has ended together with earlier machines. Absent: 0.'),
       }),
     )
     .describe('Ready workers that are excluded for further reasons. Absent: none.'),

@@ -82,10 +82,15 @@ function describeQueued({ ahead, runners, able, fitting, reasons, turn, ...rest 
   ];
 }
 
-function describeWorkers({ otherProjects, endingSoon }: Queued['workers'] = { otherProjects: 0, endingSoon: 0 }) {
+function describeWorkers({ otherProjects = 0, endingSoon = 0, precaution = 0 }: Partial<Queued['workers']> = {}) {
   return [
     ...(otherProjects === 0 ? [] : [`  ${formatCount(otherProjects, 'worker')} only for other projects`]),
     ...(endingSoon === 0 ? [] : [`  ${formatCount(endingSoon, 'worker')} with less time left than the job's timeout`]),
+    ...(precaution === 0
+      ? []
+      : [
+          `  ${formatCount(precaution, 'worker')} avoided, because this job or one there has ended with its machine before`,
+        ]),
   ];
 }
 

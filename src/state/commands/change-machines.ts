@@ -3,6 +3,7 @@ import type { NodeId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
+import { withEndOfMachine } from '../../jobs/interruptions.ts';
 import { type Machine, MACHINE_NAME } from '../../pools/machine.ts';
 import { type Pool, type PoolProblem, POOLS_LEVEL, PROBLEM_KINDS } from '../../pools/pool.ts';
 import {
@@ -196,8 +197,16 @@ function carryOut(changes: ChangeSet, before: Machine | undefined, after: Machin
     return;
   }
   putMachine(changes, after);
+  if ((after.lostAt ?? after.leftAt) !== undefined) explainInterruptions(changes, after);
   if (after.state === 'stopping') removeWorkerOf(changes, after);
   else if (after.state !== before?.state) updateRunnerOf(changes, after);
+}
+
+function explainInterruptions(changes: ChangeSet, machine: Machine): void {
+  for (const id of machine.interrupted ?? []) {
+    const job = changes.state.jobs.get(id);
+    if (job !== undefined) changes.putJob(job, withEndOfMachine(job, machine, changes.now));
+  }
 }
 
 /** A worker with a shared token may come before the engine lists its machine. */

@@ -1,4 +1,5 @@
 import type { GroupId, JobId, NodeId } from '../../base/ids.ts';
+import { withPrecaution } from '../../jobs/interruptions.ts';
 import { expireJob, extendClaim, releaseJob } from '../../jobs/lifecycle.ts';
 import { asLost } from '../../test-runs/test-run.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
@@ -85,5 +86,7 @@ function reviewClaim(changes: ChangeSet, id: JobId): void {
 function carryOutJob(changes: ChangeSet, id: JobId): void {
   const job = changes.state.jobs.get(id);
   if (job?.state === 'waiting') changes.putJob(job, releaseJob(job, changes.now));
-  else if (job?.state === 'queued') changes.putJob(job, expireJob(job, changes.now));
+  if (job?.state !== 'queued') return;
+  const { now } = changes;
+  changes.putJob(job, job.precaution ? withPrecaution({ ...job, index: now.index }, null) : expireJob(job, now));
 }

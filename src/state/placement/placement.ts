@@ -7,6 +7,7 @@ import { add, fits } from '../../resources/resources.ts';
 import { roomFor } from './claims.ts';
 import type { QueueOfLanes } from '../../queue/queue-order.ts';
 import { accepts, hasRoom, maxAttemptsOf } from '../../matching/feasibility.ts';
+import { meetsPrecautions } from '../../matching/precaution.ts';
 import { hasTimeFor } from '../../matching/worker.ts';
 import { isFull, limitInTheWay } from '../../queue/use.ts';
 import { projectLimitInTheWay, countingOf } from './project-limits.ts';
@@ -66,6 +67,7 @@ export function acceptingAllocation(state: ClusterState, plan: JobPlan, placemen
   if (record.paused !== undefined) return refuse('wrongState', `the runner is paused: ${record.paused.reason}`);
   if (record.stopped !== undefined) return refuse('wrongState', 'the runner was stopped');
   if (!accepts(record, plan)) return refuse('conflict', 'the runner does not meet the constraints');
+  if (!meetsPrecautions(allocation, plan)) return refuse('conflict', 'a precaution excludes this machine');
   return refuseAtWorker(state, allocation, plan) ?? allocation;
 }
 

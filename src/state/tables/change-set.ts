@@ -10,6 +10,7 @@ import {
   noteIdle,
 } from '../../jobs/group.ts';
 import { type Claim, isFinal, isUnmet, type Job, type LiveJob, type UnmetJob } from '../../jobs/job.ts';
+import { afterInterruption, INTERRUPTIONS_LEVEL } from '../../jobs/interruptions.ts';
 import { cancelBeforeQueueing, giveUpClaim, waitForTurn, releaseJob, takeOverRoom } from '../../jobs/lifecycle.ts';
 import { takesJobs } from '../../matching/feasibility.ts';
 import { cancelledPipeline, type Pipeline, wokenPipeline } from '../../pipelines/pipeline.ts';
@@ -54,8 +55,9 @@ export class ChangeSet extends TableChanges {
   }
 
   /** @param before the job as the state held it, or as it was when it was final; null for a new one */
-  putJob(before: Job | null, job: Job): void {
-    if (before === job) return;
+  putJob(before: Job | null, next: Job): void {
+    if (before === next) return;
+    const job = before !== null && isLive(before) ? this.#afterAttempt(before, next) : next;
     if (before !== null && isUnmet(before) && isUnmet(job) && before.shared === job.shared) {
       return this.#putCloser(before, job);
     }
@@ -100,6 +102,11 @@ export class ChangeSet extends TableChanges {
       this.#countAtWorker(before, after);
       this.#passOn(before);
     }
+  }
+
+  #afterAttempt({ past, current }: LiveJob, job: Job): Job {
+    if (job.past[past.length]?.outcome !== 'lost' || levelOf(this.state) < INTERRUPTIONS_LEVEL) return job;
+    return afterInterruption(job, this.state.runners.get(current.runner)?.worker ?? {}, this.now);
   }
 
   /** An attempt has ended there. Also one that never started counts, because the worker has seen its secrets. */

@@ -1,7 +1,10 @@
 import { claimReviewAt } from '../../jobs/claim.ts';
 import { assert, unreachable } from '../../base/errors.ts';
 import type { NodeId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
+import type { Timestamp } from '../../base/time.ts';
 import type { Claim, Job, LiveJob, QueuedJob, UnfinishedJob } from '../../jobs/job.ts';
+import { countNeighbour } from '../../matching/precaution.ts';
 import { add, subtract } from '../../resources/resources.ts';
 import { dueOf, type Schedule } from '../../schedules/schedule.ts';
 import { hash32 } from '../../base/hash.ts';
@@ -42,7 +45,13 @@ export function allocate(state: ClusterState, record: RunnerRecord): void {
   const known = state.allocations.get(record.id);
   state.use.changeRunner(known?.record.total ?? null, record.total);
   if (known === undefined) {
-    const allocation: Allocation = { record, tieBreaker: hash32(record.id), free: record.total, jobs: new Set() };
+    const allocation: Allocation = {
+      record,
+      tieBreaker: hash32(record.id),
+      free: record.total,
+      jobs: new Set(),
+      ...(record.worker && { neighbours: { projects: new Map(), suspects: 0 } }),
+    };
     state.allocations.set(record.id, allocation);
     if (record.hosted === undefined) state.runnerIndex.add(allocation);
     return;
@@ -64,6 +73,12 @@ export function deallocate(state: ClusterState, id: NodeId): void {
   state.runnerIndex.remove(allocation);
 }
 
+/** When a queued job gives up its precaution, or else expires. A precaution gets only half of a short `queueTimeout`. */
+export function waitEndsAt({ queuedAt, plan }: QueuedJob): Timestamp {
+  const timeoutMs = plan.queueTimeoutMs ?? Infinity;
+  return queuedAt + (plan.precaution ? Math.min(LIMITS.precautionMs, Math.floor(timeoutMs / 2)) : timeoutMs);
+}
+
 /** Adds an unfinished job to everything that is derived from jobs. */
 export function enterJob(state: ClusterState, job: UnfinishedJob): void {
   state.counts[job.state] += 1;
@@ -80,9 +95,7 @@ export function enterJob(state: ClusterState, job: UnfinishedJob): void {
       state.use.open(job.plan);
       state.queue.add(job);
       state.turns.change(job.plan);
-      if (job.plan.queueTimeoutMs !== null) {
-        state.due.set({ kind: 'job', key: job.id, at: job.queuedAt + job.plan.queueTimeoutMs });
-      }
+      if (waitEndsAt(job) < Infinity) state.due.set({ kind: 'job', key: job.id, at: waitEndsAt(job) });
       if (job.claim !== undefined) enterClaim(state, job, job.claim);
       break;
     case 'assigned':
@@ -110,7 +123,7 @@ export function leaveJob(state: ClusterState, job: UnfinishedJob): void {
       state.use.close(job.plan);
       state.queue.remove(job);
       state.turns.change(job.plan);
-      if (job.plan.queueTimeoutMs !== null) state.due.delete('job', job.id);
+      if (waitEndsAt(job) < Infinity) state.due.delete('job', job.id);
       if (job.claim !== undefined) leaveClaim(state, job, job.claim);
       break;
     case 'assigned':
@@ -144,6 +157,7 @@ function reserve(state: ClusterState, job: LiveJob): void {
   if (takesOverFrom === undefined) allocation.free = subtract(allocation.free, job.plan.demand);
   else state.successors.set(takesOverFrom.job, job.id);
   allocation.jobs.add(job.id);
+  if (allocation.neighbours !== undefined) countNeighbour(allocation.neighbours, job.plan, 1);
   if (job.current.borrowsAt !== undefined) allocation.borrowers = (allocation.borrowers ?? 0) + 1;
   state.runnerIndex.change(allocation);
   if (job.cancel !== null || job.preempt !== undefined) state.stopping.set(job.id, allocation);
@@ -159,6 +173,7 @@ function release(state: ClusterState, job: LiveJob): void {
   if (takesOverFrom === undefined) allocation.free = add(allocation.free, job.plan.demand);
   else state.successors.delete(takesOverFrom.job);
   allocation.jobs.delete(job.id);
+  if (allocation.neighbours !== undefined) countNeighbour(allocation.neighbours, job.plan, -1);
   if (job.current.borrowsAt !== undefined) allocation.borrowers = (allocation.borrowers ?? 0) - 1;
   state.runnerIndex.change(allocation);
   if (job.cancel !== null || job.preempt !== undefined) state.stopping.delete(job.id);

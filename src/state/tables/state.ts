@@ -1,6 +1,7 @@
 import type { JobId, NodeId } from '../../base/ids.ts';
 import type { Job, LiveJob, QueuedJob, UnfinishedJob } from '../../jobs/job.ts';
 import { DEFAULT_QUEUE, type QueueSettings } from '../../jobs/queue-settings.ts';
+import type { Neighbours } from '../../matching/precaution.ts';
 import { RunnerIndex } from '../../matching/runner-index.ts';
 import { WarmRunners } from '../../matching/warm-runners.ts';
 import { DEFAULT_PROJECT, type ProjectSettings } from '../../projects/project-settings.ts';
@@ -32,6 +33,8 @@ export interface Allocation {
   readonly jobs: Set<JobId>;
   /** The number of its attempts that started on a loan. Absent: 0. */
   borrowers?: number;
+  /** Only of workers. */
+  readonly neighbours?: Neighbours;
   /** Queued jobs for which room is being made here. Absent: none. */
   claims?: Map<JobId, QueuedJob>;
 }

@@ -5,6 +5,7 @@ import { LIMITS } from '../../base/limits.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { nameKey } from '../../content/names/content-name.ts';
 import type { Job, LiveJob } from '../../jobs/job.ts';
+import { INTERRUPTED_PER_MACHINE, INTERRUPTIONS_LEVEL, isInterrupted } from '../../jobs/interruptions.ts';
 import { shareOf } from '../../pools/machine-hours.ts';
 import type { Resources } from '../../resources/resources.ts';
 import { asLost, nameOfResults, type TestRunRecord } from '../../test-runs/test-run.ts';
@@ -82,11 +83,13 @@ export class TableChanges {
     // A job that was handed back has no such attempt.
     if (machine === undefined || ended?.attempt !== before.current.attempt) return;
     const hasWorked = ended.exitCode !== null && ended.causedBy === undefined && ended.outcome !== 'lost';
+    const isNoted = isInterrupted(ended) && levelOf(this.state) >= INTERRUPTIONS_LEVEL;
     this.put(machines, name, {
       ...machine,
       attempts: (machine.attempts ?? 0) + 1,
       lastEndedAt: cluster?.clock ?? 0,
       ...(hasWorked && { hasWorked }),
+      ...(isNoted && { interrupted: [...(machine.interrupted ?? []), after.id].slice(-INTERRUPTED_PER_MACHINE) }),
     });
     const { startedAt, endedAt } = ended;
     const machineMs = shareOf(before.plan.demand, total) * (endedAt - (startedAt ?? endedAt));

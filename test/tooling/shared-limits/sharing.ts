@@ -76,6 +76,7 @@ const SEPARATE = [
   'nameTtlMaxMs', 'nameFallbacks', 'cacheBytes', 'manifestBytes', 'jobCaches', 'mirroredTagTtlMs',
   'imageNameLength', 'services', 'queueWeightMax', 'projectLevels', 'projectWeightMax', 'priorityMax', 'retryMax',
   'preemptions', 'runnersLost', 'startPausesMs', 'attempts', 'timeoutMaxMs', 'waitMaxMs', 'listMax', 'listScanMax',
+  'plannedEnds', 'plannedEndsUnstarted', 'suspectAfter', 'precautionMs',
   'serviceAliases', 'cancelGraceMaxMs',
   'listCharacters', 'tokenCheckMs', 'quorumLossMs',
   'tokenGraceMaxMs', 'grants', 'grantNames', 'identityRules', 'identityClaims',
@@ -85,7 +86,7 @@ const SEPARATE = [
   'poolSettingsLength', 'poolPeriods', 'machineChanges', 'machineAddresses', 'engineMessageLength',
   'lostWorkerKeptMs', 'workerUnits', 'workerMemoryBytes', 'workerDiskBytes', 'workerCustomUnits', 'workerOfferLength',
   'hostedWaitMaxMs', 'hostedLogPieceBytes', 'hostedArtifactBytes', 'httpHeaderBytes', 'logBytes', 'stopReportMs',
-  'drainWaitMs', 'execSilentMs', 'keptAttemptsMs', 'workerOverdueMs',
+  'drainWaitMs', 'execSilentMs', 'execResumeMs', 'execBufferBytes', 'keptAttemptsMs', 'workerOverdueMs',
 ] as const;
 
 export const SHARING: Readonly<Record<LimitName, Sharing>> = {

@@ -1,0 +1,81 @@
+import { LIMITS } from '../base/limits.ts';
+import type { Moment, Timestamp } from '../base/time.ts';
+import { type EndedAttempt, isFinal, type Job } from './job.ts';
+import { finish } from './lifecycle.ts';
+import type { Precaution } from './plan.ts';
+import { runnerLeft } from './retry.ts';
+
+/** What becomes of a job whose attempt has ended together with its machine (ADR 83). */
+
+/** The level of the cluster from which these rules apply. */
+export const INTERRUPTIONS_LEVEL = 4;
+/** The jobs that learn why one machine has ended, so that no entry takes long. */
+export const INTERRUPTED_PER_MACHINE = 256;
+
+/** A worker stops this much before the end that the cluster knows, if its registration was slow. */
+const DEADLINE_TOLERANCE_MS = 5_000;
+/** Separates the reason of an attempt from what its pool says about its machine. */
+const ABOUT_MACHINE = '; the machine ';
+
+export function isInterrupted(attempt: EndedAttempt): boolean {
+  return attempt.outcome === 'lost' && (attempt.lostWith === 'runner' || runnerLeft(attempt));
+}
+
+/**
+ * Ends a job that was interrupted too often, or chooses a precaution for its next attempt.
+ * @param job as its retry policy has left it
+ * @param worker on which its last attempt ran; empty for other runners
+ */
+export function afterInterruption(
+  job: Job,
+  worker: { readonly machine?: string; readonly endsAt?: Timestamp },
+  now: Moment,
+): Job {
+  const last = job.past.at(-1);
+  if (last === undefined || !isInterrupted(last) || job.state === 'cancelled') return job;
+  const { machine, endsAt = Infinity } = worker;
+  const isDeadline = runnerLeft(last) && now.at >= endsAt - DEADLINE_TOLERANCE_MS;
+  const reason = isDeadline ? `${last.reason}: its machine reached the end of its lifetime` : last.reason;
+  const next = { ...job, past: job.past.with(-1, { ...last, reason }) };
+  // The engine reports the end of the last machine only after the job is final.
+  const explained = isDeadline ? undefined : job.past.findLast((one) => one.reason?.includes(ABOUT_MACHINE));
+  const earlier = explained === undefined ? '' : `. Attempt ${explained.attempt}: ${explained.reason}`;
+  if (isFinal(next)) return { ...next, reason: `${isDeadline ? reason : next.reason}${earlier}` };
+  const limit = limitReached(job);
+  if (limit !== null) return finish(next, 'lost', `${reason}; ${limit}${earlier}`, now);
+  if (machine === undefined) return next;
+  if (isDeadline) return withPrecaution(next, { kind: 'newMachine', since: endsAt - DEADLINE_TOLERANCE_MS });
+  const isSuspect = job.past.filter(isInterrupted).length >= Math.min(LIMITS.suspectAfter, job.plan.retry.lostMax);
+  return isSuspect ? withPrecaution(next, { kind: 'apart' }) : next;
+}
+
+/** A job can end its machine before it starts, for example with inputs that fill the disk. */
+function limitReached({ past, plan }: Job): string | null {
+  const planned = past.filter(runnerLeft);
+  const started = planned.filter(({ startedAt }) => startedAt !== null);
+  const reached = (count: number, name: 'plannedEnds' | 'plannedEndsUnstarted'): string | null =>
+    count < Math.max(LIMITS[name], plan.retry.lostMax + 1)
+      ? null
+      : `${count} attempts have ended with their machines (${name})`;
+  return reached(started.length, 'plannedEnds') ?? reached(planned.length - started.length, 'plannedEndsUnstarted');
+}
+
+/** @param precaution null removes it */
+export function withPrecaution(job: Job, precaution: Precaution | null): Job {
+  const { precaution: _, ...rest } = job;
+  const { precaution: __, ...plan } = job.plan;
+  return precaution === null ? { ...rest, plan } : { ...rest, precaution, plan: { ...plan, precaution } };
+}
+
+/** Adds what a pool says about the end of a machine to the attempt that ended with it, in place of what it said before. */
+export function withEndOfMachine(
+  job: Job,
+  { name, worker, message }: { readonly name: string; readonly worker?: string; readonly message?: string },
+  now: Moment,
+): Job {
+  const attempt = job.past.findLast((one) => one.runner === worker && isInterrupted(one));
+  if (attempt === undefined || message === undefined) return job;
+  const reason = `${attempt.reason?.split(ABOUT_MACHINE)[0]}${ABOUT_MACHINE}${name}: ${message}`;
+  if (reason === attempt.reason) return job;
+  return { ...job, index: now.index, past: job.past.with(attempt.attempt - 1, { ...attempt, reason }) };
+}
