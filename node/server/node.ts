@@ -197,6 +197,7 @@ async function serveHttp(
       logger,
       reportCertificate: certificateReport(foundation, 'HTTPS'),
       layerRoutes: [...(await layers.httpRoutes({ core, blobs, mirror, logger })), ...workerRoutes],
+      poolUrls: () => [...replica.state.pools.values()].flatMap(({ settings }) => settings.urls ?? []),
     },
     { address, tls, url, allowedHosts, allowedOrigins, auth: authOf(foundation, replica), version: VERSION },
   );

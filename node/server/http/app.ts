@@ -32,6 +32,8 @@ export interface HttpDependencies {
    * Routes for the protocols of other systems. They are checked like API routes, but are not in the OpenAPI document.
    */
   readonly layerRoutes?: readonly Route[];
+  /** As in `GuardOptions`. */
+  readonly poolUrls?: () => Iterable<string>;
 }
 
 export interface AppOptions {
@@ -116,6 +118,7 @@ export function createApp(dependencies: HttpDependencies, options: AppOptions): 
         boundHost: address.host,
         boundPort: address.port,
         allowedHosts: options.allowedHosts,
+        poolUrls: dependencies.poolUrls,
         allowedOrigins,
         secure: options.secure,
       });

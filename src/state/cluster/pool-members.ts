@@ -1,6 +1,7 @@
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import { secretKey } from '../../access/secrets/secret.ts';
 import { type DriverSettings, POOL_SECRETS_PROJECT, type PoolSettings } from '../../pools/pool.ts';
+import { levelOf } from '../tables/cluster-level.ts';
 import type { NodeRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -10,6 +11,8 @@ const EVERY_INTERFACE = /^https?:\/\/(?:0\.0\.0\.0|\[::\])(?::|$)/;
 const LOOPBACK = /^https?:\/\/(?:localhost|127\.[\d.]+|\[::1\])(?::|$)/;
 /** What a pool declares unless it has these labels, or its machines are processes of members. */
 const USUAL_PLATFORM = { os: 'linux', arch: 'amd64' };
+/** From this level on, the address of a member with the wrong scheme is refused. */
+const CHECKS_SCHEME = 4;
 
 export function hasEngine({ engines = {} }: NodeRecord, { kind, engine }: DriverSettings): boolean {
   return Object.hasOwn(engines, engine) && engines[engine] === kind;
@@ -60,6 +63,9 @@ export function refuseUnusable(state: ClusterState, settings: PoolSettings): Ref
       'url',
     );
   }
+  const other = membersOf(state).find(({ http }) => settings.urls?.some((url) => hasOtherScheme(url, http)));
+  if (other !== undefined && levelOf(state) >= CHECKS_SCHEME)
+    return refuse('invalidRequest', `url: has the wrong scheme: that member serves ${other.http}`, 'url');
   for (const name of driver.secrets ?? []) {
     const secret = state.secrets.get(secretKey({ project: POOL_SECRETS_PROJECT, name }));
     const set = `quorate secret set ${name} --project ${POOL_SECRETS_PROJECT}`;
@@ -69,6 +75,13 @@ export function refuseUnusable(state: ClusterState, settings: PoolSettings): Ref
       return refuse('unknownSecret', `driver: jobs can use the secret ${name}: delete it, then ${set}`, 'driver');
   }
   return null;
+}
+
+/** Without a port, the schemes mean different servers. A member with HTTPS also accepts HTTP from its own machine. */
+function hasOtherScheme(url: string, served: string | null): boolean {
+  if (!/:\d+$/.test(url)) return false;
+  if (url.startsWith('https:')) return served === url.replace('https:', 'http:');
+  return !LOOPBACK.test(url) && served === url.replace('http:', 'https:');
 }
 
 function membersOf({ nodes }: Members): NodeRecord[] {

@@ -24,6 +24,8 @@ export interface GuardOptions {
   readonly boundPort: number;
   /** NAME, for any port, or NAME:PORT. */
   readonly allowedHosts: readonly string[];
+  /** The URLs that administrators have given to the workers of pools. Their hosts are allowed too. */
+  readonly poolUrls?: (() => Iterable<string>) | undefined;
   /** Origins whose pages may send writes, as `https://jobs.example`. */
   readonly allowedOrigins: ReadonlySet<string>;
   /** Null for a node without a certificate. The names in a certificate are allowed too. */
@@ -57,7 +59,10 @@ export function createGuard(options: GuardOptions): Guard {
     const name = host.replace(/:\d+$/, '');
     if (anyPort.has(name)) return true;
     const bare = name.replace(/^\[(.*)\]$/, '$1');
-    return (addressesAllowed && isIP(bare) !== 0) || options.secure?.isValidFor(bare) === true;
+    if ((addressesAllowed && isIP(bare) !== 0) || options.secure?.isValidFor(bare) === true) return true;
+    // They are kept, because machines still use the previous URL after a pool has changed.
+    for (const url of options.poolUrls?.() ?? []) if (URL.canParse(url)) anyPort.add(new URL(url).hostname);
+    return anyPort.has(name);
   }
 
   return {

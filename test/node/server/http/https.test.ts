@@ -98,6 +98,20 @@ describe('a node with a certificate', () => {
 });
 
 describe('a node that other machines can reach', () => {
+  it("serves the host in a pool's URL, also for the machines that remain after a change", () => {
+    const urls: string[] = [];
+    const options = { boundHost: '0.0.0.0', boundPort: 1, allowedHosts: [], allowedOrigins, secure: null };
+    const guard = createGuard({ ...options, poolUrls: () => urls });
+    const ask = (host: string) => () =>
+      guard.check({ method: 'GET', headers: { host }, rawHeaders: [], socket: new Socket() });
+    expect(ask('login.example:1')).toThrow('Host header');
+    for (const url of ['http://Login.example:1', 'http://next.example:1']) {
+      urls[0] = url;
+      expect(ask('other.example:1')).toThrow('Host header');
+      expect(ask('login.example:1')).not.toThrow();
+    }
+  });
+
   const address = { host: '0.0.0.0', port: 0 };
 
   it('names an address that clients and jobs can connect to', async () => {

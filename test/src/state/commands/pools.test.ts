@@ -102,6 +102,13 @@ describe('a pool', () => {
     ]);
   });
 
+  it("is refused with a member's address in the wrong scheme", () => {
+    const replica = withPool();
+    replica.system({ kind: 'raiseLevel', level: 4 }, announceEngines(R1, 'https://a.example:8750'));
+    const tried = ['http://a.example:8750', 'https://a.example:8750'].map((url) => setPool({ url }));
+    expect(replica.local(...tried)).toMatchObject([{ field: 'url' }, { ok: true }]);
+  });
+
   it('accepts changes only from its current manager, and all of a command or none', () => {
     const replica = withPool();
     const manager = replica.state.pools.get('ci')?.manager ?? { node: R1, epoch: 0 };
