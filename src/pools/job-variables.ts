@@ -27,7 +27,7 @@ const CREDENTIAL_NAME =
   /SECRET|PASSW|PASSPHRASE|CREDENTIAL|(?:TOKEN|KEY|JWT|AUTH|AUTHORIZATION|COOKIE)(?![A-Z])|(?<![A-Z])(?:PASS|PWD|PAT|CREDS)(?![A-Z])/i;
 /** A user in a URL, a password in an address without a scheme or in options, a private key, or a JWT. */
 const CREDENTIAL_VALUE =
-  /:\/\/[^\s/@]+@|^(?:\w+:\/\/)?[^\s:/]+:(?!\/\/)\S+@|(?:password|pwd|secret|token|key|authorization|sig)"?[=:]|PRIVATE KEY|\beyJ[\w-]{8,200}\.eyJ/i;
+  /:\/\/[^\s/@]+@|^(?:\w+:\/\/)?[^\s:/]+:(?!\d*\/)\S+@|(?:password|pwd|secret|token|key|authorization|sig)"?[=:]|PRIVATE KEY|\beyJ[\w-]{8,200}\.eyJ/i;
 /** A shorter value occurs in others by chance. */
 const CREDENTIAL_LENGTH_MIN = 8;
 

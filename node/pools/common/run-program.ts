@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { EngineError } from '../driver.ts';
+import { lastLines } from './last-lines.ts';
 
 const OUTPUT_BYTES = 8 * 1024 * 1024;
 const ERROR_LENGTH = 2000;
@@ -42,7 +43,7 @@ export function runProgram(command: readonly string[], options: ProgramOptions):
   let stderr = '';
 
   const kill = (why: string): void => {
-    reject(new EngineError('unreachable', `${program} ${why}`));
+    reject(new EngineError('unreachable', `${program} ${why}${stderr === '' ? '' : `: ${lastLines(stderr)}`}`));
     if (child.pid !== undefined) killGroup(child.pid);
     child.stdout.destroy();
     child.stderr.destroy();

@@ -14,6 +14,8 @@ import { sbatchArguments } from './sbatch-arguments.ts';
 type Context = DriverContext<SlurmOptions, SlurmEngine>;
 type NamedMachine = EngineMachine & { readonly name: string };
 
+/** While Slurm's queue is full, `sbatch` retries for two minutes. This ends it in a pause, and before the call ends. */
+const COMMAND_MS = 50_000;
 /** They would change a request, or hide jobs from the list. */
 const OPTION_VARIABLES = /^(?:SBATCH|SQUEUE|SCANCEL)_/;
 /** Texts of slurm_errno.c after which the controller may have created the job. */
@@ -132,7 +134,10 @@ class SlurmDriver implements Driver {
   async #run(command: readonly string[], signal: AbortSignal, input = ''): Promise<ProgramResult> {
     const inherited = Object.entries(programEnvironment()).filter(([name]) => !OPTION_VARIABLES.test(name));
     const env = { ...Object.fromEntries(inherited), ...this.#context.engine.env };
-    const result = await runProgram(command, { signal, input, env });
+    const result = await runProgram(command, { signal, input, env, timeoutMs: COMMAND_MS }).catch((error: unknown) => {
+      const isFull = error instanceof EngineError && error.message.endsWith('sleeping and retrying');
+      throw isFull ? new EngineError('shortage', error.message) : error;
+    });
     if (result.exitCode === 0) return result;
     const message = lastLines(result.stderr) || `${command[0]} exited with ${result.exitCode}`;
     throw new EngineError(kindOf(result.stderr), message);

@@ -226,7 +226,10 @@ export class Starter {
   #specOf({ spec }: LiveJob, isolation: Isolation): JobSpec {
     const { variables, gpuVariables } = this.#options;
     if (isolation === 'image' || (variables ?? gpuVariables) === undefined) return spec;
-    return { ...spec, env: { ...(spec.baseEnv !== 'none' && variables), ...spec.env, ...gpuVariables } };
+    return {
+      ...spec,
+      env: { ...(spec.baseEnv !== 'none' && variables), ...spec.env, ...(isolation === 'process' && gpuVariables) },
+    };
   }
 
   /** A job with an empty base environment gets no extra variables, which also saves creating a token. */

@@ -1,4 +1,3 @@
-import { SOURCES_VARIABLE } from '../../../src/pools/job-variables.ts';
 import { type Device, GPU_KIND } from '../../../src/resources/devices.ts';
 import type { RunnerConfig } from './machine.ts';
 
@@ -21,12 +20,13 @@ const UUID = /^(?:GPU|MIG)-/;
 export function allocatedGpus(
   env: Environment,
   { gpu, devices }: Pick<RunnerConfig, 'gpu' | 'devices'>,
+  startedBy: 'pool' | 'operator',
 ): Partial<Pick<RunnerConfig, 'gpu' | 'gpus' | 'gpuVariables'>> {
   if (devices.some((device) => SELECTORS.some((name) => name in device.env))) return {};
   const whole = Object.fromEntries(
     [...SELECTORS, 'CUDA_DEVICE_ORDER'].flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]]])),
   );
-  const isOfPool = env[SOURCES_VARIABLE] !== undefined;
+  const isOfPool = startedBy === 'pool';
   // No job can request them, so all jobs share them.
   if (gpu === 0) return isOfPool ? { gpuVariables: whole } : {};
   const named = namedGpus(env);

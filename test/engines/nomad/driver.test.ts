@@ -57,7 +57,9 @@ it.each([
   const driver = driverWith({ ...TASK, ...options }, {}, memoryMiB);
   expect(await driver.check(REQUEST, NEVER)).toContain(words);
   await driver.start(REQUEST, NEVER);
-  await driver.stop(await awaitMachine(driver, ({ message = '' }) => message.includes(words)), NEVER);
+  const machine = await awaitMachine(driver, ({ message = '' }) => message.includes(words));
+  expect(machine.problem).toBe(words.includes('exhausted') ? undefined : 'shortage');
+  await driver.stop(machine, NEVER);
   await awaitNoMachine(driver);
 });
 
@@ -90,6 +92,17 @@ it('reports why a worker did not start, and does not run it again', async () => 
   expect(jobsInNomad()).toEqual([]);
 });
 
+it('says why Nomad has ended a worker', async () => {
+  const folder = await sharedFolder();
+  const driver = driverWith(TASK, { program: standInWorker(folder) });
+  await driver.start(REQUEST, NEVER);
+  await awaitFile(folder, 'started');
+  onTestFinished(() => void nomad(['node', 'drain', '-self', '-disable']));
+  nomad(['node', 'drain', '-self', '-enable', '-force', '-detach']);
+  await driver.stop(await awaitMachine(driver, ({ message = '' }) => message.includes('migrated')), NEVER);
+  await awaitFile(folder, 'ended');
+});
+
 it("dispatches the guide's job and keeps it, and refuses one that would restart", async () => {
   const folder = await sharedFolder();
   const job = /```text\n(job .*?)```/s.exec(readFileSync(GUIDE, 'utf8'))?.[1] ?? '';
@@ -97,9 +110,9 @@ it("dispatches the guide's job and keeps it, and refuses one that would restart"
   onTestFinished(() => void nomad(['job', 'stop', '-purge', '-detach', 'ci-worker']));
   nomad(['job', 'run', '-'], job.replace('attempts = 0', 'attempts = 1'));
   await expect(driver.check(REQUEST, NEVER)).rejects.toThrow('needs restart');
-  nomad(['job', 'run', '-'], job);
+  nomad(['job', 'run', '-'], job.replace('config {', 'env {\nTZ = "UTC"\n}\n$&'));
   await driver.start(REQUEST, NEVER);
-  await awaitFile(folder, 'started');
+  expect(await awaitFile(folder, 'started')).toContain('QUORATE_VARIABLE_SOURCES=TZ');
   await driver.stop({ id: '', name: REQUEST.name }, NEVER);
   await awaitFile(folder, 'ended');
   expect(jobsInNomad()).toMatchObject([{ ID: 'ci-worker' }]);

@@ -30,7 +30,7 @@ it("runs a worker in an allocation of the pool's size, and gives it time to end"
   expect(started).toContain(`${REQUEST.token}\nworker\n--name\nit's $HOME\n`);
   expect(started).not.toContain('PRIVATE');
   const job = execFileSync('scontrol', ['show', 'job', id], { encoding: 'utf8' });
-  for (const field of ['Requeue=0', 'TimeLimit=01:00:00', 'cpu=2,mem=300M']) expect(job).toContain(field);
+  for (const field of ['Requeue=0', 'TimeLimit=01:00:00', 'cpu=2,mem=684M']) expect(job).toContain(field);
   expect(job).not.toContain(REQUEST.token);
 
   const successor = driverIn(folder, {});
@@ -52,10 +52,18 @@ it('says why a job waits, and stops both jobs of a repeated request', async () =
   await awaitNoMachine(driver);
 });
 
+it('reports a job that exceeds the time limit of its partition', async () => {
+  const driver = driverIn(await programFolder(), { partition: 'debug' });
+  await driver.start(REQUEST, NEVER);
+  const machine = await awaitMachine(driver, ({ problem }) => problem === 'refused');
+  expect(machine.message).toContain('PartitionTimeLimit');
+  await driver.stop(machine, NEVER);
+});
+
 it.each([
   [{ partition: 'missing' }, /invalid partition/i],
   [{ constraint: 'missing' }, /invalid feature/i],
-  [{ gres: 'gpu:1' }, /invalid generic resource/i],
+  [{ gres: 'missing:1' }, /invalid generic resource/i],
 ])('refuses %j in the words of Slurm', async (options, words) => {
   const driver = driverIn(await programFolder(), options);
   const refusal = { kind: 'refused', message: expect.stringMatching(words) as string };

@@ -198,7 +198,7 @@ function setUpForJobs({ runner, env, poolToken }: WorkerConfig, logger: Logger):
   const names = Object.keys(passed);
   if (names.length + withheld.length > 0)
     logger.info({ passed: names, withheld }, 'the variables for jobs were chosen');
-  const allocated = allocatedGpus(env, runner);
+  const allocated = allocatedGpus(env, runner, poolToken?.startsWith(MACHINE_TOKEN_PREFIX) ? 'pool' : 'operator');
   const { gpu = runner.gpu } = allocated;
   if (gpu < runner.gpu) logger.warn({ gpu }, 'variables such as CUDA_VISIBLE_DEVICES name fewer GPUs than --gpu');
   return { ...allocated, variables: passed };

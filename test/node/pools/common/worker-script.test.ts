@@ -27,3 +27,11 @@ it('keeps the token out of a trace that the setup has turned on', async () => {
   const script = workerScript(REQUEST, { program, setup: 'set -x' });
   expect(run(script, await programFolder()).stderr).not.toContain(REQUEST.token);
 });
+
+it.each(['sh', 'bash'])('names the variables that the setup has changed in %s, and no inherited one', async (shell) => {
+  const setup = `set -u; export NEW='a\nKEPT=b\nline\n$(exit 1)' CHANGED=1 EMPTY=; LOCAL=1; PATH=$PATH`;
+  const input = workerScript(REQUEST, { program: ['sh', '-c', 'printf %s "$QUORATE_VARIABLE_SOURCES"'], setup });
+  const env = { PATH: process.env['PATH'], TMPDIR: await programFolder(), KEPT: '[a]*\\\n"b\n', CHANGED: '12' };
+  const { stdout } = spawnSync(shell, { input, encoding: 'utf8', env });
+  expect(stdout.match(/[a-z]\w*/gi)?.toSorted()).toEqual(['CHANGED', 'EMPTY', 'NEW']);
+});

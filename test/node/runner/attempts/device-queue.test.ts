@@ -4,7 +4,7 @@ import type { AttemptKey } from '../../../../node/platform/attempts/attempt-layo
 import { DeviceQueue } from '../../../../node/runner/attempts/device-queue.ts';
 import type { Assignment } from '../../../../node/runner/protocol/ports.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
-import { type Device, deviceRequests } from '../../../../src/resources/devices.ts';
+import { type Device, deviceRequests, GPU_KIND } from '../../../../src/resources/devices.ts';
 import { connectNode, pidIn, tempDataDir } from '../support.ts';
 
 const phone = (serial: string): Device => ({
@@ -22,10 +22,10 @@ function setUp() {
   const attempts = {
     stateOf: ({ job }: AttemptKey) => states.get(job) ?? ('unknown' as const),
     stop: ({ job }: AttemptKey) => void states.set(job, 'ended'),
-    start({ job, spec }: Assignment): void {
+    start({ job, spec, gpus }: Assignment): void {
       if (states.has(job)) return;
       states.set(job, 'running');
-      log.push(`${job} has ${spec.env?.['SERIAL']}`);
+      log.push(`${job} has ${spec.env?.['SERIAL']}${gpus ? ` and GPU ${gpus.join()}` : ''}`);
     },
   };
   const queue = new DeviceQueue({ attempts, discard: (folder) => log.push(`discard ${folder}`) });
@@ -44,6 +44,14 @@ function setUp() {
   };
   return { queue, log, start, end };
 }
+
+it('gives a process and a container different GPUs, and the variable only to the process', () => {
+  const { log, start } = setUp();
+  const among = ['3', '5'].map((cdi) => ({ ...phone(cdi), kind: GPU_KIND, cdi }));
+  for (const isolation of ['process', 'image'] as const)
+    start(isolation, { isolation, devices: [{ kind: GPU_KIND, count: 1, among }] });
+  expect(log).toEqual(['process has 3 and GPU 3', 'image has own and GPU 5']);
+});
 
 it('gives a whole device for a fraction, none for a repeated start, and several only together', () => {
   const { log, start, end } = setUp();

@@ -5,7 +5,7 @@ import { isolationLabels } from '../../../../node/worker/machine/isolation-here.
 import type { PreparedImages } from '../../../../node/worker/images/images.ts';
 import type { Prepared } from '../../../../node/worker/files/job-files.ts';
 import type { InputSharing } from '../../../../node/blobs/api/job-trees.ts';
-import { inputSharingOf, Starter } from '../../../../node/worker/attempts/starter.ts';
+import { inputSharingOf, Starter, type StarterOptions } from '../../../../node/worker/attempts/starter.ts';
 import type { Assignment, RunnerEvent } from '../../../../node/runner/protocol/ports.ts';
 import type { Incarnation } from '../../../../src/base/ids.ts';
 import type { Job, LiveJob } from '../../../../src/jobs/job.ts';
@@ -18,7 +18,7 @@ const IMAGES = {
   services: [],
 };
 
-function setUp(spec: object = { inputs }) {
+function setUp(spec: object = { inputs }, options: Partial<StarterOptions> = {}) {
   const replica = TestReplica.founded();
   replica.system(
     { kind: 'raiseLevel', level: 2 },
@@ -67,6 +67,7 @@ function setUp(spec: object = { inputs }) {
       devices: [],
       incarnation: () => session.incarnation,
       failed: (event) => void failed.push(event),
+      ...options,
     },
   );
   const settle = async (result: Prepared): Promise<void> => {
@@ -277,4 +278,16 @@ describe('an attempt', () => {
     await cancelled.settle({ kind: 'failed', end: FAILED });
     expect(cancelled.failed).toEqual([]);
   });
+});
+
+it.each([
+  ['process', 'usual', { TZ: 'own', CC: 'gcc', VISIBLE: '-1' }],
+  ['process', 'none', { TZ: 'own', VISIBLE: '-1' }],
+  ['sandbox', 'usual', { TZ: 'own', CC: 'gcc', VISIBLE: 'own' }],
+  ['image', 'usual', { TZ: 'own', VISIBLE: 'own' }],
+] as const)("adds the machine's variables for the isolation %s and the base %s", (isolation, baseEnv, env) => {
+  const machine = { variables: { TZ: 'UTC', CC: 'gcc' }, gpuVariables: { VISIBLE: '-1' }, isolation: () => isolation };
+  const { starter, job, started } = setUp({ baseEnv, env: { TZ: 'own', VISIBLE: 'own' } }, machine);
+  starter.begin(job);
+  expect(started[0]?.spec.env).toEqual(env);
 });

@@ -149,3 +149,10 @@ test('a container gets all edits of its GPUs', async () => {
   expect(mounts).toContainEqual(expect.objectContaining({ source: '/dev/zero', destination: '/dev/gpu0' }));
   expect(linux).toEqual({ devices: [] });
 });
+
+test('a container gets only an allocated GPU, under any of its names', async () => {
+  const { permanent, pool } = await setUp();
+  permanent(described('new', { 0: ['/dev/a'], 1: ['/dev/b'], 'GPU-b': ['/dev/b'] }));
+  const taken = ['GPU-b', '1', '7', 0].map((id) => pool.take(1, [id])?.[0]?.name.split('=')[1]);
+  expect(taken).toEqual(['GPU-b', undefined, undefined, '0']);
+});

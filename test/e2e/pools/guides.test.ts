@@ -1,0 +1,17 @@
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { firstExample, runExample } from '../../support/pools/first-job.ts';
+
+const PROGRAM = join(import.meta.dirname, '../../../examples/pool-command/processes.ts');
+const PORTS = '--http 127.0.0.1:0 --p2p 127.0.0.1:0 --grpc 127.0.0.1:0';
+const SHOW_ZONE = `quorate run -- sh -c 'echo "zone \${TZ-unset}"'`;
+
+it.each([
+  ['pools.md', 'dev'],
+  ['pools/command.md', 'up --bootstrap --config config.json'],
+])("runs the first example of %s, whose jobs get none of the member's variables", async (page, member) => {
+  const example = firstExample(page)
+    .replace('/opt/processes.ts', PROGRAM)
+    .replace(/^quorate /m, `quorate ${member} --no-runner ${PORTS}\n$&`);
+  expect(await runExample(example + SHOW_ZONE, { TZ: 'UTC' })).toMatch(/^hello$.*^zone unset$/ms);
+});

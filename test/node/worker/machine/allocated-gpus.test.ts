@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest';
+import { allocatedGpus } from '../../../../node/worker/machine/allocated-gpus.ts';
+
+const [CUDA, ROCR, NVIDIA] = ['CUDA_VISIBLE_DEVICES', 'ROCR_VISIBLE_DEVICES', 'NVIDIA_VISIBLE_DEVICES'] as const;
+const TWO = { gpu: 2, devices: [] };
+
+it.each([
+  [{ [CUDA]: '3,5,6', SLURM_JOB_GPUS: '3,5,6' }, CUDA, ['3', '5'], ['3', '5']],
+  [{ [CUDA]: '0,1', SLURM_JOB_GPUS: '1,2' }, CUDA, ['0', '1'], ['1', '2']],
+  [{ [ROCR]: '2,3' }, ROCR, ['2', '3'], ['2', '3']],
+  [{ [ROCR]: '2,3', [CUDA]: '0,1' }, CUDA, ['0', '1'], ['2', '3']],
+  [{ [NVIDIA]: 'GPU-a,MIG-b' }, CUDA, ['GPU-a', 'MIG-b'], ['GPU-a', 'MIG-b']],
+  [{ [NVIDIA]: '4,5' }, CUDA, ['0', '1'], [0, 1]],
+  [{ [CUDA]: '3' }, CUDA, ['3'], ['3']],
+  [{ [CUDA]: 'NoDevFiles' }, CUDA, [], []],
+  [{ SLURM_JOB_ID: '1' }, CUDA, [], []],
+])('divides %j by %s into %j, and %j for containers', (variables, name, ids, names) => {
+  const { gpu, gpus, gpuVariables } = allocatedGpus(variables, TWO, 'pool');
+  expect(gpus?.map(({ env }) => env)).toEqual(ids.map((id) => ({ [name]: id })));
+  expect([gpu, gpus?.map(({ cdi }) => cdi), gpuVariables?.[name]]).toEqual([ids.length, names, '-1']);
+});
+
+it('lets jobs share an allocation that the pool does not declare', () => {
+  expect(allocatedGpus({ [CUDA]: '3' }, { ...TWO, gpu: 0 }, 'pool')).toEqual({ gpuVariables: { [CUDA]: '3' } });
+});
+
+it('only counts GPUs that are unknown, or declared as devices', () => {
+  expect(allocatedGpus({}, TWO, 'operator')).toEqual({});
+  expect(allocatedGpus({}, { gpu: 1, devices: [{ kind: 'card', labels: {}, env: { [CUDA]: '0' } }] }, 'pool')).toEqual(
+    {},
+  );
+});
