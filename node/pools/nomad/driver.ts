@@ -18,8 +18,15 @@ const PAYLOAD_BYTES = 16 * 1024;
 /** For all requests of one `list` that only add messages. */
 const MESSAGES_MS = 3_000;
 
+const counts = z.object({ Complete: z.number(), Failed: z.number(), Lost: z.number() });
 const jobs = z.array(
-  z.object({ ID: z.string(), Status: z.string(), Stop: z.boolean(), Meta: z.record(z.string(), z.string()).nullish() }),
+  z.object({
+    ID: z.string(),
+    Status: z.string(),
+    Stop: z.boolean(),
+    Meta: z.record(z.string(), z.string()).nullish(),
+    JobSummary: z.object({ Summary: z.record(z.string(), counts).nullish() }).nullish(),
+  }),
 );
 const plan = z.object({ FailedTGAllocs: failedAllocations });
 const evaluations = z.array(plan.extend({ JobID: z.string() }));
@@ -125,13 +132,16 @@ class NomadDriver implements Driver {
   async #machines(signal: AbortSignal): Promise<EngineMachine[]> {
     const filter = `"${MACHINE_KEY}" in Meta`;
     const found = await this.#api.json({ path: 'jobs', query: { meta: 'true', filter } }, jobs, signal);
-    return found.flatMap(({ ID, Status, Stop, Meta }): EngineMachine[] => {
+    return found.flatMap(({ ID, Status, Stop, Meta, JobSummary }): EngineMachine[] => {
       const owner = Meta?.[MACHINE_KEY] ?? '';
       if (owner === '' && ID.startsWith(`${this.#parent}/dispatch-`))
         throw new EngineError('unreachable', 'Nomad lists the jobs of this pool without their metadata; upgrade it');
       if (!owner.startsWith(this.#prefix)) return [];
       const live = Status === 'pending' ? 'pending' : 'running';
-      const state = Status === 'dead' ? 'ended' : Stop ? 'stopping' : live;
+      // Nomad replaces an allocation that it has evicted, but only the first could join.
+      const groups = Object.values(JobSummary?.Summary ?? {});
+      const hasRun = groups.length > 0 && groups.every(({ Complete, Failed, Lost }) => Complete + Failed + Lost > 0);
+      const state = Status === 'dead' || hasRun ? 'ended' : Stop ? 'stopping' : live;
       return [{ id: ID, name: owner.slice(this.#prefix.length), state }];
     });
   }
@@ -148,7 +158,6 @@ class NomadDriver implements Driver {
 
   async #whyEnded(id: string, signal: AbortSignal): Promise<string | undefined> {
     const all = await this.#api.json({ path: `${pathOf(id)}/allocations` }, allocations, signal);
-    // Nomad may replace an allocation that it has evicted, but only the first could join.
     const [allocation] = all.toSorted((a, b) => a.CreateIndex - b.CreateIndex);
     if (allocation === undefined) return undefined;
     const why = allocation.DesiredDescription ? ` (${lastLines(allocation.DesiredDescription)})` : '';
