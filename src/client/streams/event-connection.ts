@@ -22,12 +22,16 @@ export interface EventRequest {
   readonly signal: AbortSignal | undefined;
 }
 
-/** How many connections in a row may break without anything new. */
+/** How many connections in a row may fail without anything new. */
 export const CONNECTION_TRIES = 20;
+/** A connection that is cut after this time has not failed: proxies do that, and a stream may be quiet for hours. */
+const STABLE_MS = 1_000;
 
 /** The connection broke, or its node cannot continue; another may. */
 export class LostConnection extends Error {
   override readonly name = 'LostConnection';
+  /** Whether it worked until it was cut. */
+  wasStable = false;
 }
 
 /**
@@ -51,6 +55,7 @@ export async function* readConnection(
     },
     (answer) => answer,
   );
+  const openedAt = performance.now();
   const events = readEvents(withIdleTimeout(readChunks(response), source.silentMs, stalled));
   try {
     for (;;) {
@@ -64,7 +69,10 @@ export async function* readConnection(
       yield next.value;
     }
   } catch (error) {
-    if (error instanceof LostConnection) source.transport.leave(response.url);
+    if (!(error instanceof LostConnection)) throw error;
+    const wasCut = !stalled.signal.aborted && !(error.cause instanceof ApiError);
+    error.wasStable = wasCut && performance.now() - openedAt >= STABLE_MS;
+    source.transport.leave(response.url);
     throw error;
   } finally {
     await events.return();

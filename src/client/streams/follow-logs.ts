@@ -93,7 +93,7 @@ async function* followAttempt(
       options.signal?.throwIfAborted();
       // The start of the last lines is no longer known, so the rest cannot be separated from what was already yielded.
       const resumable = lastId !== '' || options.tail === undefined || seen.stdout + seen.stderr === 0;
-      idleTries = progressed ? 0 : idleTries + 1;
+      idleTries = progressed || error.wasStable ? 0 : idleTries + 1;
       if (!resumable || idleTries > CONNECTION_TRIES) {
         throw new OutcomeUnknownError('the log', error.message, { cause: error });
       }

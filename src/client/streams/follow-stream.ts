@@ -34,7 +34,7 @@ export async function* followStream(
     } catch (error) {
       if (!(error instanceof LostConnection)) throw error;
       signal?.throwIfAborted();
-      idleTries += 1;
+      idleTries = error.wasStable ? 1 : idleTries + 1;
       if (idleTries > CONNECTION_TRIES) throw new OutcomeUnknownError(name, error.message, { cause: error });
       await sleepBeforeRetry(idleTries, signal);
     }

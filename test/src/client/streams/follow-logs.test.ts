@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type ClientOptions, QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError, OutcomeUnknownError, ProtocolError } from '../../../../src/client/http/client-error.ts';
 import type { LogOptions } from '../../../../src/client/streams/follow-logs.ts';
@@ -135,6 +135,17 @@ describe('the log of a job', () => {
       else response.end(logEvent('stdout', 'ab') + END_EVENT);
     });
     expect(await read(api, { follow: true }, { silentMs: 50 })).toEqual({ stdout: 'ab', stderr: '' });
+  });
+
+  it('follows a quiet job through any number of cuts', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    let cuts = 0;
+    const quiet = () => new ReadableStream({ start: (body) => void setTimeout(() => body.close(), 5_000) });
+    const fetch = async () => new Response((cuts += 1) < 50 ? quiet() : logEvent('stdout', 'a') + END_EVENT);
+    const { jobs } = new QuorateClient({ urls: ['http://node'], fetch });
+    const chunks = Array.fromAsync(jobs.logs('id', { follow: true, attempt: 1 }));
+    await Promise.all([expect(chunks).resolves.toHaveLength(1), vi.runAllTimersAsync()]);
   });
 
   it('fails instead of guessing the position when the connection breaks after a tail without ids', async () => {
