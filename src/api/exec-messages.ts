@@ -16,6 +16,7 @@ export const TOKEN_PROTOCOL_PREFIX = 'quorate.token.';
 /** The longest interval between two messages of the node. */
 export const EXEC_ALIVE_MS = 15_000;
 
+const ID_LENGTH_MAX = 64;
 const SIDE_MAX = 65_535;
 const side = z.int().min(1).max(SIDE_MAX);
 const terminalSize = { columns: side, rows: side };
@@ -43,17 +44,25 @@ export const execStart = z.strictObject({
   window: z.int().min(1).optional(),
   /** `job`: it does the work of the job, whose own command only waits for it. Its output is added to the log of the job. */
   role: z.literal('job').optional(),
+  /** The command outlives this connection. With the `id` from `attached`, that command is resumed and none is started. */
+  resumable: z.strictObject({ id: z.string().min(1).max(ID_LENGTH_MAX).optional() }).optional(),
 });
 
 /** The other messages of the client. */
 export const execControl = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('resize'), ...terminalSize }),
   z.strictObject({ type: z.literal('endOfInput') }),
-  z.strictObject({ type: z.literal('read'), bytes: z.int().min(1) }),
+  z.strictObject({ type: z.literal('read'), bytes: z.int().min(0) }),
+  z.strictObject({ type: z.literal('close') }),
 ]);
 
-/** What the node sends as text. After `exit` or `error` it closes the connection. */
+/** What the node sends as text. It closes the connection after `error`, and after `exit` unless that is resumable. */
 export type ExecAnswer =
+  /**
+   * The first answer if the command is resumable. Both sides continue after these numbers of acknowledged bytes. The
+   * client answers with `read`, before which the command does not start.
+   */
+  | { readonly type: 'attached'; readonly id: string; readonly input: number; readonly output: number }
   | { readonly type: 'started' }
   /** Sent every `EXEC_ALIVE_MS`, because web pages do not see the pings of a WebSocket. */
   | { readonly type: 'alive' }

@@ -52,6 +52,7 @@ class Session implements WorkerSession {
   readonly #state: () => ClusterState;
   phase: 'new' | 'greeting' | 'open' = 'new';
   clockOffsetMs = 0;
+  version = '';
   renewing = 0;
   reviewsUntilPing = PING_MS / REVIEW_MS;
 
@@ -217,7 +218,10 @@ export class Gateway implements WorkerPort {
     });
   }
 
-  async #hello(hello: { readonly protocol: number; readonly now: number }, session: Session): Promise<core.Welcome> {
+  async #hello(
+    hello: { readonly protocol: number; readonly version: string; readonly now: number },
+    session: Session,
+  ): Promise<core.Welcome> {
     const { self, replica, credentials, now } = this.#dependencies;
     const { id, connection } = session;
     const { oldest, current } = core.PROTOCOL_VERSIONS;
@@ -226,6 +230,7 @@ export class Gateway implements WorkerPort {
       throw new Rejection('wrongVersion', `the worker speaks ${versions}: upgrade the worker`);
     }
     session.phase = 'greeting';
+    session.version = hello.version;
     const offsetMs = now() - hello.now;
     if (Math.abs(offsetMs) > CLOCK_TOLERANCE_MS) {
       session.clockOffsetMs = offsetMs;

@@ -11,6 +11,8 @@ import type { DurableEnds } from '../logs/durable-ends.ts';
 export interface WorkerSession {
   /** Its id as a runner, from its credential. */
   readonly id: NodeId;
+  /** Of its program, from `hello`. */
+  readonly version: string;
   readonly connection: Pick<Connection, 'call' | 'notify' | 'open' | 'signal'>;
   /** The jobs that are assigned to it or run on it, according to this replica. */
   jobs(): readonly LiveJob[];

@@ -5,12 +5,17 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { commandWords } from '../../../src/base/fields.ts';
 import { count, jobId, text } from '../../platform/messages/message-shapes.ts';
 import { decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
+import { SharedLimit } from '../../platform/shared-limit.ts';
 import { refusal } from '../../runner/exec/refusal.ts';
 import { encodeFrame } from '../../runner/protocol/frames.ts';
 import type { RunnerSupervisor } from '../../runner/protocol/ports.ts';
+import { ResumableExec } from './resumable-exec.ts';
+
+/** Members and workers below it would ignore `resumable`, and so start a command again. */
+export const RESUMABLE_LEVEL = 4;
 
 export const execRequest = z.object({
-  /** The principal of the client, for the log. */
+  /** The principal of the client. No other can resume the process. */
   by: text,
   job: jobId,
   attempt: count,
@@ -18,6 +23,8 @@ export const execRequest = z.object({
   command: commandWords.min(1),
   terminal: z.object({ columns: count, rows: count, type: text }).nullable(),
   role: z.literal('job').optional(),
+  /** With `id`, nothing is started: the client returns to that process. Absent: the process ends with the stream. */
+  resumable: z.object({ project: text, window: count.optional(), id: text.optional() }).optional(),
 });
 const memberRequest = execRequest.extend({ kind: z.literal('exec') });
 /** A request to start a process in an attempt, as members send it to the one that runs the attempt. */
@@ -44,14 +51,36 @@ const LOGGED_CHARACTERS = 1000;
 export class ExecHere {
   readonly #parts: ExecHereDependencies;
   readonly #options: ExecHereOptions;
+  readonly #resumable = new Map<string, ResumableExec>();
+  /** Unlike that of the runner process, it includes those that have not started or have exited. */
+  readonly #count = new SharedLimit('execProcesses');
 
   constructor(dependencies: ExecHereDependencies, options: ExecHereOptions) {
     this.#parts = dependencies;
     this.#options = options;
   }
 
-  /** @throws Rejection `notSupported`; Fault `runnerUnavailable` */
-  open({ by, job, attempt, command, terminal, role }: MemberExec): Duplex {
+  /** @throws Rejection `notSupported`, `tooManyRequests`, `wrongState`; Fault `runnerUnavailable` */
+  open(request: MemberExec): Duplex {
+    const { by, job, resumable } = request;
+    if (resumable === undefined) return this.#start(request);
+    const keyOf = (id: string): string => JSON.stringify([by, job, id]);
+    if (resumable.id !== undefined) {
+      const known = this.#resumable.get(keyOf(resumable.id));
+      if (known !== undefined) return known.attach();
+      throw new Rejection('wrongState', 'the connection to the command was lost, and its machine no longer has it');
+    }
+    this.#count.take(resumable.project);
+    const done = (): void => {
+      this.#resumable.delete(keyOf(exec.id));
+      this.#count.release(resumable.project);
+    };
+    const exec = new ResumableExec({ start: () => this.#start(request), done }, resumable);
+    this.#resumable.set(keyOf(exec.id), exec);
+    return exec.attach();
+  }
+
+  #start({ by, job, attempt, command, terminal, role }: MemberExec): Duplex {
     const { logger, supervisor } = this.#parts;
     const fields = { by, job, attempt, command: command.join(' ').slice(0, LOGGED_CHARACTERS) };
     if (this.#options.mode === 'disabled') {
@@ -71,8 +100,8 @@ export class ExecHere {
 }
 
 /**
- * Connects a client to a process, or sends it the reason why `open` failed. The client's stream is closed with the
- * process, and the process ends with that stream.
+ * Connects a client to a process, or sends it the reason why `open` failed. Each of the two streams is closed with
+ * the other.
  */
 export function relayExec(client: Duplex, open: () => Duplex): void {
   let process: Duplex;

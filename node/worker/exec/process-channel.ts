@@ -1,27 +1,38 @@
 import type { Duplex } from 'node:stream';
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { text } from '../../platform/messages/message-shapes.ts';
+import { count, text } from '../../platform/messages/message-shapes.ts';
 import type { ExecError, FromProcess, ToProcess } from '../../runner/protocol/exec-messages.ts';
 import { createFrameDecoder, encodeFrame } from '../../runner/protocol/frames.ts';
 
-/** A process in a running job on any machine. Closing the channel ends the process. */
+/** The messages of a process, and those that a `ResumableExec` adds. See `ExecAnswer` for their meaning. */
+export type FromMachine =
+  | FromProcess
+  | Read
+  | { readonly kind: 'attached'; readonly id: string; readonly input: number; readonly output: number };
+export type ToMachine = ToProcess | Read | { readonly kind: 'hangUp' };
+type Read = { readonly kind: 'read'; readonly bytes: number };
+
+/** A process in a running job on any machine. */
 export interface ProcessChannel {
   /** Resolves when more may be sent. */
-  send(message: ToProcess): Promise<void>;
+  send(message: ToMachine): Promise<void>;
   /**
-   * Ends with `exited`.
+   * Ends with `exited`; if the process is resumable, only once the client has hung up.
    * @throws Rejection or Fault when the process was not started; Fault `peerUnreachable` when the connection broke
    */
-  messages(): AsyncGenerator<FromProcess, void>;
+  messages(): AsyncGenerator<FromMachine, void>;
+  /** Ends the process, unless it is resumable. */
   close(): void;
 }
 
 const MESSAGE_LENGTH_MAX = 4096;
 /** The other codes would make a client doubt its own request or token. */
-const WORKER_REJECTIONS = ['wrongState', 'notSupported', 'tooManyRequests'] as const;
+const WORKER_REJECTIONS = ['wrongState', 'notSupported', 'tooManyRequests', 'needsUpgrade', 'tooLarge'] as const;
 
 const fromWorker = z.discriminatedUnion('kind', [
+  z.object({ kind: z.literal('attached'), id: text, input: count, output: count }),
+  z.object({ kind: z.literal('read'), bytes: count }),
   z.object({ kind: z.literal('started') }),
   z.object({ kind: z.literal('output'), stream: z.enum(['stdout', 'stderr']), data: z.instanceof(Uint8Array) }),
   z.object({
@@ -55,15 +66,19 @@ export function processChannel(stream: Duplex, machine: 'member' | 'worker' = 'm
       });
     },
     async *messages() {
-      const decoder = createFrameDecoder<FromProcess>();
+      const decoder = createFrameDecoder<FromMachine>();
+      let [isResumable, hasExited] = [false, false];
       try {
         for await (const chunk of stream as AsyncIterable<Buffer>) {
           for (const decoded of decoder.push(chunk)) {
             if (decoded.kind === 'otherVersion') continue;
             const message = machine === 'worker' ? checked(decoded.message) : decoded.message;
+            if (message.kind === 'refused' && hasExited) return;
             if (message.kind === 'refused') throw errorOf(message.error);
             yield message;
-            if (message.kind === 'exited') return;
+            isResumable ||= message.kind === 'attached';
+            hasExited ||= message.kind === 'exited';
+            if (hasExited && !isResumable) return;
           }
         }
       } catch (error) {
@@ -78,7 +93,7 @@ export function processChannel(stream: Duplex, machine: 'member' | 'worker' = 'm
 }
 
 /** @throws a validation error */
-function checked(value: unknown): FromProcess {
+function checked(value: unknown): FromMachine {
   const message = fromWorker.parse(value);
   if (message.kind !== 'refused') return message;
   const code = WORKER_REJECTIONS.find((known) => known === message.error.code);

@@ -1,7 +1,9 @@
-import type { ExecAnswer } from '../../api/exec-messages.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { ReplayReceiver, ReplaySender } from '../../base/replay.ts';
 import { ApiError, ProtocolError, UnreachableError } from '../http/client-error.ts';
 import type { CallOptions } from '../http/calls.ts';
-import type { Transport } from '../http/transport.ts';
+import { sleepBeforeRetry, type Transport } from '../http/transport.ts';
+import { type ExecMessage, type ExecOutput, ExecSocket } from './exec-socket.ts';
 
 export interface TerminalSize {
   readonly columns: number;
@@ -30,7 +32,7 @@ export interface ExecEnd {
 export interface ExecSession {
   /**
    * Its output, in order. A terminal has no `stderr`. While it is not read, the command waits. Ends with the command.
-   * UnreachableError when the connection breaks, which ends the command.
+   * A lost connection is replaced. UnreachableError or ApiError when that fails, which ends the command.
    */
   readonly output: AsyncGenerator<{ readonly stream: 'stdout' | 'stderr'; readonly data: Uint8Array }, ExecEnd>;
   /** Resolves when more can be written. */
@@ -42,121 +44,69 @@ export interface ExecSession {
   close(): void;
 }
 
-/** As in src/api/exec-messages.ts, which a page need not load. */
-const PROTOCOL = 'quorate.exec.v1';
-const TOKEN_PREFIX = 'quorate.token.';
-const STDIN = 0;
-const STREAMS = { 1: 'stdout', 2: 'stderr' } as const;
-
-/** The node sends something every 15 seconds, so a connection is lost after three such times without a message. */
-const ALIVE_MS = 15_000;
-const SILENT_TIMES_MAX = 3;
-
-/** The close code of RFC 6455 for a message that is too large. Input is sent in parts, so it is the command. */
-const TOO_LARGE = 1009;
-const TOO_LONG = {
-  type: 'about:blank',
-  title: 'Content Too Large',
-  status: 413,
-  code: 'tooLarge',
-  detail: 'the command is too long: pass long text through standard input',
-} as const;
-
 /** The limits of unacknowledged output, and of input that the command has not accepted. */
 const WINDOW_BYTES = 1024 * 1024;
 const UNREAD_BYTES_MAX = 256 * 1024;
 const MESSAGE_BYTES = 64 * 1024;
-
-type Received = { readonly stream: 'stdout' | 'stderr'; readonly data: Uint8Array };
+/** How many connections may be lost before the machine of the job has answered for the first time. */
+const START_TRIES = 5;
+/** How long `close` tries to reach the machine. Otherwise the command ends after `execResumeMs`. */
+const CLOSE_MS = 5_000;
+/** The errors of a member that has lost the way to the machine, as opposed to those of the machine. */
+const CUT_CODES: readonly string[] = ['peerUnreachable', 'stopping', 'noLeader'];
+/** How members refuse `resumable` if they or the machine are too old for it. */
+const TOO_OLD_CODES: readonly string[] = ['unknownField', 'needsUpgrade'];
 
 /** @throws as the methods of the client; ApiError `wrongState` when the job has not started */
-export async function execInJob(
-  transport: Transport,
-  id: string,
-  { command, terminal, role, signal }: ExecOptions,
-): Promise<ExecSession> {
-  const connection = new Connection(await openSocket(transport, `/v1/jobs/${encodeURIComponent(id)}/exec`, signal));
-  const abort = (): void => connection.close();
-  signal?.addEventListener('abort', abort);
-  connection.send({ type: 'start', command, terminal, role, window: WINDOW_BYTES });
+export async function execInJob(transport: Transport, id: string, options: ExecOptions): Promise<ExecSession> {
+  options.signal?.throwIfAborted();
+  const command = new RemoteCommand(transport, `/v1/jobs/${encodeURIComponent(id)}/exec`, options);
   try {
-    await connection.started;
+    await command.started;
   } catch (error) {
-    signal?.throwIfAborted();
+    options.signal?.throwIfAborted();
     throw error;
   }
   return {
-    output: connection.output(),
-    write: (data) => connection.write(data),
-    endInput: () => connection.endInput(),
-    resize: ({ columns, rows }) => connection.send({ type: 'resize', columns, rows }),
-    close: () => connection.close(),
+    output: command.output(),
+    write: (data) => command.write(data),
+    endInput: () => command.endInput(),
+    resize: ({ columns, rows }) => command.control({ type: 'resize', columns, rows }),
+    close: () => command.close(),
   };
 }
 
-/** Tries the next address when one is unreachable. A WebSocket does not say why it was refused, but a request does. */
-async function openSocket(transport: Transport, path: string, signal: AbortSignal | undefined): Promise<WebSocket> {
-  for (;;) {
-    signal?.throwIfAborted();
-    const { url, token } = transport.address;
-    const protocols = token === null ? [PROTOCOL] : [PROTOCOL, TOKEN_PREFIX + token];
-    const socket = new WebSocket(`${url.replace(/^http/, 'ws')}${path}`, protocols);
-    socket.binaryType = 'arraybuffer';
-    const isOpen = await new Promise<boolean>((resolve) => {
-      socket.addEventListener('open', () => resolve(true));
-      socket.addEventListener('close', () => resolve(false));
-      socket.addEventListener('error', () => resolve(false));
-    });
-    if (isOpen) return socket;
-    await transport
-      .send({ method: 'GET', path, repeat: 'always', signal }, () => null)
-      .catch((error: unknown) => {
-        // The node would have accepted a WebSocket.
-        if (!(error instanceof ApiError) || error.code !== 'invalidRequest') throw error;
-      });
-    if (transport.address.url === url)
-      throw new ProtocolError(
-        `${url} did not accept the WebSocket: check that proxies in front of it allow WebSockets`,
-      );
-  }
-}
+type Control = { readonly type: 'endOfInput' | 'close' } | ({ readonly type: 'resize' } & TerminalSize);
 
-class Connection {
-  readonly started: Promise<void>;
-  readonly #socket: WebSocket;
-  readonly #received: Received[] = [];
+/** The client's end of a command, over as many connections to any nodes as needed (ADR 104). */
+class RemoteCommand {
+  readonly #transport: Transport;
   readonly #start = Promise.withResolvers<void>();
+  readonly started = this.#start.promise;
+  readonly #over = new AbortController();
+  readonly #input = new ReplaySender(UNREAD_BYTES_MAX);
+  readonly #output = new ReplayReceiver();
+  readonly #received: ExecOutput[] = [];
+  /** The last one of each type. They are safe to repeat, so each new connection does. */
+  readonly #controls = new Map<Control['type'], Control>();
+  /** Without `id`, the command has not started. Undefined: it ends with its connection. */
+  #resumable: { readonly id?: string } | undefined = {};
+  /** Null until the machine has answered on the current connection. */
+  #socket: ExecSocket | null = null;
+  #usedBytes = 0;
   #end: ExecEnd | Error | null = null;
-  #unreadBytes = 0;
   /** Resolves when everything that was written before is sent. */
   #written = Promise.resolve();
-  #silentTimes = 0;
-  readonly #silenceCheck: ReturnType<typeof setInterval>;
+  #closeTimer: ReturnType<typeof setTimeout> | undefined;
   #wakeReader: () => void = () => {};
-  #wakeWriters: (() => void)[] = [];
+  #wakeWriter: () => void = () => {};
 
-  constructor(socket: WebSocket) {
-    this.#socket = socket;
-    this.started = this.#start.promise;
-    // This counts timer ticks, because the clock also advances while this program is suspended.
-    this.#silenceCheck = setInterval(() => {
-      this.#silentTimes += 1;
-      if (this.#silentTimes > SILENT_TIMES_MAX) this.#lost('the node stopped responding');
-    }, ALIVE_MS);
-    socket.addEventListener('message', (event) => {
-      this.#silentTimes = 0;
-      const data = event.data as string | ArrayBuffer;
-      if (typeof data === 'string') this.#answer(JSON.parse(data) as ExecAnswer);
-      else this.#take(new Uint8Array(data));
-    });
-    socket.addEventListener('close', ({ code }) => {
-      if (code === TOO_LARGE) this.#finish(new ApiError(TOO_LONG, socket.url));
-      else this.#lost('the connection was closed');
-    });
-  }
-
-  send(message: object): void {
-    if (this.#socket.readyState === this.#socket.OPEN) this.#socket.send(JSON.stringify(message));
+  constructor(transport: Transport, path: string, options: ExecOptions) {
+    this.#transport = transport;
+    options.signal?.addEventListener('abort', () => this.close(), { signal: this.#over.signal });
+    this.#stayConnected(path, options).catch((error: unknown) =>
+      this.#finish(this.#controls.has('close') ? this.#closed() : (error as Error)),
+    );
   }
 
   write(data: Uint8Array): Promise<void> {
@@ -165,32 +115,41 @@ class Connection {
 
   async #writeParts(data: Uint8Array): Promise<void> {
     for (let at = 0; at < data.length && this.#end === null; at += MESSAGE_BYTES) {
+      if (this.#controls.has('endOfInput')) return;
       const part = data.subarray(at, at + MESSAGE_BYTES);
-      const message = new Uint8Array(part.length + 1);
-      message[0] = STDIN;
-      message.set(part, 1);
-      this.#socket.send(message);
-      this.#unreadBytes += part.length;
-      while (this.#unreadBytes > UNREAD_BYTES_MAX && this.#end === null)
-        await new Promise<void>((resolve) => this.#wakeWriters.push(resolve));
+      this.#input.add({ data: part });
+      this.#socket?.sendInput(part);
+      while (this.#input.isFull && this.#end === null)
+        await new Promise<void>((resolve) => (this.#wakeWriter = resolve));
     }
   }
 
   endInput(): void {
-    void this.#written.then(() => this.send({ type: 'endOfInput' }));
+    void this.#written.then(() => this.control({ type: 'endOfInput' }));
   }
 
+  control(message: Control): void {
+    this.#controls.set(message.type, message);
+    this.#socket?.send(message);
+  }
+
+  /** The machine confirms it with an error. */
   close(): void {
-    this.#socket.close();
+    if (this.#end !== null || this.#controls.has('close')) return;
+    if (this.#resumable?.id === undefined) return this.#finish(this.#closed());
+    this.control({ type: 'close' });
+    this.#closeTimer = setTimeout(() => this.#finish(this.#closed()), CLOSE_MS);
   }
 
-  async *output(): AsyncGenerator<Received, ExecEnd> {
+  async *output(): AsyncGenerator<ExecOutput, ExecEnd> {
     try {
       for (;;) {
         const received = this.#received.shift();
         if (received !== undefined) {
+          const bytes = received.data.length;
           yield received;
-          this.send({ type: 'read', bytes: received.data.length });
+          this.#usedBytes += bytes;
+          this.#socket?.send({ type: 'read', bytes });
         } else if (this.#end instanceof Error) {
           throw this.#end;
         } else if (this.#end !== null) {
@@ -204,44 +163,91 @@ class Connection {
     }
   }
 
-  #take(message: Uint8Array): void {
-    const stream = STREAMS[message[0] as keyof typeof STREAMS];
-    this.#received.push({ stream, data: message.subarray(1) });
-    this.#wakeReader();
-  }
-
-  #answer(message: ExecAnswer): void {
-    switch (message.type) {
-      case 'started':
-        return this.#start.resolve();
-      case 'alive':
-        return;
-      case 'read':
-        this.#unreadBytes -= message.bytes;
-        for (const wake of this.#wakeWriters.splice(0)) wake();
-        return;
-      case 'exit': {
-        const { type: _, ...end } = message;
-        return this.#finish(end);
+  async #stayConnected(path: string, { command, terminal, role }: ExecOptions): Promise<never> {
+    const { signal } = this.#over;
+    let lostAt = performance.now();
+    for (let tries = 1; ; tries += 1) {
+      const start = { type: 'start', command, terminal, role, window: WINDOW_BYTES, resumable: this.#resumable };
+      let url = this.#transport.address.url;
+      let error: unknown;
+      try {
+        const socket = await ExecSocket.open(this.#transport, path, signal);
+        url = socket.node;
+        error = await socket.run(start, (message) => this.#receive(socket, message), signal);
+      } catch (refusal) {
+        // The transport has repeated its request already. A cut handshake looks like a proxy without WebSockets.
+        if (this.#resumable?.id === undefined && !(refusal instanceof ProtocolError)) throw refusal;
+        error = refusal;
       }
-      case 'error': {
-        const { type: _, ...problem } = message;
-        return this.#finish(new ApiError({ type: 'about:blank', title: 'Error', ...problem }, this.#socket.url));
+      signal.throwIfAborted();
+      const next = this.#nextAfter(error, tries);
+      if (this.#socket !== null) [this.#socket, lostAt, tries] = [null, performance.now(), 1];
+      if (next === 'fail' || performance.now() - lostAt > LIMITS.execResumeMs) throw error;
+      if (next === 'fallBack') {
+        this.#resumable = undefined;
+      } else {
+        this.#transport.leave(url);
+        await sleepBeforeRetry(tries, signal);
       }
     }
   }
 
-  #lost(what: string): void {
-    this.#finish(new UnreachableError([{ url: this.#socket.url, reason: `${what}, which ends the command` }]));
-    this.close();
+  #nextAfter(error: unknown, tries: number): 'reconnect' | 'fallBack' | 'fail' {
+    if (this.#resumable === undefined) return 'fail';
+    const isNew = this.#resumable.id === undefined;
+    if (!(error instanceof ApiError) || CUT_CODES.includes(error.code))
+      return isNew && tries >= START_TRIES ? 'fail' : 'reconnect';
+    if (isNew) return TOO_OLD_CODES.includes(error.code) ? 'fallBack' : 'fail';
+    return error.retryable && this.#socket === null ? 'reconnect' : 'fail';
   }
 
-  /** The first one counts: the connection is closed after the last message. */
+  #receive(socket: ExecSocket, message: ExecMessage): void {
+    switch (message.type) {
+      case 'attached':
+        return this.#attach(socket, message);
+      case 'started':
+        if (this.#socket === null) [this.#socket, this.#resumable] = [socket, undefined];
+        return this.#start.resolve();
+      case 'output': {
+        const data = this.#output.accept(message.data);
+        if (data.length > 0) this.#received.push({ stream: message.stream, data });
+        return this.#wakeReader();
+      }
+      case 'read':
+        this.#input.acknowledge(message.bytes);
+        return this.#wakeWriter();
+      case 'exit': {
+        const { type: _, ...end } = message;
+        if (this.#resumable !== undefined) socket.send({ type: 'close' });
+        return this.#finish(end);
+      }
+    }
+  }
+
+  #attach(socket: ExecSocket, { id, input, output }: Extract<ExecMessage, { type: 'attached' }>): void {
+    this.#socket = socket;
+    this.#resumable = { id };
+    if (this.#controls.has('close')) return socket.send({ type: 'close' });
+    this.#output.rewind(output);
+    this.#input.acknowledge(input - this.#input.acknowledged);
+    socket.send({ type: 'read', bytes: this.#usedBytes - output });
+    for (const { data } of this.#input.unacknowledged) socket.sendInput(data);
+    for (const control of this.#controls.values()) socket.send(control);
+    this.#wakeWriter();
+  }
+
+  #closed(): Error {
+    const reason = 'the connection was closed, which ends the command';
+    return new UnreachableError([{ url: this.#transport.address.url, reason }]);
+  }
+
+  /** The first one counts. */
   #finish(end: ExecEnd | Error): void {
     this.#end ??= end;
-    clearInterval(this.#silenceCheck);
+    clearTimeout(this.#closeTimer);
+    this.#over.abort();
     if (this.#end instanceof Error) this.#start.reject(this.#end);
     this.#wakeReader();
-    for (const wake of this.#wakeWriters.splice(0)) wake();
+    this.#wakeWriter();
   }
 }

@@ -123,12 +123,12 @@ describe('three nodes', () => {
       expect(Buffer.compare(Buffer.concat(received), sent)).toBe(0);
     });
 
-    it('ends when its client is killed', async () => {
+    it('ends when its client is terminated', async () => {
       const { id, env } = await runningJob();
       const user = await startAtTerminal(`exec ${QUORATE} exec ${id} -- bash -c 'echo pid $$; exec sleep 1000'`, env);
       await user.shows(/pid \d+\r\n/);
       const pid = Number(/pid (\d+)/.exec(user.text())?.[1]);
-      process.kill(user.pid, 'SIGKILL');
+      process.kill(user.pid, 'SIGTERM');
       await waitUntil('the command to end', () => (readProcessStat(pid) === null ? true : null));
     });
 

@@ -1,4 +1,5 @@
 import type { WebSocket } from 'ws';
+import { isDenial } from '../../../../src/access/audit/denial.ts';
 import { checkInput } from '../../../../src/base/check-input.ts';
 import { execInJob } from '../../../../src/api/endpoints/exec.ts';
 import {
@@ -13,10 +14,9 @@ import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { Fault, Rejection, unreachable } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
-import type { FromProcess } from '../../../runner/protocol/exec-messages.ts';
 import { endsAccess } from '../../identity/watch-access.ts';
 import type { Core } from '../../service/core.ts';
-import type { ProcessChannel } from '../../../worker/exec/process-channel.ts';
+import type { FromMachine, ProcessChannel } from '../../../worker/exec/process-channel.ts';
 import { problemOf } from '../requests/problem.ts';
 import { refusedRequest } from '../requests/refused-request.ts';
 import { handle, type Route } from '../requests/route.ts';
@@ -33,6 +33,8 @@ const UNREAD_BYTES_MAX = 1024 * 1024;
 const UNSENT_BYTES_MAX = 256 * 1024;
 /** How long the client may take to close the connection after it has received everything. */
 const CLOSE_MS = 2_000;
+/** How long a machine may take to confirm that it has ended a resumable command. */
+const HANG_UP_MS = 5_000;
 /** A close code of RFC 6455, 7.4.1. */
 const NORMAL = 1000;
 
@@ -47,9 +49,11 @@ export function execRoutes(core: Core): readonly Route[] {
       socket.on('error', () => setTimeout(() => socket.terminate(), CLOSE_MS).unref());
       const messages = messagesOf(socket);
       try {
-        const { command, terminal, role, window } = await readStart(messages);
-        const channel = await core.exec.open(identity, params.id, { command, terminal, role }, ended);
-        await connect(socket, messages, channel, { window, signal: ended });
+        const { command, terminal, role, window, resumable } = await readStart(messages);
+        const wanted = { command, terminal, role, resumable: resumable && { id: resumable.id, window } };
+        const channel = await core.exec.open(identity, params.id, wanted, ended);
+        const flow = resumable === undefined ? localFlow(socket, channel, window) : endToEndFlow(channel);
+        await connect(socket, messages, channel, flow, ended);
         if (endsAccess(ended.reason)) throw ended.reason;
       } catch (error) {
         const denial = endsAccess(ended.reason) ? ended.reason : null;
@@ -82,10 +86,59 @@ async function readStart(messages: AsyncGenerator<WebSocketMessage, void>) {
   return checkInput(execStart, parseJson(value.text));
 }
 
-interface Connected {
-  /** Undefined: the client accepts any output, and does not want to know when its input was read. */
-  readonly window: number | undefined;
-  readonly signal: AbortSignal;
+/** The flow control of a connection, and what its end means for the process. */
+interface Flow {
+  /** Resolves when this output may be sent. */
+  admitOutput(bytes: number): Promise<void>;
+  outputRead(bytes: number): Promise<void>;
+  inputSent(bytes: number): void;
+  disconnect(): void;
+  endProcess(): void;
+}
+
+/**
+ * For a process that ends with its connection. Browsers receive everything that arrives, however slowly a page uses it.
+ * @param window undefined: the client accepts any output, and does not want to know when its input was read
+ */
+function localFlow(socket: WebSocket, channel: ProcessChannel, window: number | undefined): Flow {
+  let room = window ?? Infinity;
+  let wake = (): void => {};
+  const open = (bytes: number): void => {
+    room += bytes;
+    wake();
+  };
+  const close = (): void => {
+    channel.close();
+    open(Infinity);
+  };
+  return {
+    // Any room is enough, since a piece may be larger than the window.
+    async admitOutput(bytes) {
+      while (room <= 0) await new Promise<void>((resolve) => (wake = resolve));
+      room -= bytes;
+    },
+    outputRead: async (bytes) => open(bytes),
+    inputSent: (bytes) => void (window !== undefined && answer(socket, { type: 'read', bytes })),
+    disconnect: close,
+    endProcess: close,
+  };
+}
+
+/** For a resumable process: the client and the machine acknowledge each other, so this member holds nothing. */
+function endToEndFlow(channel: ProcessChannel): Flow {
+  let isEnding = false;
+  return {
+    async admitOutput() {},
+    outputRead: (bytes) => channel.send({ kind: 'read', bytes }),
+    inputSent() {},
+    // Closing the channel would discard a `hangUp` that is on its way.
+    disconnect: () => void (isEnding || channel.close()),
+    endProcess() {
+      isEnding = true;
+      void channel.send({ kind: 'hangUp' });
+      setTimeout(() => channel.close(), HANG_UP_MS).unref();
+    },
+  };
 }
 
 /** Passes everything on in both directions until the process has ended. @throws what the channel throws */
@@ -93,25 +146,19 @@ async function connect(
   socket: WebSocket,
   messages: AsyncGenerator<WebSocketMessage, void>,
   channel: ProcessChannel,
-  { window: firstWindow, signal }: Connected,
+  flow: Flow,
+  signal: AbortSignal,
 ): Promise<void> {
-  const window = new Window(firstWindow ?? Infinity);
-  const onRead = (bytes: number): void => {
-    if (firstWindow !== undefined) void answer(socket, { type: 'read', bytes });
-  };
-  const close = (): void => {
-    channel.close();
-    window.open(Infinity);
-  };
+  const close = (): void => (isDenial(signal.reason) ? flow.endProcess() : flow.disconnect());
   signal.addEventListener('abort', close);
   if (signal.aborted) close();
   let failure: unknown = null;
-  forwardInput(messages, channel, window, onRead).catch((error: unknown) => {
+  forwardInput(messages, channel, flow).catch((error: unknown) => {
     failure = error;
-    close();
+    flow.endProcess();
   });
   try {
-    for await (const message of channel.messages()) await forwardOutput(socket, message, window);
+    for await (const message of channel.messages()) if (!signal.aborted) await forwardOutput(socket, message, flow);
   } catch (error) {
     throw failure ?? error;
   } finally {
@@ -128,8 +175,7 @@ async function connect(
 async function forwardInput(
   messages: AsyncGenerator<WebSocketMessage, void>,
   channel: ProcessChannel,
-  window: Window,
-  onRead: (bytes: number) => void,
+  flow: Flow,
 ): Promise<void> {
   let unread = 0;
   let sending = Promise.resolve();
@@ -142,7 +188,7 @@ async function forwardInput(
       sending = sending.then(async () => {
         await channel.send({ kind: 'input', data });
         unread -= data.length;
-        onRead(data.length);
+        flow.inputSent(data.length);
       });
       if (unread > UNREAD_BYTES_MAX) await sending;
       continue;
@@ -156,22 +202,30 @@ async function forwardInput(
         sending = sending.then(() => channel.send({ kind: 'endOfInput' }));
         break;
       case 'read':
-        window.open(control.bytes);
+        await flow.outputRead(control.bytes);
         break;
+      case 'close':
+        return flow.endProcess();
       default:
         unreachable(control);
     }
   }
 }
 
-async function forwardOutput(socket: WebSocket, message: FromProcess, window: Window): Promise<void> {
+async function forwardOutput(socket: WebSocket, message: FromMachine, flow: Flow): Promise<void> {
   switch (message.kind) {
+    case 'attached': {
+      const { kind, ...positions } = message;
+      return answer(socket, { type: kind, ...positions });
+    }
+    case 'read':
+      return answer(socket, { type: 'read', bytes: message.bytes });
     case 'started':
       return answer(socket, { type: 'started' });
     case 'output': {
       const { stream, data } = message;
       if (data.length === 0) return;
-      await window.take(data.length);
+      await flow.admitOutput(data.length);
       return send(socket, Buffer.concat([Buffer.of(STREAM_BYTES[stream]), data]), UNSENT_BYTES_MAX);
     }
     case 'exited': {
@@ -187,25 +241,4 @@ async function forwardOutput(socket: WebSocket, message: FromProcess, window: Wi
 
 function answer(socket: WebSocket, message: ExecAnswer): Promise<void> {
   return send(socket, JSON.stringify(message), UNSENT_BYTES_MAX);
-}
-
-/** Flow control for the output to a client. Browsers receive everything that arrives, however slowly a page uses it. */
-class Window {
-  #bytes: number;
-  #wake: () => void = () => {};
-
-  constructor(bytes: number) {
-    this.#bytes = bytes;
-  }
-
-  open(bytes: number): void {
-    this.#bytes += bytes;
-    this.#wake();
-  }
-
-  /** Waits until the window is open at all, since a piece may be larger than what is left of it. */
-  async take(bytes: number): Promise<void> {
-    while (this.#bytes <= 0) await new Promise<void>((resolve) => (this.#wake = resolve));
-    this.#bytes -= bytes;
-  }
 }

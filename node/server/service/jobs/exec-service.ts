@@ -3,9 +3,11 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { ACCESS_SCOPES } from '../../../../src/access/job-access.ts';
 import { allowsIn, areWithin, submissionGrants } from '../../../../src/access/grants.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
+import { toRejection } from '../../../../src/base/refusal.ts';
+import { refuseBelow } from '../../../../src/state/tables/cluster-level.ts';
 import { isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
 import type { ExecRole, Terminal } from '../../../runner/protocol/exec-messages.ts';
-import { encodeExec, type ExecHere } from '../../../worker/exec/exec-here.ts';
+import { encodeExec, type ExecHere, RESUMABLE_LEVEL } from '../../../worker/exec/exec-here.ts';
 import { type ProcessChannel, processChannel } from '../../../worker/exec/process-channel.ts';
 import type { PeerNetwork } from '../../p2p/network.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -28,6 +30,8 @@ export interface ExecCommand {
   /** Null: the process gets three pipes. */
   readonly terminal: Terminal | null;
   readonly role?: ExecRole | undefined;
+  /** The process outlives the channel. With `id`, it is one that the same principal has opened before. */
+  readonly resumable?: { readonly id: string | undefined; readonly window: number | undefined } | undefined;
 }
 
 /** Starts processes in running jobs, at whichever node these run. */
@@ -39,8 +43,8 @@ export class ExecService {
   }
 
   /**
-   * Starts a process in a running job. It ends when the channel is closed.
-   * @throws Rejection `notFound`, `alreadyFinal`, `wrongState`; later errors come from the channel
+   * Starts a process in a running job, or resumes one.
+   * @throws Rejection `notFound`, `alreadyFinal`, `wrongState`, `needsUpgrade`; later errors come from the channel
    */
   async open(identity: Identity, id: JobId, wanted: ExecCommand, signal: AbortSignal): Promise<ProcessChannel> {
     const { self, replica, jobs, network, here, workers, access } = this.#parts;
@@ -49,20 +53,33 @@ export class ExecService {
     const { job: own } = identity.principal;
     if (own === undefined) expectWithinLimits(identity, job);
     else await expectDescendant(jobs, own.id, job);
-    const { attempt, runner } = currentAttempt(job);
+    const resumable = wanted.resumable && { ...wanted.resumable, project: job.plan.project };
+    const tooOld = resumable && refuseBelow(RESUMABLE_LEVEL, replica.state);
+    if (tooOld) throw toRejection(tooOld);
+    const isNew = resumable?.id === undefined;
+    const { attempt, runner } = isNew ? currentAttempt(job) : this.#resumedAttempt(job);
     if (replica.state.runners.get(runner)?.hosted !== undefined) {
       throw new Rejection('notSupported', 'this job runs on a hosted runner, which cannot run commands in jobs');
     }
     // The command itself may contain secrets.
     const noted = { action: 'execInJob', kind: 'job', objects: [id], project: job.plan.project };
     const { token } = identity.access?.state === 'granted' ? identity.access.submitter : identity.principal;
-    await access.record({ ...identity.principal, token }, noted);
+    if (isNew) await access.record({ ...identity.principal, token }, noted);
     const { command, terminal, role } = wanted;
-    const request = { by: identity.principal.id, job: id, attempt, command: [...command], terminal, role };
+    const request = { by: identity.principal.id, job: id, attempt, command: [...command], terminal, role, resumable };
     if (replica.state.runners.get(runner)?.worker !== undefined)
       return processChannel(await workers.openExec(runner, request, signal), 'worker');
     const stream = runner === self ? here.open(request) : await network.connect(runner, encodeExec(request), signal);
     return processChannel(stream);
+  }
+
+  /** If the job has ended while the client was cut off, its machine still has the last output and the exit. */
+  #resumedAttempt(job: Job): Pick<LiveAttempt, 'attempt' | 'runner'> {
+    if ('current' in job) return job.current;
+    const last = job.past.at(-1);
+    const runner = last && this.#parts.replica.state.runners.get(last.runner);
+    if (last && runner && runner.state !== 'lost' && runner.stopped === undefined) return last;
+    throw new Rejection('wrongState', 'the connection to the command was lost, and its machine is gone');
   }
 }
 

@@ -43,7 +43,7 @@ function setUp(located: (string | null)[], searchMs = 60_000) {
   const member = (self: string) => new WorkerAttempts({ self: self as NodeId, network, locator }, { searchMs });
   const [a, b, c] = [member('a'), member('b'), member('c')] as const;
   const members: Record<string, WorkerAttempts> = { a, b, c };
-  b.connectSessions({ sessionOf: () => ({ connection }) as unknown as WorkerSession });
+  b.connectSessions({ sessionOf: () => ({ connection, version: '0.3.0' }) as unknown as WorkerSession });
   return { a, b, opened };
 }
 
@@ -61,6 +61,13 @@ describe('a command in a job on a worker', () => {
     const channel = processChannel(await a.openExec(WORKER, REQUEST, NEVER), 'worker');
     opened[0]?.process.destroy(new Error('cut'));
     await expect(Array.fromAsync(channel.messages())).rejects.toMatchObject({ code: 'peerUnreachable' });
+  });
+
+  it('is not resumable on an old worker, which would start it again', async () => {
+    const { a, opened } = setUp(['b']);
+    const stream = await a.openExec(WORKER, { ...REQUEST, resumable: { project: 'p' } }, NEVER);
+    await expect(processChannel(stream, 'worker').messages().next()).rejects.toMatchObject({ code: 'needsUpgrade' });
+    expect(opened).toEqual([]);
   });
 
   it('is refused while no member has the session', async () => {

@@ -1,0 +1,159 @@
+import { randomUUID } from 'node:crypto';
+import { type Duplex, duplexPair } from 'node:stream';
+import { Rejection, unreachable } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { ReplayReceiver, ReplaySender } from '../../../src/base/replay.ts';
+import { refusal } from '../../runner/exec/refusal.ts';
+import type { FromProcess, ToProcess } from '../../runner/protocol/exec-messages.ts';
+import { createFrameDecoder, encodeFrame } from '../../runner/protocol/frames.ts';
+import { type FromMachine, processChannel, type ToMachine } from './process-channel.ts';
+
+export interface ResumableExecDependencies {
+  /** Starts the process, as `RunnerSupervisor.openExec`. Called at most once. */
+  readonly start: () => Duplex;
+  /** Called once, when it can no longer be resumed. */
+  readonly done: () => void;
+}
+
+/**
+ * Holds the connection to a process while those of its client come and go (ADR 104). The process starts only when the
+ * client has answered `attached`, so a client that does not know the id may safely ask for another one.
+ */
+export class ResumableExec {
+  readonly id = randomUUID();
+  readonly #parts: ResumableExecDependencies;
+  readonly #output: ReplaySender<Extract<FromProcess, { kind: 'output' }>>;
+  readonly #input = new ReplayReceiver();
+  /** The bytes of input that the runner process has accepted, and those of them that the client was told about. */
+  readonly #read = { accepted: 0, reported: 0 };
+  #process: Duplex | null = null;
+  #client: Duplex | null = null;
+  #hasStarted = false;
+  #exit: FromProcess | null = null;
+  #expiry: NodeJS.Timeout | undefined;
+  #wakeOutput: () => void = () => {};
+  #isOver = false;
+
+  constructor(
+    dependencies: ResumableExecDependencies,
+    { window = Infinity }: { readonly window?: number | undefined },
+  ) {
+    this.#parts = dependencies;
+    this.#output = new ReplaySender(Math.min(window, LIMITS.execBufferBytes));
+  }
+
+  /** Returns a new connection for the client. It replaces the previous one, whose loss may not be known here yet. */
+  attach(): Duplex {
+    const [client, returned] = duplexPair();
+    this.#client?.destroy();
+    this.#client = client;
+    clearTimeout(this.#expiry);
+    returned.once('close', () => client.destroy());
+    client.once('close', () => {
+      returned.destroy();
+      if (this.#client === client) this.#detach();
+    });
+    client.on('error', () => {}).once('end', () => client.destroy());
+    client.on('drain', () => this.#flow());
+    this.#listen(client);
+
+    this.#input.rewind(this.#read.reported);
+    this.#send({ kind: 'attached', id: this.id, input: this.#read.reported, output: this.#output.acknowledged });
+    if (this.#hasStarted) this.#send({ kind: 'started' });
+    for (const piece of this.#output.unacknowledged) this.#send(piece);
+    if (this.#exit !== null) this.#send(this.#exit);
+    return returned;
+  }
+
+  #detach(): void {
+    this.#client = null;
+    this.#expiry = setTimeout(() => this.#end(hungUp()), LIMITS.execResumeMs).unref();
+  }
+
+  /** The client is never paused, because `read` and `hangUp` must not wait behind input. */
+  #listen(client: Duplex): void {
+    const decoder = createFrameDecoder<ToMachine>();
+    client.on('data', (chunk: Buffer) => {
+      try {
+        for (const decoded of decoder.push(chunk))
+          if (decoded.kind === 'message' && this.#client === client) this.#receive(decoded.message);
+      } catch (error) {
+        this.#end(error);
+      }
+    });
+  }
+
+  #receive(message: ToMachine): void {
+    if (message.kind === 'hangUp') return this.#end(hungUp());
+    if (this.#process === null) {
+      this.#process = this.#parts.start();
+      this.#forwardOutput(this.#process).catch((error: unknown) => this.#end(error));
+    }
+    switch (message.kind) {
+      case 'read':
+        this.#output.acknowledge(message.bytes);
+        return this.#flow();
+      case 'input':
+        return this.#forwardInput(this.#process, { kind: 'input', data: this.#input.accept(message.data) });
+      case 'endOfInput':
+      case 'resize':
+        return this.#forwardInput(this.#process, message);
+      default:
+        unreachable(message);
+    }
+  }
+
+  /** @throws Rejection `tooLarge` */
+  #forwardInput(process: Duplex, message: ToProcess): void {
+    if (!process.writable || (message.kind === 'input' && message.data.length === 0)) return;
+    if (process.writableLength > LIMITS.execBufferBytes)
+      throw new Rejection('tooLarge', 'the client has sent too much input that is not acknowledged (execBufferBytes)');
+    const bytes = message.kind === 'input' ? message.data.length : 0;
+    process.write(encodeFrame(message), () => {
+      this.#read.accepted += bytes;
+      this.#flow();
+    });
+  }
+
+  async #forwardOutput(process: Duplex): Promise<void> {
+    for await (const message of processChannel(process).messages()) {
+      if (message.kind === 'started') this.#hasStarted = true;
+      if (message.kind === 'exited') this.#exit = message;
+      if (message.kind === 'output') {
+        if (message.data.length === 0) continue;
+        while (!this.#isOver && (this.#output.isFull || this.#client?.writableNeedDrain))
+          await new Promise<void>((resolve) => (this.#wakeOutput = resolve));
+        this.#output.add(message);
+      }
+      this.#send(message);
+    }
+  }
+
+  #flow(): void {
+    this.#wakeOutput();
+    const bytes = this.#read.accepted - this.#read.reported;
+    if (bytes === 0 || this.#client?.writableNeedDrain) return;
+    this.#read.reported += bytes;
+    this.#send({ kind: 'read', bytes });
+  }
+
+  #send(message: FromMachine): void {
+    if (this.#client?.writable) this.#client.write(encodeFrame(message));
+  }
+
+  #end(reason: unknown): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    clearTimeout(this.#expiry);
+    this.#send(refusal(reason));
+    this.#client?.end();
+    this.#client = null;
+    this.#process?.destroy();
+    this.#wakeOutput();
+    this.#parts.done();
+  }
+}
+
+function hungUp(): Rejection {
+  return new Rejection('wrongState', 'the command was closed');
+}
