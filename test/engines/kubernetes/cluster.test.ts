@@ -1,6 +1,8 @@
 import { beforeAll, expect, it } from 'vitest';
+import type { PoolRequest } from '../../../src/client/resources/pools-client.ts';
 import { runScenario, SCENARIO } from '../../support/pools/scenario.ts';
 import { waitUntil } from '../../support/wait-until.ts';
+import { runBadNeighbours } from './bad-neighbours.ts';
 import { kubectl, MEMBERS, podsIn, Release, WORKERS } from './release.ts';
 
 const INSTALL_MS = 420_000;
@@ -14,7 +16,13 @@ beforeAll(async () => {
 
 async function noWorkers(): Promise<void> {
   await waitUntil('no Pods', async () => (await podsIn(WORKERS)).length === 0 || null, STEP);
+  await expect.poll(async () => (await (await release.client()).pools.machines('default')).items).toEqual([]);
 }
+
+it('runs the first job of the guide', async () => {
+  expect(release.output).toMatch(/^default-\w+$/m);
+  await noWorkers();
+});
 
 it('runs a pipeline in Pods', SCENARIO, async () => {
   await runScenario({
@@ -48,6 +56,22 @@ it('says that a quota is exhausted, and recovers', async () => {
   await waitUntil('the reason', async () => /exceeded quota/.exec(await release.quorate('explain', id)), STEP);
   await kubectl(...WORKERS, 'delete', 'quota', 'none');
   await release.quorate('wait', id);
+  await noWorkers();
+});
+
+it('passes the pipeline of a team while another team exhausts memory and disk', { timeout: 900_000 }, async () => {
+  await runBadNeighbours(release);
+  await noWorkers();
+});
+
+it('starts no Pod on a node of another architecture', async () => {
+  const { pools } = await release.client();
+  const { settings } = await pools.get('default');
+  const machine = { ...settings.machine, labels: { arch: 's390x' } };
+  await pools.set('other', { ...settings, machine, min: 1 } as PoolRequest);
+  const probe = async () => /Unschedulable.*selector/.exec(JSON.stringify(await pools.machines('other')));
+  await waitUntil('the reason', probe, STEP);
+  await pools.delete('other');
   await noWorkers();
 });
 

@@ -1,8 +1,9 @@
 import { execFile } from 'node:child_process';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { QuorateClient } from '../../../src/client/client.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
+import { fencedBlocks } from '../../support/shell-blocks.ts';
 
 export const MEMBERS = ['--namespace', 'quorate'];
 export const WORKERS = ['--namespace', 'quorate-workers'];
@@ -29,15 +30,20 @@ export async function podsIn(namespace: readonly string[], field = 'metadata.nam
 /** The chart, installed in the cluster of `with-cluster`. */
 export class Release {
   readonly token: string;
+  /** Of the first example of the guide, which has installed it. */
+  readonly output: string;
 
-  private constructor(token: string) {
+  private constructor(token: string, output: string) {
+    this.output = output;
     this.token = token;
   }
 
   static async install(): Promise<Release> {
-    await run(join(import.meta.dirname, 'install-chart'), []);
+    const [example] = fencedBlocks('docs/operations/pools/kubernetes.md');
+    const PATH = `${dirname(QUORATE)}:${process.env['PATH']}`;
+    const output = await run(join(import.meta.dirname, 'install-chart'), [example!.text], { PATH });
     const encoded = await kubectl('get', 'secret', 'quorate-admin', ...MEMBERS, '--output', 'jsonpath={.data.token}');
-    return new Release(atob(encoded));
+    return new Release(atob(encoded), output);
   }
 
   async urls(): Promise<string[]> {
@@ -46,13 +52,17 @@ export class Release {
     );
   }
 
+  async client(token = this.token): Promise<QuorateClient> {
+    return new QuorateClient({ urls: await this.urls(), token });
+  }
+
   async logs(): Promise<string> {
     return (await Promise.all((await podsIn(MEMBERS)).map((pod) => kubectl('logs', pod, ...MEMBERS)))).join('\n');
   }
 
   /** A quota keeps Kubernetes from replacing its Pod until the returned function is called. */
   async killMember(id: string): Promise<() => Promise<void>> {
-    const { members } = await new QuorateClient({ urls: await this.urls(), token: this.token }).cluster.get();
+    const { members } = await (await this.client()).cluster.get();
     const [pod = ''] = /quorate-\d+(?=\.)/.exec(JSON.stringify(members.find((member) => member.id === id))) ?? [];
     const field = 'jsonpath={.status.containerStatuses[0].containerID}';
     const container = (await kubectl('get', 'pod', pod, ...MEMBERS, '--output', field)).replace('containerd://', '');

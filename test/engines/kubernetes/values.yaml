@@ -1,5 +1,4 @@
 # Everything on one small node.
-image: localhost/quorate:test
 members:
   separateNodes: false
   resources:
