@@ -18,12 +18,14 @@ import type { LocalStore, PutOptions } from './local/local-store.ts';
 import type { Mirror } from './mirror/mirror.ts';
 import type { CopyCount } from './cluster/copy-count.ts';
 import type { Holders } from './peers/holders.ts';
+import type { PartUploads } from './part-uploads.ts';
 import type { Peers } from './peers/peers.ts';
 import type { Distributions } from './pieces/distributions.ts';
 import type { PieceFetches } from './pieces/piece-fetches.ts';
 import type { ResultTable } from './results/result-table.ts';
 import {
   decodeShort,
+  encodeAppended,
   encodeAssignment,
   encodeResult,
   encodeShortBlob,
@@ -44,6 +46,7 @@ export interface PeerAnswersDependencies {
   readonly distributions: Pick<Distributions, 'assign'>;
   /** Opens the table for the first request for a result. */
   readonly results: () => Promise<ResultTable>;
+  readonly partUploads: Pick<PartUploads, 'append'>;
   readonly mirror: Pick<Mirror, 'fetch' | 'openHere'>;
 }
 
@@ -124,6 +127,8 @@ export class PeerAnswers {
         return NOTHING;
       case 'have':
         return await this.#have(request);
+      case 'append':
+        return encodeAppended(await this.#parts.partUploads.append(request));
       case 'readResult':
         return encodeResult((await this.#parts.results()).get(request.key));
       case 'giveResult':

@@ -29,13 +29,14 @@ import type { Arrival } from './api/registry-mirror.ts';
 import { ResultTable } from './results/result-table.ts';
 import { Results } from './results/results.ts';
 import { Scrubber } from './local/scrubber.ts';
-import { Uploads } from './uploads.ts';
+import type { PartUploads } from './part-uploads.ts';
+import type { Uploads } from './uploads.ts';
 
 const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 
 type OtherCall = Exclude<
   BlobCall,
-  | { readonly method: 'put' | 'putAll' | 'open' | 'openArrival' | 'exportAll' | 'serveGrpc' | 'close' }
+  | { readonly method: 'put' | 'putAll' | 'putPart' | 'open' | 'openArrival' | 'exportAll' | 'serveGrpc' | 'close' }
   | UploadCall
   | TreeCall
   | WorkerBlobCall
@@ -47,6 +48,7 @@ export class BlobHost {
   /** Folders of trees: the jobs of a graph share most of them, and the outputs of one job are soon read by the next. */
   readonly folders: FolderCache;
   readonly uploads: Uploads;
+  readonly partUploads: PartUploads;
   readonly #local: LocalStore;
   readonly #cluster: ClusterStore;
   readonly #small: SmallReads;
@@ -101,7 +103,8 @@ export class BlobHost {
       { copies, capacityBytes: data.capacityBytes, mirrors: data.mirrors ?? [], limits },
     );
     const { cluster, holders, peers, repair } = this.#replication;
-    this.uploads = new Uploads({ local, cluster }, limits);
+    this.uploads = this.#replication.uploads;
+    this.partUploads = this.#replication.partUploads;
     this.#holders = holders;
     this.#cluster = cluster;
     const whole = { open: (name: BlobName) => cluster.read(name, WHOLE) };

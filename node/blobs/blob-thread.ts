@@ -102,6 +102,8 @@ async function serve(port: MessagePort, data: BlobThreadData, startGrpc: StartGr
         );
       case 'putAll':
         return await received(id, (source) => putAll(source, (blobs) => host.putMany(blobs, { keepUntil: null })));
+      case 'putPart':
+        return await received(id, (source) => host.partUploads.put(call.part, source));
       case 'open': {
         const { size, stream } = await host.read(call.name, call.range);
         // The bytes follow the answer, so that the receiver is ready for them.

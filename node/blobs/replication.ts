@@ -10,6 +10,7 @@ import { Repair } from './cluster/repair.ts';
 import type { LocalStore } from './local/local-store.ts';
 import { Mirror } from './mirror/mirror.ts';
 import type { MirroredRegistry } from './api/registry-mirror.ts';
+import { PartUploads } from './part-uploads.ts';
 import type { HolderReport } from './peers/bulk-messages.ts';
 import { type BlobMembers, Holders } from './peers/holders.ts';
 import { type BulkOpener, Peers } from './peers/peers.ts';
@@ -18,6 +19,7 @@ import { Distributions } from './pieces/distributions.ts';
 import { OtherReaders } from './pieces/other-readers.ts';
 import { PieceFetches } from './pieces/piece-fetches.ts';
 import type { ResultTable } from './results/result-table.ts';
+import { Uploads } from './uploads.ts';
 
 export interface ReplicationDependencies {
   readonly self: NodeId;
@@ -49,6 +51,8 @@ export class Replication {
   readonly pieces: PieceFetches;
   readonly cluster: ClusterStore;
   readonly mirror: Mirror;
+  readonly uploads: Uploads;
+  readonly partUploads: PartUploads;
   readonly answers: PeerAnswers;
   readonly repair: Repair;
   readonly #parts: ReplicationDependencies;
@@ -79,7 +83,12 @@ export class Replication {
     this.pieces = pieces;
     this.cluster = cluster;
     this.mirror = new Mirror({ ...shared, cluster }, { registries: options.mirrors, limits });
-    this.answers = new PeerAnswers({ ...shared, pieces, distributions, mirror: this.mirror }, limits);
+    this.uploads = new Uploads({ local, cluster }, limits);
+    this.partUploads = new PartUploads({ ...shared, durability, uploads: this.uploads }, limits);
+    this.answers = new PeerAnswers(
+      { ...shared, pieces, distributions, mirror: this.mirror, partUploads: this.partUploads },
+      limits,
+    );
     this.repair = new Repair(
       { ...shared, active: () => cluster.active, fetch: (name) => cluster.fetch(name) },
       options,

@@ -1,7 +1,7 @@
 import type { BlobName, DigestFunction, WantedBlob } from '../../src/content/cas/digest.ts';
 import type { BulkSettings } from './network/start-network.ts';
 import type { LogCall, LogPack } from './api/log-packs.ts';
-import type { BlobFigures, BulkAddresses, HandOver, PutResult } from './api/blob-store.ts';
+import type { BlobFigures, BlobPart, BulkAddresses, HandOver, PartResult, PutResult } from './api/blob-store.ts';
 import type { JobTreesOptions, TreeCall, TreeResults } from './api/job-trees.ts';
 import type { CheckedTree, Receipt, WorkerBlobCall } from './api/worker-blobs.ts';
 import type { ByteRange } from './bytes/blob-bytes.ts';
@@ -32,7 +32,7 @@ export type UploadCall =
     }
   | { readonly method: 'dropUpload'; readonly upload: string };
 
-/** The bytes of `put` and `putAll` arrive in the stream with the id of the call; those of `open` are returned in it. */
+/** The bytes of puts arrive in the stream with the id of the call; those of `open` are returned in it. */
 export type BlobCall =
   | {
       readonly method: 'put';
@@ -42,6 +42,7 @@ export type BlobCall =
       readonly project: string | undefined;
     }
   | { readonly method: 'putAll' }
+  | { readonly method: 'putPart'; readonly part: BlobPart }
   | {
       readonly method: 'putFile';
       readonly name: BlobName;
@@ -100,6 +101,7 @@ export interface LayerSettings {
 export interface BlobResults extends TreeResults {
   readonly put: PutResult;
   readonly putAll: readonly string[];
+  readonly putPart: PartResult;
   readonly putFile: PutResult;
   readonly open: { readonly size: number };
   readonly stat: { readonly size: number } | null;

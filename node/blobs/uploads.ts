@@ -10,12 +10,17 @@ import type { ClusterStore } from './cluster/cluster-store.ts';
 import type { BlobLimits } from './bytes/limits.ts';
 import type { LocalStore, PutOptions } from './local/local-store.ts';
 import type { PutResult } from './api/blob-store.ts';
-import type { Reservation } from './bytes/space.ts';
+import type { Reservation, ReserveOptions } from './bytes/space.ts';
 import { SyncedFile } from './bytes/synced-file.ts';
 
 export interface UploadsDependencies {
   readonly local: Pick<LocalStore, 'disk' | 'layout' | 'space' | 'addVerified'>;
   readonly cluster: Pick<ClusterStore, 'replicate'>;
+}
+
+interface BeginOptions extends Pick<ReserveOptions, 'keepUntil'> {
+  readonly id?: string;
+  readonly idleMs?: number;
 }
 
 interface Upload {
@@ -53,13 +58,12 @@ export class Uploads {
     this.#count = new SharedLimit('blobUploads', limits.uploads);
   }
 
-  async begin(project = NO_PROJECT): Promise<string> {
+  async begin(project = NO_PROJECT, options: BeginOptions = {}): Promise<string> {
     const { disk, layout, space } = this.#local;
-    const { uploadIdleMs } = this.#limits;
-    const [hash, reservation] = await Promise.all([blobHash(HASH_FUNCTION), space.reserve(0, { project })]);
+    const { id = randomUUID(), idleMs = this.#limits.uploadIdleMs, keepUntil = null } = options;
+    const [hash, reservation] = await Promise.all([blobHash(HASH_FUNCTION), space.reserve(0, { project, keepUntil })]);
     this.#count.take(project);
-    const id = randomUUID();
-    const expiry = setTimeout(() => this.#expire(id), uploadIdleMs).unref();
+    const expiry = setTimeout(() => this.#expire(id), idleMs).unref();
     const upload = { project, path: layout.newIncoming(), hash, space: reservation, expiry, size: 0, inUse: null };
     this.#open.set(id, upload);
     await this.#use(id, () => this.#dropOnFailure(id, async () => await (await disk.create(upload.path)).close()));

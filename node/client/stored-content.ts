@@ -1,48 +1,48 @@
 import { createHash, hash } from 'node:crypto';
 import { Rejection } from '../../src/base/errors.ts';
+import { LIMITS } from '../../src/base/limits.ts';
 import { type BlobName, formatName, isEmptyBlob } from '../../src/content/cas/digest.ts';
 import type { CallOptions } from '../../src/client/http/calls.ts';
 import { UnreachableError } from '../../src/client/http/client-error.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { concat } from '../blobs/bytes/blob-bytes.ts';
 
-/** One more than the members in the minority of seven voters. */
+/** In a row without a new byte: one more than the members in the minority of seven voters. */
 const DOWNLOAD_TRIES = 4;
 
 /** @returns the name of the blob, as `sha256:…` */
 export async function putBlob({ blobs }: QuorateClient, bytes: Uint8Array<ArrayBuffer>): Promise<string> {
   const name = { function: 'sha256', hash: hash('sha256', bytes) } as const;
-  await blobs.put(name.hash, () => bytes);
+  await blobs.put(name.hash, bytes.length > LIMITS.batchedBlobBytes ? new Blob([bytes]) : () => bytes);
   return formatName(name);
 }
 
 /** The bytes are checked against their hash. */
 export async function readBlob({ blobs }: QuorateClient, name: BlobName, call: CallOptions = {}): Promise<Uint8Array> {
-  return isEmptyBlob(name) ? new Uint8Array() : concat(download(name.hash, () => blobs.get(name.hash, call)));
+  return isEmptyBlob(name)
+    ? new Uint8Array()
+    : concat(download(name.hash, (offset) => blobs.get(name.hash, { ...call, offset })));
 }
 
 /**
- * Downloads a blob, at the next node if a connection breaks. A node breaks it also for damaged bytes, so the parts are
- * verified here.
- * @param open requests the whole blob
+ * Downloads a blob, and continues at the same byte if a connection breaks. A node breaks it also for damaged bytes, so
+ * the parts are verified here.
+ * @param open requests the blob from an offset
  * @throws Rejection `hashMismatch` at the end if its SHA-256 is not the expected one
  */
 export async function* download(
   expected: string,
-  open: () => Promise<AsyncIterable<Uint8Array>>,
+  open: (offset: number) => Promise<AsyncIterable<Uint8Array>>,
 ): AsyncGenerator<Uint8Array, void> {
   const hasher = createHash('sha256');
   let received = 0;
   for (let tries = 1; ; tries += 1) {
-    const chunks = await open();
-    let offset = 0;
+    const chunks = await open(received);
     try {
       for await (const chunk of chunks) {
-        const rest = chunk.subarray(received - offset);
-        offset += chunk.length;
-        received += rest.length;
-        hasher.update(rest);
-        if (rest.length > 0) yield rest;
+        [received, tries] = [received + chunk.length, 0];
+        hasher.update(chunk);
+        yield chunk;
       }
       break;
     } catch (error) {

@@ -54,7 +54,7 @@ export class StoredFolder {
     const read = async (entry: TreeEntry) => {
       assert(entry.kind === 'file', 'only files are read');
       const { digest, executable, mode } = entry;
-      const bytes = download(digest.hash, () => this.#client.blobs.get(digest.hash, this.#call));
+      const bytes = download(digest.hash, (offset) => this.#client.blobs.get(digest.hash, { ...this.#call, offset }));
       return { bytes, mode: permissionsOf(executable, mode) };
     };
     return writeTree(folder, this.entries(), read, onWritten);

@@ -57,8 +57,7 @@ function fitsBatch({ digest: { size } }: Upload): boolean {
 }
 
 async function putSingle(client: QuorateClient, { digest, whole }: Upload, call: CallOptions): Promise<void> {
-  const blob = await whole();
-  await client.blobs.put(digest.hash, () => blob, call);
+  await client.blobs.put(digest.hash, await whole(), call);
 }
 
 async function putBatch(client: QuorateClient, some: readonly Upload[], call: CallOptions): Promise<void> {

@@ -41,8 +41,8 @@ export async function readOutput(
   { path, hash }: Pick<OutputItem, 'path' | 'hash'>,
   call: CallOptions,
 ): Promise<AsyncIterable<Uint8Array>> {
-  const open = () => client.jobs.output(id, path, query, call);
-  return hash === undefined ? await open() : download(hash, open);
+  const open = (offset: number) => client.jobs.output(id, path, query, { ...call, offset });
+  return hash === undefined ? await open(0) : download(hash, open);
 }
 
 export function modeOf({ executable = false, mode }: Partial<OutputItem> = {}): number {

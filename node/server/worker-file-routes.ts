@@ -1,11 +1,13 @@
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
+import { partQuery } from '../../src/api/endpoints/blobs.ts';
 import { endpoint } from '../../src/api/endpoints/endpoint.ts';
 import { checkInput } from '../../src/base/check-input.ts';
 import { Rejection } from '../../src/base/errors.ts';
 import type { NodeId } from '../../src/base/ids.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { parseJson } from '../../src/base/parse-json.ts';
+import { parseFileName } from '../../src/content/cas/digest.ts';
 import { SharedLimit } from '../platform/shared-limit.ts';
 import {
   FILE_CALLS,
@@ -24,7 +26,7 @@ import type { WorkerFiles } from './workers/files/worker-files.ts';
 type Caller = Pick<WorkerIdentity, 'id' | 'pool'>;
 
 export interface FileRoutesDependencies {
-  readonly files: Pick<WorkerFiles, 'read' | 'write' | 'calls'>;
+  readonly files: Pick<WorkerFiles, 'read' | 'write' | 'writePart' | 'calls'>;
   /** As `WorkerCredentials.authenticate`. */
   readonly authenticate: (bearer: string | null) => Promise<Caller>;
   /** The same without waiting; null if this replica does not know the token. */
@@ -42,6 +44,8 @@ const ANY_REQUEST = {
   body: { kind: 'stream', types: null, content: null },
   responses: { 200: { description: 'The format is internal.', schema: z.unknown() } },
 } as const;
+
+const partOfWorker = uploadOwner.extend({ ...partQuery.shape, name: z.string() });
 
 /** The requests of workers for files and images. */
 export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutesDependencies): readonly Route[] {
@@ -83,6 +87,13 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
     ({ raw, query }) =>
       serve(raw, 'transfer', async (worker) => json({ receipt: await files.write(worker, query, readChunks(raw)) })),
   );
+  const writePart = handle(
+    endpoint({ ...ANY_REQUEST, path: `${FILES_PATH}/writePart`, query: partOfWorker }),
+    ({ raw, query: { name, size, ...part } }) =>
+      serve(raw, 'transfer', async (worker) =>
+        json(await files.writePart(worker, { ...part, digest: { ...parseFileName(name), size } }, readChunks(raw))),
+      ),
+  );
   const calls = (Object.keys(FILE_CALLS) as FileCall[]).map((name) => {
     const call = files.calls[name] as (worker: NodeId, request: unknown) => Promise<object>;
     return handle(endpoint({ ...ANY_REQUEST, path: `${FILES_PATH}/${name}` }), ({ raw }) =>
@@ -98,7 +109,7 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
     checkTokens: async ({ authorization }) => void (await authenticate(bearerOf(authorization))),
     errorAnswer: (_error, problem) => ({ status: problem.status, headers: {}, body: problem }),
   };
-  return [read, write, ...calls].map((route) => ({ ...route, protocol }));
+  return [read, write, writePart, ...calls].map((route) => ({ ...route, protocol }));
 }
 
 /** Pools share limits as projects do, and their workers as the projects within one. */

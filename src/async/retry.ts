@@ -24,3 +24,19 @@ export async function retry<Result>(step: () => Promise<Result>, { delayMs, sign
     }
   }
 }
+
+/** A try that hangs counts as at most this part of the time: the next one may reach another member. */
+const TRY_PART = 1 / 8;
+
+/**
+ * Limits for how long a step is repeated, from its first failure on.
+ * @returns a function to call after each failure, which is false once the time is over
+ */
+export function patience(ms: number, clock: () => number): () => boolean {
+  let [leftMs, failedAt] = [ms, Infinity];
+  return () => {
+    leftMs -= Math.min(Math.max(0, clock() - failedAt), ms * TRY_PART);
+    failedAt = clock();
+    return leftMs > 0;
+  };
+}

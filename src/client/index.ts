@@ -56,7 +56,8 @@ export type { PastTestCaseView, TestCaseView, TestRunView } from '../api/views/t
 export type { ContentNameView } from '../api/views/content-name-view.ts';
 export type { SecretView } from '../api/views/secret-view.ts';
 export type { JobState } from '../jobs/job.ts';
-export type { CallOptions, PageQuery, ReadOptions, WaitOptions } from './http/calls.ts';
+export type { PutOptions } from './resources/blobs-client.ts';
+export type { CallOptions, DownloadOptions, PageQuery, ReadOptions, WaitOptions } from './http/calls.ts';
 export type { AuditFilter, AuditQuery } from './resources/audit-client.ts';
 export type { EventOptions } from './streams/follow-events.ts';
 export type { ExecEnd, ExecOptions, ExecSession, TerminalSize } from './streams/exec-in-job.ts';

@@ -1,4 +1,4 @@
-import type { BlobName, WantedBlob } from '../../../src/content/cas/digest.ts';
+import type { BlobName, Digest, WantedBlob } from '../../../src/content/cas/digest.ts';
 import type { ByteRange } from '../bytes/blob-bytes.ts';
 
 /** The blob store as the rest of the node uses it. */
@@ -15,6 +15,12 @@ export interface BlobStore {
    * @throws as `putAll`
    */
   putAll(source: AsyncIterable<Uint8Array>): Promise<readonly string[]>;
+  /**
+   * Adds bytes to an upload on any member, which becomes a blob as with `put` once it is complete. It is safe to repeat.
+   * If the upload is unknown or its member is unreachable, an empty one begins on this node.
+   * @throws as `put`; Rejection `invalidRequest`, `tooManyRequests`
+   */
+  putPart(part: BlobPart, source: AsyncIterable<Uint8Array>): Promise<PartResult>;
   /**
    * Accepts a file of this machine that is no longer written to, without copying its bytes where it is on the same
    * disk. The file stays.
@@ -83,6 +89,25 @@ export interface PutRequest {
   readonly keepUntil?: number;
   /** The project that keeps the blob until then, or whose token uploads it: see `holderOf`. */
   readonly project?: string;
+}
+
+export interface BlobPart {
+  readonly digest: Digest;
+  /** Only the same owner can continue the upload. */
+  readonly owner: string;
+  readonly upload?: string | undefined;
+  readonly offset: number;
+  /** These two are as in `PutRequest`. */
+  readonly keepUntil: number | null;
+  readonly project: string;
+}
+
+/** Where the caller continues. */
+export interface PartResult {
+  readonly upload: string;
+  readonly offset: number;
+  /** The blob is verified, and has its copies. */
+  readonly stored: boolean;
 }
 
 export interface PutResult {

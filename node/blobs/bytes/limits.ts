@@ -75,6 +75,10 @@ export const BLOB_LIMITS = {
   uploadIdleMs: LIMITS.blobUploadIdleMs,
   /** A call for an upload waits at most this long for another one to finish. */
   uploadWaitMs: 2000,
+  /** How long an upload in parts is kept when it is not used. Clients give up sooner. */
+  partIdleMs: 10 * 60_000,
+  /** About this much of a part is written, or passed to another member, at a time. */
+  appendBytes: MIB,
   /** Content of other registries that one node fetches at the same time, and how long one fetch may take. */
   mirrorFetches: LIMITS.mirrorFetches,
   mirrorFetchMs: 60 * 60_000,

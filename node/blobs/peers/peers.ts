@@ -16,7 +16,10 @@ import {
 import type { Acknowledge, BatchOptions, HeldBlob, PutOptions } from '../local/local-store.ts';
 import type { MirroredContent } from '../api/registry-mirror.ts';
 import {
+  type Append,
+  type Appended,
   type Assignment,
+  decodeAppended,
   decodeAssignment,
   decodeResult,
   decodeShortBlob,
@@ -199,6 +202,10 @@ export class Peers {
   async mirror(at: NodeId, { repository, kind, name }: MirroredContent): Promise<void> {
     const request = encodeBulk({ kind: 'mirror', repository, content: kind, name });
     if ((await this.#last(at, request, decodeProgress)) !== 'durable') throw truncatedError();
+  }
+
+  async append(at: NodeId, append: Append): Promise<Appended> {
+    return decodeAppended(await this.#network.request(at, encodeShort({ kind: 'append', ...append }), this.#stallMs));
   }
 
   /** Null when the member has no such result. */

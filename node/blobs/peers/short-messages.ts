@@ -46,6 +46,19 @@ const transfers = z
 
 const resultKey = z.string().regex(/^[0-9a-f]{64}$/);
 
+/** Bytes for an upload that the receiver has begun, which no version before 0.4 does. The answer is `Appended`. */
+const append = z.object({
+  kind: z.literal('append'),
+  id: z.string(),
+  name: blobNameText,
+  size: count,
+  offset: count,
+  bytes: z.instanceof(Uint8Array) as z.ZodType<Uint8Array>,
+  keepUntil: count.nullable(),
+  project: z.string(),
+});
+export type Append = Omit<z.output<typeof append>, 'kind'>;
+
 /** Messages between members that contain the bytes of a small blob (docs/adr/0029-small-blobs.md). */
 const request = z.discriminatedUnion('kind', [
   /** `end` is exclusive. The answer is a `ShortBlob`. */
@@ -80,6 +93,7 @@ const request = z.discriminatedUnion('kind', [
   }),
   /** As on a stream of its own. Versions before 0.3 answer `invalidRequest`. */
   haveRequest,
+  append,
   /** The cached result of an action (docs/adr/0032-actions.md). The answer is a `Result`. */
   z.object({ kind: z.literal('readResult'), key: resultKey }),
   z.object({ kind: z.literal('giveResult'), key: resultKey, bytes: z.instanceof(Uint8Array) }),
@@ -127,6 +141,7 @@ type Sent =
   | { readonly kind: 'readMany'; readonly names: readonly string[]; readonly sizes: readonly number[] }
   | { readonly kind: 'readResult'; readonly key: string }
   | { readonly kind: 'giveResult'; readonly key: string; readonly bytes: Uint8Array }
+  | ({ readonly kind: 'append' } & Append)
   | ({ readonly kind: 'assignPieces' } & PiecesRequest);
 
 export function encodeShort(message: Sent): Uint8Array {
@@ -185,4 +200,17 @@ export function encodeResult(bytes: Uint8Array | null): Uint8Array {
 /** @throws as `decodeAnswer` */
 export function decodeResult(bytes: Uint8Array): Uint8Array | null {
   return decodeAnswer(result, bytes).bytes;
+}
+
+const appended = z.object({ upload: z.object({ offset: count, stored: z.boolean() }).nullable() });
+/** Null: the member has no such upload. */
+export type Appended = z.output<typeof appended>['upload'];
+
+export function encodeAppended(upload: Appended): Uint8Array {
+  return encodeVersioned({ upload });
+}
+
+/** @throws as `decodeAnswer` */
+export function decodeAppended(bytes: Uint8Array): Appended {
+  return decodeAnswer(appended, bytes).upload;
 }

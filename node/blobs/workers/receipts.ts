@@ -90,7 +90,8 @@ export async function checkTree(
   return { root: folder, bytes: (await measureTree(folder, folders)).bytes };
 }
 
-function macOf(key: Uint8Array, digest: string): string {
+/** The receipt for one blob. @param digest as `formatDigest` returns it */
+export function macOf(key: Uint8Array, digest: string): string {
   return createHmac('sha256', key).update(digest).digest('hex');
 }
 

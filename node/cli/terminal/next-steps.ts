@@ -6,7 +6,7 @@ const GUIDE: Readonly<Record<string, ErrorGuide>> = ERROR_GUIDE;
 
 /** Errors of the client itself, which no node reported. */
 const CLIENT_ERRORS: Readonly<Record<string, string>> = {
-  badAnswer: 'check that --url is the address of a Quorate node of this version',
+  badAnswer: 'check that --url is the address of a Quorate node of this version, and the settings of any proxy',
   outcomeUnknown: 'check whether the job exists before you submit it again: quorate jobs',
 };
 

@@ -31,6 +31,6 @@ export async function* withProgress(
   }
 }
 
-function inMiB(bytes: number): number {
+export function inMiB(bytes: number): number {
   return Math.ceil(bytes / (1024 * 1024));
 }

@@ -98,7 +98,7 @@ export async function readRecord<Stored extends object>(client: QuorateClient, d
   const { hash } = parseName(digest);
   const chunks: Uint8Array[] = [];
   let bytes = 0;
-  for await (const chunk of download(hash, () => client.blobs.get(hash).catch(throwGone))) {
+  for await (const chunk of download(hash, (offset) => client.blobs.get(hash, { offset }).catch(throwGone))) {
     expectSize((bytes += chunk.length));
     chunks.push(chunk);
   }

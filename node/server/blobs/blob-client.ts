@@ -32,9 +32,11 @@ import { fromPlain } from '../../platform/threads/plain-error.ts';
 import type {
   Blob,
   BlobFigures,
+  BlobPart,
   BlobStore,
   BlobUploads,
   HandOver,
+  PartResult,
   PutRequest,
   PutResult,
   BulkAddresses,
@@ -129,6 +131,10 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
 
   async putAll(source: AsyncIterable<Uint8Array>): Promise<readonly string[]> {
     return await this.#send({ method: 'putAll' }, source);
+  }
+
+  async putPart(part: BlobPart, source: AsyncIterable<Uint8Array>): Promise<PartResult> {
+    return await this.#send({ method: 'putPart', part }, source);
   }
 
   async putFile(name: BlobName, path: string, { keepUntil }: Pick<PutRequest, 'keepUntil'> = {}): Promise<PutResult> {

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { shortText } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
+import { numberIn } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 
 const path = '/v1/blobs/sha256/:hash';
@@ -29,6 +30,31 @@ export const putBlob = endpoint({
   responses: {
     201: { description: 'The blob was stored.', schema: blobView },
     200: { description: 'The blob already existed.', schema: blobView },
+  },
+});
+
+export const partQuery = z.strictObject({
+  size: numberIn(z.int().min(1).max(LIMITS.blobBytes)).describe('The size of the whole blob in bytes.'),
+  upload: shortText
+    .optional()
+    .describe('From the previous answer. Without it, an upload begins and no bytes are kept.'),
+  offset: numberIn(z.int().nonnegative()).default(0).describe('Where in the blob the body begins.'),
+});
+
+export const putBlobPart = endpoint({
+  method: 'POST',
+  path: '/v1/blobs/sha256/:hash/parts',
+  scope: 'blobs:write',
+  own: 'project',
+  summary: 'Upload a part of a blob; it is safe to repeat, at any node',
+  params: hashParams,
+  query: partQuery,
+  body: { kind: 'stream', types: null, content: null },
+  responses: {
+    200: {
+      description: 'Continue with this upload at this offset, at the end with empty parts, until the blob is stored.',
+      schema: z.object({ upload: z.string(), offset: z.int(), stored: z.boolean() }),
+    },
   },
 });
 

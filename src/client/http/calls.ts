@@ -8,6 +8,11 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
+export interface DownloadOptions extends CallOptions {
+  /** The number of bytes to leave out. A node cannot verify the rest, so check the hash of the whole. */
+  readonly offset?: number;
+}
+
 export interface ReadOptions extends CallOptions {
   /** `stale` answers at once from the node's own replica, which may be behind. */
   readonly consistency?: 'linearizable' | 'stale';
@@ -139,16 +144,27 @@ export class Calls {
   }
 
   /** The bytes as they arrive. UnreachableError when the connection breaks. */
-  async bytes<Name extends BytesEndpoint>(name: Name, ...request: RequestOf<Name>): Promise<Bytes> {
-    const sent = toRequest(name, ...request);
-    const headers = { ...sent.headers, accept: 'application/octet-stream' };
-    const response = await this.transport.send({ ...sent, headers }, (answer) => answer);
-    return this.#readWhole(response, sent.signal);
+  bytes<Name extends BytesEndpoint>(name: Name, ...request: RequestOf<Name>): Promise<Bytes> {
+    return this.bytesFrom(0, name, ...request);
   }
 
-  async *#readWhole(response: FetchedResponse, signal: AbortSignal | undefined): Bytes {
+  /** Like `bytes`, without those before the offset. */
+  async bytesFrom<Name extends BytesEndpoint>(offset: number, name: Name, ...request: RequestOf<Name>): Promise<Bytes> {
+    const sent = toRequest(name, ...request);
+    // The range begins a byte earlier, because an empty one is refused. A proxy may ignore it.
+    const range = offset > 0 && { range: `bytes=${offset - 1}-` };
+    const headers = { ...sent.headers, accept: 'application/octet-stream', ...range };
+    const response = await this.transport.send({ ...sent, headers }, (answer) => answer);
+    return this.#read(response, response.status === 206 ? 1 : offset, sent.signal);
+  }
+
+  async *#read(response: FetchedResponse, skippedBytes: number, signal: AbortSignal | undefined): Bytes {
     try {
-      yield* readChunks(response);
+      let skip = skippedBytes;
+      for await (const chunk of readChunks(response)) {
+        if (chunk.length > skip) yield chunk.subarray(skip);
+        skip = Math.max(0, skip - chunk.length);
+      }
     } catch (error) {
       signal?.throwIfAborted();
       this.transport.leave(response.url);

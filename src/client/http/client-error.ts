@@ -23,8 +23,26 @@ export class ApiError extends Error {
 
   /** Whether the same request may succeed later, or at another node. */
   get retryable(): boolean {
-    return this.status === 429 || this.status === 502 || this.status === 503 || this.status === 504;
+    return [408, 429, 502, 503, 504].includes(this.status);
   }
+}
+
+const PROXY_CAUSES: Readonly<Record<number, string>> = {
+  401: 'it requires a login of its own',
+  403: 'its rules forbid the request',
+  407: 'it requires a user and a password',
+  413: 'raise its limit for the size of requests',
+  414: 'raise its limit for the length of URLs',
+  431: 'raise its limit for the size of headers',
+  502: 'it cannot reach a node',
+  503: 'it has no node that is ready',
+  504: 'no node has answered it in time',
+};
+
+/** Describes an answer that no node has sent. Its body is left out, because a page may repeat the request's token. */
+export function foreignAnswer(host: string, status: number): string {
+  const cause = PROXY_CAUSES[status] ?? 'check the URL, and that it forwards requests without a login or a redirect';
+  return `a proxy or another server at ${host} answered with ${status} instead of a node: ${cause}`;
 }
 
 /** Whether a member has refused a request because it has no quorum. The request has had no effect. */

@@ -5,6 +5,7 @@ import { unreachable } from '../../base/errors.ts';
 import {
   ApiError,
   type FailedAddress,
+  foreignAnswer,
   isQuorumLoss,
   OutcomeUnknownError,
   ProtocolError,
@@ -111,7 +112,7 @@ export class Transport {
   async send<Value>(request: ApiRequest, read: (response: FetchedResponse) => Promise<Value> | Value): Promise<Value> {
     const failed = new Map<string, FailedAddress>();
     const { unreachableMs = this.#options.unreachableMs, busyMs = this.#options.busyMs, awaitsQuorumUntil } = request;
-    let givesUpAt = performance.now() + unreachableMs;
+    let givesUpAt: number | undefined;
     let busy: ApiError | null = null;
     let outage: { readonly error: ApiError; readonly tries: number; readonly until: number } | null = null;
     // Each request has its own order, so that concurrent failures make none of them skip an address.
@@ -126,6 +127,8 @@ export class Transport {
         return result.value;
       }
       this.leave(url);
+      // The time begins now, because a proxy may cut a request after any time.
+      givesUpAt ??= performance.now() + unreachableMs;
       if (request.repeat !== 'always') refuseRepetition(result, url);
       if (result.kind === 'busy' && awaitsQuorumUntil !== undefined && isQuorumLoss(result.error)) {
         outage = { error: result.error, tries, until: awaitsQuorumUntil };
@@ -173,8 +176,12 @@ export class Transport {
         redirect: 'error',
         ...(request.body === undefined ? {} : { body: request.body(), duplex: 'half' }),
       });
+      if (response.ok && isPage(response) && request.headers?.['accept'] !== 'application/octet-stream') {
+        await response.body?.getReader().cancel();
+        throw new ProtocolError(foreignAnswer(new URL(url).host, response.status));
+      }
       if (response.ok) return { kind: 'answered', value: await read(response) };
-      const error = new ApiError(await readProblem(response, request.method), url);
+      const error = new ApiError(await readProblem(response, request.method, url), url);
       if (error.retryable) return { kind: 'busy', error };
       throw error;
     } catch (error) {
@@ -239,20 +246,25 @@ const CODES_BY_STATUS: Readonly<Record<number, string>> = {
   503: 'overloaded',
 };
 
+/** A node answers with HTML only when such a file is downloaded. */
+function isPage({ headers }: FetchedResponse): boolean {
+  return headers.get('content-type')?.startsWith('text/html') === true;
+}
+
 /** Reads the problem that a node reports. A proxy may answer with anything. */
-async function readProblem(response: FetchedResponse, method: ApiRequest['method']): Promise<Problem> {
+async function readProblem(response: FetchedResponse, method: ApiRequest['method'], url: string): Promise<Problem> {
   const { status } = response;
   const text = (await response.text().catch(() => '')).slice(0, PROBLEM_MAX_CHARACTERS);
   const problem = parseProblem(text);
   const fallback = response.statusText === '' ? `status ${status}` : response.statusText;
-  const code = problem?.code ?? (method === 'HEAD' ? CODES_BY_STATUS[status] : undefined);
+  const code = problem?.code ?? (method === 'HEAD' && !isPage(response) ? CODES_BY_STATUS[status] : undefined);
   return {
     ...problem,
     type: problem?.type ?? 'about:blank',
     title: problem?.title ?? fallback,
     status,
     code: code ?? 'badAnswer',
-    detail: problem?.detail ?? (code === undefined ? `${fallback} (the response has no problem details)` : fallback),
+    detail: problem?.detail ?? (code === undefined ? foreignAnswer(new URL(url).host, status) : fallback),
   };
 }
 

@@ -1,10 +1,19 @@
-import { type AnswerOf, type CallOptions, type Calls, toRequest } from '../http/calls.ts';
-import { ApiError } from '../http/client-error.ts';
+import { patience } from '../../async/retry.ts';
+import { type AnswerOf, type CallOptions, type Calls, type DownloadOptions, toRequest } from '../http/calls.ts';
+import { ApiError, UnreachableError } from '../http/client-error.ts';
 import { readJson, readNothing } from '../http/read-body.ts';
-import type { RequestBody } from '../http/transport.ts';
+import { type ApiRequest, type RequestBody, sleepBeforeRetry } from '../http/transport.ts';
+import { uploadInParts, type UploadPosition } from '../http/upload-in-parts.ts';
 
 const TRANSFER_MS = 60 * 60 * 1000;
 const BYTES = { 'content-type': 'application/octet-stream' };
+
+export interface PutOptions extends CallOptions {
+  /** How long one request with the whole blob may take. */
+  readonly transferMs?: number;
+  /** For a `Blob`: called with the number of bytes that were sent. It falls when some are sent again. */
+  readonly onSent?: ((bytes: number) => void) | undefined;
+}
 
 /** Blobs: bytes that are stored under their SHA-256. */
 export class BlobsClient {
@@ -14,17 +23,58 @@ export class BlobsClient {
     this.#calls = calls;
   }
 
-  /**
-   * @param body called for each try
-   * @param transferMs how long the transfer may take
-   */
-  async put(
+  /** @param body a function is called for each try. A `Blob` is sent in parts if its request is cut */
+  async put(hash: string, body: Blob | (() => RequestBody), options: PutOptions = {}): Promise<void> {
+    const { transferMs: waitsMs = TRANSFER_MS, signal, onSent } = options;
+    const { transport } = this.#calls;
+    const request = {
+      ...toRequest('PUT /v1/blobs/sha256/:hash', { params: { hash }, waitsMs, signal }),
+      headers: BYTES,
+    };
+    if (typeof body === 'function') return await transport.send({ ...request, body }, readNothing);
+    const whole = { ...request, body: () => counted(body, 0, onSent) };
+    if (body.size === 0) return await transport.send(whole, readNothing);
+    try {
+      await transport.send({ ...whole, unreachableMs: 0 }, readNothing);
+    } catch (failure) {
+      if (!isCut(failure) || !(await isReadable(body))) throw failure;
+      if ((await this.#putInParts(hash, body, failure, options)) === null) await transport.send(whole, readNothing);
+    }
+  }
+
+  /** Null: the node is of a version that accepts no parts. */
+  async #putInParts(
     hash: string,
-    body: () => RequestBody,
-    { transferMs = TRANSFER_MS, signal }: CallOptions & { readonly transferMs?: number } = {},
-  ): Promise<void> {
-    const request = toRequest('PUT /v1/blobs/sha256/:hash', { params: { hash }, waitsMs: transferMs, signal });
-    await this.#calls.transport.send({ ...request, body, headers: BYTES }, readNothing);
+    blob: Blob,
+    failure: unknown,
+    { signal, onSent }: PutOptions,
+  ): Promise<UploadPosition | null> {
+    const { transport, reconnectMs } = this.#calls;
+    const { size } = blob;
+    const post = (from: Partial<Omit<UploadPosition, 'stored'>>, more: Partial<ApiRequest>) => {
+      const parts = { params: { hash }, query: { size, ...from }, repeat: 'always', signal } as const;
+      const request = toRequest('POST /v1/blobs/sha256/:hash/parts', parts);
+      return transport.send({ ...request, headers: BYTES, ...more }, readJson<UploadPosition>);
+    };
+    const send = ({ upload, offset }: UploadPosition, end: number) =>
+      post(
+        { upload, offset },
+        { body: () => counted(blob.slice(offset, end), offset, onSent), unreachableMs: 0, busyMs: 0 },
+      );
+    const retries = () => {
+      const hasTime = patience(reconnectMs, () => performance.now());
+      let round = 0;
+      return async (error: unknown) => {
+        const mayPass = isCut(error) || lacksParts(error) || (error instanceof ApiError && error.retryable);
+        if (!mayPass || !hasTime()) throw error;
+        await sleepBeforeRetry((round += 1), signal);
+      };
+    };
+    const begun = await post({}, {}).catch((error: unknown) => {
+      if (lacksParts(error)) return null;
+      throw error;
+    });
+    return begun && (await uploadInParts(begun, { size, send, retries, failure }));
   }
 
   /**
@@ -63,9 +113,43 @@ export class BlobsClient {
   }
 
   /** The bytes as they arrive. The caller has to check their hash. UnreachableError when the connection breaks. */
-  get(hash: string, { signal }: CallOptions = {}): Promise<AsyncGenerator<Uint8Array, void>> {
-    return this.#calls.bytes('GET /v1/blobs/sha256/:hash', { params: { hash }, signal });
+  get(hash: string, { signal, offset = 0 }: DownloadOptions = {}): Promise<AsyncGenerator<Uint8Array, void>> {
+    return this.#calls.bytesFrom(offset, 'GET /v1/blobs/sha256/:hash', { params: { hash }, signal });
   }
+}
+
+function isCut(error: unknown): boolean {
+  return (
+    error instanceof UnreachableError || (error instanceof ApiError && error.retryable && error.code === 'badAnswer')
+  );
+}
+
+function lacksParts(error: unknown): boolean {
+  return error instanceof ApiError && error.code === 'notFound';
+}
+
+/** `fetch` reports a file that has changed like a failure of the network. */
+function isReadable(blob: Blob): Promise<boolean> {
+  return blob
+    .slice(0, 1)
+    .arrayBuffer()
+    .then(
+      () => true,
+      () => false,
+    );
+}
+
+/** A request declares its size only if its bytes are not counted. */
+function counted(blob: Blob, offset: number, onSent: PutOptions['onSent']): RequestBody {
+  if (onSent === undefined) return blob;
+  let sent = offset;
+  const counter = new TransformStream<Uint8Array, Uint8Array>({
+    transform(chunk, controller) {
+      onSent((sent += chunk.length));
+      controller.enqueue(chunk);
+    },
+  });
+  return blob.stream().pipeThrough(counter);
 }
 
 /** Puts the length of each blob before it, as an unsigned integer of 32 bits in big endian. */

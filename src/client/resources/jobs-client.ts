@@ -5,6 +5,7 @@ import { isFinalView } from '../../api/views/views.ts';
 import {
   type CallOptions,
   type Calls,
+  type DownloadOptions,
   labelsIn,
   type PageQuery,
   type QueryOf,
@@ -169,9 +170,13 @@ export class JobsClient {
     id: string,
     path: string,
     { attempt }: Pick<OutputQuery, 'attempt'> = {},
-    { signal }: CallOptions = {},
+    { signal, offset = 0 }: DownloadOptions = {},
   ): Promise<AsyncGenerator<Uint8Array, void>> {
-    return this.#calls.bytes('GET /v1/jobs/:id/outputs/*', { params: { id, '*': path }, query: { attempt }, signal });
+    return this.#calls.bytesFrom(offset, 'GET /v1/jobs/:id/outputs/*', {
+      params: { id, '*': path },
+      query: { attempt },
+      signal,
+    });
   }
 
   /**

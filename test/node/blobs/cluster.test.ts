@@ -9,7 +9,7 @@ import { exportBlobs } from '../../../node/blobs/export/export-blobs.ts';
 import { exportHeader } from '../../../node/blobs/export/export-format.ts';
 import { parseMirroredRegistry } from '../../../node/blobs/mirror/mirrored-registry.ts';
 import type { MirroredRegistry } from '../../../node/blobs/api/registry-mirror.ts';
-import type { BulkAddresses } from '../../../node/blobs/api/blob-store.ts';
+import type { BlobPart, BulkAddresses } from '../../../node/blobs/api/blob-store.ts';
 import { createClusterKey } from '../../../node/platform/libp2p/cluster-key.ts';
 import { createNodeKey, encodeNodeKey, nodeIdOf } from '../../../node/platform/libp2p/identity.ts';
 import { wantedHolders } from '../../../src/content/cas/placement.ts';
@@ -489,5 +489,46 @@ describe('content of another registry', () => {
     for (const { blobs } of [first, second]) {
       await expect(blobs.provide(none)).rejects.toMatchObject({ code: 'notFound' });
     }
+  });
+});
+
+describe('an upload in parts', () => {
+  const bytes = sample(77, 3 * MIB);
+  const digest = { ...nameOf(bytes), size: bytes.length };
+  const send = ({ blobs }: Node, { offset = 0, ...part }: Partial<BlobPart>, end = offset, content = bytes) =>
+    blobs.partUploads.put(
+      { digest, owner: 'one', project: 'team', keepUntil: null, offset, ...part },
+      chunksOf(content.subarray(offset, end), 100_000),
+    );
+  async function begun() {
+    const cluster = await BlobCluster.start(3, { limits: { uploadWaitMs: 8_000 } });
+    const [a, b, c] = cluster.nodes as [Node, Node, Node];
+    return { cluster, a, b, c, upload: (await send(a, {})).upload };
+  }
+
+  test('accepts repeated and overlapping parts at any member, only from its owner', async () => {
+    const { cluster, a, b, c, upload } = await begun();
+    expect(await send(b, { upload }, MIB)).toEqual({ upload, offset: MIB, stored: false });
+    expect(await send(a, { upload }, 10)).toMatchObject({ offset: MIB });
+    expect(await send(c, { upload, offset: 2 * MIB }, 3 * MIB)).toMatchObject({ offset: MIB });
+    expect(await send(c, { upload, offset: 5 }, 3 * MIB)).toMatchObject({ stored: true });
+    expect((await cluster.holders(digest)).length).toBeGreaterThanOrEqual(2);
+    const end = { upload, offset: 3 * MIB };
+    expect(await send(b, end)).toEqual({ ...end, stored: true });
+    for (const other of [{ owner: 'other' }, { digest: { ...digest, hash: '0'.repeat(64) } }])
+      expect(await send(b, { ...end, ...other })).toMatchObject({ offset: 0, stored: false });
+  });
+
+  test('begins again without its member, and is not stored with wrong bytes or too few copies', async () => {
+    const { cluster, a, b, c, upload } = await begun();
+    await send(b, { upload }, MIB);
+    await cluster.kill(a);
+    const second = await send(b, { upload, offset: MIB }, 2 * MIB);
+    expect(second.offset).toBe(0);
+    await expect(send(c, second, 3 * MIB, sample(78, 3 * MIB))).rejects.toMatchObject({ code: 'hashMismatch' });
+    const third = await send(b, second);
+    await cluster.kill(c);
+    await expect(send(b, third, 3 * MIB)).rejects.toMatchObject({ code: 'peerUnreachable' });
+    expect(await readdir(join(b.folder, 'incoming'))).toEqual([]);
   });
 });

@@ -54,6 +54,10 @@ export class HostedBlobs implements RegistryMirror {
     return this.#host.exported();
   }
 
+  get partUploads(): BlobHost['partUploads'] {
+    return this.#host.partUploads;
+  }
+
   get uploads(): BlobHost['uploads'] {
     return this.#host.uploads;
   }

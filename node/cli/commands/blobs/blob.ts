@@ -9,9 +9,9 @@ import { UsageError } from '../../../client/usage-error.ts';
 import { writeWhole } from '../../../client/write-whole.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
-import { withProgress } from '../../terminal/transfers.ts';
+import { Progress } from '../../terminal/progress.ts';
+import { inMiB, withProgress } from '../../terminal/transfers.ts';
 import type { BLOB } from './blob-commands.ts';
 
 export const blob: Action<typeof BLOB> = {
@@ -24,7 +24,9 @@ export const blob: Action<typeof BLOB> = {
       if (folder !== null) await writeFile(path, context.stdin);
       const hash = await hashFile(path);
       const content = await openAsBlob(path);
-      await client.blobs.put(hash, () => bodyOf(context, content));
+      using progress = new Progress(context, { what: 'MiB', total: inMiB(content.size) });
+      const onSent = context.stderr.isTerminal ? (bytes: number) => progress.set(inMiB(bytes)) : undefined;
+      await client.blobs.put(hash, content, { onSent });
       return { value: { hash, size: content.size }, text: hash };
     } finally {
       if (folder !== null) await rm(folder, { recursive: true, force: true });
@@ -37,12 +39,13 @@ export const blob: Action<typeof BLOB> = {
     }
     const { blobs } = connect(context, options);
     if (output === undefined) {
-      for await (const chunk of download(hash, () => blobs.get(hash))) await context.stdout.write(chunk);
+      for await (const chunk of download(hash, (offset) => blobs.get(hash, { offset })))
+        await context.stdout.write(chunk);
       return EXIT.done;
     }
     const size = await undoneByInterrupt(context, `nothing was written to ${output}`, async (signal) => {
       const expected = await blobs.stat(hash, { signal });
-      const bytes = download(hash, () => blobs.get(hash, { signal }));
+      const bytes = download(hash, (offset) => blobs.get(hash, { signal, offset }));
       return await writeWhole(output, withProgress(context, bytes, expected.size));
     });
     return { value: { hash, size, file: output } };
@@ -53,12 +56,6 @@ export const blob: Action<typeof BLOB> = {
     return { value: { hash, size }, text: String(size) };
   },
 };
-
-/** On a terminal the bytes are counted as they are sent; otherwise the request declares their number. */
-function bodyOf(context: CommandContext, content: Blob): Blob | ReadableStream<Uint8Array> {
-  if (!context.stderr.isTerminal) return content;
-  return ReadableStream.from(withProgress(context, content.stream(), content.size));
-}
 
 function checkHash(hash: string): void {
   if (!/^[0-9a-f]{64}$/.test(hash)) throw new UsageError('a hash must be 64 lowercase hexadecimal digits');

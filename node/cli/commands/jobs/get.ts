@@ -4,6 +4,7 @@ import type { JobView, OutputItem } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { isJobId } from '../../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
+import type { CallOptions } from '../../../../src/client/http/calls.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatSize } from '../../../client/format.ts';
@@ -56,14 +57,18 @@ async function listOutputs({ print }: ActionContext, { client, id, query }: Outp
   return { text: () => table(['SIZE', 'PATH'], rows) };
 }
 
-async function printFile({ stdout }: ActionContext, { client, id, query }: Outputs, path: string): Promise<void> {
-  for await (const chunk of await client.jobs.output(id, path, query)) await stdout.write(chunk);
+async function openFile(job: Outputs, path: string, call: CallOptions) {
+  const [item] = (await job.client.jobs.outputs(job.id, { path, ...job.query }, call)).items;
+  return { item, bytes: await readOutput(job, item?.path === path ? item : { path }, call) };
 }
 
-function downloadFile(context: ActionContext, { client, id, query }: Outputs, path: string, output: string) {
+async function printFile({ stdout }: ActionContext, job: Outputs, path: string): Promise<void> {
+  for await (const chunk of (await openFile(job, path, {})).bytes) await stdout.write(chunk);
+}
+
+function downloadFile(context: ActionContext, job: Outputs, path: string, output: string) {
   return undoneByInterrupt(context, `nothing was written to ${output}`, async (signal) => {
-    const [item] = (await client.jobs.outputs(id, { path, ...query }, { signal })).items;
-    const bytes = await readOutput({ client, id, query }, item?.path === path ? item : { path }, { signal });
+    const { item, bytes } = await openFile(job, path, { signal });
     await writeWhole(output, withProgress(context, bytes, item?.size ?? 0), { mode: modeOf(item) });
   });
 }

@@ -1,6 +1,13 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { holderOf } from '../../../../src/access/holder.ts';
-import { findBlob, findMissingBlobs, putBlob, putBlobs, readBlob } from '../../../../src/api/endpoints/blobs.ts';
+import {
+  findBlob,
+  findMissingBlobs,
+  putBlob,
+  putBlobPart,
+  putBlobs,
+  readBlob,
+} from '../../../../src/api/endpoints/blobs.ts';
 import { type BlobName, blobName, type Digest, formatName, parseFileName } from '../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -12,7 +19,7 @@ import { handle, json } from '../requests/route.ts';
 import type { Answer, Headers, Route, RouteInput } from '../requests/route.ts';
 
 /** What the routes need of the blobs. */
-export type ServedBlobs = Pick<BlobStore, 'put' | 'putAll' | 'open' | 'stat' | 'missing' | 'exportAll'>;
+export type ServedBlobs = Pick<BlobStore, 'put' | 'putAll' | 'putPart' | 'open' | 'stat' | 'missing' | 'exportAll'>;
 
 export function blobRoutes(blobs: ServedBlobs): readonly Route[] {
   return [
@@ -27,6 +34,11 @@ export function blobRoutes(blobs: ServedBlobs): readonly Route[] {
         body: { hash: params.hash, size, copies },
         headers: { location: `/v1/blobs/sha256/${params.hash}` },
       };
+    }),
+    handle(putBlobPart, async ({ params, query: { size, ...position }, raw, identity }) => {
+      const [digest, project] = [{ ...blobName('sha256', params.hash), size }, holderOf(identity)];
+      const part = { ...position, digest, owner: `project ${project}`, project, keepUntil: null };
+      return json(await blobs.putPart(part, readChunks(raw)));
     }),
     handle(putBlobs, async ({ raw }) => json({ names: await blobs.putAll(readChunks(raw)) })),
     handle(findMissingBlobs, async ({ body }) => {

@@ -1,16 +1,18 @@
 import type { z } from 'zod';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseDuration } from '../../../../src/base/units.ts';
-import { formatName, parseFileName, parseName } from '../../../../src/content/cas/digest.ts';
+import { formatDigest, formatName, parseFileName, parseName } from '../../../../src/content/cas/digest.ts';
 import { type Manifest, parseManifest } from '../../../../src/content/images/manifest.ts';
 import { repositoryOf } from '../../../../src/content/images/repository.ts';
 import { CACHE_TTL } from '../../../../src/content/names/content-name.ts';
 import type { JobCache } from '../../../../src/jobs/caches.ts';
 import type { Job, LiveJob } from '../../../../src/jobs/job.ts';
-import type { BlobStore } from '../../../blobs/api/blob-store.ts';
+import type { BlobPart, BlobStore, PartResult } from '../../../blobs/api/blob-store.ts';
 import type { WorkerBlobs } from '../../../blobs/api/worker-blobs.ts';
-import { BATCH, tooLargeForNode } from '../../../blobs/workers/transfer-format.ts';
+import { macOf } from '../../../blobs/workers/receipts.ts';
+import { BATCH, NO_RECEIPT, tooLargeForNode } from '../../../blobs/workers/transfer-format.ts';
 import { createLru } from '../../../platform/lru.ts';
 import type { Control } from '../../../worker/control/control.ts';
 import { UNNAMED_MS } from '../../../worker/files/job-caches.ts';
@@ -33,7 +35,7 @@ export interface WorkerFilesDependencies extends Pick<Control, 'caches' | 'image
   /** False while this member may be cut off from the cluster, or removed from it. */
   readonly reachesLeader: () => boolean;
   readonly findJob: (id: JobId) => Promise<Job | null>;
-  readonly blobs: WorkerBlobs & Pick<BlobStore, 'open' | 'missing'>;
+  readonly blobs: WorkerBlobs & Pick<BlobStore, 'open' | 'missing' | 'putPart'>;
   readonly macs: FileMacs;
 }
 
@@ -73,14 +75,8 @@ export class WorkerFiles {
 
   /** @returns the receipt @throws as `WorkerBlobs.putForWorker` */
   async write(worker: NodeId, owner: UploadOwner, source: AsyncIterable<Uint8Array>): Promise<string> {
-    const { blobs, macs } = this.#dependencies;
-    const job = await this.#writer(worker, owner);
-    const { id, current, plan, spec, shared } = job;
-    const isCache = owner.kind === 'cache';
-    const counted = `${id} ${current.attempt} ${owner.kind}`;
-    const added = this.#added.get(counted) ?? { bytes: 0 };
-    this.#added.set(counted, added);
-    const limit = this.#treeBytes * (isCache ? (spec.caches?.length ?? 0) : 1);
+    const { blobs } = this.#dependencies;
+    const { added, limit, put } = await this.#termsOf(worker, owner);
     let [arrived, charged] = [0, 0];
     // Concurrent requests count while they are in progress.
     const counting = async function* (): AsyncGenerator<Uint8Array, void> {
@@ -91,13 +87,7 @@ export class WorkerFiles {
       }
     };
     try {
-      const { receipt, addedBytes } = await blobs.putForWorker(counting(), {
-        key: macs.receiptKey(job, owner.kind),
-        maxBytes: limit - added.bytes,
-        project: plan.project,
-        keepUntil: Date.now() + (isCache ? UNNAMED_MS : plan.retentionMs),
-        acknowledge: isCache || shared === undefined ? 'durable' : 'written',
-      });
+      const { receipt, addedBytes } = await blobs.putForWorker(counting(), { ...put, maxBytes: limit - added.bytes });
       charged = addedBytes;
       await this.#expectInCluster();
       return receipt;
@@ -108,6 +98,41 @@ export class WorkerFiles {
     } finally {
       added.bytes += charged - arrived;
     }
+  }
+
+  /** The whole blob counts at the member where its upload begins. @throws as `BlobStore.putPart` */
+  async writePart(
+    worker: NodeId,
+    { job, kind, ...part }: UploadOwner & Pick<BlobPart, 'digest' | 'upload' | 'offset'>,
+    source: AsyncIterable<Uint8Array>,
+  ): Promise<PartResult & { readonly receipt: string }> {
+    const { owner, added, limit, put } = await this.#termsOf(worker, { job, kind });
+    const { key, project, keepUntil } = put;
+    const result = await this.#dependencies.blobs.putPart({ ...part, owner, project, keepUntil }, source);
+    if (result.upload !== part.upload) {
+      if (added.bytes + part.digest.size > limit) throw tooLargeForNode();
+      // The minimum limits the number of tiny blobs, which belong into batches.
+      added.bytes += Math.max(part.digest.size, LIMITS.batchedBlobBytes);
+    }
+    await this.#expectInCluster();
+    return { ...result, receipt: result.stored ? macOf(key, formatDigest(part.digest)) : NO_RECEIPT };
+  }
+
+  /** How the blobs of an attempt are stored, and how many bytes it has added and may add. */
+  async #termsOf(worker: NodeId, { job: id, kind }: UploadOwner) {
+    const job = await this.#writer(worker, { job: id, kind });
+    const { current, plan, spec, shared } = job;
+    const isCache = kind === 'cache';
+    const owner = `${id} ${current.attempt} ${kind}`;
+    const added = this.#added.get(owner) ?? { bytes: 0 };
+    this.#added.set(owner, added);
+    const put = {
+      key: this.#dependencies.macs.receiptKey(job, kind),
+      project: plan.project,
+      keepUntil: Date.now() + (isCache ? UNNAMED_MS : plan.retentionMs),
+      acknowledge: isCache || shared === undefined ? 'durable' : 'written',
+    } as const;
+    return { owner, added, limit: this.#treeBytes * (isCache ? (spec.caches?.length ?? 0) : 1), put };
   }
 
   readonly calls: FileCalls = {

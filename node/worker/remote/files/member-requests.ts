@@ -1,8 +1,10 @@
+import { patience } from '../../../../src/async/retry.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { backoffMs } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection, type RejectionCode, type RejectionDetails } from '../../../../src/base/errors.ts';
 import type { HttpAnswer } from '../../../platform/http/http-answer.ts';
 import { FILES_PATH } from '../../protocol/files.ts';
+import { proxyError, ProxyRefusal } from '../link/answer-error.ts';
 import { type AddressOptions, MemberAddresses } from '../link/member-addresses.ts';
 
 export interface MemberRequestsOptions extends Omit<AddressOptions, 'env'> {
@@ -48,7 +50,7 @@ export class MemberRequests {
       body: isStream ? body : Buffer.from(JSON.stringify(body)),
       signal: refused.signal,
     });
-    if (answer.status === 200) return answer;
+    if (answer.status === 200 && answer.headers['content-type']?.startsWith('text/html') !== true) return answer;
     // The rest of a large body is not sent.
     throw await errorOf(answer).finally(() => isStream && refused.abort());
   }
@@ -67,13 +69,16 @@ export class MemberRequests {
 
   /** @returns a function that waits after a failure and chooses the next member, or throws if that is of no use */
   retries(patienceMs = this.#options.patienceMs ?? PATIENCE_MS): (error: unknown) => Promise<void> {
-    let giveUpAt: number | null = null;
-    let [count, used] = [0, this.#addresses.current];
+    let hasTime: (() => boolean) | undefined;
+    let [count, refusals, used] = [0, 0, this.#addresses.current];
     return async (error) => {
+      if (!(error instanceof Fault)) throw error;
+      // The size depends on the job, so another machine would not help.
+      if (error instanceof ProxyRefusal && ++refusals >= this.#addresses.count)
+        throw error.status === 413 ? new Rejection('tooLarge', error.message) : error;
       // A member that is busy with other workers is worth waiting for.
-      if (giveUpAt === null || (error instanceof Fault && error.code === 'overloaded'))
-        giveUpAt = performance.now() + patienceMs;
-      if (!(error instanceof Fault) || performance.now() >= giveUpAt) throw error;
+      if (hasTime === undefined || error.code === 'overloaded') hasTime = patience(patienceMs, () => performance.now());
+      if (!hasTime()) throw error;
       this.#addresses.failed(used);
       // The job shows why it waits, and then asks the next member.
       if (error.code === 'blobUnavailable') throw error;
@@ -94,17 +99,18 @@ export async function jsonOf<Value>(answer: HttpAnswer, maxBytes: number): Promi
   try {
     return JSON.parse(bytes.toString()) as Value;
   } catch {
-    throw new Fault('peerUnreachable', `${answer.summary}, and not as a member does`);
+    throw new Fault('peerUnreachable', proxyError(answer).message);
   }
 }
 
 async function errorOf(answer: HttpAnswer): Promise<Error> {
-  const problem = await jsonOf<SentProblem | null>(answer, PROBLEM_BYTES);
+  const problem = await jsonOf<SentProblem | null>(answer, PROBLEM_BYTES).catch(() => null);
   const { code, detail = answer.summary, limit } = problem ?? {};
+  if (typeof code !== 'string') return proxyError(answer);
   if (code === 'blobUnavailable' || code === 'diskFull') return new Fault(code, detail);
   if (code === 'peerUnreachable') return new OthersUnreachable(code, detail);
   if (code === 'tooManyRequests') return new Fault('overloaded', detail);
-  const isRefused = code !== undefined && (!answer.isTemporaryFailure || code === 'storageFull');
+  const isRefused = !answer.isTemporaryFailure || code === 'storageFull';
   if (isRefused) return new Rejection(code as RejectionCode, detail, limit === undefined ? {} : { limit });
   return new Fault('peerUnreachable', `${answer.summary}: ${detail}`);
 }

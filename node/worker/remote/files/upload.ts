@@ -1,29 +1,41 @@
 import { open } from 'node:fs/promises';
 import type { Semaphore } from '../../../../src/async/semaphore.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import type { Digest } from '../../../../src/content/cas/digest.ts';
+import { uploadInParts, type UploadPosition } from '../../../../src/client/http/upload-in-parts.ts';
+import { type Digest, formatName } from '../../../../src/content/cas/digest.ts';
 import { invalid } from '../../../../src/content/cas/directory.ts';
 import { concat } from '../../../blobs/bytes/blob-bytes.ts';
 import { READ_ONLY } from '../../../blobs/trees/tree-of-folder.ts';
 import { combineReceipts, digestHeader, NO_RECEIPT } from '../../../blobs/workers/transfer-format.ts';
+import { ByteReader } from '../../../platform/streams/byte-reader.ts';
+import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import type { UploadOwner } from '../../protocol/files.ts';
+import { ProxyRefusal } from '../link/answer-error.ts';
 import { Batches } from './batches.ts';
-import { jsonOf, type MemberRequests } from './member-requests.ts';
+import { isUnreachable, jsonOf, type MemberRequests } from './member-requests.ts';
 
 const CHUNK_BYTES = 256 * 1024;
 const ANSWER_BYTES = 4096;
+
+type Query = Readonly<Record<string, string>>;
+
+/** Members before version 0.4 accept only whole blobs. */
+class PartsUnknown extends Fault {}
+
+interface Receipted {
+  readonly receipt: string;
+}
 
 /** Sends the blobs of one tree to members, which check their hashes, and collects the receipts. */
 export class Upload {
   readonly #requests: MemberRequests;
   readonly #places: Semaphore;
-  readonly #path: string;
+  readonly #owner: UploadOwner;
   /** A file may have the bytes of a folder, and a second receipt would cancel the first. */
   readonly #sent = new Set<string>();
   readonly #batches = new Batches(async (blobs: readonly Uint8Array[]) => {
-    await this.#send(async function* () {
-      yield Buffer.concat(blobs);
-    });
+    this.#add(await this.#requests.repeat(() => this.#post('write', {}, singleChunk(Buffer.concat(blobs)))));
     return blobs.map(() => null);
   });
   #receipt = NO_RECEIPT;
@@ -32,7 +44,7 @@ export class Upload {
   constructor({ requests, places }: { requests: MemberRequests; places: Semaphore }, { job, kind }: UploadOwner) {
     this.#requests = requests;
     this.#places = places;
-    this.#path = `write?${new URLSearchParams({ job, kind }).toString()}`;
+    this.#owner = { job, kind };
   }
 
   /** For all blobs that members have stored. */
@@ -47,38 +59,76 @@ export class Upload {
     await this.#batches.add(Buffer.concat([digestHeader(digest), bytes]), bytes.length);
   }
 
-  /** @throws as `put`; Rejection `invalidTree` if the file has become shorter; a system error */
+  /**
+   * Sends the file with one request, and in parts if that is cut.
+   * @throws as `put`; Rejection `invalidTree` if the file has become shorter; a system error
+   */
   async putFile(digest: Digest, path: string): Promise<void> {
-    if (digest.size <= LIMITS.batchedBlobBytes) return await this.put(digest, await concat(bytesOf(path, digest.size)));
+    if (digest.size <= LIMITS.batchedBlobBytes)
+      return await this.put(digest, await concat(bytesOf(path, 0, digest.size)));
     this.#sent.add(digest.hash);
-    let failure: unknown = null;
-    const body = async function* (): AsyncGenerator<Uint8Array, void> {
+    const whole = async function* (): AsyncGenerator<Uint8Array, void> {
       yield digestHeader(digest);
+      yield* bytesOf(path, 0, digest.size);
+    };
+    let failure: unknown = null;
+    const begin = async (): Promise<Receipted | (Receipted & UploadPosition)> => {
       try {
-        yield* bytesOf(path, digest.size);
+        return await (failure === null
+          ? this.#post('write', {}, whole())
+          : this.#postPart(digest, {}, singleChunk(new Uint8Array())));
       } catch (error) {
-        failure = error;
+        if (error instanceof PartsUnknown) failure = null;
+        else if (isUnreachable(error) && !(error instanceof ProxyRefusal)) failure = error;
+        throw error;
       }
     };
-    // The request ends normally after a failure of the file, which would otherwise look like one of the network.
-    await this.#send(body).catch((error: unknown) => {
-      throw failure ?? error;
+    const begun = await this.#requests.repeat(begin);
+    if (!('upload' in begun)) return this.#add(begun);
+    const send = ({ upload, offset }: UploadPosition, end: number) =>
+      this.#postPart(digest, { upload, offset: String(offset) }, bytesOf(path, offset, end));
+    const retries = () => this.#requests.retries();
+    this.#add(await uploadInParts(begun, { size: digest.size, send, retries, failure }));
+  }
+
+  #add({ receipt }: Receipted): void {
+    this.#receipt = combineReceipts(this.#receipt, receipt);
+  }
+
+  #postPart(digest: Digest, position: Query, body: AsyncIterable<Uint8Array>): Promise<Receipted & UploadPosition> {
+    const query = { ...position, name: formatName(digest), size: String(digest.size) };
+    return this.#post<Receipted & UploadPosition>('writePart', query, body).catch((error: unknown) => {
+      if (!(error instanceof Rejection) || error.code !== 'notFound') throw error;
+      throw new PartsUnknown('peerUnreachable', 'an upload was cut, and the member is too old to continue it');
     });
   }
 
-  async #send(body: () => AsyncIterable<Uint8Array>): Promise<void> {
-    const send = async () =>
-      await jsonOf<{ receipt: string }>(await this.#requests.post(this.#path, body()), ANSWER_BYTES);
-    const { receipt } = await this.#requests.repeat(() => this.#places.run(send));
-    this.#receipt = combineReceipts(this.#receipt, receipt);
+  async #post<Answer = Receipted>(name: string, query: Query, source: AsyncIterable<Uint8Array>): Promise<Answer> {
+    const path = `${name}?${new URLSearchParams({ ...this.#owner, ...query }).toString()}`;
+    let failure: unknown = null;
+    // The request ends normally after a failure of the file, which would otherwise look like one of the network.
+    // Only reads are guarded, because a request that fails throws its error into the generator.
+    const body = async function* (): AsyncGenerator<Uint8Array, void> {
+      const chunks = new ByteReader(source);
+      const next = () => chunks.read().catch((error: unknown) => void (failure = error));
+      try {
+        for (let bytes = await next(); bytes; bytes = await next()) yield bytes;
+      } finally {
+        await chunks.close();
+      }
+    };
+    const send = async () => await jsonOf<Answer>(await this.#requests.post(path, body()), ANSWER_BYTES);
+    return await this.#places.run(send).finally(() => {
+      if (failure !== null) throw failure;
+    });
   }
 }
 
-async function* bytesOf(path: string, size: number): AsyncGenerator<Uint8Array, void> {
+async function* bytesOf(path: string, start: number, end: number): AsyncGenerator<Uint8Array, void> {
   // The files of another user are given by the path of an open file, which is a link.
   await using file = await open(path, path.startsWith('/proc/') ? 'r' : READ_ONLY);
-  for (let position = 0; position < size;) {
-    const buffer = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, size - position));
+  for (let position = start; position < end;) {
+    const buffer = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, end - position));
     const { bytesRead } = await file.read({ buffer, position });
     if (bytesRead === 0) throw invalid('a file changed while it was read');
     position += bytesRead;

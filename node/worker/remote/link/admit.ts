@@ -6,9 +6,9 @@ import { retry } from '../../../../src/async/retry.ts';
 import { Backoff } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { ANSWER_BYTES_MAX, answerError } from './answer-error.ts';
+import { ANSWER_BYTES_MAX, answerError, proxyError, ProxyRefusal } from './answer-error.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
-import { RECONNECT } from './member-session.ts';
+import { RECONNECT } from './dialer.ts';
 
 export interface Admission {
   readonly poolToken: string;
@@ -41,6 +41,7 @@ export function admit(
   const delayMs = (error: unknown): number | null => {
     if (!(error instanceof Fault || error instanceof Rejection)) return null;
     if (error instanceof Rejection && ++refusals >= Math.min(REFUSALS_MAX, addresses.count)) return null;
+    if (error instanceof ProxyRefusal && ++refusals >= REFUSALS_MAX * addresses.count) return null;
     if (performance.now() > until) return null;
     if (error.message !== logged && !admission.signal.aborted)
       logger.warn({ reason: (logged = error.message) }, 'the worker is not admitted yet');
@@ -66,7 +67,7 @@ async function ask(address: MemberAddress, { poolToken, credential, name, signal
   try {
     return admitted.parse(JSON.parse(text)).pool;
   } catch {
-    throw new Fault('peerUnreachable', `${answer.summary}, which is not the answer of a member`);
+    throw proxyError(answer);
   }
 }
 

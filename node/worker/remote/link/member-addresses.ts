@@ -6,6 +6,7 @@ import { HttpAnswer, unreachableHost } from '../../../platform/http/http-answer.
 import type { HttpRequest } from '../../../platform/http/http-client.ts';
 import { proxyFor } from '../../../platform/http/proxy-for.ts';
 import { VERSION } from '../../../platform/version.ts';
+import { ProxyRefusal } from './answer-error.ts';
 import { memberAgent } from './member-agent.ts';
 
 export interface AddressOptions {
@@ -65,7 +66,7 @@ export class MemberAddress {
   }
 
   unreachable(cause: unknown): Fault {
-    return unreachableHost(this.#url, cause, this.#proxy);
+    return cause instanceof ProxyRefusal ? cause : unreachableHost(this.#url, cause, this.#proxy);
   }
 }
 
@@ -92,6 +93,10 @@ export class MemberAddresses implements Disposable {
 
   failed(address: MemberAddress): void {
     if (address === this.current) this.#at = (this.#at + 1) % this.#all.length;
+  }
+
+  use(address: MemberAddress): void {
+    this.#at = this.#all.indexOf(address);
   }
 
   [Symbol.dispose](): void {

@@ -5,6 +5,7 @@ import tls from 'node:tls';
 import { callbackify } from 'node:util';
 import { assert } from '../../../../src/base/errors.ts';
 import { hostOf } from '../../../platform/net/address.ts';
+import { proxyError } from './answer-error.ts';
 
 export interface AgentOptions {
   readonly proxy: URL | null;
@@ -62,11 +63,11 @@ function tunnel(socket: Socket, url: URL, proxy: URL, deadline: AbortSignal): Pr
     const request = http.request({ method: 'CONNECT', path: target, headers, createConnection: () => socket });
     const expire = (): void => void request.destroy(new Error('no tunnel in time'));
     deadline.addEventListener('abort', expire);
-    request.on('error', reject).once('connect', ({ statusCode }: http.IncomingMessage) => {
+    request.on('error', reject).once('connect', ({ statusCode = 0 }: http.IncomingMessage) => {
       deadline.removeEventListener('abort', expire);
       if (statusCode === 200) return resolve(socket);
       socket.destroy();
-      reject(new Error(`the proxy answered with ${statusCode}`));
+      reject(proxyError({ url: proxy, status: statusCode }));
     });
     request.end();
   });

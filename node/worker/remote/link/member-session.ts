@@ -1,20 +1,18 @@
 import type { Logger } from 'pino';
-import { sleepOrAbort } from '../../../../src/async/sleep.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
-import { Backoff } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { VERSION } from '../../../platform/version.ts';
 import { Connection, type Failure } from '../../protocol/connection.ts';
 import { hello, PROTOCOL_VERSIONS, type Welcome } from '../../protocol/core.ts';
 import { Handlers } from '../../protocol/handlers.ts';
 import type { MemberLink } from '../member-link.ts';
+import { ProxyRefusal } from './answer-error.ts';
+import { Dialer } from './dialer.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
-import { MemberBusy, openSocket } from './open-socket.ts';
+import { openSocket } from './open-socket.ts';
 
-/** Several attempts must fit into a lease. */
-export const RECONNECT = { minMs: 250, maxMs: 3_000 } as const;
-/** The workers of a member that has failed return spread over this time. */
-const SPREAD_MS = 500;
+/** For each address. They end only a worker that never had a session: later, a proxy may be changing its settings. */
+const PROXY_REFUSALS_MAX = 3;
 /** A connection that ends sooner counts as a failed attempt. */
 const STABLE_MS = 2_000;
 /** A late request of the worker itself can replace its session once. */
@@ -52,6 +50,8 @@ export class MemberSession implements MemberLink {
   #open: Connection | null = null;
   #current: Connection | null = null;
   #lastFailure = '';
+  #connectedAt = performance.now();
+  #refusals = 0;
 
   constructor(dependencies: SessionDependencies, options: SessionOptions) {
     this.#dependencies = dependencies;
@@ -101,38 +101,41 @@ export class MemberSession implements MemberLink {
   async #run(): Promise<void> {
     const { addresses, logger } = this.#dependencies;
     const { signal } = this.#over;
-    const backoff = new Backoff(Math.random, RECONNECT);
-    let connectedAt = performance.now();
+    const dialer = new Dialer({
+      addresses,
+      signal,
+      open: (address) => this.#dial(address),
+      failed: (error) => this.#failed(error),
+    });
     let replacements = 0;
-    while (!signal.aborted) {
-      const address = addresses.current;
-      let askedMs: number | undefined;
+    while ((this.#open = await dialer.next()) !== null) {
+      const [connection, url] = [this.#open, addresses.current.base];
       try {
-        const connection = await this.#connect(address);
+        await this.#greet(connection, url);
         const since = performance.now();
         const { code, message } = await this.#serve(connection);
-        replacements = code === 'conflict' ? replacements + 1 : 0;
+        replacements = code === 'conflict' && !dialer.hasOthers ? replacements + 1 : 0;
         if (replacements === REPLACEMENTS_MAX)
           this.close(new Rejection('conflict', 'another worker uses a copy of this data folder'));
-        connectedAt = performance.now();
-        if (connectedAt - since >= STABLE_MS) backoff.reset();
+        this.#connectedAt = performance.now();
+        if (this.#connectedAt - since >= STABLE_MS) dialer.reset();
         this.#lastFailure = message;
-        if (!signal.aborted) logger.info({ url: address.base, reason: message }, 'the connection has ended');
+        if (!signal.aborted) logger.info({ url, reason: message }, 'the connection has ended');
       } catch (error) {
         if (!(error instanceof Rejection || error instanceof Fault)) throw error;
-        if (error instanceof MemberBusy) askedMs = error.retryAfterMs;
-        if (!signal.aborted) this.#failed(error, performance.now() - connectedAt);
+        if (!signal.aborted) this.#failed(error);
       }
-      addresses.failed(address);
-      const isFirst = backoff.failures === 0;
-      const delayMs = backoff.nextDelayMs();
-      await sleepOrAbort(askedMs ?? (isFirst ? Math.random() * SPREAD_MS : delayMs), { signal });
     }
   }
 
-  #failed(error: Failure, withoutMemberMs: number): void {
+  #failed(error: Failure): void {
+    // Another attempt has succeeded meanwhile.
+    if (this.#open?.signal.aborted === false) return;
     const { unreachableMs } = this.#options;
+    const withoutMemberMs = performance.now() - this.#connectedAt;
     if (error.code === 'unauthenticated') return this.close(error);
+    if (error instanceof ProxyRefusal && this.#current === null) this.#refusals += 1;
+    if (this.#refusals >= PROXY_REFUSALS_MAX * this.#dependencies.addresses.count) return this.close(error);
     if (withoutMemberMs >= unreachableMs) {
       const time = `${Math.round(withoutMemberMs / 1000)}s`;
       return this.close(
@@ -144,24 +147,27 @@ export class MemberSession implements MemberLink {
     this.#lastFailure = error.message;
   }
 
-  async #connect(address: MemberAddress): Promise<Connection> {
-    const { logger, index } = this.#dependencies;
+  #dial(address: MemberAddress): Promise<Connection> {
+    const { logger } = this.#dependencies;
     const failed = (name: string, err: unknown): void => {
       const isExpected = err instanceof Rejection || err instanceof Fault;
       logger[isExpected ? 'debug' : 'error']({ name, err }, 'a message of a member could not be handled');
     };
-    const connection = await openSocket(
+    return openSocket(
       address,
       { token: this.#options.token, signal: this.#over.signal },
-      (socket) =>
-        (this.#open = new Connection({ socket, handlers: this.handlers, peer: null, failed }, { side: 'worker' })),
+      (socket) => new Connection({ socket, handlers: this.handlers, peer: null, failed }, { side: 'worker' }),
     );
+  }
+
+  async #greet(connection: Connection, url: string): Promise<void> {
+    const { logger, index } = this.#dependencies;
     try {
+      this.#over.signal.throwIfAborted();
       const greeting = { protocol: PROTOCOL_VERSIONS.current, version: VERSION, index: index(), now: Date.now() };
       const welcome = await connection.call(hello, greeting, { timeoutMs: HELLO_MS });
-      logger.info({ url: address.base, member: welcome.member }, 'connected to a member');
+      logger.info({ url, member: welcome.member }, 'connected to a member');
       this.#welcome.resolve(welcome);
-      return connection;
     } catch (error) {
       connection.close(new Fault('peerUnreachable', 'the worker tries another member'));
       throw error;

@@ -2,7 +2,7 @@ import { WebSocket } from 'ws';
 import { Fault } from '../../../../src/base/errors.ts';
 import { VERSION } from '../../../platform/version.ts';
 import { MESSAGE_BYTES_MAX, SESSION_PATH, SESSION_PROTOCOL } from '../../protocol/connection.ts';
-import { answerError } from './answer-error.ts';
+import { answerError, ProxyRefusal } from './answer-error.ts';
 import type { MemberAddress } from './member-addresses.ts';
 
 const HANDSHAKE_MS = 10_000;
@@ -44,9 +44,15 @@ export async function openSocket<Result>(
   socket.on('error', fail);
   socket.once('unexpected-response', (_, message) => {
     const seconds = message.statusCode === 429 ? Number(message.headers['retry-after']) : 0;
-    void answerError(address.answerOf(message)).then((error) =>
-      reject(seconds >= 1 ? new MemberBusy(error.message, seconds) : error),
-    );
+    const answer = address.answerOf(message);
+    void answerError(answer).then((error) => {
+      if (seconds >= 1) return reject(new MemberBusy(error.message, seconds));
+      // A member finds the request invalid if a proxy has removed the headers of the upgrade.
+      if (error.code !== 'invalidRequest' && !(error instanceof ProxyRefusal)) return reject(error);
+      return reject(
+        new ProxyRefusal(answer.status, `a proxy at ${answer.url.host} must pass on WebSockets: ${error.message}`),
+      );
+    });
   });
   socket.once('open', () => resolve(use(socket)));
   try {

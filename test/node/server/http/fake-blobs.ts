@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { PutResult } from '../../../../node/blobs/api/blob-store.ts';
+import type { PartResult, PutResult } from '../../../../node/blobs/api/blob-store.ts';
 import { exportBlobs, type ExportedStore } from '../../../../node/blobs/export/export-blobs.ts';
 import { putAll } from '../../../../node/blobs/put-all.ts';
 import type { ServedBlobs } from '../../../../node/server/http/routes/blobs.ts';
@@ -26,6 +26,10 @@ export class FakeBlobs implements ServedBlobs {
     const existed = this.stored.has(hash);
     this.stored.set(hash, whole);
     return { size: whole.length, existed, copies: 1 };
+  }
+
+  async putPart(): Promise<PartResult> {
+    return { upload: 'new', offset: 0, stored: false };
   }
 
   async putAll(source: AsyncIterable<Uint8Array>): Promise<readonly string[]> {

@@ -89,6 +89,7 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
     body: Buffer.from([0, 0, 0, 1, 0]),
   }),
   'PUT /v1/blobs/sha256/:hash': () => ({ body: 'x' }),
+  'POST /v1/blobs/sha256/:hash/parts': () => ({ query: 'size=1', body: 'x' }),
   'PUT /v2/*': () => ({ headers: { 'content-type': IMAGE }, body: JSON.stringify(imageOf('x')) }),
   'PUT /v1/pools/:name': () => ({ json: POOL_FILE }),
   'POST /v1/pools/:name/check': () => ({ json: POOL_FILE }),

@@ -133,6 +133,38 @@ describe('a worker', () => {
     expect(member.paths).toHaveLength(6);
   });
 
+  it.each([
+    ['in parts', ['badGateway', 'none', 'cut', 'none', 504, 'oldMember', 'cut'], 2],
+    ['again to a member that accepts no parts', ['badGateway', 'oldMember'], 3],
+  ] as const)('sends a file whose request was cut %s', async (_, troubles, writes) => {
+    const member = await serveFiles(store);
+    const content = sample(40 + writes, 3 * MIB);
+    member.troubles.push(...troubles);
+    const kept = await keep(await member.transfers(), member.assign(1, {}), await workWith({ content }));
+    expect(kept?.sealed).toMatchObject({ bytes: 3 * MIB });
+    expect((await bytesOf((await store.open(digestOf(content))).stream)).equals(content)).toBe(true);
+    expect(member.paths.filter((path) => path === 'write')).toHaveLength(writes);
+  });
+
+  it('may send parts only for its own attempt and within its limit, and gets no receipt for a mere hash', async () => {
+    const member = await serveFiles(store);
+    const [{ id }, digest] = [member.assign(1, {}), await put(sample(50, 5 * MIB))];
+    const path = `writePart?job=${id}&kind=outputs&name=${formatName(digest)}&size=${digest.size}&offset=${digest.size}`;
+    const ask = async (worker: string): Promise<unknown> =>
+      JSON.parse((await member.ask(worker, path, new Uint8Array())).text);
+    expect(await ask('other')).toMatchObject({ code: 'forbidden' });
+    expect(await ask('one')).toMatchObject({ offset: 0, stored: false, receipt: '0'.repeat(64) });
+    expect(await ask('one')).toMatchObject({ code: 'tooLarge' });
+  });
+
+  it.each([413, 403, 407, 431, 302, 200])('reports a page with %i at once', async (status) => {
+    const member = await serveFiles(store);
+    member.troubles.push(status);
+    const kept = keep(await member.transfers(), member.assign(1, {}), await workWith({ file: sample(6, MIB) }));
+    await expect(kept).rejects.toThrow(new RegExp(`a proxy .* ${status}`));
+    await expect(kept).rejects.toMatchObject(status === 413 ? { code: 'tooLarge' } : { causedBy: 'machine' });
+  });
+
   it('reads a batch of small files again that was changed', async () => {
     const { member, root } = await withInput('small');
     member.troubles.push('none', 'changed');

@@ -23,8 +23,8 @@ import { memoryFolder } from '../../server/storage/temp-folder.ts';
 export const RETENTION_MS = 24 * 3_600_000;
 export const TREE_BYTES = 8 * 1024 * 1024;
 
-/** What a proxy does with the answer to a request. `cut` passes only its first half. */
-type Trouble = 'none' | 'cut' | 'changed' | 'badGateway' | 'tooFewCopies';
+/** What a proxy does with the answer to a request. `cut` passes only its first half. A number is a page with that status. */
+type Trouble = 'none' | 'cut' | 'changed' | 'badGateway' | 'tooFewCopies' | 'oldMember' | number;
 
 /** A member with the real routes behind a proxy, and the worker `one`. Tokens are the ids of workers. */
 export async function serveFiles(store: BlobClient, more: Partial<WorkerFilesDependencies> = {}) {
@@ -48,6 +48,7 @@ export async function serveFiles(store: BlobClient, more: Partial<WorkerFilesDep
         open: (name, range) => store.open(name, range),
         missing: (names) => store.missing(names),
         readProven: (read) => store.readProven(read),
+        putPart: (part, source) => store.putPart(part, source),
         checkTree: (tree) => store.checkTree(tree),
         putForWorker: (source, put) => store.putForWorker(source, (puts[puts.length] = put)),
       },
@@ -99,6 +100,9 @@ async function startProxy(port: number) {
     const trouble = troubles.shift() ?? 'none';
     if (trouble === 'badGateway') return void response.writeHead(502).end('<h1>Bad Gateway</h1>');
     if (trouble === 'tooFewCopies') return void response.writeHead(503).end('{"code":"peerUnreachable"}');
+    if (trouble === 'oldMember') return void response.writeHead(404).end('{"code":"notFound"}');
+    if (typeof trouble === 'number')
+      return void response.writeHead(trouble, { 'content-type': 'text/html' }).end('<p>');
     const target = { host: '127.0.0.1', port, path, method, headers: { ...headers, host: `127.0.0.1:${port}` } };
     const sent = forward(target, (answer) => {
       response.writeHead(answer.statusCode ?? 0, answer.headers);

@@ -156,6 +156,7 @@ describe('the description of the API', () => {
       'PATCH /v1/pipeline-settings',
       'POST /v1/blobs',
       'POST /v1/blobs/missing',
+      'POST /v1/blobs/sha256/{hash}/parts',
       'POST /v1/capacity',
       'POST /v1/cluster/backup-results',
       'POST /v1/cluster/backup/blobs',

@@ -69,6 +69,13 @@ describe('the session of a worker', () => {
     await expect(sessionTo([proxy], 0).start()).rejects.toMatchObject({ code: 'peerUnreachable' });
   });
 
+  it.each([
+    [400, JSON.stringify({ code: 'invalidRequest', detail: 'no upgrade' }), /must pass on WebSockets/],
+    [403, '<html>', /answered with 403/],
+  ])('does not begin behind a proxy that leads to %i', async (status, body, message) => {
+    await expect(sessionTo([await refusing(status, body)]).start()).rejects.toThrow(message);
+  });
+
   it('ends when another process keeps replacing it', async () => {
     const member = await fakeMember('a');
     const session = sessionTo([member]);

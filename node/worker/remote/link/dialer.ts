@@ -1,0 +1,95 @@
+import { withTimeout } from '../../../../src/async/with-timeout.ts';
+import { Backoff, withJitter } from '../../../../src/base/backoff.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import type { Connection, Failure } from '../../protocol/connection.ts';
+import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
+import { MemberBusy } from './open-socket.ts';
+
+export const RECONNECT = { minMs: 250, maxMs: 3_000 } as const;
+/** A silent connection is given up 4 s before a lease of the default length ends. These attempts fit into that time. */
+const QUICK = { attempts: 8, everyMs: 500 } as const;
+/** How long a connection that has opened second is kept. */
+const SPARE_MS = 2_000;
+
+export interface DialerDependencies<Opened> {
+  readonly addresses: Pick<MemberAddresses, 'current' | 'failed' | 'use'>;
+  /** It must end within a limited time, and when the signal aborts. */
+  readonly open: (address: MemberAddress) => Promise<Opened>;
+  readonly failed: (error: Failure) => void;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Opens the connections of a session. An attempt does not wait for the previous one, because a load balancer may have
+ * led that to a dead member. Those that lose are not cancelled: at a slow member, a later one replaces the winner.
+ */
+export class Dialer<Opened extends Pick<Connection, 'signal' | 'close'>> {
+  readonly #parts: DialerDependencies<Opened>;
+  readonly #backoff = new Backoff(Math.random, RECONNECT);
+  readonly #unused = new Map<Opened, MemberAddress>();
+  #opened = Promise.withResolvers<void>();
+  #last: MemberAddress | null = null;
+  #pending = 0;
+  #attempts = 0;
+  #attemptAt = 0;
+
+  constructor(dependencies: DialerDependencies<Opened>) {
+    this.#parts = dependencies;
+    dependencies.signal.addEventListener('abort', () => this.#unused.keys().forEach((one) => this.#discard(one)));
+  }
+
+  /** Whether a member may have another connection of this worker than the one in use. */
+  get hasOthers(): boolean {
+    return this.#pending + this.#unused.size > 0;
+  }
+
+  /** To be called after a connection that has worked. The workers of a member that has failed do not return together. */
+  reset(): void {
+    this.#backoff.reset();
+    this.#attempts = 0;
+    this.#attemptAt = performance.now() + Math.random() * QUICK.everyMs;
+  }
+
+  /** Returns the next connection that opens, and makes its address the current one. Null: the signal has aborted. */
+  async next(): Promise<Opened | null> {
+    const { addresses, signal } = this.#parts;
+    while (!signal.aborted) {
+      for (const [connection, address] of this.#unused) {
+        this.#unused.delete(connection);
+        if (connection.signal.aborted) continue;
+        addresses.use((this.#last = address));
+        return connection;
+      }
+      this.#opened = Promise.withResolvers();
+      if (performance.now() >= this.#attemptAt) void this.#attempt();
+      await withTimeout(this.#opened.promise, Math.max(1, this.#attemptAt - performance.now()), signal);
+    }
+    return null;
+  }
+
+  async #attempt(): Promise<void> {
+    const { addresses, open, failed, signal } = this.#parts;
+    const isQuick = ++this.#attempts < QUICK.attempts;
+    this.#attemptAt =
+      performance.now() + (isQuick ? withJitter(QUICK.everyMs, Math.random) : this.#backoff.nextDelayMs());
+    if (this.#last !== null) addresses.failed(this.#last);
+    const address = (this.#last = addresses.current);
+    this.#pending += 1;
+    try {
+      const connection = await open(address);
+      this.#unused.set(connection, address);
+      setTimeout(() => this.#discard(connection), SPARE_MS).unref();
+      this.#opened.resolve();
+    } catch (error) {
+      if (!(error instanceof Rejection || error instanceof Fault)) throw error;
+      if (error instanceof MemberBusy) this.#attemptAt = performance.now() + error.retryAfterMs;
+      if (!signal.aborted) failed(error);
+    } finally {
+      this.#pending -= 1;
+    }
+  }
+
+  #discard(connection: Opened): void {
+    if (this.#unused.delete(connection)) connection.close(new Fault('stopping', 'the worker uses another connection'));
+  }
+}
