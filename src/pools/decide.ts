@@ -10,11 +10,11 @@ const PATIENCE_STARTS = 2;
  * Decides for all pools which machines to add and to remove (ADR 84). Waiting jobs are packed into free room, then into
  * draining and starting machines, then into new machines of the cheapest pool that can grow.
  */
-export function decide({ now, pools, machines, runners, waiting }: PoolInput): Decision {
+export function decide({ now, pools, machines, runners, waiting, edits }: PoolInput): Decision {
   const byPool = Map.groupBy(machines, ({ pool }) => pool);
   const plans = pools
     .toSorted((a, b) => a.settings.cost - b.settings.cost || (a.name < b.name ? -1 : 1))
-    .map((pool) => new PoolPlan(pool, byPool.get(pool.name) ?? [], now));
+    .map((pool) => new PoolPlan(pool, byPool.get(pool.name) ?? [], now, edits?.get(pool.name)));
   const others = runners.map(({ id, free, attemptsLeft }): Bin => ({
     plan: null,
     machine: null,
@@ -23,7 +23,9 @@ export function decide({ now, pools, machines, runners, waiting }: PoolInput): D
     attemptsLeft,
     isNeeded: false,
   }));
-  const bins = [...others, ...plans.flatMap((plan) => plan.bins)].toSorted((a, b) => stageOf(a) - stageOf(b));
+  const bins = [...others, ...plans.flatMap((plan) => plan.bins.filter((bin) => !plan.late.has(bin)))].toSorted(
+    (a, b) => stageOf(a) - stageOf(b),
+  );
   const packing: Packing = { now, plans, bins, decideAt: Infinity };
   const outlooks = new Map(waiting.toSorted(compareClasses).map((one) => [one.key, pack(packing, one)]));
   const decisions = new Map(plans.map((plan) => [plan.pool.name, plan.conclude()]));
@@ -70,33 +72,35 @@ function pack(packing: Packing, waiting: WaitingClass): Outlook {
     const resources = add(plan.queued.resources, times(waiting.demand, jobs));
     plan.queued = { jobs: plan.queued.jobs + jobs, resources };
   }
-  function fill(bin: Bin): number {
-    const isAlone = waiting.isApart === true && bin.plan !== null;
-    if (isAlone && bin.isNeeded) return 0;
-    if (isAlone) bin.attemptsLeft = Math.min(bin.attemptsLeft, 1);
-    const jobs = Math.min(left, bin.attemptsLeft, countFitting(waiting.demand, bin.free));
-    if (jobs <= 0) return 0;
-    bin.free = subtract(bin.free, times(waiting.demand, jobs));
-    bin.attemptsLeft -= jobs;
-    bin.isNeeded = true;
+  function fill(bin: Bin, most: number): void {
+    const jobs = book(bin, waiting, most);
+    if (jobs === 0) return;
     left -= jobs;
     assign(bin.plan, jobs);
     if (bin.runner === null && bin.plan) coming.push({ pool: bin.plan.pool.name, machine: bin.machine?.name ?? null });
-    return jobs;
   }
   for (const bin of packing.bins) {
-    if (left === 0) break;
-    if (!fits(waiting.demand, bin.free)) continue;
-    if (bin.runner === null ? suitable.some((plan) => plan === bin.plan) : waiting.runsOn(bin.runner)) fill(bin);
+    if (left === 0 || bin.runner === null) break;
+    if (fits(waiting.demand, bin.free) && waiting.runsOn(bin.runner)) fill(bin, left);
   }
-  for (const plan of suitable.filter(({ pool }) => fits(waiting.demand, pool.settings.machine.total))) {
-    while (left > 0 && plan.obstacle() === null) {
+  // Late machines keep their jobs, and so their place in the engine's queue. Other pools get these jobs as well.
+  const shares = suitable.map((plan) => ({
+    plan,
+    late: plan.late.values().reduce((jobs, bin) => jobs + book(bin, waiting, left - jobs), 0),
+  }));
+  for (const bin of packing.bins) {
+    if (left === 0) break;
+    const share = bin.runner === null ? shares.find(({ plan }) => plan === bin.plan) : undefined;
+    if (share !== undefined && fits(waiting.demand, bin.free)) fill(bin, left - share.late);
+  }
+  for (const { plan, late } of shares) {
+    if (!fits(waiting.demand, plan.pool.settings.machine.total)) continue;
+    while (left > late && plan.obstacle() === null) {
       const bin = plan.grow();
       packing.bins.push(bin);
-      fill(bin);
+      fill(bin, left - late);
     }
-    const obstacle = left > 0 ? plan.obstacle() : null;
-    if (obstacle !== null) obstacles.push(obstacle);
+    if (left > 0) obstacles.push(plan.obstacle() ?? { pool: plan.pool.name, kind: 'late' });
   }
   assign(suitable[0], unassigned);
   if (left === 0) {
@@ -112,6 +116,19 @@ function pack(packing: Packing, waiting: WaitingClass): Outlook {
     obstacles.push({ pool, kind: 'mismatch', message });
   }
   return { kind: coming.length > 0 ? 'coming' : obstacles.length > 0 ? 'blocked' : 'noPool', coming, obstacles };
+}
+
+/** Takes room for up to `most` of these jobs. @returns for how many */
+function book(bin: Bin, { demand, isApart }: WaitingClass, most: number): number {
+  const isAlone = isApart === true && bin.plan !== null;
+  if (most <= 0 || (isAlone && bin.isNeeded)) return 0;
+  if (isAlone) bin.attemptsLeft = Math.min(bin.attemptsLeft, 1);
+  const jobs = Math.min(most, bin.attemptsLeft, countFitting(demand, bin.free));
+  if (jobs <= 0) return 0;
+  bin.free = subtract(bin.free, times(demand, jobs));
+  bin.attemptsLeft -= jobs;
+  bin.isNeeded = true;
+  return jobs;
 }
 
 /** For how many of the jobs room is needed. Jobs that are shorter than the start of a machine use a place in turns. */

@@ -11,6 +11,17 @@ export interface PoolInput {
   /** The runners that take jobs and are not machines of a pool. */
   readonly runners: readonly RunnerRoom[];
   readonly waiting: readonly WaitingClass[];
+  /** By the name of the pool. */
+  readonly edits?: ReadonlyMap<string, Edit>;
+}
+
+/** What is known about the present settings of a pool. */
+export interface Edit {
+  readonly at: Timestamp;
+  /** A machine has worked with them. */
+  readonly isProven: boolean;
+  /** When an outdated machine was last stopped. */
+  readonly stoppedAt?: Timestamp;
 }
 
 export interface RunnerRoom {
@@ -20,7 +31,11 @@ export interface RunnerRoom {
   readonly attemptsLeft: number;
 }
 
-export interface MachineInput extends Pick<Machine, 'name' | 'pool' | 'revision' | 'state' | 'requestedAt'> {
+export interface MachineInput extends Pick<
+  Machine,
+  'name' | 'pool' | 'revision' | 'state' | 'requestedAt' | 'message'
+> {
+  readonly changedAt?: Timestamp;
   /** Absent: its worker has not registered yet, or has left. */
   readonly runner?: MachineRunner;
 }
@@ -29,6 +44,8 @@ export interface MachineRunner extends RunnerRoom {
   readonly jobs: number;
   /** When it last had a job, or joined. */
   readonly idleSince: Timestamp;
+  /** Only of an outdated machine: when its oldest job was assigned. */
+  readonly busySince?: Timestamp;
   /** `usable`: it takes jobs, or would without the pool's drain. `usedUp`: it has run `jobsPerMachine` jobs. */
   readonly condition: 'usable' | 'unusable' | 'usedUp';
 }
@@ -94,6 +111,9 @@ export interface Outlook {
 
 export type Obstacle = { readonly pool: string } & (
   | { readonly kind: 'paused' }
+  | { readonly kind: 'unmanaged' }
+  /** It waits for machines that are late. */
+  | { readonly kind: 'late' }
   | { readonly kind: 'atMax'; readonly max: number }
   | { readonly kind: 'backingOff'; readonly problem: PoolProblem }
   | { readonly kind: 'mismatch'; readonly message: string }

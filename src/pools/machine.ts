@@ -18,6 +18,8 @@ export interface Machine {
   readonly pool: string;
   /** The last revision of the pool's settings that would have given the same machine. */
   readonly revision: number;
+  /** Only of an outdated machine: the hash of the settings that gave it, in case the pool returns to them. */
+  readonly blueprint?: string;
   readonly state: MachineState;
   /** The member that requested it. */
   readonly requestedBy: NodeId;
@@ -50,6 +52,13 @@ export interface Machine {
   /** The jobs whose attempts have ended together with its worker. They get its `message`. Absent: none. */
   readonly interrupted?: readonly JobId[];
 }
+
+export function isStarting({ state }: Pick<Machine, 'state'>): boolean {
+  return state === 'requested' || state === 'starting';
+}
+
+/** A machine that lasts this long after joining has proved that its pool works. So has one that `hasWorked`. */
+export const PROVEN_MS = 60_000;
 
 export const MACHINE_NAME = /^[a-z][a-z0-9-]{0,61}[a-z0-9]$/;
 

@@ -1,14 +1,18 @@
 import { LIMITS } from '../base/limits.ts';
 import type { Timestamp } from '../base/time.ts';
 import { type Resources, subtract, ZERO } from '../resources/resources.ts';
-import type { MachineInput, Obstacle, PoolDecision, Removal } from './decision.ts';
+import type { Edit, MachineInput, Obstacle, PoolDecision, Removal } from './decision.ts';
 import { shareOf } from './machine-hours.ts';
+import { isStarting } from './machine.ts';
 import type { Pool } from './pool.ts';
+import { lateToJoinAt } from './problem.ts';
+import { drainedUntil, nextReplacement } from './replacement.ts';
 import { spareAt } from './spare-at.ts';
 
 const MINUTE_MS = 60_000;
 /** Up to this load, in machines, `spareFactor` adds nothing: a few jobs start only the machines that they need. */
 const SMALL_LOAD = 2;
+const OUTDATED = 'the settings of the pool have changed';
 
 /** The room on a runner, or on a machine that will have one, while waiting jobs are packed into it. */
 export interface Bin {
@@ -28,28 +32,30 @@ export class PoolPlan {
   readonly pool: Pool;
   /** The machines that can take jobs now or later, including the planned ones. */
   readonly bins: Bin[] = [];
+  /** Those of them that have not joined, and that no job should rely on. */
+  readonly late = new Set<Bin>();
   queued: PoolDecision['queued'] = { jobs: 0, resources: ZERO };
   mismatch: string | null = null;
   /** Whether jobs wait because the pool is at its maximum. */
   isCramped = false;
   readonly #now: Timestamp;
+  readonly #edit: Edit;
   readonly #machines: readonly MachineInput[];
   /** The machines that must go, whatever the demand is. */
   readonly #retired = new Map<MachineInput, string>();
-  /** How many more machines the maximum allows. */
-  #vacancies: number;
+  readonly #starting: number;
+  #planned = 0;
   #decideAt = Infinity;
-  /** Whether the manager is repeating a request that the engine has not answered. */
-  #hasUnanswered = false;
 
-  constructor(pool: Pool, machines: readonly MachineInput[], now: Timestamp) {
+  constructor(pool: Pool, machines: readonly MachineInput[], now: Timestamp, edit: Edit = { at: 0, isProven: false }) {
     this.pool = pool;
     this.#now = now;
-    this.#machines = machines.filter(({ state }) => state !== 'stopping').toSorted(compareWorth);
-    const { max } = pool.settings;
-    // Machines that are slow to stop do not block new ones, unless there are more than `max` of them.
-    this.#vacancies = Math.min(max - this.#machines.length, 2 * max - machines.length);
-    for (const machine of this.#machines) this.#add(machine);
+    this.#edit = edit;
+    this.#machines = machines;
+    this.#starting = machines.filter(isStarting).length;
+    const isTrusted = ({ revision }: MachineInput): boolean => (revision === pool.revision) === edit.isProven;
+    const live = machines.filter(({ state }) => state !== 'stopping');
+    for (const machine of live.sort((a, b) => compareWorth(a, b, isTrusted))) this.#add(machine);
   }
 
   /** Valid after `conclude`. Infinity: only after a change. */
@@ -59,21 +65,29 @@ export class PoolPlan {
 
   /** Why no further machine can be planned; null: one can. */
   obstacle(): Obstacle | null {
-    const { name: pool, state, problem, settings } = this.pool;
+    const { name: pool, state, manager, problem, settings } = this.pool;
     if (state !== 'active') return { pool, kind: 'paused' };
-    if (problem !== null && (!this.#hasPassed(problem.retryAt) || this.#hasUnanswered))
-      return { pool, kind: 'backingOff', problem };
-    return this.#vacancies > 0 ? null : { pool, kind: 'atMax', max: settings.max };
+    if (manager === null) return { pool, kind: 'unmanaged' };
+    if (problem !== null && problem.failures > 0) {
+      // While machines fail, they are tried one at a time.
+      const isTrying = problem.kind === 'machine' && this.#starting + this.#planned > 0;
+      if (isTrying || !this.#hasPassed(problem.retryAt)) return { pool, kind: 'backingOff', problem };
+    }
+    if (this.late.size >= settings.maxStarting) return { pool, kind: 'late' };
+    // Stopping machines count, because they may cost money until they are gone.
+    return this.#machines.length + this.#planned < settings.max ? null : { pool, kind: 'atMax', max: settings.max };
   }
 
   /** Plans one more machine. */
   grow(): Bin {
-    this.#vacancies -= 1;
+    this.#planned += 1;
     return this.#addEmpty(null);
   }
 
   /** Decides on each machine, once the waiting jobs are packed. */
   conclude(): PoolDecision {
+    // The replacement makes way itself, without giving up all machines that work.
+    this.isCramped &&= !this.bins.some(({ machine }) => this.#isOutdated(machine));
     const kept = this.#chooseKept();
     const removed = new Map(this.#retired);
     const undrain: string[] = [];
@@ -85,30 +99,53 @@ export class PoolPlan {
         if (reason !== null) removed.set(machine, reason);
       } else if (machine.state === 'draining') undrain.push(machine.name);
     }
+    this.#replaceOutdated(removed);
     const drain: Removal[] = [];
     const stop: Removal[] = [];
     for (const [{ name, state, runner }, reason] of removed) {
       if (state === 'running') drain.push({ machine: name, reason });
       else if ((runner?.jobs ?? 0) === 0) stop.push({ machine: name, reason });
     }
-    const planned = this.bins.filter(({ machine }) => machine === null).length;
-    const request = Math.max(0, Math.min(planned, this.#mostStarting() - this.#machines.filter(isStarting).length));
+    const request = Math.max(0, Math.min(this.#planned, this.pool.settings.maxStarting - this.#starting));
     return { request, drain, undrain, stop, queued: this.queued, mismatch: this.mismatch };
   }
 
   #add(machine: MachineInput): void {
     const reason = this.#whyRetired(machine);
-    const { runner, requestedAt } = machine;
+    const { runner, requestedAt, state } = machine;
     if (reason !== null) this.#retired.set(machine, reason);
     else if (runner?.condition === 'usable') {
+      // Only a manager can cancel a drain.
+      if (state === 'draining' && this.pool.manager === null) return;
       const { id, free, attemptsLeft } = runner;
       this.bins.push({ plan: this, machine, runner: id, free, attemptsLeft, isNeeded: false });
     } else if (isStarting(machine) && !this.#hasPassed(requestedAt + this.pool.settings.startTimeoutMs)) {
       // An overdue machine is no capacity. The manager stops it, and counts that as a failure.
-      // Nor is one that the engine may never have heard of: its jobs go to other pools.
-      if (machine.state === 'requested' && this.pool.problem?.kind === 'unreachable') this.#hasUnanswered = true;
-      else this.#addEmpty(machine);
+      const bin = this.#addEmpty(machine);
+      if (this.#hasPassed(lateToJoinAt(this.pool, machine))) this.late.add(bin);
     }
+  }
+
+  #isOutdated(machine: MachineInput | null): boolean {
+    return machine !== null && machine.revision !== this.pool.revision;
+  }
+
+  #replaceOutdated(removed: Map<MachineInput, string>): void {
+    const serving = this.bins.flatMap(({ machine }) =>
+      machine?.state === 'running' && this.#isOutdated(machine) && !removed.has(machine) ? [machine] : [],
+    );
+    if (serving.length === 0 || this.late.size > 0) return;
+    const next = nextReplacement({
+      pool: this.pool,
+      edit: this.#edit,
+      machines: this.#machines,
+      serving,
+      planned: this.#planned,
+      obstacle: this.obstacle(),
+      hasPassed: (time) => this.#hasPassed(time),
+    });
+    if (next === 'try') this.grow();
+    else for (const machine of next) removed.set(machine, OUTDATED);
   }
 
   #addEmpty(machine: MachineInput | null): Bin {
@@ -119,10 +156,14 @@ export class PoolPlan {
     return bin;
   }
 
-  #whyRetired({ revision, state, runner }: MachineInput): string | null {
+  #whyRetired(machine: MachineInput): string | null {
+    const { state, runner } = machine;
     const { max, idleMs } = this.pool.settings;
     if (this.pool.state === 'deleting') return 'the pool is deleted';
-    if (revision !== this.pool.revision) return 'the settings of the pool have changed';
+    if (this.#isOutdated(machine) && state !== 'running') {
+      const mayReturn = (runner?.jobs ?? 0) > 0 && this.#hasPassed(drainedUntil(machine, this.#edit));
+      if (!mayReturn) return OUTDATED;
+    }
     if (this.bins.length >= max) return `the pool has more than its maximum of ${max}`;
     if (runner?.condition === 'usedUp') return 'it has run all its jobs';
     if (runner?.condition === 'usable') return null;
@@ -142,11 +183,16 @@ export class PoolPlan {
     let spare = spareAt(settings, this.#now);
     for (const bin of this.bins) {
       const isIdle = (bin.machine?.runner?.jobs ?? 0) === 0;
+      if (bin.machine?.state === 'draining' && this.#isOutdated(bin.machine)) continue;
       if (kept.has(bin) || !(kept.size < least || (isIdle && spare > 0))) continue;
       kept.add(bin);
       if (isIdle) spare -= 1;
     }
     for (; (kept.size < least || spare > 0) && this.obstacle() === null; spare -= 1) kept.add(this.grow());
+    if (!this.#edit.isProven && this.bins.some(({ machine }) => this.#isOutdated(machine))) {
+      const trial = this.bins.find(({ machine }) => !this.#isOutdated(machine));
+      if (trial !== undefined) kept.add(trial);
+    }
     return kept;
   }
 
@@ -167,12 +213,6 @@ export class PoolPlan {
     return runner === undefined ? 'it is no longer needed' : 'it is idle';
   }
 
-  /** While machines fail, they are tried one at a time. */
-  #mostStarting(): number {
-    const { problem, settings } = this.pool;
-    return problem?.kind === 'machine' ? 1 : settings.maxStarting;
-  }
-
   /** Notes a future time as one at which to decide again. */
   #hasPassed(time: Timestamp): boolean {
     if (time > this.#now) this.#decideAt = Math.min(this.#decideAt, time);
@@ -180,19 +220,19 @@ export class PoolPlan {
   }
 }
 
-function isStarting({ state }: MachineInput): boolean {
-  return state === 'requested' || state === 'starting';
-}
-
 function isWorking(machine: MachineInput | null): boolean {
   return machine?.state === 'running' && (machine.runner?.jobs ?? 0) > 0;
 }
 
-/** The machines to keep come first: running, draining, then starting ones, and among these the busiest and oldest. */
-function compareWorth(a: MachineInput, b: MachineInput): number {
+/**
+ * The machines to keep come first: running, draining, then starting ones. Among these, those with the latest settings
+ * that are known to work, and then the busiest and oldest.
+ */
+function compareWorth(a: MachineInput, b: MachineInput, isTrusted: (machine: MachineInput) => boolean): number {
   const rankOf = ({ state }: MachineInput): number => (state === 'running' ? 0 : state === 'draining' ? 1 : 2);
   return (
     rankOf(a) - rankOf(b) ||
+    Number(isTrusted(b)) - Number(isTrusted(a)) ||
     (b.runner?.jobs ?? 0) - (a.runner?.jobs ?? 0) ||
     (b.runner?.idleSince ?? 0) - (a.runner?.idleSince ?? 0) ||
     a.requestedAt - b.requestedAt ||

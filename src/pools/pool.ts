@@ -27,7 +27,7 @@ export interface Pool {
   readonly isHeld?: true;
   /** The only member whose changes to the machines are accepted. The epoch grows with each change of it. */
   readonly manager: { readonly node: NodeId; readonly epoch: number } | null;
-  /** Why no machine is requested at present. Null once a machine has proved that the pool works. */
+  /** Its last failure. Null once a machine has proved that the pool works. Users see `problemOf`. */
   readonly problem: PoolProblem | null;
   /** How its machines differ from its settings, while that keeps a job waiting. Other jobs can still use the pool. */
   readonly mismatch?: string;
@@ -108,12 +108,12 @@ export interface SparePeriod {
 export const PROBLEM_KINDS = ['shortage', 'refused', 'unreachable', 'machine'] as const;
 
 export interface PoolProblem {
-  /** `shortage`: a quota or the engine's capacity. `machine`: machines do not join, or do not work. */
+  /** `shortage`: a quota or the engine's capacity. `machine`: machines do not join, work or stop. */
   readonly kind: (typeof PROBLEM_KINDS)[number];
   /** With the engine's own words. */
   readonly message: string;
   readonly since: Timestamp;
-  /** In a row. */
+  /** In a row. With 0, the problem is only shown, and delays no request. */
   readonly failures: number;
   /** Before this time the pool requests nothing, and other pools take its jobs. */
   readonly retryAt: Timestamp;

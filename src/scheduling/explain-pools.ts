@@ -4,8 +4,9 @@ import { whyInfeasible } from '../matching/infeasible.ts';
 import { poolsServing } from '../matching/pool-fit.ts';
 import { decide } from '../pools/decide.ts';
 import type { Outlook } from '../pools/decision.ts';
-import type { Machine } from '../pools/machine.ts';
+import { isStarting, type Machine } from '../pools/machine.ts';
 import type { Pool, PoolProblem } from '../pools/pool.ts';
+import { problemOf } from '../pools/problem.ts';
 import type { ClusterState } from '../state/tables/state.ts';
 import { poolInputOf, waitingKeyOf } from './pool-demand.ts';
 
@@ -49,7 +50,7 @@ export function explainPools(
   return pools
     .sort((a, b) => a.settings.cost - b.settings.cost || (a.name < b.name ? -1 : 1))
     .map((pool) => {
-      const { name, problem } = pool;
+      const { name } = pool;
       const unsuitable = whyInfeasible([], plan, [pool]);
       if (unsuitable !== null) {
         const { message, field } = unsuitable;
@@ -67,6 +68,7 @@ export function explainPools(
       // Only the manager remembers machines that have ended. If they suited this job, it would have requested one.
       if (outlook === 'open' && machines.length === 0 && pool.mismatch !== undefined)
         return { name, outlook: 'unsuitable', reason: pool.mismatch };
+      const problem = problemOf(pool, machines, now);
       return { name, outlook, ...startingOf(machines), ...(problem !== null && { problem }) };
     });
 }
@@ -81,13 +83,15 @@ function outlookOf(
   if (state === 'paused') return 'paused';
   if (manager === null) return 'unmanaged';
   if (problem !== null && problem.retryAt > now) return 'backingOff';
-  if (machines.filter((one) => one.state !== 'stopping').length >= settings.max) return 'full';
+  if (machines.length >= settings.max) return 'full';
   if (decided === undefined || decided.coming.some(({ pool }) => pool === name)) return 'open';
-  return decided.obstacles.some(({ pool }) => pool === name) ? 'full' : 'notNeeded';
+  const obstacle = decided.obstacles.find(({ pool }) => pool === name);
+  if (obstacle === undefined) return 'notNeeded';
+  return obstacle.kind === 'atMax' ? 'full' : 'open';
 }
 
 function startingOf(machines: readonly Machine[]): Pick<PoolOutlook, 'starting'> {
-  const starting = machines.filter(({ state }) => state === 'requested' || state === 'starting');
+  const starting = machines.filter(isStarting);
   const [oldest] = starting.sort((a, b) => a.requestedAt - b.requestedAt);
   if (oldest === undefined) return {};
   const { requestedAt: since, message } = oldest;

@@ -16,6 +16,7 @@ import { matches, RUNNER_LABEL } from '../resources/constraint.ts';
 import { subtract } from '../resources/resources.ts';
 import { mayGrow } from '../state/admission/pool-room.ts';
 import { lendersAmong, lends } from '../state/placement/lending.ts';
+import { liveJobsOn } from '../state/tables/queries.ts';
 import type { RunnerRecord } from '../state/tables/records.ts';
 import { type Allocation, type ClusterState, settingsOf } from '../state/tables/state.ts';
 import { LimitsInRound } from './limits-in-round.ts';
@@ -64,7 +65,8 @@ export function poolInputOf(state: ClusterState, now: Timestamp, history = new P
     };
     // Jobs that can run nowhere at present must not use up the limits of the others.
     const canRun =
-      pools.some((pool) => suitable.includes(pool.name) && mayGrow(pool, now)) || usable.some(({ id }) => runsOn(id));
+      pools.some((pool) => suitable.includes(pool.name) && pool.manager !== null && mayGrow(pool, now)) ||
+      usable.some(({ id }) => runsOn(id));
     const isPaused = settingsOf(state, plan.queue).state === 'paused';
     const jobs = isPaused ? 0 : admit(state, canRun ? limits : new LimitsInRound(state), group);
     const pace = history.paceOf(plan);
@@ -82,7 +84,7 @@ export function poolInputOf(state: ClusterState, now: Timestamp, history = new P
       ...(pace && { pace }),
     });
   }
-  return { now, pools, machines, runners, waiting: [...waiting.values()] };
+  return { now, pools, machines, runners, waiting: [...waiting.values()], edits: history.edits };
 }
 
 /** The key of a queued job in `Decision.waiting`. It may be missing there for a job far back in its class. */
@@ -117,19 +119,22 @@ function roomOf({ record, free, jobs: own }: Allocation, borrowers: readonly Bor
 }
 
 function inputOf(
-  { allocations }: ClusterState,
+  state: ClusterState,
   machine: Machine,
   roomAt: (allocation: Allocation) => Room,
   now: Timestamp,
 ): MachineInput {
-  const allocation = machine.worker === undefined ? undefined : allocations.get(machine.worker);
+  const allocation = machine.worker === undefined ? undefined : state.allocations.get(machine.worker);
   if (allocation === undefined) return machine;
   const { record } = allocation;
   const idleSince = machine.lastEndedAt ?? machine.joinedAt ?? now;
   const isOwnDrain = record.state === 'draining' && record.worker?.drainedByPool === true;
   const isUsable = takesJobs(isOwnDrain ? { ...record, state: 'ready' } : record);
   const condition = record.worker?.jobsLeft === 0 ? 'usedUp' : isUsable ? 'usable' : 'unusable';
-  return { ...machine, runner: { ...roomAt(allocation), idleSince, condition } };
+  const runner = { ...roomAt(allocation), idleSince, condition } as const;
+  if (machine.revision === state.pools.get(machine.pool)?.revision) return { ...machine, runner };
+  const busySince = Math.min(...liveJobsOn(state, record.id).map(({ current }) => current.assignedAt));
+  return { ...machine, runner: { ...runner, busySince } };
 }
 
 /** Counts as many of these equal jobs as their limits allow. @returns their number */

@@ -1,8 +1,8 @@
 import type { JobId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 import type { JobPlan } from '../jobs/plan.ts';
-import type { WaitingClass } from '../pools/decision.ts';
-import type { Machine } from '../pools/machine.ts';
+import type { Edit, WaitingClass } from '../pools/decision.ts';
+import { type Machine, PROVEN_MS } from '../pools/machine.ts';
 import { classKey } from '../queue/lane.ts';
 import type { RunnerRecord } from '../state/tables/records.ts';
 import { type Allocation, type ClusterState, isLive } from '../state/tables/state.ts';
@@ -17,19 +17,25 @@ const OFFERS_KEPT_MS = 3_600_000;
 
 /**
  * What a member has seen of the pools' machines, and the state does not record. Losing it is harmless: durations are
- * measured again, and unsuitable machines are tried once more.
+ * measured again, and unsuitable machines and new settings are tried once more.
  */
 export class PoolHistory {
   #running = new Map<JobId, { readonly key: string; readonly since: Timestamp }>();
   #runningByClass = new Map<string, number>();
   readonly #durations = new Map<string, { readonly meanMs: number; readonly samples: number }>();
   readonly #offers = new Map<string, Offers>();
+  readonly #edits = new Map<string, Edit & { readonly revision: number }>();
+
+  get edits(): ReadonlyMap<string, Edit> {
+    return this.#edits;
+  }
 
   observe(state: ClusterState, now: Timestamp): void {
     const joined = [...state.machines.values()].flatMap((machine) => {
       const allocation = machine.worker === undefined ? undefined : state.allocations.get(machine.worker);
       return allocation === undefined ? [] : [{ machine, allocation }];
     });
+    this.#observeEdits(state, now);
     this.#observeOffers(state, joined, now);
     this.#observeJobs(state, joined, now);
   }
@@ -44,6 +50,25 @@ export class PoolHistory {
     const known = this.#durations.get(key);
     if (known === undefined || known.samples < LEAST_SAMPLES) return undefined;
     return { durationMs: known.meanMs, running: this.#runningByClass.get(key) ?? 0 };
+  }
+
+  #observeEdits({ pools, machines, runners }: ClusterState, now: Timestamp): void {
+    const edits = this.#edits;
+    for (const [name, { revision }] of edits) if (pools.get(name)?.revision !== revision) edits.delete(name);
+    for (const { name, revision } of pools.values())
+      if (!edits.has(name)) edits.set(name, { revision, at: now, isProven: false });
+    for (const machine of machines.values()) {
+      const { pool, revision, state, changedAt, worker, joinedAt = now, hasWorked, lacks, lostAt } = machine;
+      const edit = edits.get(pool);
+      if (edit === undefined) continue;
+      if (edit.revision !== revision && state === 'stopping' && changedAt > (edit.stoppedAt ?? 0))
+        edits.set(pool, { ...edit, stoppedAt: changedAt });
+      if (edit.revision !== revision || edit.isProven || lacks !== undefined) continue;
+      const runner = worker && runners.get(worker);
+      const isHealthy = runner !== undefined && runner.paused === undefined && lostAt === undefined;
+      if (hasWorked === true || (isHealthy && now - joinedAt >= PROVEN_MS))
+        edits.set(pool, { ...edit, isProven: true });
+    }
   }
 
   #observeOffers({ pools }: ClusterState, joined: readonly Joined[], now: Timestamp): void {

@@ -19,6 +19,7 @@ export function activityOf(pool: PoolView): string {
   if (state === 'deleting')
     return `Being deleted: it waits for ${countOf(sizeOf(pool), 'machine')} to finish and stop.`;
   if (state === 'paused') return 'Paused: it starts no machines until it is resumed.';
+  if (problem?.failures === 0) return `Has a problem: ${problem.message}`;
   if (problem !== null) return `Waits after ${countOf(problem.failures, 'failure')}: ${problem.message}`;
   if (manager === null) return `Waits for a manager: a live member needs the engine ${driver.engine ?? driver.kind}.`;
   if (mismatch !== null) return `Its machines do not suit waiting jobs: ${mismatch}`;

@@ -2,13 +2,17 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { formatDuration } from '../../../src/base/units.ts';
-import type { Machine } from '../../../src/pools/machine.ts';
+import { type Machine, PROVEN_MS } from '../../../src/pools/machine.ts';
 import type { Pool } from '../../../src/pools/pool.ts';
+import { NOT_STOPPED } from '../../../src/pools/problem.ts';
 import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
 import type { RunnerRecord } from '../../../src/state/tables/records.ts';
 import type { Driver, EngineMachine } from '../../pools/driver.ts';
 import { DEADLINE_MARGIN_MS } from '../../worker/remote/process/worker-config.ts';
 import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
+import type { Failure } from './pool-problem.ts';
+
+const HAS_LEFT = 'its worker has left: ';
 
 /** What a manager has observed of a machine. A successor begins without it, which only makes it wait longer. */
 export interface MachineNotes {
@@ -16,6 +20,10 @@ export interface MachineNotes {
   readonly askedAt: Timestamp;
   /** When the engine last listed it. Absent: never. */
   readonly listedAt?: Timestamp;
+  /** The engine's last message about it, after its start and before its stop. */
+  readonly said?: string;
+  /** When its worker began to drain, although the pool had not asked for that. */
+  readonly leavingAt?: Timestamp;
   /** The engine has confirmed a stop. */
   readonly isStopped?: true;
   /** Its failure has been counted against the pool. */
@@ -50,14 +58,18 @@ export interface Comparison {
   readonly stopped: Pick<ReadonlySet<string>, 'has'>;
 }
 
+/** `failed` and `refused` pause the pool. `suspect`: a job may have broken the machine. `ended`: nothing has failed. */
+type Outcome = 'failed' | 'refused' | 'suspect' | 'ended';
+
 export type Step =
   /** Repeat a request whose outcome is unknown. */
   | { readonly kind: 'start'; readonly name: string }
   /** An anonymous machine runs and has no worker yet. */
   | { readonly kind: 'startWorker'; readonly name: string; readonly id: string }
   | { readonly kind: 'record'; readonly change: MachineChange }
-  /** Drain the machine, and stop it once it is idle. `failed`: that counts against the pool. */
-  | { readonly kind: 'remove'; readonly name: string; readonly reason: string; readonly outcome: 'failed' | 'ended' }
+  /** Drain the machine, and stop it once it is idle. */
+  | { readonly kind: 'remove'; readonly name: string; readonly reason: string; readonly outcome: Outcome }
+  | { readonly kind: 'report'; readonly failure: Failure }
   /** Ask the engine. `machine` is the record that waits for it. */
   | { readonly kind: 'stop'; readonly target: Pick<EngineMachine, 'id' | 'name'>; readonly machine?: string };
 
@@ -72,18 +84,33 @@ export function compareMachines(input: Comparison): readonly Step[] {
     return entries;
   };
   const claimed = input.machines.map(({ machine }) => claim(isAnonymous ? machine.id : machine.name));
-  const fresh = [...unclaimed.values()].flat().filter((entry) => isAlive(entry) && !input.stopped.has(entry.id));
-  const steps = input.machines.flatMap((watched, at) => {
-    const { id, state } = watched.machine;
-    const isUnbound = isAnonymous && id === undefined && state !== 'stopping';
-    return stepsOf(input, watched, isUnbound ? claim(fresh.shift()?.id) : (claimed[at] ?? []));
-  });
+  const fresh = [...unclaimed.values()]
+    .flat()
+    .filter(({ id, state }) => state !== 'stopping' && !input.stopped.has(id))
+    .sort((a, b) => Number(isAlive(b)) - Number(isAlive(a)));
+  const unbound = input.machines.filter(({ machine }) => isAnonymous && machine.id === undefined).sort(compareClaims);
+  const found = new Map(unbound.map((watched, at) => [watched, claim(fresh[at]?.id)]));
+  const steps = input.machines.flatMap((watched, at) =>
+    stepsOf(input, watched, found.get(watched) ?? claimed[at] ?? []),
+  );
   return [...steps, ...[...unclaimed.values()].flat().map((entry) => stop(entry))];
+}
+
+/**
+ * A new anonymous machine goes to a request that the engine has accepted, and otherwise to the latest, whose answer may
+ * be under way: an accepted request is not repeated, so it must not be left without one.
+ */
+function compareClaims(a: WatchedMachine, b: WatchedMachine): number {
+  const rankOf = ({ machine }: WatchedMachine): number =>
+    machine.acceptedAt === undefined ? 2 : Number(machine.state === 'stopping');
+  if (rankOf(a) !== 2 || rankOf(b) !== 2) return rankOf(a) - rankOf(b);
+  return Number(b.notes.askedAt > a.notes.askedAt) - Number(b.notes.askedAt < a.notes.askedAt);
 }
 
 function stepsOf(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
   const { machine } = watched;
-  if (machine.state === 'stopping') return [...unaskedEnd(input, watched), ...stopping(input, watched, entries)];
+  if (machine.state === 'stopping')
+    return lastWords(input, watched, entries) ?? [...unaskedEnd(input, watched), ...stopping(input, watched, entries)];
   if (machine.joinedAt === undefined) return starting(input, watched, entries);
   return [...joined(input, watched, entries), ...surplusCopies(input, watched, entries)];
 }
@@ -92,9 +119,11 @@ function starting(input: Comparison, watched: WatchedMachine, entries: readonly 
   const { now, pool } = input;
   const { machine, notes } = watched;
   const { name } = machine;
-  const remove = (outcome: 'failed' | 'ended', reason: string): Step[] => [{ kind: 'remove', name, outcome, reason }];
+  const remove = (outcome: Outcome, reason: string): Step[] => [{ kind: 'remove', name, outcome, reason }];
   const alive = entries.find(({ state }) => state === 'running') ?? entries.find(isAlive);
   if (alive === undefined && entries.length > 0) return remove('failed', saying('ended before it joined', entries));
+  const problem = alive?.state === 'pending' ? alive.problem : undefined;
+  if (problem === 'refused') return remove('refused', saying('cannot start', entries));
   if (now - machine.requestedAt >= pool.settings.startTimeoutMs) {
     const reason = `did not join within ${formatDuration(pool.settings.startTimeoutMs)}`;
     return remove('failed', saying(reason, [...entries, machine]));
@@ -107,8 +136,12 @@ function starting(input: Comparison, watched: WatchedMachine, entries: readonly 
     const { id, state } = alive;
     const needsWorker = input.driver.isAnonymous === true && state === 'running' && machine.worker === undefined;
     const start: Step[] = needsWorker && machine.id === id ? [{ kind: 'startWorker', name, id }] : [];
-    return [...newsOf(input, machine, alive).map(record), ...start];
+    const message = saying(`the machine ${name} cannot start at present`, entries);
+    const report: Step[] = problem ? [{ kind: 'report', failure: { kind: problem, message, source: 'list' } }] : [];
+    return [...newsOf(input, machine, alive).map(record), ...start, ...report];
   }
+  // A group without capacity lists nothing, and keeps trying.
+  if (input.driver.isAnonymous === true && machine.id === undefined && machine.state === 'starting') return [];
   if (machine.state === 'starting' || notes.listedAt !== undefined) {
     const isGone = missingMs(input, notes) >= MANAGER_TIMES.listLagMs;
     return isGone ? remove('failed', saying('disappeared before it joined', [machine])) : [];
@@ -140,13 +173,17 @@ function joined(input: Comparison, watched: WatchedMachine, entries: readonly En
   if (lostAt !== undefined) {
     const isListed = !isForeign(input, machine) && (input.listing?.at ?? 0) >= lostAt;
     const isGone = isListed && (entries.length > 0 || notes.listedAt !== undefined) && !entries.some(isAlive);
-    if (!isGone && machine.state === 'running' && input.now - lostAt < MANAGER_TIMES.lostMs) return [];
+    if (!isGone && input.now - lostAt < MANAGER_TIMES.lostMs) return [];
     const isFailure = isEarly(input, machine, lostAt);
-    const reason = saying(isFailure ? 'lost its worker in its first minute' : 'lost its worker', entries);
-    return [{ kind: 'remove', name, outcome: isFailure ? 'failed' : 'ended', reason }];
+    const reason = saying(isFailure ? 'lost its worker in its first minute' : 'lost its worker', [
+      ...entries,
+      { message: notes.said },
+    ]);
+    return [{ kind: 'remove', name, outcome: isFailure ? earlyOutcome(machine) : 'ended', reason }];
   }
   const defect = defectOf(input, watched);
-  if (defect !== null) return [{ kind: 'remove', name, outcome: 'failed', reason: defect }];
+  const outcome = machine.hasWorked === true && machine.lacks === undefined ? 'suspect' : 'failed';
+  if (defect !== null) return [{ kind: 'remove', name, outcome, reason: defect }];
   const [entry] = entries;
   if (entry === undefined || machine.id !== undefined) return [];
   return newsOf(input, machine, entry)
@@ -165,12 +202,42 @@ function defectOf({ now }: Comparison, { machine, runner, notes: { pauses = [] }
   return recent.length >= MANAGER_LIMITS.pauses ? `cannot run jobs: ${recent.at(-1)?.reason}` : null;
 }
 
+/**
+ * A stop erases the engine's reason for an end that the pool has not asked for, and interrupted attempts need that
+ * reason. So it is recorded first.
+ * @returns null when the machine can be stopped
+ */
+function lastWords(
+  input: Comparison,
+  { machine, notes }: WatchedMachine,
+  entries: readonly EngineMachine[],
+): readonly Step[] | null {
+  const { name, changedAt, leftAt, lostAt, hasWorked, attempts = 0, message = '' } = machine;
+  // The worker of a machine for one job always leaves, and only that job shows whether it was interrupted.
+  const isUnasked =
+    input.pool.settings.jobsPerMachine === 1 && attempts === 1
+      ? hasWorked !== true
+      : (leftAt ?? notes.leavingAt) !== undefined;
+  const isRecorded =
+    message.startsWith(HAS_LEFT) || message.startsWith(NOT_STOPPED) || (lostAt !== undefined && leftAt === undefined);
+  if (attempts === 0 || !isUnasked || isRecorded || isForeign(input, machine)) return null;
+  const mayTellMore = entries.some(({ state }) => state !== 'ended');
+  const isAwaited = (input.listing?.at ?? 0) < changedAt + (mayTellMore ? MANAGER_TIMES.lastWordsMs : 0);
+  if (isAwaited && input.now - changedAt < MANAGER_TIMES.lostMs) return [];
+  return notes.said === undefined ? null : [record({ kind: 'message', name, message: HAS_LEFT + notes.said })];
+}
+
 /** Its worker has left before the manager stopped it. */
 function unaskedEnd(input: Comparison, { machine, notes }: WatchedMachine): readonly Step[] {
   const { name, leftAt, lostAt, joinedAt } = machine;
   if (leftAt === undefined || notes.isCounted === true || !isEarly(input, machine, lostAt ?? leftAt)) return [];
   const reason = joinedAt === undefined ? 'ended before it joined' : 'ended in its first minute';
-  return [{ kind: 'remove', name, outcome: 'failed', reason }];
+  return [{ kind: 'remove', name, outcome: earlyOutcome(machine), reason: saying(reason, [{ message: notes.said }]) }];
+}
+
+/** A job that ends with its machine has only a few attempts, so that loop ends without a pause of the pool. */
+function earlyOutcome({ attempts = 0 }: Machine): Outcome {
+  return attempts > 0 ? 'suspect' : 'failed';
 }
 
 /** Whether an end at this time is a failure, and neither a later reclaim nor what the settings ask for. */
@@ -179,7 +246,7 @@ function isEarly({ pool }: Comparison, { joinedAt, hasWorked, attempts = 0 }: Ma
   if (hasWorked === true) return false;
   const { jobsPerMachine = Infinity, lifetimeMs = Infinity } = pool.settings;
   const plannedMs = lifetimeMs - 2 * DEADLINE_MARGIN_MS;
-  return attempts < jobsPerMachine && endedAt - joinedAt < Math.min(MANAGER_TIMES.provenMs, plannedMs);
+  return attempts < jobsPerMachine && endedAt - joinedAt < Math.min(PROVEN_MS, plannedMs);
 }
 
 /**
@@ -199,6 +266,12 @@ function surplusCopies(
 function stopping(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
   const { machine, notes } = watched;
   const { name, id } = machine;
+  if (input.driver.isAnonymous === true && id === undefined) {
+    // A request to a group cannot be withdrawn, so it keeps its place until there is a machine to stop.
+    if (entries[0] !== undefined) return [record({ kind: 'bind', name, id: entries[0].id, addresses: [] })];
+    const owedMs = machine.acceptedAt === undefined ? input.pool.settings.startTimeoutMs : MANAGER_TIMES.owedMs;
+    if (input.now - machine.requestedAt < owedMs) return [];
+  }
   if (entries.length > 0) return entries.map((entry) => stop(entry, name));
   // Its worker has lost its credential, and exits.
   if (isForeign(input, machine)) return [record({ kind: 'forget', name })];
@@ -236,7 +309,7 @@ function record(change: MachineChange): Step {
   return { kind: 'record', change };
 }
 
-function saying(reason: string, sources: readonly { readonly message?: string }[]): string {
+function saying(reason: string, sources: readonly { readonly message?: string | undefined }[]): string {
   const message = sources.find((source) => source.message !== undefined)?.message;
   return message === undefined ? reason : `${reason}: ${message}`;
 }

@@ -1,13 +1,15 @@
 import type { Logger } from 'pino';
+import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Machine } from '../../../src/pools/machine.ts';
+import { NOT_STOPPED } from '../../../src/pools/problem.ts';
 import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
 import type { RunnerRecord } from '../../../src/state/tables/records.ts';
 import type { EngineError, EngineMachine, MachineRequest } from '../../pools/driver.ts';
 import type { Comparison, Listing, MachineNotes, Step } from './compare-machines.ts';
 import type { EngineLink } from './engine-link.ts';
-import { MANAGER_LIMITS, PAUSES, REPEATS } from './limits.ts';
+import { MANAGER_LIMITS, MANAGER_TIMES, PAUSES, REPEATS } from './limits.ts';
 import type { Failure } from './pool-problem.ts';
 
 export interface EngineCallsDependencies {
@@ -22,7 +24,7 @@ export interface EngineCallsDependencies {
 /** What calls have found out since the last round. */
 export interface Outcomes {
   readonly changes: MachineChange[];
-  readonly failures: (Failure & { readonly call: 'list' | 'other' })[];
+  readonly failures: Failure[];
 }
 
 interface Tries {
@@ -70,6 +72,15 @@ export class EngineCalls {
 
   get freeStarts(): number {
     return MANAGER_LIMITS.starts - this.#running.starts;
+  }
+
+  /** How many stops of this machine have ended. */
+  stopsOf(id: string): number {
+    return this.#stops.get(id)?.count ?? 0;
+  }
+
+  fail(failure: Failure): void {
+    this.#outcomes.failures.push(failure);
   }
 
   takeOutcomes(): Outcomes {
@@ -123,7 +134,7 @@ export class EngineCalls {
         const change =
           attempt === 'first' ? ({ kind: 'forget', name } as const) : ({ kind: 'stop', name, message } as const);
         this.#outcomes.changes.push(kind === 'unreachable' ? { kind: 'message', name, message } : change);
-        this.#outcomes.failures.push({ kind, message, call: 'other' });
+        this.#outcomes.failures.push({ kind, message, source: 'other' });
       }
       this.note(name, { askedAt: now() });
     });
@@ -146,7 +157,7 @@ export class EngineCalls {
     });
   }
 
-  /** A stop that fails is shown at its machine. It is no problem of the pool, because it must not delay starts. */
+  /** A stop that fails is shown at its machine. It is no failure of the pool, because it must not delay starts. */
   stop({ target, machine: name }: Extract<Step, { kind: 'stop' }>): void {
     const { link, now, logger } = this.#parts;
     const { count, endedAt } = this.#stops.get(target.id) ?? NO_TRIES;
@@ -162,7 +173,7 @@ export class EngineCalls {
         const { message } = error as EngineError;
         logger.warn({ target, reason: message }, 'a machine could not be stopped; trying again');
         if (name !== undefined)
-          this.#outcomes.changes.push({ kind: 'message', name, message: `not stopped yet: ${message}` });
+          this.#outcomes.changes.push({ kind: 'message', name, message: `${NOT_STOPPED}: ${message}` });
       }
       this.#stops.set(target.id, { count: count + 1, endedAt: now() });
     });
@@ -178,7 +189,7 @@ export class EngineCalls {
     } catch (error) {
       const { kind, message } = error as EngineError;
       this.#lastList = { endedAt: now(), failures: this.#lastList.failures + 1 };
-      this.#outcomes.failures.push({ kind, message, call: 'list' });
+      this.#outcomes.failures.push({ kind, message, source: 'list' });
       return;
     }
     // Every request is committed before the engine gets it, so after this a listed machine without a record has none.
@@ -194,10 +205,14 @@ export class EngineCalls {
   }
 
   #noteListed({ at, machines }: Listing, records: readonly Machine[]): void {
-    const names = new Set(machines.map(({ name }) => name));
-    const ids = new Set(machines.map(({ id }) => id));
-    for (const { name, id } of records) {
-      if (names.has(name) || (id !== undefined && ids.has(id))) this.note(name, { listedAt: at });
+    const names = new Map(machines.map((entry) => [entry.name, entry]));
+    const ids = new Map(machines.map((entry) => [entry.id, entry]));
+    for (const { name, id = '' } of records) {
+      const entry = ids.get(id) ?? names.get(name);
+      if (entry === undefined) continue;
+      // After a stop, the engine would name that stop as the reason.
+      const said = entry.state === 'pending' || this.#stops.has(entry.id) ? undefined : entry.message;
+      this.note(name, { listedAt: at, ...(said !== undefined && { said }) });
     }
     const recorded = new Set(records.flatMap(({ name, id }) => [name, id]));
     for (const name of this.#notes.keys()) if (!recorded.has(name)) this.#notes.delete(name);
@@ -208,11 +223,12 @@ export class EngineCalls {
 
   async #run(kind: 'starts' | 'workerStarts' | 'stops' | 'lists', call: () => Promise<void>): Promise<void> {
     this.#running[kind] += 1;
+    const ended = call().finally(this.#parts.wake);
     try {
-      await call();
+      // Hanging starts and lists are problems of the pool. The other calls concern one machine, and must not block more.
+      await (kind === 'starts' || kind === 'lists' ? ended : withTimeout(ended, MANAGER_TIMES.slowCallMs));
     } finally {
       this.#running[kind] -= 1;
-      this.#parts.wake();
     }
   }
 }

@@ -25,6 +25,8 @@ export const MANAGER_TIMES = {
   roundGapMs: 50,
   /** For one call of a driver. */
   callMs: 60_000,
+  /** A stop, or the start of a worker, that takes longer no longer counts for the limit of such calls. */
+  slowCallMs: 5_000,
   /** For a dry run, which a client waits for. */
   checkMs: 20_000,
   /** What a member waits in addition when another one makes the dry run. */
@@ -47,8 +49,12 @@ export const MANAGER_TIMES = {
   /** How long a worker may be paused. */
   pausedMs: 60_000,
   pausesWithinMs: 10 * 60_000,
-  /** A machine that ends unasked within this time after joining has failed. */
-  provenMs: 60_000,
+  /** How long an engine has to notice the end of a worker, and to say why its machine has ended. */
+  lastWordsMs: 10_000,
+  /** How long lists are frequent after a worker has begun to leave. */
+  leavingMs: 2 * 60_000,
+  /** How long a group of anonymous machines is expected to fulfil a request that the pool has given up. */
+  owedMs: 24 * 3_600_000,
   /** A problem ends this long after its pause if nothing has failed again. */
   problemKeptMs: 10 * 60_000,
   /** For `--unreachable-exit`, and what `--idle-exit` adds to the pool's idle time. */

@@ -2,18 +2,19 @@ import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { PoolDecision } from '../../../src/pools/decision.ts';
-import { type Machine, machineName } from '../../../src/pools/machine.ts';
+import { isStarting, type Machine, machineName } from '../../../src/pools/machine.ts';
 import type { Pool, PoolProblem } from '../../../src/pools/pool.ts';
+import { describeLate, lateToJoinAt } from '../../../src/pools/problem.ts';
 import { isOn, machinesOf } from '../../../src/state/cluster/machines.ts';
 import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
 import type { RunnerRecord, WorkerCredentialRecord } from '../../../src/state/tables/records.ts';
 import type { MachineRequest } from '../../pools/driver.ts';
 import type { Replica } from '../replica/replica.ts';
 import { compareMachines, type Step, type WatchedMachine } from './compare-machines.ts';
-import { EngineCalls, type Outcomes } from './engine-calls.ts';
+import { EngineCalls } from './engine-calls.ts';
 import type { EngineLink } from './engine-link.ts';
 import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
-import { afterFailure, isSolved } from './pool-problem.ts';
+import { afterFailure, type Failure, isSolved } from './pool-problem.ts';
 
 export interface PoolManagerDependencies {
   readonly replica: Pick<Replica, 'state' | 'propose' | 'barrier'>;
@@ -49,9 +50,12 @@ export class PoolManager {
     this.#calls = new EngineCalls({ ...dependencies, barrier, link: () => this.#link });
   }
 
-  /** A pause may be over before the next round. */
-  runnerChanged({ worker, paused }: RunnerRecord): void {
-    if (worker?.machine !== undefined && paused !== undefined) this.#calls.notePause(worker.machine, paused);
+  /** A pause or a drain may be over before the next round. */
+  runnerChanged({ worker, paused, state }: RunnerRecord): void {
+    if (worker?.machine === undefined) return;
+    if (paused !== undefined) this.#calls.notePause(worker.machine, paused);
+    if (state === 'draining' && worker.drainedByPool !== true && worker.jobsLeft !== 0)
+      this.#calls.note(worker.machine, { leavingAt: this.#parts.now() });
   }
 
   /** Does nothing while the previous round is being committed. @param decision of the current state */
@@ -62,17 +66,21 @@ export class PoolManager {
     this.#follow(pool, hasNewSecrets);
     const machines = this.#watch(records);
     const steps = this.#compare(machines);
+    for (const step of steps) if (step.kind === 'report') this.#calls.fail(step.failure);
+    const removals = steps.flatMap((step) => (step.kind === 'remove' ? this.#remove(step) : []));
+    const wanted = decided(decision, steps, records).filter((change) => !this.#mayHaveWorker(change));
+    this.#countAbandoned(wanted);
+    const request = Math.min(decision.request, this.#vacancies(records, steps));
     const outcomes = this.#calls.takeOutcomes();
-    const removals = steps.flatMap((step) => (step.kind === 'remove' ? this.#remove(step, outcomes) : []));
     const problem = hasNewSecrets ? null : this.#problemAfter(outcomes.failures, machines);
     const changes = [
       ...(problem === pool.problem ? [] : [{ kind: 'problem', problem } as const]),
       ...this.#newMismatch(decision),
-      ...this.#requests(outcomes.failures.length > 0 && problem !== pool.problem ? 0 : decision.request),
+      ...this.#requests(outcomes.failures.length > 0 && problem !== pool.problem ? 0 : request),
       ...outcomes.changes.filter((change) => this.#isNews(change)),
       ...steps.flatMap((step) => (step.kind === 'record' ? [step.change] : [])),
       ...removals,
-      ...decided(decision, steps).filter((change) => !this.#mayHaveWorker(change)),
+      ...wanted,
     ].slice(0, MANAGER_LIMITS.commandsPerRound);
     this.#callEngine(records, steps, outcomes.changes, changes);
     if (changes.length > 0) await this.#await(() => this.#commit(changes));
@@ -116,11 +124,16 @@ export class PoolManager {
     });
   }
 
-  #remove({ name, reason, outcome }: Extract<Step, { kind: 'remove' }>, { failures }: Outcomes): MachineChange[] {
+  #remove({ name, reason, outcome }: Extract<Step, { kind: 'remove' }>): MachineChange[] {
     const { machines, allocations } = this.#parts.replica.state;
-    if (outcome === 'failed' && this.#calls.notesOf(name).isCounted !== true) {
+    if (outcome !== 'ended' && this.#calls.notesOf(name).isCounted !== true) {
       this.#calls.note(name, { isCounted: true });
-      failures.push({ kind: 'machine', message: `the machine ${name} ${reason}`, call: 'other' });
+      const kind = outcome === 'refused' ? outcome : 'machine';
+      this.#calls.fail({
+        kind,
+        message: `the machine ${name} ${reason}`,
+        source: outcome === 'suspect' ? 'job' : 'other',
+      });
     }
     const { state, worker } = machines.get(name) ?? {};
     const isBusy = worker !== undefined && (allocations.get(worker)?.jobs.size ?? 0) > 0;
@@ -129,18 +142,54 @@ export class PoolManager {
     return state === 'stopping' || isBusy ? [] : [{ kind: 'stop', name, message }];
   }
 
-  #problemAfter(failures: Outcomes['failures'], machines: readonly WatchedMachine[]): PoolProblem | null {
+  /** The problem outlasts a late machine. Otherwise nobody would notice a pool whose jobs always run elsewhere. */
+  #countAbandoned(changes: readonly MachineChange[]): void {
+    const { replica, now } = this.#parts;
+    for (const change of changes) {
+      const machine = change.kind === 'stop' ? replica.state.machines.get(change.name) : undefined;
+      if (
+        machine?.revision === this.#pool.revision &&
+        isStarting(machine) &&
+        lateToJoinAt(this.#pool, machine) <= now()
+      )
+        this.#calls.fail({ ...describeLate(machine), source: 'other' });
+    }
+  }
+
+  /** Machines without a record count for the maximum too. That is a problem if they fill it, and outlast their stops. */
+  #vacancies(records: readonly Machine[], steps: readonly Step[]): number {
+    const calls = this.#calls;
+    const ids = new Set(
+      steps.flatMap((step) => (step.kind === 'stop' && step.machine === undefined ? [step.target.id] : [])),
+    );
+    const unknown = calls.listing?.machines.filter(({ id, state }) => ids.has(id) && state !== 'ended') ?? [];
+    const vacancies = Math.max(0, this.#pool.settings.max - records.length - unknown.length);
+    const stuck = unknown.find(({ id }) => calls.stopsOf(id) > 1);
+    if (vacancies === 0 && stuck !== undefined) {
+      const message = `the engine's machine ${stuck.id} has no record, and is not stopped yet`;
+      calls.fail({ kind: 'machine', message, source: 'list' });
+    }
+    return vacancies;
+  }
+
+  #problemAfter(failures: readonly Failure[], machines: readonly WatchedMachine[]): PoolProblem | null {
     const { problem, settings } = this.#pool;
     const now = this.#parts.now();
     const { listedAt } = this.#calls;
-    const failure = failures.find(({ call }) => call !== 'list') ?? failures[0];
+    const failure =
+      failures.find(({ source }) => source === 'other') ??
+      failures.find(({ source }) => source === 'list') ??
+      failures[0];
     if (failure === undefined) {
       if (problem === null || (this.#hasListProblem && listedAt !== null)) return null;
       return isSolved(problem, { now, machines, listedAt, jobsPerMachine: settings.jobsPerMachine }) ? null : problem;
     }
-    this.#hasListProblem = failure.call === 'list' && (problem === null || this.#hasListProblem);
+    const isFirst = (problem?.failures ?? 0) === 0;
+    if (failure.source !== 'job' || isFirst)
+      this.#hasListProblem = failure.source === 'list' && (isFirst || this.#hasListProblem);
     // An idle pool writes nothing to the log, even while its engine is down.
-    if (failure.call === 'list' && machines.length === 0 && problem?.kind === failure.kind) return problem;
+    if (failure.source === 'list' && listedAt === null && machines.length === 0 && problem?.kind === failure.kind)
+      return problem;
     return afterFailure(problem, failure, now);
   }
 
@@ -172,8 +221,11 @@ export class PoolManager {
     const calls = this.#calls;
     const requestOf = (name: string): MachineRequest => this.#parts.requestOf(this.#pool, name);
     const reserved = changes.filter(({ kind }) => kind === 'request').length;
+    const stops = steps.filter((step) => step.kind === 'stop');
+    // Stops that keep failing come last.
+    for (const step of stops.sort((a, b) => calls.stopsOf(a.target.id) - calls.stopsOf(b.target.id)))
+      if (!this.#runsJobs(step.target.id)) calls.stop(step);
     for (const step of steps) {
-      if (step.kind === 'stop' && (step.machine !== undefined || !this.#runsJobs(step.target.id))) calls.stop(step);
       if (step.kind === 'startWorker') calls.startWorker(step.id, () => requestOf(step.name));
       if (step.kind !== 'start' || calls.freeStarts <= reserved) continue;
       const isChanging = [...answered, ...changes].some(
@@ -181,12 +233,15 @@ export class PoolManager {
       );
       if (!isChanging) calls.start(requestOf(step.name), 'repeated');
     }
-    const isBusy = steps.length > 0 || records.some(isUnsettled);
+    // An engine may forget a machine, and the reason for its end, as soon as its worker has left.
+    const isLeaving = ({ name }: Machine): boolean =>
+      this.#parts.now() - (calls.notesOf(name).leavingAt ?? -Infinity) < MANAGER_TIMES.leavingMs;
+    const isBusy = steps.length > 0 || records.some((machine) => isUnsettled(machine) || isLeaving(machine));
     const read = (): readonly Machine[] => machinesOf(this.#parts.replica.state, this.#pool.name);
     calls.listIfDue(isBusy ? MANAGER_TIMES.busyListMs : MANAGER_TIMES.quietListMs, read);
   }
 
-  /** An anonymous machine without a record can have a worker, which came with the shared token. */
+  /** An anonymous machine can have a worker that came with the shared token, and is tied to no record. */
   #runsJobs(id: string): boolean {
     if (this.#calls.traits.isAnonymous !== true) return false;
     const { state, addresses = [] } = this.#calls.listing?.machines.find((entry) => entry.id === id) ?? {};
@@ -226,6 +281,8 @@ export class PoolManager {
       const result = results[at];
       if (result?.ok !== true) {
         logger.info({ change, result }, 'a change of a pool was refused');
+        if (result?.code === 'tooManyRequests')
+          this.#calls.fail({ kind: 'shortage', message: result.message, source: 'other' });
         this.#pausedUntil = now() + MANAGER_TIMES.refusalPauseMs;
         continue;
       }
@@ -258,9 +315,14 @@ export class PoolManager {
   }
 }
 
-/** The decision does not know which machines are defective, so it has no say about those. */
-function decided({ undrain, drain, stop }: PoolDecision, steps: readonly Step[]): readonly MachineChange[] {
+/** The decision does not know which machines are defective or lost, so it has no say about those. */
+function decided(
+  { undrain, drain, stop }: PoolDecision,
+  steps: readonly Step[],
+  records: readonly Machine[],
+): readonly MachineChange[] {
   const removed = new Set(steps.flatMap((step) => (step.kind === 'remove' ? [step.name] : [])));
+  for (const { name, lostAt } of records) if (lostAt !== undefined) removed.add(name);
   return [
     ...undrain.map((name) => ({ kind: 'cancelDrain', name }) as const),
     ...drain.map(({ machine: name, reason: message }) => ({ kind: 'drain', name, message }) as const),

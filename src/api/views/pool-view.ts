@@ -3,6 +3,7 @@ import { allows } from '../../access/auth.ts';
 import { allowsIn, isAmong, type Rights } from '../../access/grants.ts';
 import { type Machine, MACHINE_STATES } from '../../pools/machine.ts';
 import { DRIVER_KINDS, type Pool, PROBLEM_KINDS } from '../../pools/pool.ts';
+import { problemOf } from '../../pools/problem.ts';
 import { poolFileSchema, toPoolFile } from '../../pools/settings.ts';
 import { ageOf } from '../../pools/machine-hours.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
@@ -105,7 +106,7 @@ export function toPoolView(pool: Pool, machines: readonly Machine[], rights: Rig
   const counts = { requested: 0, starting: 0, running: 0, draining: 0, stopping: 0 };
   for (const { state } of machines) counts[state] += 1;
   return {
-    ...toPoolStatusView(pool),
+    ...toPoolStatusView({ ...pool, problem: problemOf(pool, machines, now) }),
     settings: allows(rights.scopes, 'admin')
       ? (file as PoolView['settings'])
       : { driver: { kind, engine }, ...open, ...(projects && { projects: visibleOf(rights, projects) }) },

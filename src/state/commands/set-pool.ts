@@ -1,3 +1,5 @@
+import { sha256 } from '@noble/hashes/sha2.js';
+import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import { ISOLATIONS } from '../../jobs/isolation.ts';
@@ -31,6 +33,7 @@ import { isJson, isLabels, isResources } from '../checks/field-checks.ts';
 import { machinesOf, putMachine, updateRunnerOf } from '../cluster/machines.ts';
 import { hasEngine, refuseUnusable, withPlatform } from '../cluster/pool-members.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
+import { levelOf } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
@@ -43,6 +46,8 @@ export interface SetPoolCommand {
 
 /** Levels of nesting. The templates of engines have about ten. */
 const SETTINGS_DEPTH = 32;
+/** The level from which outdated machines are current again when their settings return. */
+const BLUEPRINTS_LEVEL = 4;
 
 const hasFields = shape({
   driver: shape({
@@ -151,9 +156,13 @@ function replaceSettings(changes: ChangeSet, known: Pool, settings: PoolSettings
   const manager = member !== undefined && hasEngine(member, settings.driver) ? known.manager : null;
   changes.put(state.pools, known.name, { ...known, settings, revision, manager, problem: null });
   const areAlike = isSame(blueprintOf(known.settings), blueprintOf(settings));
+  const [before, after] = [hashOf(blueprintOf(known.settings)), hashOf(blueprintOf(settings))];
   const hasOtherProjects = !isSame(known.settings.projects, settings.projects);
   for (const machine of machinesOf(state, known.name)) {
-    if (areAlike && machine.revision === known.revision) putMachine(changes, { ...machine, revision });
+    const { blueprint, ...rest } = machine;
+    const wasCurrent = machine.revision === known.revision;
+    if (wasCurrent ? areAlike : blueprint === after) putMachine(changes, { ...rest, revision });
+    else if (wasCurrent && levelOf(state) >= BLUEPRINTS_LEVEL) putMachine(changes, { ...machine, blueprint: before });
     if (hasOtherProjects) updateRunnerOf(changes, machine);
   }
 }
@@ -161,6 +170,12 @@ function replaceSettings(changes: ChangeSet, known: Pool, settings: PoolSettings
 /** The settings that a machine gets when it starts. */
 function blueprintOf({ driver, machine, urls, ca, lifetimeMs, jobsPerMachine }: PoolSettings): unknown {
   return { driver, machine, urls, ca, lifetimeMs, jobsPerMachine };
+}
+
+function hashOf(json: unknown): string {
+  const sorted = (_: string, part: unknown): unknown =>
+    isObject(part) ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1))) : part;
+  return bytesToHex(sha256(utf8ToBytes(JSON.stringify(json, sorted))));
 }
 
 /** Compares JSON without regard to the order of keys. */

@@ -1,3 +1,4 @@
+import type { NodeId } from '../../../src/base/ids.ts';
 import type { MachineInput, MachineRunner, WaitingClass } from '../../../src/pools/decision.ts';
 import type { Pool, PoolSettings } from '../../../src/pools/pool.ts';
 import { type Resources, ZERO } from '../../../src/resources/resources.ts';
@@ -11,7 +12,7 @@ export function poolOf(settings: Partial<PoolSettings> = {}, fields: Partial<Poo
     name: 'p',
     revision: 1,
     state: 'active',
-    manager: null,
+    manager: { node: 'a' as NodeId, epoch: 1 },
     problem: null,
     startMs: null,
     ...fields,

@@ -32,6 +32,11 @@ describe('decide', () => {
   const roomy = [poolOf({ spareFactor: 1 })];
   const partlyFull = [1, 3, 3, 3, 3].map((jobs, n) => machineOf(`m${n}`, {}, { jobs }));
   const slow = [poolOf({}, { startMs: 60_000 })];
+  const edited = {
+    pools: [poolOf({ max: 1 }, { revision: 2 })],
+    machines: [machineOf('old', { state: 'draining', changedAt: 100_000 }, { jobs: 1 })],
+    waiting: [waitingOf(1)],
+  };
 
   // oxfmt-ignore
   it.each<[string, Partial<PoolInput>, string]>([
@@ -52,7 +57,12 @@ describe('decide', () => {
     ['does not add spare machines to that room', { pools: [poolOf({ spareFactor: 1, spare: 1 })], waiting: [waitingOf(16)] }, 'request 6'],
     ['keeps no room without load', { pools: roomy, machines: [idle] }, 'drain idle'],
     ['counts busy machines for the minimum', { pools: [poolOf({ min: 2 })], machines: [idle, busy] }, ''],
-    ['replaces outdated machines', { pools: [poolOf({ min: 1 }, { revision: 2 })], machines: [busy, starting] }, 'request 1, drain busy, stop new'],
+    ['tries new settings beside outdated machines', { pools: [poolOf({ min: 1 }, { revision: 2 })], machines: [busy, starting] }, 'request 1, stop new'],
+    ['drains an outdated machine although jobs wait', { ...edited, now: 399_999 }, ''],
+    ['cancels that drain if it takes long', edited, 'undrain old'],
+    ['lets a later drain take longer', { ...edited, edits: new Map([['p', { at: -300_000, isProven: true }]]) }, ''],
+    ['counts stopping machines for the maximum', { pools: [poolOf({ max: 1 })], machines: [machineOf('m', { state: 'stopping' })], waiting: [waitingOf(1)] }, ''],
+    ['replaces a sick machine while its jobs end', { machines: [machineOf('m', {}, { jobs: 1, condition: 'unusable' })], waiting: [waitingOf(1)] }, 'request 1'],
     ['empties a deleted pool', { pools: [poolOf({ min: 1 }, { state: 'deleting' })], machines: [busy] }, 'drain busy'],
     ['limits the jobs of a machine', { pools: [poolOf({ jobsPerMachine: 1 })], waiting: [waitingOf(3)] }, 'request 3'],
     ['tries failing machines one at a time', { pools: [poolOf({}, { problem: { ...PROBLEM, kind: 'machine', retryAt: 0 } })], waiting: [waitingOf(9)] }, 'request 1'],
@@ -67,6 +77,8 @@ describe('decide', () => {
     [poolOf({ maxStarting: 1 }), ''],
     [poolOf({ max: 1 }), 'request 1'],
     [poolOf({}, { state: 'paused' }), 'request 2'],
+    [poolOf({}, { manager: null }), 'request 2'],
+    [poolOf({}, { problem: { ...PROBLEM, kind: 'machine', retryAt: 0 } }), 'request 1'],
     [poolOf({}, { problem: PROBLEM }), 'request 2'],
   ])('uses an expensive pool only if the cheap one cannot grow (%#)', (cheap, expected) => {
     const pools = [poolOf({ cost: 2 }, { name: 'a' }), cheap];
@@ -81,7 +93,7 @@ describe('decide', () => {
     const cheap = poolOf({}, { problem: { ...PROBLEM, kind: 'unreachable', retryAt } });
     const input = {
       pools: [poolOf({ cost: 2 }, { name: 'a' }), cheap],
-      machines: [machineOf('new', { state })],
+      machines: [machineOf('new', { state, requestedAt: NOW })],
       waiting: [waitingOf(4, { pools: ['a', 'p'] })],
     };
     expect([actionsOf(input, 'a'), actionsOf(input, 'p')]).toEqual([expected, '']);
@@ -132,7 +144,7 @@ describe('decide on any input', () => {
       const { settings, state } = input.pools[0]!;
       const live = input.machines.filter((machine) => machine.state !== 'stopping');
       expect(state).toBe('active');
-      expect(live.length + request).toBeLessThanOrEqual(settings.max);
+      expect(input.machines.length + request).toBeLessThanOrEqual(settings.max);
       expect(live.filter(({ runner }) => runner === undefined).length + request).toBeLessThanOrEqual(
         settings.maxStarting,
       );

@@ -28,12 +28,13 @@ import {
   submit,
   TestReplica,
 } from '../builders.ts';
+import { announceEngines } from '../machine-builders.ts';
 import { poolOf } from '../pools/decide-builders.ts';
 
 /** A pool whose machines declare one processor. */
 function withPool(settings: Partial<PoolSettings> = {}): TestReplica {
   const replica = TestReplica.founded();
-  replica.system({ kind: 'raiseLevel', level: 3 });
+  replica.system({ kind: 'raiseLevel', level: 3 }, announceEngines('a' as NodeId));
   const machine = { total: amounts({ cpuMilli: 1000 }), labels: { zone: 'a' } };
   replica.state.pools.set('p', poolOf({ machine, ...settings }));
   return replica;

@@ -75,7 +75,7 @@ function describePool(view: PoolView): string {
     ['pool', view.name],
     ['state', view.state],
     ['engine', (driver.engine ?? driver.kind) === driver.kind ? driver.kind : `${driver.engine} (${driver.kind})`],
-    ['manager', view.manager ?? 'not chosen yet (any live member with the engine)'],
+    ['manager', view.manager ?? 'none: it needs a live member with the engine'],
     ['machine', sizeOf(view)],
     ['labels', machine.labels === undefined ? null : formatLabels(machine.labels)],
     ['isolation', machine.isolation?.join(', ') ?? 'process'],
@@ -94,7 +94,8 @@ function describePool(view: PoolView): string {
     ['machine hours', `${view.machineHours.toFixed(2)}${hours.length === 0 ? '' : `; used by ${hours.join(', ')}`}`],
     [
       'problem',
-      problem && `${problem.message} (${problem.kind}, since ${problem.since}, next try at ${problem.retryAt})`,
+      problem &&
+        `${problem.message} (${problem.kind}, since ${problem.since}${problem.failures === 0 ? '' : `, next try at ${problem.retryAt}`})`,
     ],
     ['jobs wait because', view.mismatch],
   ]);

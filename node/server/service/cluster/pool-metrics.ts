@@ -1,6 +1,7 @@
 import type { Registry } from 'prom-client';
 import { MACHINE_STATES } from '../../../../src/pools/machine.ts';
 import { PROBLEM_KINDS } from '../../../../src/pools/pool.ts';
+import { alertOf } from '../../../../src/pools/problem.ts';
 import { loadOfPools } from '../../../../src/scheduling/pool-load.ts';
 import { ageOf } from '../../../../src/pools/machine-hours.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
@@ -31,7 +32,7 @@ export function registerPoolMetrics(registry: Registry, state: () => ClusterStat
     'quorate_pool_problem',
     ['pool', 'kind'],
     '1 while a managed pool has a problem of this kind, otherwise 0.',
-    () => problems(state()),
+    () => problems(state(), Date.now()),
   );
   counters(
     'quorate_pool_machine_seconds_total',
@@ -55,9 +56,12 @@ function* machineCounts({ pools, machines }: ClusterState): Generator<Sample> {
   for (const { pool, state } of machines.values()) yield [[pool, state], 1];
 }
 
-function* problems({ pools }: ClusterState): Generator<Sample> {
-  for (const { name, problem } of pools.values())
-    for (const kind of PROBLEM_KINDS) yield [[name, kind], Number(problem?.kind === kind)];
+function* problems({ pools, machines }: ClusterState, now: number): Generator<Sample> {
+  const byPool = Map.groupBy(machines.values(), ({ pool }) => pool);
+  for (const pool of pools.values()) {
+    const found = alertOf(pool, byPool.get(pool.name) ?? [], now);
+    for (const kind of PROBLEM_KINDS) yield [[pool.name, kind], Number(found === kind)];
+  }
 }
 
 function* machineSeconds({ pools, machines }: ClusterState, now: number): Generator<Sample> {

@@ -8,6 +8,7 @@ export interface Instance {
   readonly startedAt: number;
   state: EngineMachine['state'];
   message?: string;
+  problem?: EngineMachine['problem'];
   addresses?: readonly string[];
   worker?: NodeId;
 }
@@ -26,7 +27,7 @@ export class FakeEngine {
   traits: Pick<Driver, 'isAnonymous' | 'isOnMember' | 'startWorker'> = {};
   /** How long a new machine is missing from lists. */
   lagMs = 0;
-  fault: (verb: Verb) => EngineFault | null = () => null;
+  fault: (verb: Verb, id?: string) => EngineFault | null = () => null;
   delayMs: () => number = () => 5;
   onStop: (instance: Instance) => void = () => undefined;
   #ids = 0;
@@ -44,9 +45,9 @@ export class FakeEngine {
   driverOf(member: NodeId, before: () => Promise<unknown>): Driver {
     const { isAnonymous, isOnMember } = this.traits;
     const own = (): Instance[] => [...this.instances].filter((one) => isOnMember !== true || one.member === member);
-    const call = async <Answer>(verb: Verb, work: () => Answer): Promise<Answer> => {
+    const call = async <Answer>(verb: Verb, work: () => Answer, id?: string): Promise<Answer> => {
       await before();
-      return this.#call(verb, member, work);
+      return this.#call(verb, member, work, id);
     };
     return {
       ...this.traits,
@@ -62,27 +63,32 @@ export class FakeEngine {
         call('list', () =>
           own()
             .filter(({ startedAt }) => Date.now() - startedAt >= this.lagMs)
-            .map(({ id, name, state, message, addresses }) => ({
+            .map(({ id, name, state, message, problem, addresses }) => ({
               id,
               name: isAnonymous ? null : name,
               state,
               ...(message && { message }),
+              ...(problem && { problem }),
               ...(addresses && { addresses }),
             })),
         ),
       stop: ({ id }) =>
-        call('stop', () => {
-          for (const instance of own().filter((one) => one.id === id)) {
-            this.instances.delete(instance);
-            this.onStop(instance);
-          }
-        }),
+        call(
+          'stop',
+          () => {
+            for (const instance of own().filter((one) => one.id === id)) {
+              this.instances.delete(instance);
+              this.onStop(instance);
+            }
+          },
+          id,
+        ),
     };
   }
 
-  async #call<Answer>(verb: Verb, member: NodeId, work: () => Answer): Promise<Answer> {
+  async #call<Answer>(verb: Verb, member: NodeId, work: () => Answer, id?: string): Promise<Answer> {
     this.calls.push({ verb, at: Date.now(), member });
-    const fault = this.fault(verb);
+    const fault = this.fault(verb, id);
     await new Promise((resolve) => fault !== 'hang' && setTimeout(resolve, this.delayMs()));
     if (fault instanceof EngineError) throw fault;
     if (fault === 'dropped') throw new Error('connection refused');

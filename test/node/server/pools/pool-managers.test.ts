@@ -70,7 +70,7 @@ describe('a pool that works', () => {
     const engine = world.setPool({ min: 1 });
     await world.run(5000);
     world.setPool({ min: 1, machine: { cpu: 8, memory: '8GiB' } });
-    await world.run(10_000);
+    await world.run(70_000);
     expect(engine.requests.map(({ workerArguments }) => workerArguments[5])).toEqual(['4', '8']);
     expect([...engine.instances].map(({ name }) => name)).toEqual([engine.created[1]]);
   });
@@ -303,10 +303,12 @@ describe('machines that fail', () => {
   });
 
   it('counts ends in the first minute in a row, until a machine lasts', async () => {
-    const { world, worker } = await busy();
-    world.leave(worker);
-    await world.until(() => world.state.runners.size === 1);
-    world.leave([...world.state.runners.keys()][0]!);
+    const world = new PoolWorld();
+    world.setPool({ min: 1 });
+    for (let i = 0; i < 2; i += 1) {
+      await world.until(() => world.state.runners.size === 1);
+      world.leave([...world.state.runners.keys()][0]!);
+    }
     await world.run(20_000);
     expect(world.pool().problem).toMatchObject({ failures: 2, message: expect.stringMatching(/first minute$/) });
     await world.until(() => world.pool().problem === null, MINUTE);
@@ -433,7 +435,7 @@ describe('random faults and changes of the manager', () => {
       else if (dice < 0.63) world.restart(member);
       else if (dice < 0.64 && worker !== undefined) world.leave(worker);
       await world.run(random() * 4000);
-      expect(world.machines.filter(({ state }) => state !== 'stopping').length).toBeLessThanOrEqual(6);
+      expect(world.machines.length).toBeLessThanOrEqual(6);
     }
     engine.fault = world.proposalFault = () => null;
     for (const member of [A, B]) world.heal(member);

@@ -1,0 +1,67 @@
+import type { Timestamp } from '../base/time.ts';
+import type { Machine } from './machine.ts';
+import type { Pool, PoolProblem } from './pool.ts';
+
+/** After these times a machine is late. */
+const LATE = {
+  /** To join: this many usual starts of its pool, within these limits. */
+  starts: 2,
+  leastStartMs: 3 * 60_000,
+  mostStartMs: 15 * 60_000,
+  /** To be gone, and the same if its stop has failed. */
+  stopMs: 5 * 60_000,
+  failedStopMs: 60_000,
+} as const;
+
+/** Begins the message of a machine whose stop has failed. */
+export const NOT_STOPPED = 'not stopped yet';
+
+/**
+ * The last failure that the manager has recorded, or else the machine that has been late for longest. The latter follows
+ * from the time alone, so it covers every cause, even a manager that does nothing.
+ * @param machines all that the pool has
+ */
+export function problemOf(pool: Pool, machines: readonly Machine[], now: Timestamp): PoolProblem | null {
+  if (pool.problem !== null && pool.problem.failures > 0) return pool.problem;
+  const [late] = machines.filter((one) => lateAt(pool, one) <= now).sort((a, b) => lateAt(pool, a) - lateAt(pool, b));
+  if (late === undefined) return pool.problem;
+  const since = lateAt(pool, late);
+  return { ...describeLate(late), since, failures: 0, retryAt: since };
+}
+
+/** The kind of problem for monitoring. It includes the two causes that have fields of their own in the API. */
+export function alertOf(pool: Pool, machines: readonly Machine[], now: Timestamp): PoolProblem['kind'] | null {
+  if (pool.manager === null && pool.state !== 'paused' && pool.isHeld !== true) return 'unreachable';
+  return problemOf(pool, machines, now)?.kind ?? (pool.mismatch === undefined ? null : 'machine');
+}
+
+/** While the engine has a problem, a request that it has not answered, or is holding back, is late at once. */
+export function lateToJoinAt(
+  { startMs, problem }: Pool,
+  { state, requestedAt, message }: Pick<Machine, 'state' | 'requestedAt' | 'message'>,
+): Timestamp {
+  const kind = problem?.kind;
+  if (state === 'requested' ? kind === 'unreachable' : kind === 'shortage' && message !== undefined) return requestedAt;
+  return requestedAt + Math.min(Math.max(LATE.starts * (startMs ?? 0), LATE.leastStartMs), LATE.mostStartMs);
+}
+
+function lateAt(pool: Pool, machine: Machine): Timestamp {
+  const { state, changedAt, message } = machine;
+  if (state === 'running' || state === 'draining') return Infinity;
+  if (state !== 'stopping') return lateToJoinAt(pool, machine);
+  return changedAt + (message?.startsWith(NOT_STOPPED) === true ? LATE.failedStopMs : LATE.stopMs);
+}
+
+export function describeLate({ name, state, id, worker, message }: Machine): Pick<PoolProblem, 'kind' | 'message'> {
+  const said = message === undefined ? '' : `: ${message}`;
+  if (state === 'requested')
+    return { kind: 'unreachable', message: `the engine has not answered the request for ${name}${said}` };
+  if (id === undefined && worker === undefined)
+    return {
+      kind: 'shortage',
+      message: `the engine has no machine yet for the request ${name}, and may still start one`,
+    };
+  if (state !== 'stopping') return { kind: 'shortage', message: `the machine ${name} is slow to start${said}` };
+  const why = message?.startsWith(NOT_STOPPED) === true ? message : `${NOT_STOPPED}: the engine still lists it`;
+  return { kind: 'machine', message: `the machine ${name} is ${why}` };
+}

@@ -1,0 +1,208 @@
+import { describe, expect, it } from 'vitest';
+import { EngineError } from '../../../../node/pools/driver.ts';
+import { toPoolView } from '../../../../src/api/views/pool-view.ts';
+import { alertOf } from '../../../../src/pools/problem.ts';
+import { explainPools } from '../../../../src/scheduling/explain-pools.ts';
+import { machinesOf } from '../../../../src/state/cluster/machines.ts';
+import type { Instance } from './fake-engine.ts';
+import { A, B, PoolWorld } from './pool-world.ts';
+
+const MINUTE = 60_000;
+const EDITED = { machine: { cpu: 4, memory: '12GiB' } };
+
+/** The problem of the pool `ci`, on which the API, `explain` and the metric must agree. */
+function shown(world: PoolWorld, job: number): string | null {
+  const [pool, machines, now] = [world.pool(), machinesOf(world.state, 'ci'), Date.now()];
+  const { problem } = toPoolView(pool, machines, { scopes: ['jobs:read'] }, now);
+  const [explained] = explainPools(world.state, world.replica.job(job).plan, 'admits', now);
+  expect([explained?.problem?.message, alertOf(pool, machines, now)]).toEqual([
+    problem?.message,
+    problem?.kind ?? null,
+  ]);
+  return problem && `${problem.kind}: ${problem.message}`;
+}
+
+/** A job whose machine stays pending. */
+async function pending(fields: Partial<Instance>) {
+  const world = new PoolWorld();
+  const engine = world.setPool({ startTimeout: '1d' });
+  engine.lagMs = -Infinity;
+  const job = world.submit();
+  await world.run(500);
+  const instance = Object.assign([...engine.instances][0]!, { startedAt: Infinity }, fields);
+  return { world, engine, job, instance };
+}
+
+async function running(settings: object = {}) {
+  const world = new PoolWorld();
+  world.system({ kind: 'raiseLevel', level: 4 });
+  const engine = world.setPool(settings);
+  const job = world.submit(10 * MINUTE);
+  await world.until(() => world.replica.job(job).state === 'assigned');
+  const instance = [...engine.instances][0]!;
+  return { world, engine, job, instance, worker: instance.worker! };
+}
+
+describe('a pool that cannot serve its jobs', () => {
+  it('has no problem while it is only busy', async () => {
+    const { world } = await running({ max: 1 });
+    const job = world.submit();
+    await world.run(6 * MINUTE);
+    expect(shown(world, job)).toBeNull();
+  });
+
+  it.each(['recorded', 'unknown'])(
+    'stays within max and says why, when a machine cannot be stopped: %s',
+    async (kind) => {
+      const world = new PoolWorld();
+      const engine = world.setPool({ max: 1 });
+      engine.fault = (verb) => (verb === 'stop' ? new EngineError('refused', 'denied') : null);
+      if (kind === 'unknown') engine.add('ci-unknown').state = 'running';
+      else world.submit();
+      await world.run(20_000);
+      const job = world.submit();
+      await world.run(MINUTE);
+      expect([engine.instances.size, shown(world, job)]).toEqual([
+        1,
+        expect.stringMatching(/^machine: .*not stopped yet/),
+      ]);
+      engine.fault = () => null;
+      await world.until(() => world.waiting === 0);
+      expect(shown(world, job)).toBeNull();
+    },
+  );
+
+  it('removes a machine that can never start', async () => {
+    const { world, engine, job } = await pending({ problem: 'refused', message: 'PartitionTimeLimit' });
+    await world.until(() => engine.instances.size === 0, 4000);
+    expect(shown(world, job)).toMatch(/^refused: .*PartitionTimeLimit$/);
+  });
+
+  it.each([
+    [undefined, 4 * MINUTE],
+    ['shortage', 3000],
+  ] as const)('keeps a late machine and no second one, until another pool runs its job: %s', async (problem, ms) => {
+    const { world, engine, job, instance } = await pending({ problem, message: 'Resources' });
+    await world.run(ms);
+    world.bootMs = MINUTE;
+    world.setPool({ cost: 2 }, 'dear');
+    await world.run(50_000);
+    expect([[...engine.instances], shown(world, job)]).toEqual([
+      [instance],
+      expect.stringMatching(/^shortage: .*Resources$/),
+    ]);
+    await world.until(() => world.waiting === 0 && engine.instances.size === 0);
+    await world.run(MINUTE);
+    expect(shown(world, job)).toMatch(/Resources$/);
+  });
+
+  it('alerts without a manager', () => {
+    const world = new PoolWorld();
+    world.setPool();
+    for (const member of [A, B]) world.cut(member);
+    expect(alertOf(world.pool(), [], Date.now())).toBe('unreachable');
+  });
+
+  it('does not raise a group without capacity above max, even with a new manager', async () => {
+    const world = new PoolWorld();
+    world.engine().traits = { isAnonymous: true };
+    const engine = world.setPool({ max: 1 });
+    engine.lagMs = Infinity;
+    const job = world.submit();
+    await world.run(3 * MINUTE);
+    world.cut(A);
+    await world.run(12 * MINUTE);
+    expect([engine.created.length, shown(world, job)]).toEqual([1, expect.stringMatching(/^shortage: /)]);
+    engine.lagMs = 0;
+    await world.until(() => world.waiting === 0);
+    expect(engine.instances.size).toBe(1);
+  });
+
+  it('stops a machine while the stops of many others hang', async () => {
+    const world = new PoolWorld();
+    const engine = world.setPool();
+    const last = Array.from({ length: 30 }, (_, n) => engine.add(`ci-unknown${n}`)).at(-1)!;
+    engine.fault = (verb, id) => (verb === 'stop' && id !== last.id ? 'hang' : null);
+    await world.run(25_000);
+    expect(engine.instances).not.toContain(last);
+  });
+});
+
+describe('a machine that ends under a job', () => {
+  it.each(['leave', 'lose'] as const)('does not pause its pool: %s', async (how) => {
+    const { world, engine, job } = await running();
+    for (let i = 0; i < 3; i += 1) {
+      await world.until(() => world.replica.job(job).state === 'assigned');
+      const instance = Object.assign([...engine.instances].at(-1)!, { state: 'ended', message: 'OOMKilled' });
+      world[how](instance.worker!);
+      await world.until(() => !engine.instances.has(instance));
+    }
+    expect(shown(world, job)).toMatch(/OOMKilled$/);
+    const others = [world.submit(MINUTE), world.submit(MINUTE)];
+    await world.until(() => others.every((n) => world.replica.job(n).state === 'assigned'), 3000);
+  });
+
+  it('gets the reason that its engine gives after the worker has left', async () => {
+    const { world, instance, worker } = await running();
+    delete instance.worker;
+    world.leave(worker);
+    await world.run(4000);
+    Object.assign(instance, { state: 'ended', message: 'Evicted' });
+    await world.until(() => world.state.machines.get(instance.name)?.message === 'its worker has left: Evicted');
+  });
+
+  it('gets the reason that its engine forgets when the worker has left', async () => {
+    const { world, engine, instance, worker } = await running();
+    await world.run(5000);
+    Object.assign(instance, { state: 'stopping', message: 'Preempted' });
+    world.admin({ kind: 'drainRunner', runner: worker, mode: 'drain' });
+    await world.run(2000);
+    engine.instances.delete(instance);
+    engine.fault = (verb) => (verb === 'stop' ? 'hang' : null);
+    world.leave(worker);
+    await world.until(() => world.state.machines.get(instance.name)?.message === 'its worker has left: Preempted');
+  });
+});
+
+describe('an edit', () => {
+  /** Edits a pool of eight busy machines. @returns the least number of running machines in the next five minutes */
+  async function editUnderLoad(world: PoolWorld, settings: object, labels = {}): Promise<number> {
+    const engine = world.setPool({ spareFactor: 0, ...settings });
+    let least = Infinity;
+    for (let second = -10; second < 300; second += 1) {
+      if (second === 0) {
+        world.labels = labels;
+        world.setPool({ spareFactor: 0, ...settings, ...EDITED });
+      }
+      while (world.waiting < 8) world.submit(20_000);
+      await world.run(1000);
+      expect(engine.instances.size).toBeLessThanOrEqual(world.pool().settings.max);
+      if (second >= 0) least = Math.min(least, world.machines.filter(({ state }) => state === 'running').length);
+    }
+    return least;
+  }
+
+  it.each([8, 12])('replaces all machines under constant load, a few at a time: max %i', async (max) => {
+    const world = new PoolWorld();
+    expect(await editUnderLoad(world, { max })).toBeGreaterThanOrEqual(6);
+    expect([world.machines.filter(({ revision }) => revision === 1), world.stoppedBusy]).toEqual([[], []]);
+  });
+
+  it.each([
+    [8, 7],
+    [12, 8],
+  ])('that breaks new machines leaves a pool with max %i with %i old ones', async (max, left) => {
+    const world = new PoolWorld();
+    expect(await editUnderLoad(world, { max }, { arch: 'other' })).toBe(left);
+    expect(world.pool().problem?.message).toMatch(/lacks the label/);
+  });
+
+  it('does not drain a machine beside its long job, and can be taken back', async () => {
+    const { world } = await running({ max: 1 });
+    for (const settings of [EDITED, { lifetime: '1h' }]) world.setPool({ max: 1, ...settings });
+    await world.run(MINUTE);
+    expect(world.machines).toMatchObject([{ state: 'running', revision: 1 }]);
+    world.setPool({ max: 2 });
+    expect(world.machines).toMatchObject([{ revision: world.pool().revision }]);
+  });
+});
