@@ -228,9 +228,19 @@ export class Scheduler {
     return error === undefined ? failures : [...failures, this.#recordError(index, worker.pool, error)];
   }
 
-  /** Whether a final check is all that is missing for the run to pass. */
+  /** Whether it is time for the final check. */
   needsCheck(): boolean {
-    return this.#awaitsCheck && this.open() === 0 && this.#conclusionOfTests() === 'passed';
+    return this.#awaitsCheck && this.open() === 0 && this.lacksOnlyCheck();
+  }
+
+  /** Whether a final check is all that is missing for the run to pass. */
+  lacksOnlyCheck(): boolean {
+    return this.#awaitsCheck && this.#conclusionOfTests() === 'passed';
+  }
+
+  /** The results have left nothing to check. */
+  skipCheck(): void {
+    this.#awaitsCheck = false;
   }
 
   /** Records a check of the whole run, such as that of its coverage. @param error null if it has passed */

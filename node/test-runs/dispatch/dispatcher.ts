@@ -18,7 +18,7 @@ const SILENT_BATCHES = 100;
 
 export interface DispatcherDependencies {
   readonly site: Site;
-  readonly steps: Pick<Steps, 'setUp' | 'list' | 'batch' | 'conclude'>;
+  readonly steps: Pick<Steps, 'setUp' | 'list' | 'batch' | 'hasCheck' | 'conclude'>;
   readonly schedule: (tests: readonly Test[]) => Scheduler;
   /** Milliseconds since the start of the run. */
   readonly now: () => number;
@@ -66,10 +66,20 @@ export class Dispatcher {
       Promise.race([this.#serve(slot, String(at + 1)), overdue.promise]),
     );
     for (const end of await Promise.allSettled(served)) if (end.status === 'rejected') throw end.reason;
-    if (typeof this.#scheduler !== 'string') return this.#scheduler;
+    if (typeof this.#scheduler !== 'string') {
+      if (!signal.aborted && this.#scheduler.lacksOnlyCheck()) this.#concludeWithoutWorkers(this.#scheduler);
+      return this.#scheduler;
+    }
     signal.throwIfAborted();
     if (this.#lastLoss?.cause instanceof Error) throw this.#lastLoss.cause;
     throw new WorkerLost(`no worker could list the tests: ${this.#lastLoss?.message}`);
+  }
+
+  #concludeWithoutWorkers(scheduler: Scheduler): void {
+    const { steps, onEvent } = this.#dependencies;
+    if (!steps.hasCheck()) return scheduler.skipCheck();
+    const text = 'the tests have passed, but no worker was left for the final check, such as that of the coverage';
+    onEvent({ kind: 'notice', text });
   }
 
   async #serve(slot: Slot, id: string): Promise<void> {

@@ -83,6 +83,12 @@ export class Steps {
     return outcome;
   }
 
+  /** Whether the batches so far have left anything for `conclude`. */
+  hasCheck(): boolean {
+    const parts = this.#finalParts.all;
+    return parts === null || (this.#framework.conclude?.(parts) ?? null) !== null;
+  }
+
   /** @returns why the run fails although its tests have passed, or null */
   async conclude(workspace: Workspace, signal: AbortSignal): Promise<string | null> {
     const parts = this.#finalParts.all;

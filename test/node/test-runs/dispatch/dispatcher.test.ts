@@ -119,6 +119,12 @@ describe('Dispatcher', () => {
     ['the final check fails', [OK, FAILS], checked, ['failed', 'exited']],
     ['the final check is repeated after a loss', [OK, LOST, FAILS], checked, ['failed', 'exited']],
     ['no worker is left for the final check', [OK, GONE], checked, ['incomplete', 'exited']],
+    [
+      'no worker is left, but the results suffice and there is nothing to check',
+      [OK, GONE],
+      { ...twice, passes: 'any', hasFinalCheck: true, framework: { conclude: () => null } },
+      ['passed', 'exited', 'lost'],
+    ],
     ['a device is gone', [OK, FAILS], phone, ['incomplete', 'lost']],
     ['a test fails on a device that works', [OK, FAILS, OK], phone, ['failed', 'exited']],
     ['a setup without a device is not repeatable', [OK, FAILS], { setup: 'mkdir', retries: 0 }, ['failed', 'exited']],
