@@ -39,6 +39,8 @@ export interface JobProcess {
   readonly startedAt: Timestamp;
   /** Whether its first process has ended; others may still write its output. */
   hasExited(): boolean;
+  /** Whether the runner has begun to end it. */
+  isEnding(): boolean;
   /** Copies what is still in its pipes to the output files. */
   copyOutput(): void;
   /**
@@ -185,5 +187,12 @@ export function startProcess(
     timeoutAt = performance.now() + limits.timeoutMs;
     armTimeout(limits.timeoutMs);
   }
-  return { pid, startedAt, hasExited: () => exit !== null, copyOutput: () => void output.drain(), end };
+  return {
+    pid,
+    startedAt,
+    hasExited: () => exit !== null,
+    isEnding: () => isEnding,
+    copyOutput: () => void output.drain(),
+    end,
+  };
 }

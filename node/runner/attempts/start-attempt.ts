@@ -138,7 +138,15 @@ export function startAttempt(
   const isOpen = pid !== null && enter !== undefined;
   const { project = DEFAULT_NAME } = assignment.spec;
   const entrance = isOpen
-    ? { project, processes, tmp: layout.tmp, owner, output, enter: (wanted: EnteringProcess) => enter(wanted, pid) }
+    ? {
+        project,
+        processes,
+        tmp: layout.tmp,
+        owner,
+        output,
+        isEnding: () => process.isEnding(),
+        enter: (wanted: EnteringProcess) => enter(wanted, pid),
+      }
     : null;
   return { kind: 'started', process, entrance };
 }

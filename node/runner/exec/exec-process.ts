@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream';
 import { unreachable } from '../../../src/base/errors.ts';
 import { encodeFrame } from '../protocol/frames.ts';
 import type { EnteringRequest } from '../launch/enclosure.ts';
+import { holdExit, type HoldOptions } from '../launch/exit-hold.ts';
 import type { JoinedOutput } from '../output/job-output.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { systemCode } from '../launch/launch-failure.ts';
@@ -13,7 +14,7 @@ import type { ProcessStreams } from './process-streams.ts';
 
 const NOTHING = new Uint8Array(0);
 
-export interface ExecProcessDependencies {
+export interface ExecProcessDependencies extends HoldOptions {
   readonly launcher: Launcher;
   /** Those of the attempt, which the process joins. */
   readonly processes: Pick<JobProcesses, 'join'>;
@@ -22,6 +23,7 @@ export interface ExecProcessDependencies {
   readonly client: Duplex;
   /** Called once the process has started. Null: only its client gets its output. */
   readonly joinLog: (() => JoinedOutput) | null;
+  readonly isJobEnding: () => boolean;
   /** The time between HUP and KILL when the client is gone. */
   readonly graceMs: number;
   /** Called once, when the process has ended and its end was sent, or when the client has disconnected. */
@@ -63,8 +65,10 @@ export class ExecProcess {
   readonly #parts: ExecProcessDependencies;
   readonly #pid: number;
   readonly #log: JoinedOutput | null;
+  readonly #startedAt = performance.now();
   #openOutputs: number;
   #exit: ProcessExit | null = null;
+  #isExitHeld = false;
   #endCause: 'jobEnded' | 'clientGone' | null = null;
   #isClientSlow = false;
   /** Whether output arrived since the last check. */
@@ -125,14 +129,26 @@ export class ExecProcess {
   /** The attempt has ended, and its folder is removed soon. */
   jobEnded(): void {
     if (this.#isOver) return;
-    this.#endCause ??= 'jobEnded';
+    // A command that is complete may itself have made the job end.
+    if (this.#exit === null || this.#openOutputs > 0) this.#endCause ??= 'jobEnded';
     this.#signal('SIGKILL');
   }
 
   exited(exit: ProcessExit): void {
     this.#exit = exit;
+    if (this.#endCause === null) this.#hold(exit);
     this.#finishIfOver();
     if (!this.#isOver && this.#endCause !== 'clientGone') this.#check(EXEC_LIMITS.openOutputMs);
+  }
+
+  /** The exit may be the answer to a TERM that also ends the job, and then says nothing about the command's work. */
+  #hold(exit: ProcessExit): void {
+    this.#isExitHeld = true;
+    holdExit(exit, performance.now() - this.#startedAt, this.#parts, () => {
+      this.#isExitHeld = false;
+      if (this.#parts.isJobEnding()) this.#endCause ??= 'jobEnded';
+      this.#finishIfOver();
+    });
   }
 
   #forward(stream: 'stdout' | 'stderr', data: Buffer): void {
@@ -187,7 +203,7 @@ export class ExecProcess {
   }
 
   #finishIfOver(): void {
-    if (this.#isOver || this.#exit === null || this.#openOutputs > 0) return;
+    if (this.#isOver || this.#exit === null || this.#isExitHeld || this.#openOutputs > 0) return;
     const { client, streams, done } = this.#parts;
     this.#isOver = true;
     this.#resumeClient();

@@ -6,6 +6,7 @@ import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-la
 import { SharedLimit } from '../../platform/shared-limit.ts';
 import { encodeFrame } from '../protocol/frames.ts';
 import type { EnteringProcess, EnteringRequest, Entry } from '../launch/enclosure.ts';
+import type { HoldOptions } from '../launch/exit-hold.ts';
 import type { JobOutput } from '../output/job-output.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { launchFailed } from '../launch/launch-failure.ts';
@@ -30,6 +31,8 @@ export interface Entrance {
   /** The user of the job, who may open the streams again. Undefined: that of this process. */
   readonly owner: StreamOwner | undefined;
   readonly output: Pick<JobOutput, 'join'>;
+  /** Whether the runner has begun to end the attempt. */
+  readonly isEnding: () => boolean;
   enter(wanted: EnteringProcess): Entry;
 }
 
@@ -42,7 +45,7 @@ export interface ExecDependencies extends Pipes {
   readonly entranceOf: (key: AttemptKey) => Entrance;
 }
 
-export interface ExecOptions {
+export interface ExecOptions extends HoldOptions {
   /** The time between HUP and KILL when a client is gone. */
   readonly graceMs: number;
 }
@@ -134,10 +137,11 @@ export class ExecProcesses {
     const streams = this.#openStreams(terminal, `${entrance.tmp}/.exec-${(this.#made += 1)}`);
     if (entrance.owner !== undefined) streams.giveTo(entrance.owner);
     const done = (): void => this.#remove(key, entrance.project, started);
-    const { processes, output } = entrance;
+    const { processes, output, isEnding: isJobEnding } = entrance;
+    const { graceMs, signalOrder } = this.#options;
     const joinLog = role === 'job' ? () => output.join() : null;
     const start = startExec(
-      { launcher, processes, streams, client, joinLog, graceMs: this.#options.graceMs, done },
+      { launcher, processes, streams, client, joinLog, isJobEnding, graceMs, signalOrder, done },
       request,
     );
     if (start.kind === 'failed') throw new NotStarted(launchFailed(start.code, command[0] ?? ''));

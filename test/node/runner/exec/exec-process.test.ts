@@ -3,10 +3,11 @@ import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { startExec } from '../../../../node/runner/exec/exec-process.ts';
 import type { Launcher, LaunchListener } from '../../../../node/runner/launch/launcher.ts';
+import { createFrameDecoder } from '../../../../node/runner/protocol/frames.ts';
 
-test('nothing of a command is left when its client leaves after the first process has ended', async () => {
-  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
-  onTestFinished(() => void vi.useRealTimers());
+/** A command whose first process has just exited with 0. */
+async function exitedCommand(isJobEnding: () => boolean) {
+  const client = new PassThrough();
   const started = Promise.withResolvers<LaunchListener>();
   const launcher: Launcher = {
     name: 'node',
@@ -34,7 +35,8 @@ test('nothing of a command is left when its client leaves after the first proces
         resize() {},
         close: () => output.destroy(),
       },
-      client: new PassThrough(),
+      client,
+      isJobEnding,
       joinLog: null,
       graceMs: 100,
       done: over.resolve,
@@ -42,6 +44,23 @@ test('nothing of a command is left when its client leaves after the first proces
     { executable: '/bin/true', argv: ['true'], env: {}, cwd: '/' },
   );
   (await started.promise).exited({ exitCode: 0, signal: null, usage: null });
+  return { start, over, output, client };
+}
+
+test('a command that exits just before its runner gets TERM has ended with its job', async () => {
+  let isEnding = false;
+  const { over, output, client } = await exitedCommand(() => isEnding);
+  output.emit('close');
+  isEnding = true;
+  await over.promise;
+  const frames = createFrameDecoder().push(Buffer.concat(await client.toArray()));
+  expect(frames.at(-1)).toMatchObject({ message: { kind: 'exited', jobEnded: true } });
+});
+
+test('nothing of a command is left when its client leaves after the first process has ended', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { start, over } = await exitedCommand(() => false);
   expect(vi.getTimerCount()).toBe(1);
   if (start.kind === 'started') start.process.clientGone();
   await over.promise;
