@@ -83,6 +83,8 @@ export interface CallsOptions {
 
 /** The length of one long poll. Some proxies end requests that are silent for a minute. */
 const POLL_MS = 30_000;
+/** After a failure. Otherwise no poll would be answered behind a proxy that cuts connections sooner. */
+const REPEATED_POLL_MS = 500;
 /** How long the error of a broken download may be delayed to find its cause. */
 const TOKEN_CHECK_MS = 2_000;
 
@@ -108,8 +110,8 @@ export class Calls {
     { timeoutMs, signal }: WaitOptions,
   ): Promise<AnswerOf<Name>> {
     const endsAt = timeoutMs === undefined ? Infinity : performance.now() + timeoutMs;
-    const nextPoll = (): ApiRequest => {
-      const waitsMs = Math.round(Math.min(POLL_MS, Math.max(0, endsAt - performance.now())));
+    const nextPoll = (longestMs: number): ApiRequest => {
+      const waitsMs = Math.round(Math.min(longestMs, Math.max(0, endsAt - performance.now())));
       // Both endpoints have the same parameters.
       return toRequest(name as 'GET /v1/jobs/:id/wait', {
         params: { id },
@@ -120,10 +122,12 @@ export class Calls {
     };
     try {
       for (;;) {
+        let tries = 0;
         const request = {
-          ...nextPoll(),
+          ...nextPoll(POLL_MS),
           get path() {
-            return nextPoll().path;
+            tries += 1;
+            return nextPoll(tries === 1 ? POLL_MS : REPEATED_POLL_MS).path;
           },
           unreachableMs: this.reconnectMs,
           awaitsQuorumUntil: endsAt,

@@ -213,6 +213,16 @@ describe('waiting for a job', () => {
     expect((await clientOf([node.url], { reconnectMs: 30_000 }).jobs.wait(JOB_ID)).state).toBe('succeeded');
   });
 
+  it('continues behind a proxy that cuts every long poll', async () => {
+    const states = ['running', 'running', 'succeeded'] as const;
+    let answered = 0;
+    const node = await fake((_request, response) => {
+      if (/timeout=\d{4}/.test(response.req.url ?? '')) response.destroy();
+      else answerJson(response, jobView({ state: states[answered++]! }));
+    });
+    expect((await clientOf([node.url], { reconnectMs: 5_000 }).jobs.wait(JOB_ID)).state).toBe('succeeded');
+  });
+
   it('returns the current job at the timeout', async () => {
     const node = await fake((_request, response) => answerJson(response, jobView({ state: 'running' })));
     expect((await clientOf([node.url]).jobs.wait(JOB_ID, { timeoutMs: 0 })).state).toBe('running');
