@@ -106,7 +106,7 @@ describe('quorate test on three nodes', () => {
   });
 
   /** @returns the process id of the test */
-  async function killDuringTest(...flags: readonly string[]): Promise<string> {
+  async function killDuringTest(signal: NodeJS.Signals, ...flags: readonly string[]): Promise<string> {
     const { project, shared } = await shellSuite({ a: 'echo $$ > $SHARED/pid; sleep 600' }, env);
     const args = [
       'test',
@@ -127,12 +127,12 @@ describe('quorate test on three nodes', () => {
     });
     onTestFinished(() => void command.kill('SIGKILL'));
     const pid = await waitUntil('the test', () => shared.read('pid').trim() || null);
-    command.kill('SIGKILL');
+    command.kill(signal);
     return pid;
   }
 
   it('leaves no process on this machine when it is killed', async () => {
-    const file = `/proc/${await killDuringTest('--local', '--no-history')}/cmdline`;
+    const file = `/proc/${await killDuringTest('SIGKILL', '--local', '--no-history')}/cmdline`;
     expect(await waitUntil('its end', () => !existsSync(file) || readFileSync(file).length === 0 || null)).toBe(true);
   });
 
@@ -144,9 +144,12 @@ describe('quorate test on three nodes', () => {
     expect((await command.ended).code).toBe(130);
   });
 
-  it('leaves no job when it is killed', async () => {
-    await killDuringTest();
-    expect((await client.jobs.wait((await client.jobs.list()).items[0]!.id)).exitCode).toBe(129);
+  it('leaves no job when its terminal is closed', async () => {
+    await killDuringTest('SIGHUP');
+    expect((await client.jobs.wait((await client.jobs.list()).items[0]!.id)).state).toBeOneOf([
+      'succeeded',
+      'cancelled',
+    ]);
   });
 
   it('loses and fails no test when the machine dies that is the leader, serves the command and runs tests', async () => {

@@ -171,11 +171,11 @@ describe('three nodes', () => {
       expect(await cluster().node(1).api.logs(job.id)).toContain(`job ${job.id}\r\n`);
     });
 
-    it('ends when its client is killed', async () => {
+    it('ends when its terminal is closed', async () => {
       const { user, ended } = await start("bash -c 'echo ready; exec sleep 1000'");
       await user.shows(/ready/);
-      process.kill(-user.pid, 'SIGKILL');
-      expect(await ended()).toMatchObject({ state: 'failed', exitCode: 129 });
+      process.kill(-user.pid, 'SIGHUP');
+      expect((await ended()).state).toBeOneOf(['failed', 'cancelled']);
     });
   });
 });

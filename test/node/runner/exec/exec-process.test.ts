@@ -50,10 +50,11 @@ async function exitedCommand(isJobEnding: () => boolean) {
 test('a command that exits just before its runner gets TERM has ended with its job', async () => {
   let isEnding = false;
   const { over, output, client } = await exitedCommand(() => isEnding);
+  const sent = client.toArray();
   output.emit('close');
   isEnding = true;
   await over.promise;
-  const frames = createFrameDecoder().push(Buffer.concat(await client.toArray()));
+  const frames = createFrameDecoder().push(Buffer.concat(await sent));
   expect(frames.at(-1)).toMatchObject({ message: { kind: 'exited', jobEnded: true } });
 });
 

@@ -62,7 +62,11 @@ function setUp(job: object, mode: 'allowed' | 'disabled' = 'allowed') {
     const channel = await service.open(identity, ID, { command: ['sh', '-c', 'date'], terminal: null }, NEVER);
     return await Array.fromAsync(channel.messages());
   };
-  return { exec, asked, recorded, logged: () => lines.map((line) => JSON.parse(line) as object) };
+  const attach = (id?: string) => {
+    const wanted = { command: ['sh'], terminal: null, resumable: { id, window: undefined } };
+    return service.open({ principal, scopes: ['jobs:write'] }, ID, wanted, NEVER);
+  };
+  return { exec, attach, state, asked, recorded, logged: () => lines.map((line) => JSON.parse(line) as object) };
 }
 
 describe('a command in a running job', () => {
@@ -91,6 +95,22 @@ describe('a command in a running job', () => {
     await expect(setUp({ ...JOB, state: 'failed', finalAt: 3 }).exec()).rejects.toEqual(
       new Rejection('alreadyFinal', 'the job has already ended (failed)'),
     );
+  });
+
+  it('is resumed after its job has ended, unless the machine is lost or members may be too old', async () => {
+    const job: Partial<typeof RUNNING> = { ...RUNNING };
+    const { attach, state, recorded } = setUp(job);
+    const first = async (id?: string) => (await (await attach(id)).messages().next()).value as { readonly id: string };
+    state.cluster = { ...state.cluster!, level: 3 };
+    await expect(first()).rejects.toMatchObject({ code: 'needsUpgrade' });
+    state.cluster = { ...state.cluster, level: 4 };
+    const { id } = await first();
+    delete Object.assign(job, { state: 'succeeded', past: [job.current] }).current;
+    state.runners.set(R1, { id: R1, state: 'ready' } as RunnerRecord);
+    expect(await first(id)).toMatchObject({ kind: 'attached', id });
+    expect(recorded).toHaveLength(1);
+    state.runners.set(R1, { id: R1, state: 'lost' } as RunnerRecord);
+    await expect(first(id)).rejects.toMatchObject({ code: 'wrongState' });
   });
 
   it('is refused at a hosted runner, which no member can reach', async () => {
