@@ -1,4 +1,6 @@
 import { AwsV4Signer } from 'aws4fetch';
+import type { sleep } from '../../../src/async/sleep.ts';
+import { Backoff, type BackoffLimits } from '../../../src/base/backoff.ts';
 import { awsHost } from '../../platform/http/aws-host.ts';
 import { HttpClient } from '../../platform/http/http-client.ts';
 import { elementAt, rootOf, textAt, type XmlElement } from '../../platform/http/xml-answer.ts';
@@ -11,28 +13,51 @@ const API_VERSION = '2016-11-15';
 const STALL_MS = 20_000;
 const ANSWER_BYTES = 16 * 1024 * 1024;
 const MESSAGE_LENGTH = 500;
+const THROTTLED_RETRIES = 6;
+const THROTTLED_PAUSES: BackoffLimits = { minMs: 500, maxMs: 8000 };
 
 export type Ec2Parameters = Readonly<Record<string, string | undefined>>;
 
-/** The Query API of EC2 in one region. It repeats nothing. */
+export interface Clock {
+  readonly now: () => number;
+  readonly sleep: typeof sleep;
+}
+
+interface Ec2ApiDependencies extends Clock {
+  readonly findCredentials: FindCredentials;
+}
+
+/** The Query API of EC2 in one region. It repeats only requests that were throttled. */
 export class Ec2Api {
   readonly #http = new HttpClient({ trusts: () => true, stallMs: STALL_MS });
-  readonly #findCredentials: FindCredentials;
+  readonly #parts: Ec2ApiDependencies;
   readonly #region: string;
   readonly #url: URL;
 
   constructor(
-    findCredentials: FindCredentials,
+    dependencies: Ec2ApiDependencies,
     { region, endpoint }: { region: string; endpoint: string | undefined },
   ) {
-    this.#findCredentials = findCredentials;
+    this.#parts = dependencies;
     this.#region = region;
     this.#url = new URL(endpoint ?? `https://${awsHost('ec2', region)}`);
   }
 
   /** @throws EngineError, which is an `Ec2Error` if EC2 has named a code */
   async call(action: string, parameters: Ec2Parameters, signal: AbortSignal): Promise<XmlElement> {
-    const credentials = await this.#findCredentials(signal);
+    const backoff = new Backoff(Math.random, THROTTLED_PAUSES);
+    for (;;) {
+      try {
+        return await this.#callOnce(action, parameters, signal);
+      } catch (error) {
+        if (!(error instanceof Ec2Error && error.isThrottled) || backoff.failures >= THROTTLED_RETRIES) throw error;
+        await this.#parts.sleep(backoff.nextDelayMs(), { signal });
+      }
+    }
+  }
+
+  async #callOnce(action: string, parameters: Ec2Parameters, signal: AbortSignal): Promise<XmlElement> {
+    const credentials = await this.#parts.findCredentials(signal);
     const form = new URLSearchParams({ Action: action, Version: API_VERSION });
     for (const [name, value] of Object.entries(parameters)) if (value !== undefined) form.set(name, value);
     const body = form.toString();

@@ -44,8 +44,8 @@ export class Ec2Error extends EngineError {
 
 /** The code comes first, because EC2 reports a lack of capacity with status 500. */
 function kindOf(status: number, code: string): EngineError['kind'] {
-  if (SHORTAGES.has(code)) return 'shortage';
-  return THROTTLES.has(code) || status < 400 || status >= 500 || status === 408 ? 'unreachable' : 'refused';
+  if (SHORTAGES.has(code) || THROTTLES.has(code)) return 'shortage';
+  return status < 400 || status >= 500 || status === 408 ? 'unreachable' : 'refused';
 }
 
 export function hasCode(error: unknown, code: string): boolean {

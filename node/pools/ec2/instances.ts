@@ -17,6 +17,7 @@ export interface Placement {
 }
 
 export interface Instance extends EngineMachine {
+  readonly subnet: string | undefined;
   readonly isTerminated: boolean;
 }
 
@@ -39,16 +40,15 @@ export class Instances {
     this.#tags = { 'quorate:cluster': owner.clusterId, 'quorate:pool': owner.pool };
   }
 
-  /** @returns the id. Undefined: this zone already has an instance for the machine, from a different request. */
-  async run(request: MachineRequest, placement: Placement, signal: AbortSignal): Promise<string | undefined> {
-    const ClientToken = createHash('sha256').update(`${this.#owner.clusterId}/${request.name}`).digest('hex');
-    try {
-      const answer = await this.#api.call('RunInstances', { ...this.#launch(request, placement), ClientToken }, signal);
-      return idOf(elementAt(answer, 'instancesSet', 'item'));
-    } catch (error) {
-      if (hasCode(error, 'IdempotentParameterMismatch')) return undefined;
-      throw error;
-    }
+  /** @param serial counts the different requests for this machine, from 0 */
+  async run(request: MachineRequest, placement: Placement, serial: number, signal: AbortSignal): Promise<Instance> {
+    const { name } = request;
+    // Members of all versions must agree on the first token.
+    const key = `${this.#owner.clusterId}/${name}${serial === 0 ? '' : `/${serial}`}`;
+    const ClientToken = createHash('sha256').update(key).digest('hex');
+    const answer = await this.#api.call('RunInstances', { ...this.#launch(request, placement), ClientToken }, signal);
+    const item = elementAt(answer, 'instancesSet', 'item');
+    return { id: idOf(item), name, state: 'pending', subnet: textAt(item, 'subnetId'), isTerminated: false };
   }
 
   async dryRun(request: MachineRequest, placement: Placement, signal: AbortSignal): Promise<void> {
@@ -61,14 +61,16 @@ export class Instances {
     throw new EngineError('unreachable', 'the endpoint ignored DryRun, and may have started an instance');
   }
 
-  /** Those of one machine, or all. EC2 lists terminated ones for about an hour. */
-  async describe(name: string | null, signal: AbortSignal): Promise<Instance[]> {
-    const tags = Object.entries({ ...this.#tags, ...(name !== null && { [MACHINE_TAG]: name }) });
+  /** Those of one machine, those with these ids, or all. EC2 lists terminated ones for about an hour. */
+  async describe({ name, ids }: { name?: string; ids?: readonly string[] }, signal: AbortSignal): Promise<Instance[]> {
+    const tags = Object.entries({ ...this.#tags, ...(name !== undefined && { [MACHINE_TAG]: name }) });
     const filters = numbered('Filter', tags, ([key, value]) => ({ '.Name': `tag:${key}`, '.Value.1': value }));
+    // EC2 refuses ids together with the length of a page.
+    const extent = ids ? numbered('InstanceId', ids, (id) => ({ '': id })) : { MaxResults: String(PAGE_LENGTH) };
     const found = new Map<string, Instance>();
     let NextToken: string | undefined;
     for (let pages = 0; pages < PAGES_MAX; pages += 1) {
-      const parameters = { ...filters, MaxResults: String(PAGE_LENGTH), NextToken };
+      const parameters = { ...filters, ...extent, NextToken };
       const page = await this.#api.call('DescribeInstances', parameters, signal);
       for (const item of itemsOf(page, 'reservationSet').flatMap((each) => itemsOf(each, 'instancesSet'))) {
         // Whatever is listed may be terminated, so the filter alone is not trusted.
@@ -161,12 +163,13 @@ const STATES = new Map<string | undefined, EngineMachine['state']>([
 function instanceOf(item: XmlElement): Instance {
   const id = idOf(item);
   const state = textAt(item, 'instanceState', 'name');
-  const message = textAt(item, 'stateReason', 'message');
+  const message = textAt(item, 'stateReason', 'message') ?? textAt(item, 'reason');
   return {
     id,
     name: tagOf(item, MACHINE_TAG) ?? id,
     state: STATES.get(state) ?? 'running',
     ...(message !== undefined && { message }),
+    subnet: textAt(item, 'subnetId'),
     isTerminated: state === 'terminated',
   };
 }

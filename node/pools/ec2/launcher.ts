@@ -1,89 +1,107 @@
 import { LRUCache } from 'lru-cache';
+import { LIMITS } from '../../../src/base/limits.ts';
 import type { Ec2Options } from '../../../src/pools/drivers/ec2.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
+import type { Clock } from './ec2-api.ts';
 import { Ec2Error } from './errors.ts';
-import type { Instances, Placement } from './instances.ts';
+import type { Instance, Instances, Placement } from './instances.ts';
+import { type Inventory, LISTED_WITHIN_MS } from './inventory.ts';
 
-const SHORTAGE_MS = 3 * 60_000;
-/** EC2 allows a burst of five requests for instances. */
+const AVOIDED_MS = 3 * 60_000;
 const PLACEMENTS_PER_START = 5;
-/** How long an instance that another member may have started is awaited in the list. */
-const LISTED_WITHIN_MS = 60_000;
-const OPEN_REQUESTS = 10_000;
+/** By default, EC2 admits five requests for instances at once, and then two a second. One is left for uneven delays. */
+const BURST = 4;
+const PACE_MS = 500;
 
-/** What is known about the earlier requests for a machine. */
-type History =
-  | { readonly kind: 'nothingStarted' }
-  | { readonly kind: 'sent'; readonly placement: Placement }
+/** An earlier request for a machine, which may have started an instance. */
+type Earlier =
+  | { readonly kind: 'sent'; readonly placement: Placement; readonly serial: number }
   | { readonly kind: 'sentByAnother'; readonly noticedAt: number };
 
+interface LauncherDependencies extends Clock {
+  readonly instances: Instances;
+  readonly inventory: Inventory;
+}
+
 /**
- * Chooses the type and subnet of each instance, and starts at most one for a machine. EC2 compares client tokens only
- * within the zone of the subnet. So a request whose outcome is unknown is repeated only in its subnet, and not at all
- * if that subnet is unknown.
+ * Chooses the type and subnet of each instance, and starts at most one for a machine. A client token stays bound to its
+ * request even after a lack of capacity, so each placement needs its own, and protects no other. A request whose outcome
+ * is unknown is therefore repeated only as it was, and not at all if its placement is unknown.
  */
 export class Launcher {
   /** In the order of preference. */
   readonly placements: readonly Placement[];
-  readonly #instances: Instances;
-  readonly #now: () => number;
-  readonly #shortAt = new Map<Placement, number>();
-  readonly #histories = new LRUCache<string, History>({ max: OPEN_REQUESTS });
+  readonly #parts: LauncherDependencies;
+  readonly #failedAt = new Map<Placement, number>();
+  readonly #earlier = new LRUCache<string, Earlier>({ max: LIMITS.machines });
+  #lastTurnAt = -Infinity;
 
-  constructor({ instances, now }: { instances: Instances; now: () => number }, options: Ec2Options) {
-    this.#instances = instances;
-    this.#now = now;
+  constructor(dependencies: LauncherDependencies, options: Ec2Options) {
+    this.#parts = dependencies;
     const { instanceTypes = [undefined], subnets = [undefined] } = options;
     this.placements = instanceTypes.flatMap((type) => subnets.map((subnet) => ({ type, subnet })));
   }
 
-  async start(request: MachineRequest, signal: AbortSignal): Promise<string | undefined> {
-    const history = this.#histories.get(request.name) ?? this.#firstHistory(request);
-    this.#histories.set(request.name, history);
-    if (history.kind === 'sentByAnother') return this.#awaitListed(request.name, history.noticedAt, signal);
+  async start(request: MachineRequest, signal: AbortSignal): Promise<string> {
+    const { inventory } = this.#parts;
+    try {
+      const instance = await (request.isRepeated ? this.#repeat(request, signal) : this.#search(request, signal));
+      inventory.noteRequest(request.name, instance);
+      return instance.id;
+    } catch (error) {
+      if (request.isRepeated || (error as EngineError).kind === 'unreachable') inventory.noteRequest(request.name);
+      throw error;
+    }
+  }
 
-    let shortage: EngineError | undefined;
-    for (const placement of this.#choose(history).slice(0, PLACEMENTS_PER_START)) {
-      this.#histories.set(request.name, { kind: 'sent', placement });
+  /** Waits until EC2 admits another request for an instance. */
+  async awaitTurn(signal: AbortSignal): Promise<void> {
+    const now = this.#parts.now();
+    this.#lastTurnAt = Math.max(this.#lastTurnAt, now - BURST * PACE_MS) + PACE_MS;
+    if (this.#lastTurnAt > now) await this.#parts.sleep(this.#lastTurnAt - now, { signal });
+  }
+
+  async #search(request: MachineRequest, signal: AbortSignal): Promise<Instance> {
+    const untried = new Set(this.placements);
+    for (let serial = 0; ; serial += 1) {
+      // The choice comes after the wait, during which other starts may find a shortage.
+      await this.awaitTurn(signal);
+      const placement = untried.values().reduce((best, other) => (this.#rank(other) < this.#rank(best) ? other : best));
+      untried.delete(placement);
+      this.#earlier.set(request.name, { kind: 'sent', placement, serial });
       try {
-        const id = await this.#instances.run(request, placement, signal);
-        this.#shortAt.delete(placement);
-        return id;
-      } catch (error) {
-        if (!(error instanceof EngineError)) throw error;
-        const hadNoEffect = error.kind !== 'unreachable' || (error instanceof Ec2Error && error.isThrottled);
-        if (hadNoEffect) this.#histories.set(request.name, history);
-        if (error.kind !== 'shortage') throw error;
-        this.#shortAt.set(placement, this.#now());
-        shortage = new EngineError('shortage', `${describePlacement(placement)}: ${error.message}`, { cause: error });
+        return await this.#parts.instances.run(request, placement, serial, signal);
+      } catch (cause) {
+        if (!(cause instanceof Ec2Error) || cause.isThrottled || cause.kind === 'refused') throw cause;
+        this.#failedAt.set(placement, this.#parts.now());
+        if (cause.kind === 'shortage' && untried.size > 0 && serial + 1 < PLACEMENTS_PER_START) continue;
+        throw new EngineError(cause.kind, `${describePlacement(placement)}: ${cause.message}`, { cause });
       }
     }
-    throw shortage ?? new EngineError('refused', 'the pool has no instance type');
   }
 
-  #firstHistory({ isRepeated }: MachineRequest): History {
-    const hasSeveralZones = new Set(this.placements.map(({ subnet }) => subnet)).size > 1;
-    return isRepeated && hasSeveralZones
-      ? { kind: 'sentByAnother', noticedAt: this.#now() }
-      : { kind: 'nothingStarted' };
+  /** Placements that have failed recently come last, the oldest first, so that the pool notices when one recovers. */
+  #rank(placement: Placement): number {
+    if (this.#parts.inventory.isDisrupted(placement.subnet)) return Infinity;
+    const failedAt = this.#failedAt.get(placement) ?? -Infinity;
+    return this.#parts.now() - failedAt < AVOIDED_MS ? failedAt : -Infinity;
   }
 
-  /** Placements with a recent shortage come last, the oldest first, so that the pool notices when one recovers. */
-  #choose(history: History): readonly Placement[] {
-    const forgottenAt = this.#now() - SHORTAGE_MS;
-    const rank = (placement: Placement): number => Math.max(this.#shortAt.get(placement) ?? -Infinity, forgottenAt);
-    const ranked = this.placements.toSorted((a, b) => rank(a) - rank(b));
-    if (history.kind !== 'sent') return ranked;
-    const sent = history.placement;
-    return [sent, ...ranked.filter((other) => other !== sent && other.subnet === sent.subnet)];
-  }
-
-  async #awaitListed(name: string, noticedAt: number, signal: AbortSignal): Promise<string> {
-    const [instance] = await this.#instances.describe(name, signal);
-    if (instance !== undefined) return instance.id;
-    const message = `an earlier request for ${name} had no answer, and its zone is unknown`;
-    if (this.#now() - noticedAt < LISTED_WITHIN_MS)
-      throw new EngineError('unreachable', `${message}: waiting for the list`);
+  async #repeat(request: MachineRequest, signal: AbortSignal): Promise<Instance> {
+    const { instances, now } = this.#parts;
+    const { name } = request;
+    const earlier = this.#earlier.get(name);
+    if (earlier === undefined && this.placements.length === 1) return this.#search(request, signal);
+    if (earlier?.kind === 'sent') {
+      await this.awaitTurn(signal);
+      return instances.run(request, earlier.placement, earlier.serial, signal);
+    }
+    const noticedAt = earlier?.noticedAt ?? now();
+    this.#earlier.set(name, { kind: 'sentByAnother', noticedAt });
+    const [instance] = await instances.describe({ name }, signal);
+    if (instance !== undefined) return instance;
+    const message = `an earlier request for ${name} had no answer, and its type or zone is unknown`;
+    if (now() - noticedAt < LISTED_WITHIN_MS) throw new EngineError('unreachable', `${message}: waiting for the list`);
     throw new EngineError('refused', `${message}: EC2 lists no instance for it`);
   }
 }

@@ -1,5 +1,6 @@
 import { quote } from '../../../src/base/quote.ts';
 import type { Ec2Options } from '../../../src/pools/drivers/ec2.ts';
+import { FIND_SCOPE } from '../common/own-scope.ts';
 import { workerScript } from '../common/worker-script.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
 
@@ -7,9 +8,9 @@ import { EngineError, type MachineRequest } from '../driver.ts';
 const USER_DATA_BYTES = 16 * 1024;
 
 /**
- * Runs the set-up and the worker, and then powers off, which terminates the instance. Both run in a subshell, so that
- * no syntax error, `exit`, `exec` or `trap` of the set-up can prevent that. A watchdog ends a set-up that hangs, since
- * the cluster may be gone.
+ * Runs the set-up and the worker, and then powers off, which terminates the instance. Both run in another shell, so
+ * that no syntax error, `exit`, `exec` or `trap` of the set-up can prevent that. A watchdog ends a set-up that hangs,
+ * since the cluster may be gone.
  */
 export function userData(
   request: MachineRequest,
@@ -21,18 +22,26 @@ export function userData(
   // Not in /tmp, which some images keep in memory.
   const worker = workerScript(
     { ...request, workerArguments },
-    { program, setup: `${setup}\nkill "$quorate_watchdog" 2>/dev/null || :`, dataFolder: '/var/lib/quorate-worker' },
+    {
+      program,
+      setup: `${setup}\nkill "$quorate_watchdog" 2>/dev/null || :`,
+      variables: { others: 'image' },
+      dataFolder: '/var/lib/quorate-worker',
+    },
   );
   const script = [
     '#!/bin/sh',
     "trap 'poweroff || poweroff -f' EXIT",
-    `trap 'kill "$!"; wait "$!"; exit' HUP INT TERM`,
+    // A scope gets its own TERM, and a second one would end the worker at once.
+    `trap '[ -n "$quorate_scope" ] || kill "$!"; wait "$!"; exit' HUP INT TERM`,
     'trap exit ALRM',
     // cloud-init sets none.
     'export HOME="${HOME:-/root}"',
     `(sleep ${Math.ceil(startTimeoutMs / 1000)} && kill -s ALRM $$) >/dev/null 2>&1 &`,
     'quorate_watchdog=$!',
-    `(eval ${quote(worker)}) &`,
+    FIND_SCOPE,
+    // The set-up must not read the rest of the script as its input.
+    `printf 'quorate_watchdog=%s; {\\n%s} </dev/null' "$quorate_watchdog" ${quote(worker)} | $quorate_scope /bin/sh &`,
     'wait "$!"',
     '',
   ].join('\n');

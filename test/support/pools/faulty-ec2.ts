@@ -21,7 +21,10 @@ export function ec2Error(status: number, code: string, message = 'as planned'): 
   return { status, body: `<?xml version="1.0" encoding="UTF-8"?>\n<Response><Errors>${error}</Errors></Response>` };
 }
 
-/** Adds to a backend what EC2 has and mocks lack: client tokens for each zone, shortages, late lists and failures. */
+/**
+ * Adds to a backend what EC2 has and mocks lack: client tokens for each zone, which a lack of capacity binds too, the
+ * default rate of RunInstances, shortages, disrupted zones, late lists and failures.
+ */
 export class FaultyEc2 {
   readonly requests: { readonly form: URLSearchParams; readonly headers: IncomingHttpHeaders }[] = [];
   readonly launched: { readonly id: string; readonly form: URLSearchParams }[] = [];
@@ -34,8 +37,12 @@ export class FaultyEc2 {
   isShort: (type: string | null, subnet: string | null) => boolean = () => false;
   isListed: (id: string) => boolean = () => true;
   onLaunch: (id: string, form: URLSearchParams) => void = () => {};
+  /** The subnet of a zone that is disrupted. */
+  disrupted: string | undefined;
+  now: () => number = () => performance.now();
+  #bucket = { left: 5, at: 0 };
   readonly #backend: Ec2Backend;
-  readonly #tokens = new Map<string, { readonly request: string; readonly answer: Promise<Ec2Answer> }>();
+  readonly #tokens = new Map<string, { readonly request: string; readonly answer?: Promise<Ec2Answer> }>();
 
   constructor(backend: Ec2Backend) {
     this.#backend = backend;
@@ -61,9 +68,27 @@ export class FaultyEc2 {
   }
 
   async #answer(form: URLSearchParams, headers: IncomingHttpHeaders): Promise<Ec2Answer> {
+    if (form.get('Action') === 'RunInstances' && !this.#admits()) return ec2Error(503, 'RequestLimitExceeded');
+    const refusal = form.get('Action') === 'DescribeInstances' ? this.#refuseList(form) : null;
+    if (refusal !== null) return refusal;
     if (form.get('Action') === 'RunInstances' && !form.has('DryRun')) return this.#run(form, headers);
     const { status, body } = await this.#backend(form, headers);
     return { status, body: form.get('Action') === 'DescribeInstances' ? this.#withoutLate(body) : body };
+  }
+
+  #admits(): boolean {
+    const at = this.now();
+    const left = Math.min(5, this.#bucket.left + (2 * (at - this.#bucket.at)) / 1000);
+    this.#bucket = { left: left >= 1 ? left - 1 : left, at };
+    return left >= 1;
+  }
+
+  #refuseList(list: URLSearchParams): Ec2Answer | null {
+    const ids = [...list].flatMap(([name, id]) => (name.startsWith('InstanceId.') ? [id] : []));
+    if (ids.length > 0 && list.has('MaxResults')) return ec2Error(400, 'InvalidParameterCombination');
+    if (!ids.every(this.isListed)) return ec2Error(400, 'InvalidInstanceID.NotFound');
+    const isHit = this.launched.some(({ id, form }) => ids.includes(id) && form.get('SubnetId') === this.disrupted);
+    return this.disrupted !== undefined && (ids.length === 0 || isHit) ? ec2Error(503, 'Unavailable') : null;
   }
 
   /** The outermost items are reservations, each with one instance. */
@@ -82,9 +107,10 @@ export class FaultyEc2 {
   async #run(form: URLSearchParams, headers: IncomingHttpHeaders): Promise<Ec2Answer> {
     const key = `${form.get('SubnetId')} ${form.get('ClientToken')}`;
     const earlier = this.#tokens.get(key);
-    if (earlier !== undefined) {
-      return earlier.request === form.toString() ? earlier.answer : ec2Error(400, 'IdempotentParameterMismatch');
-    }
+    if (earlier !== undefined && earlier.request !== form.toString())
+      return ec2Error(400, 'IdempotentParameterMismatch');
+    if (earlier?.answer !== undefined) return earlier.answer;
+    this.#tokens.set(key, { request: form.toString() });
     if (this.isShort(form.get('InstanceType'), form.get('SubnetId')))
       return ec2Error(500, 'InsufficientInstanceCapacity');
     const answer = Promise.resolve(this.#backend(form, headers));

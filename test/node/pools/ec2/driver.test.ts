@@ -20,15 +20,16 @@ const { signal } = new AbortController();
 const machine = (name: string): MachineRequest => ({ name, token: `token-of-${name}`, workerArguments: [] });
 const again = (name: string): MachineRequest => ({ ...machine(name), isRepeated: true });
 
-/** The backend ignores filters, and has one instance on each page. */
+/** The backend ignores filters, and has one instance on each page. Waiting advances the clock. */
 async function setUp(options: Partial<Ec2Options> = {}) {
-  const instances: { tags: string; state: string; reason?: string }[] = [];
+  const instances: { tags: string; subnet: string; state: string; reason?: string }[] = [];
   const ec2 = new FaultyEc2((form): Ec2Answer => {
     const action = form.get('Action');
     const ok = (body: string): Ec2Answer => ({ status: 200, body: `<${action}Response>${body}</${action}Response>` });
     const setOf = (at: number): string => {
-      const { tags, state, reason = '' } = instances[at]!;
+      const { tags, subnet, state, reason = '' } = instances[at]!;
       return `<instancesSet><item><instanceId>i-${at}</instanceId><instanceState><name>${state}</name></instanceState>
+        <subnetId>${subnet}</subnetId>
         <stateReason><message>${reason}</message></stateReason><tagSet>${tags}</tagSet></item></instancesSet>`;
     };
     if (form.has('DryRun')) return ec2Error(412, 'DryRunOperation');
@@ -36,7 +37,7 @@ async function setUp(options: Partial<Ec2Options> = {}) {
       const tags = [...form]
         .filter(([name]) => /^TagSpecification\.1\.Tag\.\d+\.Key$/.test(name))
         .map(([name, key]) => `<item><key>${key}</key><value>${form.get(name.replace('Key', 'Value'))}</value></item>`);
-      return ok(setOf(instances.push({ tags: tags.join(''), state: 'pending' }) - 1));
+      return ok(setOf(instances.push({ tags: tags.join(''), subnet: form.get('SubnetId')!, state: 'pending' }) - 1));
     }
     if (action === 'TerminateInstances') {
       const instance = instances[Number(form.get('InstanceId.1')?.slice(2))];
@@ -44,12 +45,15 @@ async function setUp(options: Partial<Ec2Options> = {}) {
       instance.state = 'terminated';
       return ok('');
     }
+    const named = [...form].flatMap(([name, id]) => (name.startsWith('InstanceId.') ? [setOf(+id.slice(2))] : []));
+    if (named.length > 0) return ok(`<reservationSet><item>${named.join('</item><item>')}</item></reservationSet>`);
     const at = Number(form.get('NextToken'));
     if (at >= instances.length) return ok('<reservationSet/>');
     return ok(`<reservationSet><item>${setOf(at)}</item></reservationSet><nextToken>${at + 1}</nextToken>`);
   });
   const engine = { endpoint: await ec2.listen() };
   const clock = { now: 0 };
+  ec2.now = () => clock.now;
   const secrets: Record<string, string> = { KEY_ID: 'AKIDEXAMPLE\n', KEY: 'the-key' };
   const open = (pool = 'linux'): Driver =>
     openDriver(
@@ -63,7 +67,7 @@ async function setUp(options: Partial<Ec2Options> = {}) {
         folder: '',
         logger: pino({ enabled: false }),
       },
-      () => clock.now,
+      { now: () => clock.now, sleep: async (ms) => void (clock.now += ms) },
     );
   /** The placements that were asked for since the last call. */
   const asked = (): string[] =>
@@ -109,7 +113,7 @@ describe('the EC2 driver', () => {
   it('avoids a type in a zone for three minutes after a shortage', async () => {
     const { ec2, driver, asked, clock } = await setUp();
     ec2.isShort = (type) => type === 'm7i.large';
-    await driver.start(machine('m1'), signal);
+    expect(await driver.start(machine('m1'), signal)).toEqual({ id: 'i-0' });
     expect(asked()).toEqual(['m7i.large a', 'm7i.large b', 'm6i.large a']);
     ec2.isShort = () => false;
     await driver.start(machine('m2'), signal);
@@ -129,11 +133,25 @@ describe('the EC2 driver', () => {
     expect(await driver.start(machine('m2'), signal)).toEqual({ id: 'i-0' });
   });
 
+  it('starts instances at the rate that EC2 admits', async () => {
+    const { driver, asked, clock } = await setUp();
+    for (let count = 0; count < 15; count += 1) await driver.start(machine(`m${count}`), signal);
+    expect([asked().length, clock.now]).toEqual([15, 5500]);
+  });
+
+  it('reports lasting throttling as a shortage, which is not that of the type', async () => {
+    const { ec2, driver, asked } = await setUp();
+    ec2.faults.RunInstances.push(...Array.from({ length: 10 }, () => ec2Error(503, 'RequestLimitExceeded')));
+    await expect(driver.start(machine('m1'), signal)).rejects.toMatchObject({ kind: 'shortage' });
+    expect(await driver.start(machine('m2'), signal)).toEqual({ id: 'i-0' });
+    expect(new Set(asked())).toEqual(new Set(['m7i.large a']));
+  });
+
   it.for([
     ['shortage', ec2Error(400, 'VcpuLimitExceeded')],
     ['refused', ec2Error(403, 'UnauthorizedOperation')],
     ['refused', ec2Error(400, 'InvalidAMIID.NotFound')],
-    ['unreachable', ec2Error(503, 'RequestLimitExceeded')],
+    ['refused', ec2Error(400, 'IdempotentParameterMismatch')],
     ['unreachable', ec2Error(500, 'InternalError')],
     ['unreachable', { status: 403, body: '<html>a proxy</html>' }],
     ['unreachable', { status: 200, body: '<RunInstancesResponse/>' }],
@@ -195,8 +213,14 @@ describe('a repeated request', () => {
   it('goes to the same zone, also after throttling', async () => {
     const { ec2, driver, instances } = await afterLostAnswer();
     ec2.faults.RunInstances.push(ec2Error(503, 'RequestLimitExceeded'));
-    await expect(driver.start(again('m1'), signal)).rejects.toMatchObject({ kind: 'unreachable' });
     expect(await driver.start(again('m1'), signal)).toEqual({ id: 'i-0' });
+    expect(instances).toHaveLength(1);
+  });
+
+  it('tries no other type, since the first request may have used up the quota', async () => {
+    const { ec2, driver, instances } = await afterLostAnswer();
+    ec2.faults.RunInstances.push(ec2Error(400, 'VcpuLimitExceeded'));
+    await expect(driver.start(again('m1'), signal)).rejects.toMatchObject({ kind: 'shortage' });
     expect(instances).toHaveLength(1);
   });
 
@@ -209,8 +233,8 @@ describe('a repeated request', () => {
     expect(await driver.start(again('m1'), signal)).toEqual({ id: 'i-0' });
   });
 
-  it('of another member only looks for the instance if the pool has several subnets', async () => {
-    const { ec2, open, instances, clock } = await afterLostAnswer();
+  it.for([{}, { subnets: [A] }])('of another member only looks for the instance, with %j', async (options) => {
+    const { ec2, open, instances, clock } = await afterLostAnswer(options);
     const successor = open();
     await expect(successor.start(again('m1'), signal)).rejects.toMatchObject({ kind: 'unreachable' });
     clock.now += 60_000;
@@ -220,9 +244,50 @@ describe('a repeated request', () => {
     expect(instances).toHaveLength(1);
   });
 
-  it('of another member starts nothing with a different type in the only subnet', async () => {
-    const { open, instances } = await afterLostAnswer({ subnets: [A] });
-    expect(await open().start(again('m1'), signal)).toEqual({});
+  it('of another member is sent again if the pool has one type and subnet', async () => {
+    const { ec2, driver, open, instances } = await setUp({ subnets: [A], instanceTypes: ['m7i.large'] });
+    ec2.isListed = () => false;
+    await driver.start(machine('m1'), signal);
+    expect(await open().start(again('m1'), signal)).toEqual({ id: 'i-0' });
     expect(instances).toHaveLength(1);
+  });
+});
+
+describe('while a zone is disrupted', () => {
+  async function disrupted() {
+    const parts = await setUp();
+    await parts.driver.start(machine('m1'), signal);
+    await parts.driver.list(signal);
+    parts.ec2.disrupted = A;
+    return parts;
+  }
+
+  it('the pool keeps its instances there, and works in the other zones', async () => {
+    const { ec2, driver, instances, asked } = await disrupted();
+    const stuck = { name: 'm1', state: 'pending', message: expect.stringMatching(/its zone: Unavailable/) as string };
+    expect(await driver.list(signal)).toMatchObject([stuck]);
+    await driver.start(machine('m2'), signal);
+    ec2.isListed = (id) => id === 'i-0';
+    expect(await driver.list(signal)).toMatchObject([stuck, { name: 'm2', state: 'pending' }]);
+    ec2.isListed = () => true;
+    instances[1]!.state = 'running';
+    expect(await driver.list(signal)).toMatchObject([stuck, { name: 'm2', state: 'running' }]);
+    await driver.stop({ id: 'i-1', name: 'm2' }, signal);
+    expect(await driver.list(signal)).toMatchObject([stuck]);
+
+    ec2.disrupted = undefined;
+    expect(await driver.list(signal)).toEqual([{ id: 'i-0', name: 'm1', state: 'pending' }]);
+    await driver.start(machine('m3'), signal);
+    expect(asked()).toEqual(['m7i.large a', 'm7i.large b', 'm7i.large a']);
+  });
+
+  it('a list fails if it might lack an instance', async () => {
+    const { ec2, driver, open } = await disrupted();
+    await expect(open().list(signal)).rejects.toThrow('Unavailable');
+    ec2.faults.RunInstances.push('lost');
+    await expect(driver.start(machine('m2'), signal)).rejects.toMatchObject({ kind: 'unreachable' });
+    await expect(driver.list(signal)).rejects.toThrow('Unavailable');
+    await driver.start(again('m2'), signal);
+    expect(await driver.list(signal)).toHaveLength(2);
   });
 });

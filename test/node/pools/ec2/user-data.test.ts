@@ -10,7 +10,7 @@ const request = { name: 'm1', token: "it's-secret", workerArguments: ['--name', 
 const region = 'eu-west-1';
 
 /** The PATH has one folder, so the real `poweroff` cannot be found. */
-function boot(setup: string, sleep = 'exit 1'): string[] {
+function boot(setup: string, { sleep = 'exit 1', systemdRun = 'exit 1' } = {}): string[] {
   const folder = mkdtempSync(join(tmpdir(), 'user-data-'));
   onTestFinished(() => removeFolder(folder));
   const script = (name: string, text: string): void => writeFileSync(join(folder, name), text, { mode: 0o700 });
@@ -18,7 +18,9 @@ function boot(setup: string, sleep = 'exit 1'): string[] {
     symlinkSync(execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim(), join(folder, name));
   }
   script('sleep', `#!/bin/sh\n${sleep}\n`);
-  script('poweroff', '#!/bin/sh\necho off\n');
+  script('id', '#!/bin/sh\necho 0\n');
+  script('systemd-run', `#!/bin/sh\n${systemdRun}\n`);
+  script('poweroff', '#!/bin/sh\necho off\nrm "$TMPDIR/user-data"\n');
   script('quorate', '#!/bin/sh\nread -r token; echo "$token $*"; exit 3\n');
   script('user-data', userData(request, { region, setup }, 600_000));
   const env = { PATH: folder, TMPDIR: folder };
@@ -41,12 +43,23 @@ describe('the user data of an instance', () => {
     ]);
   });
 
+  it('runs them in a scope that ends before the network does', () => {
+    const systemdRun = 'echo "$*"; for last; do :; done; "$last"';
+    expect(boot('while read -r line; do :; done', { systemdRun })).toEqual([
+      expect.stringMatching(/^--scope .* After=network-online.target \/bin\/sh$/),
+      expect.stringMatching(/^it's-secret worker /),
+      'off',
+    ]);
+  });
+
   it.for(['false', 'exit 0', 'if (', 'echo "', 'trap - EXIT; PATH=; exec missing'])('powers off after %j', (setup) => {
     expect(boot(setup)).toEqual(['off']);
   });
 
   it('powers off if the set-up outlasts the start timeout', () => {
-    expect(boot('trap "" TERM; while kill -0 $$; do :; done; exit', '[ "$1" = 600 ]')).toEqual(['off']);
+    expect(
+      boot('trap "" TERM; while [ -e "$TMPDIR/user-data" ]; do :; done; exit', { sleep: '[ "$1" = 600 ]' }),
+    ).toEqual(['off']);
   });
 
   it('is refused if EC2 would not accept its size', () => {
