@@ -13,14 +13,14 @@ import { EngineError } from '../driver.ts';
 import { type PluginLaunch, type PluginProcess, startPluginProcess } from './plugin-process.ts';
 import { type Group, InstanceGroup, type SetupSchema } from './protocol/gen/instance_group_pb.js';
 
-const CALL_MS = 60_000;
-const SHUTDOWN_MS = 5000;
+/** Some plugins answer only when the instance runs, and only their process has its key. */
+export const CALL_MS: number = 10 * 60_000;
 const MAX_ANSWERS = 100_000;
 const MESSAGE_LENGTH = 2000;
 
 type Method<Input, Output> = DescMethod & { readonly input: Input; readonly output: Output };
 
-/** A running plugin. One that fails to answer is killed, and its owner starts another. */
+/** A running plugin. One that fails to answer within `CALL_MS` is killed, and its owner starts another. */
 export class Plugin {
   readonly process: PluginProcess;
   readonly #client: Client;
@@ -43,7 +43,7 @@ export class Plugin {
     try {
       return { plugin, group: await plugin.call(InstanceGroup.method.init, setup, signal) };
     } catch (error) {
-      await plugin.#kill();
+      await plugin.kill();
       throw error instanceof EngineError ? new EngineError('refused', error.message) : error;
     }
   }
@@ -89,7 +89,7 @@ export class Plugin {
     } catch (error) {
       const { code, details, message } = error as Partial<ServiceError>;
       const isSilent = code === status.CANCELLED || code === status.DEADLINE_EXCEEDED;
-      if (isSilent || code === status.UNAVAILABLE) await this.#kill();
+      if ((isSilent && !signal.aborted) || code === status.UNAVAILABLE) await this.kill();
       const what = isSilent ? 'no answer in time' : hideSecrets(details ?? message ?? '', this.#secrets);
       throw new EngineError('unreachable', `${method.name} of the plugin failed: ${what.slice(0, MESSAGE_LENGTH)}`);
     } finally {
@@ -97,15 +97,8 @@ export class Plugin {
     }
   }
 
-  /** Lets it release what it has made for itself, such as a key at the provider. */
-  async close(): Promise<void> {
-    if (this.isUsable) {
-      await this.call(InstanceGroup.method.shutdown, {}, AbortSignal.timeout(SHUTDOWN_MS)).catch(() => undefined);
-    }
-    await this.#kill();
-  }
-
-  async #kill(): Promise<void> {
+  /** `Shutdown` is never called: it can delete the group's key, which the plugin of another member may use by then. */
+  async kill(): Promise<void> {
     this.#isKilled = true;
     this.#client.close();
     await this.process.kill();

@@ -2,6 +2,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { quote } from '../../../src/base/quote.ts';
 import { hideSecrets } from '../common/hide-secrets.ts';
+import { FIND_SCOPE } from '../common/own-scope.ts';
 import { runProgram } from '../common/run-program.ts';
 import { workerScript } from '../common/worker-script.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
@@ -18,6 +19,9 @@ const SSH_OPTIONS = [
   'ConnectTimeout=10',
   'LogLevel=ERROR',
 ].flatMap((option) => ['-o', option]);
+
+/** How long systemd may take to create the worker's scope. */
+const BEGIN_SECONDS = 30;
 
 export interface SshTarget {
   readonly access: Access;
@@ -64,6 +68,7 @@ export async function startOverSsh(target: SshTarget, request: MachineRequest, s
 /** The braces keep a script that was cut off from running. `printf` is built in, so no process shows the token. */
 function scriptOf(request: MachineRequest, program: readonly string[]): string {
   const [name, quorate] = [quote(request.name), quote(program[0] ?? '')];
+  const worker = workerScript(request, { program, variables: { others: 'image' }, dataFolder: 'data' });
   return `{
 set -e
 command -v ${quorate} >/dev/null || { echo ${quorate} is not installed >&2; exit 127; }
@@ -71,10 +76,14 @@ folder=\${XDG_STATE_HOME:-$HOME/.local/state}/quorate-machines/${name}
 mkdir -p "$folder"
 chmod 700 "$folder"
 cd "$folder"
+${FIND_SCOPE}
 if [ ! -e log ]; then
   : >log
-  (printf %s ${quote(workerScript(request, { program, dataFolder: 'data' }))} | nohup sh) </dev/null >>log 2>&1 &
+  (printf '{ : >began\\n%s}' ${quote(worker)} | nohup $quorate_scope sh) </dev/null >>log 2>&1 &
 fi
+# The logout may kill whatever has not left the session yet.
+for second in $(seq ${BEGIN_SECONDS}); do [ -e began ] || sleep 1; done
+[ -e began ] || { cat log >&2; exit 1; }
 echo started ${name}
 }
 `;

@@ -51,6 +51,10 @@ export class PoolChecks {
     if (member === undefined) {
       throw new Fault('peerUnreachable', `no member with the engine ${settings.driver.engine} can be reached`);
     }
+    // A second plugin can replace the SSH key of the one that the manager runs.
+    if (settings.driver.kind === 'fleeting' && member !== manager && able.includes(manager)) {
+      throw new Fault('peerUnreachable', `the member ${manager}, which runs the pool's plugin, cannot be reached`);
+    }
     const request = { kind: 'checkPool', name, file: JSON.stringify(file) } as const;
     const timeoutMs = MANAGER_TIMES.checkMs + MANAGER_TIMES.checkMarginMs;
     const { isAccepted, message } = await (member === self

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { expect, it, onTestFinished } from 'vitest';
@@ -23,29 +23,38 @@ function writePlugin(folder: string, script: string): string {
 function open(folder: string, script: string, options: object = {}, settings: object = {}) {
   const plugin = writePlugin(folder, script);
   const engine = fleetingEngine.parse({ pool: 'ci', plugin, env: { GROUP: folder }, ...settings });
-  const driver = openDriver(programContext(folder, fleetingOptions.parse(options), engine));
-  onTestFinished(() => driver.close?.());
+  const clock = { now: 0 };
+  const another = (changes: object = {}) => {
+    const context = programContext(folder, fleetingOptions.parse({ ...options, ...changes }), engine);
+    const driver = openDriver(context, () => clock.now);
+    onTestFinished(() => driver.close?.());
+    return driver;
+  };
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
   const answer = (answers: object): void =>
     writeFileSync(join(folder, 'answers'), JSON.stringify({ Init: [{ id: 'g', maxSize: 4 }], ...answers }));
-  return { driver, answer, read, started: () => JSON.parse(read('process')) as { pid: number } };
+  const calls = (method: string): string[] => read('calls').match(new RegExp(`(?<=^${method} ).*`, 'gm')) ?? [];
+  const started = () => JSON.parse(read('process')) as { pid: number };
+  return { driver: another(), another, clock, answer, read, calls, started };
 }
 
+const machine = (name: string) => ({ ...REQUEST, name });
+const again = (name: string) => ({ ...REQUEST, name, isRepeated: true }) as const;
 const failure = (kind: string, text: RegExp) => ({ kind, message: expect.stringMatching(text) as string });
 
 it('grows, lists and shrinks a group, and starts the plugin again after a crash', async () => {
   const secret = [{ credentialsSecret: 'KEY' }, { credentialsVariable: 'CREDENTIALS' }] as const;
-  const { driver, answer, read, started } = open(await programFolder(), STAND_IN, ...secret);
+  const { driver, answer, calls, started } = open(await programFolder(), STAND_IN, ...secret);
   answer({ Increase: [{ count: 1 }] });
-  expect(await Promise.all([driver.start(REQUEST, NEVER), driver.start(REQUEST, NEVER)])).toEqual([{}, {}]);
-  expect(read('calls').match(/^Init/gm)).toHaveLength(1);
+  expect(await Promise.allSettled(['a', 'b'].map((name) => driver.start(machine(name), NEVER)))).toMatchObject([
+    { value: {} },
+    { reason: failure('shortage', /did not grow/) },
+  ]);
   expect(started()).toMatchObject({ credentials: 'value-of-KEY' });
-  answer({ Increase: [{ count: 0 }] });
-  await expect(driver.start(REQUEST, NEVER)).rejects.toMatchObject(failure('shortage', /did not grow/));
   answer({ Increase: 'bad key value-of-KEY' });
-  await expect(driver.start(REQUEST, NEVER)).rejects.toMatchObject(failure('unreachable', /bad key \*\*\*$/));
+  await expect(driver.start(machine('c'), NEVER)).rejects.toMatchObject(failure('unreachable', /bad key \*\*\*$/));
   answer({ Increase: 'crash' });
-  await expect(driver.start(REQUEST, NEVER)).rejects.toMatchObject(failure('unreachable', /^Increase/));
+  await expect(driver.start(machine('d'), NEVER)).rejects.toMatchObject(failure('unreachable', /^Increase/));
 
   const Update = [0, 1, 2, 3, 99].map((state) => ({ id: `i${state}`, state }));
   answer({ Update, ConnectInfo: [{ internalAddress: '192.0.2.1:22', externalAddress: '2001:db8::1' }] });
@@ -53,7 +62,7 @@ it('grows, lists and shrinks a group, and starts the plugin again after a crash'
   expect(await driver.list(NEVER)).toEqual([
     { id: 'i0', name: null, state: 'pending' },
     { id: 'i1', name: null, state: 'running', addresses },
-    { id: 'i2', name: null, state: 'stopping' },
+    { id: 'i2', name: null, state: 'stopping', message: 'the instance is being deleted' },
     { id: 'i99', name: null, state: 'running', addresses },
   ]);
   await expect(driver.start(REQUEST, NEVER)).rejects.toMatchObject(failure('shortage', /largest size, 4/));
@@ -65,21 +74,73 @@ it('grows, lists and shrinks a group, and starts the plugin again after a crash'
   await expect(driver.stop({ id: 'i1', name: null }, NEVER)).rejects.toThrow('did not accept');
   answer({ Update, Decrease: [{ ids: ['i1'] }] });
   await driver.stop({ id: 'i1', name: null }, NEVER);
-  expect((await driver.list(NEVER))[1]).toMatchObject({ id: 'i1', state: 'stopping' });
+  await driver.stop({ id: 'i1', name: null }, NEVER);
+  expect(calls('Decrease')).toHaveLength(3);
+  expect(await driver.list(NEVER)).toMatchObject([{}, { id: 'i1', state: 'stopping' }, {}, { id: 'i99' }]);
+  answer({ Update: ['i0', 'i1'].map((id) => ({ id, state: 3 })) });
+  expect(await driver.list(NEVER)).toMatchObject([{ id: 'i0', state: 'ended', message: 'the instance was deleted' }]);
   answer({ Update: [{ state: 1 }] });
   await expect(driver.list(NEVER)).rejects.toMatchObject(failure('unreachable', /without an id/));
   answer({ Update: 'the cloud is down' });
   await expect(driver.list(NEVER)).rejects.toThrow('the cloud is down');
 
   await driver.close?.();
-  expect(read('calls')).toMatch(/Shutdown {}\n$/);
+  expect(calls('Shutdown')).toEqual([]);
   await waitUntil('the end of the plugin', () => (isAlive(started().pid) ? null : true));
   await expect(driver.list(NEVER)).rejects.toThrow('no longer manages');
 });
 
-it('starts one worker over SSH, however often it is asked', async () => {
+it('keeps one plugin and an exact size through a slow increase, dry runs and a change of the settings', async () => {
   const folder = await programFolder();
-  const command = ['sh', '-c', 'cd "$0"; echo "$@" >ssh; { cat; echo wait; } | XDG_STATE_HOME=$0 sh -s', folder];
+  const { driver, another, calls } = open(folder, STAND_IN, {}, { credentialsVariable: 'CREDENTIALS' });
+  const impatient = new AbortController();
+  writeFileSync(join(folder, 'slow'), '');
+  const abandoned = [driver.start(machine('sent'), impatient.signal)];
+  expect(await driver.list(NEVER)).toEqual([]);
+  await waitUntil('the increase', () => calls('Increase')[0] ?? null);
+  abandoned.push(driver.start(machine('waiting'), impatient.signal));
+  const starts = ['a', 'b', 'c'].map((name) => driver.start(machine(name), NEVER));
+  impatient.abort();
+  expect(await Promise.allSettled(abandoned)).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }]);
+
+  const dryRuns = [another(), another({ credentialsSecret: 'OTHER' })] as const;
+  expect(await dryRuns[0].check(REQUEST, NEVER)).toContain('reached the group');
+  expect(await dryRuns[1].check(REQUEST, NEVER)).toContain('not checked');
+  for (const dryRun of dryRuns) await dryRun.close?.();
+  rmSync(join(folder, 'slow'));
+  await Promise.all(starts);
+
+  const edited = another();
+  await driver.close?.();
+  for (const name of ['sent', 'waiting']) await edited.start(again(name), NEVER);
+  expect(await edited.list(NEVER)).toHaveLength(5);
+  expect(calls('Increase')).toEqual(['{"count":1}', '{"count":3}', '{"count":1}']);
+  expect(calls('Init')).toHaveLength(1);
+});
+
+it('repeats an increase only a minute after an error, and never if it had no answer', async () => {
+  const { driver, answer, calls, clock } = open(await programFolder(), STAND_IN);
+  for (const Increase of ['error', 'crash']) {
+    answer({ Increase });
+    await expect(driver.start(machine(Increase), NEVER)).rejects.toMatchObject({ kind: 'unreachable' });
+  }
+  answer({ Increase: [{ count: 1 }] });
+  const repeat = () => Promise.allSettled(['error', 'crash', 'foreign'].map((one) => driver.start(again(one), NEVER)));
+  const [waits, givenUp] = [{ reason: { kind: 'unreachable' } }, { reason: { kind: 'shortage' } }];
+  expect(await repeat()).toMatchObject([waits, waits, waits]);
+  clock.now = 60_000;
+  expect(await repeat()).toMatchObject([{ value: {} }, givenUp, givenUp]);
+  expect(calls('Increase').slice(2)).toEqual(['{"count":1}']);
+});
+
+it('starts one worker over SSH, outside the login session, however often it is asked', async () => {
+  const folder = await programFolder();
+  const programs = { id: 'echo 1000', loginctl: '', 'systemd-run': 'for last; do :; done; exec "$last"' };
+  for (const [name, text] of Object.entries(programs)) {
+    writeFileSync(join(folder, name), `#!/bin/sh\necho "$*" >>"$0.calls"\n${text}`, { mode: 0o700 });
+  }
+  const ssh = 'cd "$0"; echo "$@" >ssh; { cat; echo wait; } | PATH=$0:$PATH XDG_STATE_HOME=$0 sh -s';
+  const command = ['sh', '-c', ssh, folder];
   const quorate = ['sh', '-c', 'echo "$(cat)" "$@" >>"$0/workers"', folder];
   const { driver, answer, read } = open(folder, STAND_IN, { start: 'ssh' }, { ssh: { command, quorate } });
   const login = { user: 'ci', privateKey: 'a2V5', port: 2222 };
@@ -88,6 +149,8 @@ it('starts one worker over SSH, however often it is asked', async () => {
   await start();
   await start();
   expect(read('workers')).toMatch(/^token-of-the-machine worker --name it's \$HOME --data data .*\n$/);
+  expect(read('loginctl.calls')).toContain('enable-linger');
+  expect(read('systemd-run.calls')).toMatch(/^--scope .* --user sh$/m);
   expect(read('ssh')).toMatch(/ -l ci -p 2222 -- 192.0.2.1 sh -s\n$/);
 
   answer({ ConnectInfo: [{ login, internalAddress: '-v' }] });
