@@ -345,14 +345,15 @@ tests:
     input_series:
       - { series: 'quorate_raft_leader{job="quorate",instance="a"}', values: 1x60 }
       - { series: 'quorate_raft_leader{job="quorate",instance="b"}', values: 0x60 }
-      - { series: 'quorate_pool_problem{job="quorate",instance="a",pool="linux",kind="shortage"}', values: 1x60 }
+      - { series: 'quorate_pool_problem{job="quorate",instance="a",pool="linux",kind="shortage"}', values: 1x30 0x30 }
+      - { series: 'quorate_pool_problem{job="quorate",instance="a",pool="linux",kind="machine"}', values: 0x31 1x29 }
     alert_rule_test:
       - alertname: QuoratePoolProblem
         eval_time: 40m
         exp_alerts:
-          - exp_labels: { job: quorate, severity: warning, pool: linux, kind: shortage }
+          - exp_labels: { job: quorate, severity: warning, pool: linux }
             exp_annotations:
-              summary: 'The pool linux has a problem: shortage.'
+              summary: 'The pool linux has a problem.'
               runbook: operations/monitoring.md#quoratepoolproblem
   - name: QuoratePoolProblem does not fire
     interval: 1m
