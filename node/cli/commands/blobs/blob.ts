@@ -24,8 +24,9 @@ export const blob: Action<typeof BLOB> = {
       if (folder !== null) await writeFile(path, context.stdin);
       const hash = await hashFile(path);
       const content = await openAsBlob(path);
-      using progress = new Progress(context, { what: 'MiB', total: inMiB(content.size) });
-      const onSent = context.stderr.isTerminal ? (bytes: number) => progress.set(inMiB(bytes)) : undefined;
+      const total = inMiB(content.size);
+      using progress = context.stderr.isTerminal ? new Progress(context, { what: 'MiB', total }) : undefined;
+      const onSent = progress && ((bytes: number) => progress.set(inMiB(bytes)));
       await client.blobs.put(hash, content, { onSent });
       return { value: { hash, size: content.size }, text: hash };
     } finally {
