@@ -212,18 +212,12 @@ function lastWords(
   { machine, notes }: WatchedMachine,
   entries: readonly EngineMachine[],
 ): readonly Step[] | null {
-  const { name, changedAt, leftAt, lostAt, hasWorked, attempts = 0, message = '' } = machine;
-  // The worker of a machine for one job always leaves, and only that job shows whether it was interrupted.
-  const isUnasked =
-    input.pool.settings.jobsPerMachine === 1 && attempts === 1
-      ? hasWorked !== true
-      : (leftAt ?? notes.leavingAt) !== undefined;
-  const isRecorded =
-    message.startsWith(HAS_LEFT) || message.startsWith(NOT_STOPPED) || (lostAt !== undefined && leftAt === undefined);
-  if (attempts === 0 || !isUnasked || isRecorded || isForeign(input, machine)) return null;
+  const { name, leftAt, interrupted, message = '' } = machine;
+  const isRecorded = message.startsWith(HAS_LEFT) || message.startsWith(NOT_STOPPED);
+  if (leftAt === undefined || interrupted === undefined || isRecorded || isForeign(input, machine)) return null;
   const mayTellMore = entries.some(({ state }) => state !== 'ended');
-  const isAwaited = (input.listing?.at ?? 0) < changedAt + (mayTellMore ? MANAGER_TIMES.lastWordsMs : 0);
-  if (isAwaited && input.now - changedAt < MANAGER_TIMES.lostMs) return [];
+  const isAwaited = (input.listing?.at ?? 0) < leftAt + (mayTellMore ? MANAGER_TIMES.lastWordsMs : 0);
+  if (isAwaited && input.now - leftAt < MANAGER_TIMES.lostMs) return [];
   return notes.said === undefined ? null : [record({ kind: 'message', name, message: HAS_LEFT + notes.said })];
 }
 

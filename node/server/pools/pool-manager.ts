@@ -68,7 +68,8 @@ export class PoolManager {
     const steps = this.#compare(machines);
     for (const step of steps) if (step.kind === 'report') this.#calls.fail(step.failure);
     const removals = steps.flatMap((step) => (step.kind === 'remove' ? this.#remove(step) : []));
-    const wanted = decided(decision, steps, records).filter((change) => !this.#mayHaveWorker(change));
+    const ending = records.filter((one) => isEnding(one, this.#parts.now()));
+    const wanted = decided(decision, steps, ending).filter((change) => !this.#mayHaveWorker(change));
     this.#countAbandoned(wanted);
     const request = Math.min(decision.request, this.#vacancies(records, steps));
     const outcomes = this.#calls.takeOutcomes();
@@ -315,19 +316,27 @@ export class PoolManager {
   }
 }
 
-/** The decision does not know which machines are defective or lost, so it has no say about those. */
+/** The decision does not know which machines are defective or ending by themselves, so it has no say about those. */
 function decided(
   { undrain, drain, stop }: PoolDecision,
   steps: readonly Step[],
-  records: readonly Machine[],
+  ending: readonly Machine[],
 ): readonly MachineChange[] {
   const removed = new Set(steps.flatMap((step) => (step.kind === 'remove' ? [step.name] : [])));
-  for (const { name, lostAt } of records) if (lostAt !== undefined) removed.add(name);
+  for (const { name } of ending) removed.add(name);
   return [
     ...undrain.map((name) => ({ kind: 'cancelDrain', name }) as const),
     ...drain.map(({ machine: name, reason: message }) => ({ kind: 'drain', name, message }) as const),
     ...stop.map(({ machine: name, reason: message }) => ({ kind: 'stop', name, message }) as const),
   ].filter(({ name }) => !removed.has(name));
+}
+
+/** Its worker is lost, or has just interrupted its jobs in order to leave. */
+function isEnding({ state, lostAt, interrupted, lastEndedAt = 0 }: Machine, now: Timestamp): boolean {
+  return (
+    lostAt !== undefined ||
+    (state === 'draining' && interrupted !== undefined && now - lastEndedAt < MANAGER_TIMES.lastWordsMs)
+  );
 }
 
 function isUnsettled({ state, lostAt }: Machine): boolean {

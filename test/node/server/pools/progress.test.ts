@@ -143,12 +143,13 @@ describe('a machine that ends under a job', () => {
   });
 
   it('gets the reason that its engine gives after the worker has left', async () => {
-    const { world, instance, worker } = await running();
+    const { world, job, instance, worker } = await running();
     delete instance.worker;
     world.leave(worker);
     await world.run(4000);
     Object.assign(instance, { state: 'ended', message: 'Evicted' });
     await world.until(() => world.state.machines.get(instance.name)?.message === 'its worker has left: Evicted');
+    expect(world.replica.job(job).past[0]?.reason).toMatch(/Evicted/);
   });
 
   it('gets the reason that its engine forgets when the worker has left', async () => {
