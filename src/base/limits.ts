@@ -315,7 +315,7 @@ export const LIMITS = {
   /** Attempts of one job that end with their machines, after which it runs apart from other projects in pools. */
   suspectAfter: 2,
   /** How long such a job waits for a suitable machine, or one that outlasted its machine for a new one. */
-  precautionMs: 10 * 60 * 1000,
+  precautionMs: 60 * 60 * 1000,
   /** The approximate total backoff of one job after attempts that could not be started. Then it ends as `lost`. */
   startPausesMs: 60 * 60 * 1000,
   /** Attempts of one job, including those that clients requested. */

@@ -16,6 +16,7 @@ export const INTERRUPTED_PER_MACHINE = 256;
 const DEADLINE_TOLERANCE_MS = 5_000;
 /** Separates the reason of an attempt from what its pool says about its machine. */
 const ABOUT_MACHINE = '; the machine ';
+const AT_DEADLINE = 'its machine reached the end of its lifetime';
 
 export function isInterrupted(attempt: EndedAttempt): boolean {
   return attempt.outcome === 'lost' && (attempt.lostWith === 'runner' || runnerLeft(attempt));
@@ -35,16 +36,17 @@ export function afterInterruption(
   if (last === undefined || !isInterrupted(last) || job.state === 'cancelled') return job;
   const { machine, endsAt = Infinity } = worker;
   const isDeadline = runnerLeft(last) && now.at >= endsAt - DEADLINE_TOLERANCE_MS;
-  const reason = isDeadline ? `${last.reason}: its machine reached the end of its lifetime` : last.reason;
+  const reason = isDeadline ? `${last.reason}: ${AT_DEADLINE}` : last.reason;
   const next = { ...job, past: job.past.with(-1, { ...last, reason }) };
   // The engine reports the end of the last machine only after the job is final.
-  const explained = isDeadline ? undefined : job.past.findLast((one) => one.reason?.includes(ABOUT_MACHINE));
+  const alike = job.past.filter((one) => runnerLeft(one) === runnerLeft(last) && !one.reason?.includes(AT_DEADLINE));
+  const explained = isDeadline ? undefined : alike.findLast((one) => one.reason?.includes(ABOUT_MACHINE));
   const earlier = explained === undefined ? '' : `. Attempt ${explained.attempt}: ${explained.reason}`;
   if (isFinal(next)) return { ...next, reason: `${isDeadline ? reason : next.reason}${earlier}` };
   const limit = limitReached(job);
   if (limit !== null) return finish(next, 'lost', `${reason}; ${limit}${earlier}`, now);
   if (machine === undefined) return next;
-  if (isDeadline) return withPrecaution(next, { kind: 'newMachine', since: endsAt - DEADLINE_TOLERANCE_MS });
+  if (isDeadline) return withPrecaution(next, { kind: 'newMachine' });
   const isSuspect = job.past.filter(isInterrupted).length >= Math.min(LIMITS.suspectAfter, job.plan.retry.lostMax);
   return isSuspect ? withPrecaution(next, { kind: 'apart' }) : next;
 }

@@ -46,8 +46,8 @@ export interface JobPlan {
 export type Precaution =
   /** It may have been the cause, so it shares a machine with no other project and no other such job. */
   | { readonly kind: 'apart' }
-  /** Its machine had too little time left, so it waits for one that has joined since. */
-  | { readonly kind: 'newMachine'; readonly since: Timestamp };
+  /** Its machine had too little time left, so it waits for one that has just joined. */
+  | { readonly kind: 'newMachine' };
 
 /** `failed`: any final state except `succeeded`. */
 export interface Dependency {

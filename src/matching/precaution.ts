@@ -1,4 +1,3 @@
-import type { Timestamp } from '../base/time.ts';
 import type { Precaution } from '../jobs/plan.ts';
 import type { WorkerRunner } from './worker.ts';
 
@@ -17,7 +16,7 @@ interface Cautious {
 }
 
 interface Occupied {
-  readonly record: { readonly worker?: WorkerRunner; readonly registeredAt: Timestamp };
+  readonly record: { readonly worker?: WorkerRunner };
   readonly neighbours?: Neighbours;
 }
 
@@ -26,14 +25,12 @@ export function isSuspect({ precaution }: Cautious): boolean {
 }
 
 /**
- * Whether the precautions of a job, and of those at a runner, allow it there. They apply only to the machines of pools,
+ * Whether a job and those at a runner may run together, if any is a suspect. That applies only to the machines of pools,
  * because only a pool can provide another.
  */
 export function meetsPrecautions({ record, neighbours }: Occupied, job: Cautious): boolean {
-  const { project, precaution } = job;
+  const { project } = job;
   if (record.worker?.machine === undefined || neighbours === undefined) return true;
-  if (precaution?.kind === 'newMachine' && record.worker.endsAt !== undefined && record.registeredAt < precaution.since)
-    return false;
   const { projects, suspects } = neighbours;
   if (suspects === 0 && !isSuspect(job)) return true;
   if (suspects > 0 && isSuspect(job)) return false;

@@ -1,6 +1,7 @@
 import { isAmong } from '../access/grants.ts';
 import type { TokenId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
+import type { Precaution } from '../jobs/plan.ts';
 
 /** The level of the cluster from which on it has workers. */
 export const WORKERS_LEVEL = 3;
@@ -46,11 +47,17 @@ export function servesProject(
   return worker?.projects === undefined || isAmong(worker.projects, project);
 }
 
-/** Whether a job that starts at `now` reaches its timeout before the runner ends. A job without one runs anywhere. */
+/** A machine is new during this part of its lifetime. */
+const NEW_PART = 0.1;
+
+/** Whether a job that starts at `now` reaches its timeout before the runner ends, and gets a new machine if it needs one. */
 export function hasTimeFor(
-  { worker }: { readonly worker?: WorkerRunner },
-  { timeoutMs }: { readonly timeoutMs: number | null },
+  { worker, registeredAt }: { readonly worker?: WorkerRunner; readonly registeredAt: Timestamp },
+  { timeoutMs, precaution }: { readonly timeoutMs: number | null; readonly precaution?: Precaution | undefined },
   now: Timestamp,
 ): boolean {
-  return worker?.endsAt === undefined || now + (timeoutMs ?? 0) <= worker.endsAt;
+  if (worker?.endsAt === undefined) return true;
+  const needsNew = precaution?.kind === 'newMachine' && worker.machine !== undefined;
+  if (needsNew && now - registeredAt > NEW_PART * (worker.endsAt - registeredAt)) return false;
+  return now + (timeoutMs ?? 0) <= worker.endsAt;
 }

@@ -141,5 +141,5 @@ export function classKey({ demand, constraints, precaution }: JobPlan): string {
   let key = `${cpuMilli} ${memoryBytes} ${gpu} ${diskBytes}`;
   for (const name of Object.keys(custom).toSorted()) key += ` ${name}=${custom[name]}`;
   for (const constraint of constraints) key += `\n${formatConstraint(constraint)}`;
-  return precaution === undefined ? key : `${key}\n${precaution.kind === 'apart' ? 'apart' : precaution.since}`;
+  return precaution === undefined ? key : `${key}\n${precaution.kind}`;
 }

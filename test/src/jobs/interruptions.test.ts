@@ -129,3 +129,25 @@ it('gives a job that has outlasted its machine a new one', () => {
   join(3, { remainingMs: 70_000 });
   expect(jobsAt(3)).toEqual([1]);
 });
+
+it('does not count a machine as new that has aged while the job waited', () => {
+  const { replica, join, end, jobsAt, place, requested } = withJobs([{}]);
+  join(1, { remainingMs: 60_000 });
+  replica.pass(60_000);
+  end(1, 'planned');
+  replica.local(submit(2, { spec: { priority: LIMITS.priorityMax, resources: { cpu: 4 } } }));
+  join(2, { remainingMs: 60_000 });
+  replica.pass(30_000);
+  replica.system(ended(2, 1));
+  place();
+  expect([jobsAt(2), requested()]).toEqual([[], 1]);
+});
+
+it('quotes an attempt that ended like the last one', () => {
+  const { replica, join, end } = withJobs([{}]);
+  for (const [at, how] of (['planned', 'planned', 'planned', 'crash', 'planned'] as const).entries()) {
+    join(at + 1);
+    end(at + 1, how);
+  }
+  expect(replica.job(1)).toMatchObject({ reason: expect.stringContaining('Attempt 3:') });
+});
