@@ -1,3 +1,4 @@
+import type { NodeId } from '../../../../src/base/ids.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import type { GitlabConnection } from '../../../../src/gitlab/connection.ts';
 import { type JobPlan, planOf } from '../../../../src/jobs/plan.ts';
@@ -5,9 +6,10 @@ import { couldHold, maxAttemptsOf, takesJobs } from '../../../../src/matching/fe
 import { poolsFor } from '../../../../src/matching/pool-fit.ts';
 import { decide } from '../../../../src/pools/decide.ts';
 import type { Outlook, PoolInput, WaitingClass } from '../../../../src/pools/decision.ts';
-import type { NodeId } from '../../../../src/base/ids.ts';
+import { problemOf } from '../../../../src/pools/problem.ts';
 import { withOneMore } from '../../../../src/queue/use.ts';
 import { poolInputOf, waitingKeyOf } from '../../../../src/scheduling/pool-demand.ts';
+import { machinesOf } from '../../../../src/state/cluster/machines.ts';
 import { findLimit } from '../../../../src/state/placement/lending.ts';
 import { nothingWaitsAhead } from '../../../../src/state/placement/placement.ts';
 import { type ClusterState, settingsOf } from '../../../../src/state/tables/state.ts';
@@ -46,9 +48,10 @@ export function hasRoomForJob(
   ];
   const next = classOf(state, plan, 'next', now);
   const pools = next.pools.filter((name) => {
-    const { manager, problem } = state.pools.get(name) ?? {};
+    const pool = state.pools.get(name);
+    if (pool === undefined || problemOf(pool, machinesOf(state, name), now) === null) return true;
     // Only a machine shows that a problem is over, and one job is enough to have it started.
-    return manager !== null && (problem === null || !ahead.some((one) => one.jobs > 0 && one.pools.includes(name)));
+    return !ahead.some((one) => one.jobs > 0 && one.pools.includes(name));
   });
   if (pools.length === 0 && !isFirst) return false;
 
