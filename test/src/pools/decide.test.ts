@@ -189,3 +189,11 @@ it.each([
   const periods = [{ days: [5, 6], from: 22 * 60, to: 6 * 60, timeZone: 'Europe/Berlin', spare: 3 }];
   expect(spareAt({ spare: 0, periods }, Date.parse(time))).toBe(spare);
 });
+
+it('does not stop a starting machine for jobs that wait for a late one', () => {
+  const machines = [
+    machineOf('late', { state: 'starting' }),
+    machineOf('new', { state: 'starting', requestedAt: NOW }),
+  ];
+  expect(actionsOf({ pools: [poolOf({ max: 2, min: 2 })], machines, waiting: [waitingOf(1)] })).toBe('');
+});
