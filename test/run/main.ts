@@ -26,6 +26,7 @@ const CORE: readonly Step[] = [
     lane: 'sources',
     command: atLowPriority('node test/sim/main.ts --content --fixed 40 --minutes 0'),
   },
+  { name: 'pools', lane: 'sources', command: atLowPriority('node test/sim/main.ts --pools --fixed 14 --minutes 0') },
   { name: 'lint', lane: 'lint', command: `GOMAXPROCS=1 ${atLowPriority('oxlint --type-aware --deny-warnings')}` },
 ];
 
@@ -55,7 +56,9 @@ function searchSteps(): readonly Step[] {
     `To repeat this search or one of its failures, set TEST_SEED=${seed} TEST_RUNS=${process.env['TEST_RUNS']}.`,
   );
   const files = [...filesWithRandomInputs(), 'test/differential'].join(' ');
-  const searches = ['--minutes 2', '--content --minutes 1'].map((flags) => simulate(`--from ${seed} ${flags}`));
+  const searches = ['--minutes 2', '--content --minutes 1', '--pools --minutes 1'].map((flags) =>
+    simulate(`--from ${seed} ${flags}`),
+  );
   const command = [`${vitest()} --testTimeout 0 ${files}`, ...searches].join(' && ');
   return [{ name: 'search', lane: 'tests', command }];
 }

@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 import { CONTENT_MISTAKES } from './content/content-mistakes.ts';
 import { findMistakes } from './find-mistakes.ts';
 import { MISTAKES } from './mistakes.ts';
+import { POOL_MISTAKES } from './pools/pool-mistakes.ts';
 import { search, type SearchOptions } from './search.ts';
 import { Totals, type TotalsData } from './totals.ts';
 
@@ -11,11 +12,13 @@ const USAGE = `scripts/sim --seed S [--trace]      replays one seed
 scripts/sim --minutes N [--fixed F] searches new seeds, after the seeds 1 to F
             [--from S] [--workers 2] [--first]
 scripts/sim --mutants [--only TEXT] shows that known mistakes are found
-scripts/sim --content …             the same for the simulation of content`;
+scripts/sim --content …             the same for the simulation of content
+scripts/sim --pools …               the same for that of disturbed pools`;
 
 const { values } = parseArgs({
   options: {
     content: { type: 'boolean', default: false },
+    pools: { type: 'boolean', default: false },
     seed: { type: 'string' },
     trace: { type: 'boolean', default: false },
     minutes: { type: 'string' },
@@ -31,10 +34,17 @@ const { values } = parseArgs({
   },
 });
 
-const subject = values.content ? ['--content'] : [];
-const simulate = values.content
-  ? (await import('./content/simulate-content.ts')).simulateContent
-  : (await import('./simulation.ts')).simulate;
+const SUBJECTS = {
+  cluster: { mistakes: MISTAKES, load: async () => (await import('./simulation.ts')).simulate },
+  content: {
+    mistakes: CONTENT_MISTAKES,
+    load: async () => (await import('./content/simulate-content.ts')).simulateContent,
+  },
+  pools: { mistakes: POOL_MISTAKES, load: async () => (await import('./pools/simulate-pools.ts')).simulatePools },
+};
+const chosen = values.content ? 'content' : values.pools ? 'pools' : 'cluster';
+const subject = chosen === 'cluster' ? [] : [`--${chosen}`];
+const simulate = await SUBJECTS[chosen].load();
 
 /** Far from the fixed seeds. */
 function anySeed(): number {
@@ -108,7 +118,7 @@ async function searchFor(minutes: number): Promise<void> {
 
 if (values.seed !== undefined) await replay(Number(values.seed));
 else if (values.mutants) {
-  const mistakes = (values.content ? CONTENT_MISTAKES : MISTAKES).filter(({ name }) => name.includes(values.only));
+  const mistakes = SUBJECTS[chosen].mistakes.filter(({ name }) => name.includes(values.only));
   if ((await findMistakes(mistakes, Number(values.minutes ?? 2), subject)) > 0) process.exitCode = 1;
 } else if (values.minutes !== undefined) await searchFor(Number(values.minutes));
 else {

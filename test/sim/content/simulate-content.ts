@@ -4,10 +4,10 @@ import { EventLoop } from '../support/event-loop.ts';
 import { Tally } from '../support/tally.ts';
 import { Trace } from '../support/trace.ts';
 import { asViolation, ensure } from '../support/violation.ts';
+import { useVirtualTimers } from '../support/virtual-timers.ts';
 import { ContentClients } from './content-clients.ts';
 import { ContentCluster } from './content-cluster.ts';
 import { ContentFaults } from './content-faults.ts';
-import { useVirtualTimers } from './virtual-timers.ts';
 import { profileOf, type World } from './world.ts';
 
 const STORMS = 2;

@@ -1,4 +1,4 @@
-import type { EventLoop, Owner } from '../support/event-loop.ts';
+import type { EventLoop, Owner } from './event-loop.ts';
 
 /** It owns its event, so that the loop skips the event of a timer that was cleared. */
 class VirtualTimer implements Owner {
@@ -25,4 +25,17 @@ export function useVirtualTimers(loop: EventLoop): Disposable {
     },
   });
   return { [Symbol.dispose]: () => void Object.assign(globalThis, real) };
+}
+
+/** The same for its clocks. @param start the date at which the loop began */
+export function useVirtualClocks(loop: EventLoop, start: number): Disposable {
+  const real = { date: Date.now, performance: performance.now.bind(performance) };
+  Date.now = () => start + Math.floor(loop.now);
+  performance.now = () => loop.now;
+  return {
+    [Symbol.dispose]() {
+      Date.now = real.date;
+      performance.now = real.performance;
+    },
+  };
 }
