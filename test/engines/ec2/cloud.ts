@@ -25,8 +25,11 @@ export class TestCloud {
   metadataUrl = '';
   subnets: readonly string[] = [];
   image = '';
+  securityGroup = '';
   /** The instances whose user data has called `poweroff`. */
   readonly poweredOff = new Set<string>();
+  /** Values of requests that moto knows under another name. */
+  readonly aliases = new Map<string, string>();
   readonly #noticed = new Set<string>();
   readonly #booted = new Map<string, { readonly process: ChildProcess; readonly log: string }>();
   #moto = '';
@@ -45,6 +48,7 @@ export class TestCloud {
     });
     cloud.subnets = textsOf('subnetId', subnets).slice(0, 2);
     cloud.image = textsOf('imageId', await cloud.#ask('DescribeImages'))[0] ?? '';
+    cloud.securityGroup = textsOf('groupId', await cloud.#ask('DescribeSecurityGroups'))[0] ?? '';
     cloud.endpoint = await cloud.ec2.listen();
     cloud.metadataUrl = await cloud.#serveMetadata('member');
     return cloud;
@@ -92,6 +96,7 @@ export class TestCloud {
     const script = (name: string, text: string): void => writeFileSync(join(folder, name), text, { mode: 0o700 });
     script('user-data', Buffer.from(form.get('UserData') ?? '', 'base64').toString());
     script('poweroff', `#!/bin/sh\n: >${quote(folder)}/off\n`);
+    script('systemd-run', '#!/bin/sh\nexit 1\n');
     const spot = `aws=${await this.#serveMetadata(id)}`;
     const replaceAddress = `for word; do shift; [ "$word" != aws ] || word=${spot}; set -- "$@" "$word"; done`;
     script('quorate', `#!/bin/sh\n${replaceAddress}\nexec ${quote(program)} "$@"\n`);
@@ -135,7 +140,9 @@ export class TestCloud {
   }
 
   async #forward(form: URLSearchParams): Promise<Ec2Answer> {
-    const answer = await fetch(this.#moto, { method: 'POST', headers: { authorization: AUTHORIZATION }, body: form });
+    const body = new URLSearchParams(form);
+    for (const [name, value] of form) body.set(name, this.aliases.get(value) ?? value);
+    const answer = await fetch(this.#moto, { method: 'POST', headers: { authorization: AUTHORIZATION }, body });
     if (answer.ok && form.get('Action') === 'TerminateInstances') {
       this.#booted.get(form.get('InstanceId.1') ?? '')?.process.kill('SIGKILL');
     }

@@ -8,6 +8,7 @@ import { TestCluster } from '../../support/nodes/cluster.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
+import { CloudGuide } from '../../support/pools/cloud-guide.ts';
 import { ec2Error } from '../../support/pools/faulty-ec2.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { REGION, ROLE_KEY_ID, TestCloud } from './cloud.ts';
@@ -80,7 +81,7 @@ it('grows, backs off, recovers, loses a spot instance and returns to zero', { ti
     return { token: form.get('ClientToken'), release };
   };
   const lost = await holdNextInstance('lost');
-  await until('the repeated request', () => requestsFor(lost.token).length === 3);
+  await until('the repeated request', () => requestsFor(lost.token).length === 2);
   await lost.release();
 
   // The manager dies while it waits for an answer, and its successor does not know the zone.
@@ -88,7 +89,7 @@ it('grows, backs off, recovers, loses a spot instance and returns to zero', { ti
   const { manager } = await shown();
   for (const node of cluster.nodes) if ((await node.requireFile()).nodeId === manager) await node.killNode();
   await until('the successor', async () => (await shown()).problem?.message.includes('zone is unknown') ?? false);
-  expect(requestsFor(hanging.token)).toHaveLength(2);
+  expect(requestsFor(hanging.token)).toHaveLength(1);
   await hanging.release();
 
   const reclaimed = ec2.launched[0]?.id ?? '';
@@ -102,4 +103,21 @@ it('grows, backs off, recovers, loses a spot instance and returns to zero', { ti
   for (const id of jobs) expect(await api().waitFinal(id)).toMatchObject({ state: 'succeeded' });
   await until('an empty pool', async () => Object.values((await shown()).machines).every((count) => count === 0));
   expect([await cloud.alive(), ec2.launched.length]).toEqual([[], 4]);
+});
+
+it('runs the first job of the guide while its first type is sold out', { timeout: 400_000 }, async () => {
+  const folder = await programFolder();
+  const guide = new CloudGuide('ec2', folder);
+  const cloud = await TestCloud.start();
+  const known: Record<string, string[]> = { ami: [cloud.image], sg: [cloud.securityGroup], subnet: [...cloud.subnets] };
+  for (const [id, kind = ''] of guide.block('yaml').matchAll(/\b(ami|sg|subnet)-\w+/g)) {
+    cloud.aliases.set(id, known[kind]?.shift() ?? id);
+  }
+  cloud.bootInstances(folder, guide.program);
+  cloud.giveRole(folder);
+  cloud.ec2.isShort = (type) => type === 'm7i.large';
+  const config = JSON.stringify({ engines: { ec2: { kind: 'ec2', endpoint: cloud.endpoint } } });
+  expect(await guide.follow(config, 'aws.yaml')).toMatch(/^Linux /m);
+  expect(cloud.ec2.launched.map(({ form }) => form.get('InstanceType'))).toEqual(['m6i.large']);
+  for (const { form } of cloud.ec2.requests) expect(guide.block('json')).toContain(`"ec2:${form.get('Action')}"`);
 });

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFailed, onTestFinished } from 'vitest';
+import { expect, it, onTestFailed, onTestFinished, vi } from 'vitest';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
 import { quote } from '../../../src/base/quote.ts';
 import { programFolder } from '../../node/pools/common/program-context.ts';
@@ -8,6 +8,7 @@ import { TestCluster } from '../../support/nodes/cluster.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
+import { CloudGuide } from '../../support/pools/cloud-guide.ts';
 import { isAlive } from '../../support/processes.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { buildPlugin, startSshd, TestGroup } from './cloud.ts';
@@ -75,6 +76,23 @@ it.each(['template', 'ssh'])(
     expect([group.instances().length, group.created().length]).toEqual([0, 4]);
   },
 );
+
+it('runs the first job of the guide', { timeout: TEST_MS }, async () => {
+  const folder = await programFolder();
+  const guide = new CloudGuide('fleeting', folder);
+  const standIn = join(import.meta.dirname, '../../node/pools/fleeting/stand-in.ts');
+  const programs = {
+    'fleeting-plugin-googlecloud': `GROUP=${quote(folder)} exec ${quote(process.execPath)} ${quote(standIn)}`,
+    ssh: `XDG_STATE_HOME=${quote(folder)} exec sh -s`,
+    'systemd-run': 'exit 1',
+  };
+  for (const [name, text] of Object.entries(programs)) {
+    writeFileSync(join(folder, name), `#!/bin/sh\n${text}\n`, { mode: 0o700 });
+  }
+  vi.stubEnv('PATH', `${folder}:${process.env['PATH']}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(await guide.follow(guide.block('json'), 'pool.yaml')).toMatch(/^hello$/m);
+});
 
 async function settingsFor(start: string, { folder }: TestGroup): Promise<object> {
   if (start === 'template') {

@@ -21,13 +21,13 @@ it("drives a plugin of GitLab's library through its faults, and reaches an insta
   onTestFinished(() => driver.close?.());
 
   expect(await driver.check(REQUEST, NEVER)).toContain('0 of at most 10 instances');
-  await driver.start(REQUEST, NEVER);
+  await Promise.all(['a', 'b'].map((name) => driver.start({ ...REQUEST, name }, NEVER)));
   for (const fault of ['error', 'crash'] as const) {
     group.failNextIncrease(fault);
-    await expect(driver.start(REQUEST, NEVER)).rejects.toMatchObject({ kind: 'unreachable' });
+    await expect(driver.start({ ...REQUEST, name: fault }, NEVER)).rejects.toMatchObject({ kind: 'unreachable' });
   }
   const machines = await driver.list(NEVER);
-  expect(machines.map(({ state }) => state)).toEqual(['running', 'running', 'running']);
+  expect(machines.map(({ state }) => state)).toEqual(['running', 'running', 'running', 'running']);
 
   await driver.startWorker?.(machines[0]?.id ?? '', REQUEST, NEVER);
   const started = await waitUntil('the worker', () => readFileSync(join(folder, 'worker'), 'utf8') || null);

@@ -26,6 +26,8 @@ type group struct {
 	KeyFile string `json:"key_file"`
 
 	settings provider.Settings
+	// size has no lock, and Increase derives the group's new size from it, as in the plugin for AWS.
+	size int
 }
 
 func (g *group) path(parts ...string) string {
@@ -63,6 +65,7 @@ func (g *group) Init(_ context.Context, _ hclog.Logger, settings provider.Settin
 
 func (g *group) Update(_ context.Context, report func(string, provider.State)) error {
 	entries, err := os.ReadDir(g.path("instances"))
+	g.size = len(entries)
 	for _, entry := range entries {
 		if g.pidOf(entry.Name()) == 0 {
 			report(entry.Name(), provider.StateTimeout)
@@ -99,10 +102,19 @@ func (g *group) create() error {
 }
 
 func (g *group) Increase(_ context.Context, count int) (int, error) {
-	if g.takeFault("surplus") {
-		count++
+	// As in Hetzner's plugin, only the process that was started last has a valid key.
+	if owner, _ := os.ReadFile(g.path("plugin-pid")); string(owner) != strconv.Itoa(os.Getpid()) {
+		return 0, errors.New("the SSH key does not exist")
 	}
-	for made := range count {
+	desired := g.size + count
+	if g.takeFault("surplus") {
+		desired++
+	}
+	entries, err := os.ReadDir(g.path("instances"))
+	if err != nil {
+		return 0, err
+	}
+	for made := range desired - len(entries) {
 		if err := g.create(); err != nil {
 			return made, err
 		}
@@ -113,6 +125,7 @@ func (g *group) Increase(_ context.Context, count int) (int, error) {
 	if g.takeFault("error") {
 		return count, errors.New("the cloud failed halfway")
 	}
+	g.size += count
 	return count, nil
 }
 
@@ -127,6 +140,7 @@ func (g *group) Decrease(_ context.Context, ids []string) ([]string, error) {
 		if err := os.Remove(g.path("instances", id)); err != nil {
 			return removed, err
 		}
+		g.size--
 		removed = append(removed, id)
 	}
 	return removed, nil
@@ -152,7 +166,7 @@ func (g *group) Resume(context.Context, []string) ([]string, error) {
 	return nil, provider.ErrSuspendResumeNotSupported
 }
 
-func (g *group) Shutdown(context.Context) error { return nil }
+func (g *group) Shutdown(context.Context) error { return os.Remove(g.path("plugin-pid")) }
 
 func main() {
 	plugin.Serve(&group{})
