@@ -223,6 +223,9 @@ describe('the package', () => {
       await expectSandboxesAndLimits(own);
       expect((await own.runJob('cat /proc/self/cgroup')).log).toMatch(/user\.slice.*quorate-jobs-\d+\.scope/);
       await expectImages(own);
+      const id = await own.start('trap "exit 0" TERM; sleep 999 & wait', { retry: 'never' });
+      await machine.run(`systemctl ${user === 'root' ? '' : `--user --machine ${user}@`} stop 'quorate-jobs-*.scope'`);
+      expect(await own.result(id)).toMatchObject({ state: 'lost', reason: 'its runner was stopped' });
     } finally {
       await machine.run(`pid=$(<${data}/lock.pid); kill $pid; while kill -0 $pid; do sleep 1; done`);
     }
