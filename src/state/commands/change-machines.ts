@@ -6,6 +6,7 @@ import type { Timestamp } from '../../base/time.ts';
 import { withEndOfMachine } from '../../jobs/interruptions.ts';
 import { type Machine, MACHINE_NAME } from '../../pools/machine.ts';
 import { type Pool, type PoolProblem, POOLS_LEVEL, PROBLEM_KINDS } from '../../pools/pool.ts';
+import { NOT_STOPPED } from '../../pools/problem.ts';
 import {
   type Check,
   type ChecksOf,
@@ -203,6 +204,7 @@ function carryOut(changes: ChangeSet, before: Machine | undefined, after: Machin
 }
 
 function explainInterruptions(changes: ChangeSet, machine: Machine): void {
+  if (machine.message?.startsWith(NOT_STOPPED) === true) return;
   for (const id of machine.interrupted ?? []) {
     const job = changes.state.jobs.get(id);
     if (job !== undefined) changes.putJob(job, withEndOfMachine(job, machine, changes.now));

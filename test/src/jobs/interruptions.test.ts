@@ -43,7 +43,8 @@ function withJobs(specs: Partial<JobSpec>[], level = 4) {
     if (how === 'planned')
       replica.system(...jobsAt(n).map((job) => ended(job, replica.job(job).past.length + 1, STOPPED)));
     replica.system({ kind: how === 'crash' ? 'loseRunner' : 'leaveRunner', ...at(n) });
-    for (const message of ['Terminating', 'Evicted']) change({ kind: 'message', name: `ci-${n}`, message });
+    for (const message of ['Terminating', 'Evicted', 'not stopped yet: denied'])
+      change({ kind: 'message', name: `ci-${n}`, message });
     change({ kind: 'stop', name: `ci-${n}` });
     change({ kind: 'forget', name: `ci-${n}` });
     place();
