@@ -13,8 +13,10 @@ import { STOPPED_RUNNER } from './attempts/job-process.ts';
 import { createTryEnclosure } from './attempts/try-enclosure.ts';
 import { openJobGroups } from './cgroups/open-job-groups.ts';
 import { enterOwnScope, SCOPE_STOP_SIGNAL } from './cgroups/own-scope.ts';
+import { findSharedMemory } from './cgroups/process-limits.ts';
 import { closeInheritedDescriptors } from './system/close-inherited.ts';
-import { chooseLauncher } from './launch/choose-launcher.ts';
+import { chooseLauncher, demoteProcesses } from './launch/choose-launcher.ts';
+import type { Launcher } from './launch/launcher.ts';
 import { runnerLayout, type RunnerLayout } from '../platform/attempts/attempt-layout.ts';
 import { every } from '../platform/every.ts';
 import { logOutput } from '../platform/log-output.ts';
@@ -132,7 +134,7 @@ async function startRunner(
   const runner = new Runner(
     {
       logger,
-      launcher,
+      launcher: groups === null ? await demoteJobs(logger, launcher) : launcher,
       enclosures,
       missing,
       unenforced,
@@ -147,10 +149,16 @@ async function startRunner(
       silentList,
       slots: new OutcomeSlots(layout.outcomes),
       lease,
-      diskUsage: async (folder, deadline) => diskUsageAsRoot(await root, folder, deadline),
+      diskUsage: async (...what) => diskUsageAsRoot(await root, ...what),
       send: (message, reserve) => server.send(message, reserve),
     },
-    { ...options, folder: layout.attempts, incarnation: own.incarnation, recovered },
+    {
+      ...options,
+      processes: groups === null ? 'search' : 'groups',
+      folder: layout.attempts,
+      incarnation: own.incarnation,
+      recovered,
+    },
   );
   // Nothing is sent before the first message arrives, and that requires the server.
   const server = await startRunnerServer(
@@ -169,6 +177,13 @@ async function startRunner(
     await server.close();
   };
   return { runner, server, close };
+}
+
+function demoteJobs(logger: Logger, launcher: Launcher): Promise<Launcher> {
+  return demoteProcesses(launcher, findSharedMemory() === null ? 'same' : 'lowest').catch((err: unknown) => {
+    logger.info({ err }, 'the kernel cannot be told to prefer this process to jobs');
+    return launcher;
+  });
 }
 
 function runUntilEnd(

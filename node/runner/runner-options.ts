@@ -1,6 +1,7 @@
 import type { Incarnation } from '../../src/base/ids.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { NEARLY_FULL } from '../platform/fs/disk-room.ts';
+import type { DiskLimitOptions } from './attempts/disk-limit.ts';
 import type { DiskWatchOptions } from './attempts/disk-watch.ts';
 import type { JobProcessLimits } from './attempts/job-process.ts';
 import type { Launcher } from './launch/launcher.ts';
@@ -28,6 +29,10 @@ export interface RunnerOptions extends Pick<JobProcessLimits, 'signalOrder'> {
   readonly heldMax: number;
   readonly kept: RetentionLimits;
   readonly disk: DiskWatchOptions;
+  /** Null: only the file system limits the disk space. */
+  readonly diskLimit: DiskLimitOptions | null;
+  /** The memory that the machine offers to jobs; null if that is unknown. */
+  readonly memoryBytes: number | null;
   /** The incarnation of an idle process that this one replaces unnoticed by the cluster; null for a new one. */
   readonly incarnation: Incarnation | null;
 }
@@ -44,7 +49,9 @@ export const DEFAULT_RUNNER_OPTIONS: RunnerOptions = {
   logBytes: LIMITS.logBytes,
   heldMax: LIMITS.runnerAttempts,
   kept: { attempts: LIMITS.keptAttempts, ageMs: LIMITS.keptAttemptsMs, bytes: LIMITS.keptLogBytes },
-  disk: { low: NEARLY_FULL, excessBytes: 4 * MIB },
+  disk: { low: NEARLY_FULL, needed: NEARLY_FULL, excessBytes: 4 * MIB },
+  diskLimit: null,
+  memoryBytes: null,
   incarnation: null,
 };
 

@@ -7,8 +7,14 @@ import { Attempts, type AttemptsOptions } from './attempts/attempts.ts';
 import { isAttemptKey, type AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import { DeviceQueue } from './attempts/device-queue.ts';
 import { Successors, type SuccessorsOptions } from './attempts/successors.ts';
-import { DiskWatch, type DiskWatchDependencies, type DiskWatchOptions } from './attempts/disk-watch.ts';
-import { roomNow } from '../platform/fs/disk-room.ts';
+import { DiskLimit } from './attempts/disk-limit.ts';
+import { DiskWatch, type DiskWatchDependencies } from './attempts/disk-watch.ts';
+import { MemoryWatch } from './attempts/memory-watch.ts';
+import { GROUP_FILES } from './cgroups/group-files.ts';
+import { findSharedMemory } from './cgroups/process-limits.ts';
+import { signalProcess } from './processes/process-group.ts';
+import type { RunnerOptions } from './runner-options.ts';
+import { isReadOnly, roomNow, roomWithInodes } from '../platform/fs/disk-room.ts';
 import type { EndCause } from './attempts/job-process.ts';
 import { type ExecConnection, ExecProcesses } from './exec/exec-processes.ts';
 import type { ExecRequest } from './protocol/exec-messages.ts';
@@ -29,6 +35,8 @@ import type { SpareFolders } from './folders/spare-folders.ts';
 
 /** Jobs must have ended after the lease expires and before the leader declares the runner lost. */
 const LEASE_GRACE_MS = 2_000;
+
+type WatchOptions = Pick<RunnerOptions, 'disk' | 'diskLimit' | 'memoryBytes' | 'processes'>;
 
 export interface RunnerDependencies {
   readonly logger: Logger;
@@ -69,10 +77,7 @@ export class Runner {
   #stopping = false;
   #isDetecting = true;
 
-  constructor(
-    dependencies: RunnerDependencies,
-    options: AttemptsOptions & SuccessorsOptions & { readonly disk: DiskWatchOptions },
-  ) {
+  constructor(dependencies: RunnerDependencies, options: AttemptsOptions & SuccessorsOptions & WatchOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
     const emit = (event: Extract<FromRunner, { kind: 'event' }>['event']) => {
@@ -89,23 +94,15 @@ export class Runner {
         })
         .catch((err: unknown) => dependencies.logger.error({ err }, 'a waiting attempt could not be started'));
     };
-    this.#disk = new DiskWatch(
-      {
-        logger: dependencies.logger,
-        room: () => roomNow(options.folder),
-        users: () => this.#attempts.diskUsers,
-        usage: dependencies.diskUsage,
-        end: (key, reason) => this.#attempts.endForDisk(key, reason),
-      },
-      options.disk,
-    );
+    const watches = this.#openWatches(options);
+    this.#disk = watches.disk;
     this.#exec = new ExecProcesses({ ...dependencies, entranceOf: (key) => this.#attempts.entranceOf(key) }, options);
     const onExit = (key: AttemptKey) => this.#exec.jobEnded(key);
     void dependencies.detection.then(() => {
       this.#isDetecting = false;
       this.#sendWelcome();
     });
-    this.#attempts = new Attempts({ ...dependencies, emit, isDiskLow: () => this.#disk.isLow, onExit }, options);
+    this.#attempts = new Attempts({ ...dependencies, ...watches, emit, onExit }, options);
     this.#devices = new DeviceQueue({
       attempts: this.#attempts,
       discard: (folder) => dependencies.remover.remove(folder),
@@ -118,6 +115,28 @@ export class Runner {
       },
       options,
     );
+  }
+
+  #openWatches({ disk, diskLimit, memoryBytes, processes }: WatchOptions) {
+    const { logger, diskUsage: usage } = this.#dependencies;
+    const { folder } = this.#options;
+    const users = () => this.#attempts.users;
+    const ofDisk = {
+      room: () => roomWithInodes(folder),
+      isReadOnly: () => isReadOnly(folder),
+      limit: diskLimit && new DiskLimit({ room: roomNow, usage: (...what) => usage(...what, 'bytes') }, diskLimit),
+      endedFolders: () => this.#attempts.endedFolders,
+    };
+    const killProcess = (pid: number) => signalProcess(pid, 'SIGKILL');
+    const watchMemory = () =>
+      new MemoryWatch(
+        { logger, users, files: GROUP_FILES, container: findSharedMemory(), killProcess },
+        { offeredBytes: memoryBytes ?? Infinity },
+      );
+    return {
+      disk: new DiskWatch({ logger, users, usage, ...ofDisk }, disk),
+      memory: processes === 'search' && process.platform === 'linux' ? watchMemory() : null,
+    };
   }
 
   get live(): number {
@@ -179,7 +198,7 @@ export class Runner {
     });
     this.#attempts.check();
     this.#dependencies.processes.check();
-    void this.#disk.look(performance.now());
+    void this.#disk.look();
     this.#dependencies.retention.removeOld(Date.now());
   }
 

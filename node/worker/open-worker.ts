@@ -15,7 +15,7 @@ import { JobImages } from './images/images.ts';
 import { openImageEngine, tryImageEngine } from './images/open-image-engine.ts';
 import { checkSettings } from './machine/check-settings.ts';
 import { MachineOffer } from './machine/machine-offer.ts';
-import { machineLabels, machineResources, type RunnerConfig } from './machine/machine.ts';
+import { machineLabels, machineResources, type RunnerConfig, type WorkerDisk } from './machine/machine.ts';
 import { createRunnerSupervisor } from './supervisor/supervisor.ts';
 
 /** How often it is checked whether images must be removed. */
@@ -36,6 +36,8 @@ export interface WorkerOptions extends RunnerConfig {
   readonly keyFiles: readonly string[];
   /** As in `RunnerHostOptions`. */
   readonly awaitsProbes?: boolean;
+  /** Absent on a member, which offers all free space. */
+  readonly disk?: WorkerDisk;
 }
 
 /** Connects the parts that run jobs on this machine. The caller passes changes to the host, and then starts it. */
@@ -70,12 +72,15 @@ export async function openWorker(
     setInterval(() => void images.evictIfNeeded(), IMAGE_WATCH_MS),
     clearInterval,
   );
-  const supervisor = createRunnerSupervisor({ logger, registry }, { dataDir });
+  const { disk } = options;
+  const total = { ...(await machineResources(options, dataDir)), ...(disk && { diskBytes: disk.jobsBytes }) };
+  const runner = { ...disk?.runner, memoryBytes: total.memoryBytes || null };
+  const supervisor = createRunnerSupervisor({ logger, registry }, { dataDir, runner });
   const commandLine = new JobCommandLine({ install: installCommandLine, warnings }, options);
   const offer = new MachineOffer({ engine: engineCheck, warnings, logger }, options);
   const host = new RunnerHost(
     { ...control, supervisor, files, images, commandLine, offer, logger },
-    { ...options, total: await machineResources(options, dataDir), labels: machineLabels(options, control.self) },
+    { ...options, total, labels: machineLabels(options, control.self) },
   );
   return shutdown.adopt(host, () => host.stop('keep'));
 }

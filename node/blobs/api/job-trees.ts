@@ -98,6 +98,8 @@ export interface JobTreesOptions {
   readonly filesFolder: string;
   /** Maximum total size of the cached files. */
   readonly filesBytes: number;
+  /** As in `FileCacheOptions`. */
+  readonly spaceBytes?: number | undefined;
   /** Maximum total size of the outputs of one job: the blob capacity of this node. */
   readonly outputBytes: number;
 }

@@ -5,13 +5,15 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Fault } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
-import { isFreeBelow, NEARLY_FULL, type Room, roomNow } from '../../platform/fs/disk-room.ts';
+import { AMPLE, isFreeBelow, NEARLY_FULL, type Room, roomNow } from '../../platform/fs/disk-room.ts';
 import { blobHash, digester } from '../bytes/blob-hash.ts';
 import { type InputFile, modeOf, nameOf, timeOf } from './file-kinds.ts';
 
 export interface FileCacheOptions {
   /** Maximum total size; the least recently used files are removed first. */
   readonly maxBytes: number;
+  /** The space that input files may use, if that is less than their file system shows. */
+  readonly spaceBytes?: number | undefined;
   /** The space on the disk of the folder; replaced in tests. */
   readonly room?: () => Room;
 }
@@ -34,10 +36,16 @@ export class FileCache {
   #bytes = 0;
   #removed = 0;
 
-  private constructor(folder: string, { maxBytes, room }: FileCacheOptions) {
+  private constructor(
+    folder: string,
+    { maxBytes, spaceBytes = Infinity, room = () => roomNow(folder) }: FileCacheOptions,
+  ) {
     this.#folder = folder;
     this.#maxBytes = maxBytes;
-    this.#room = room ?? (() => roomNow(folder));
+    this.#room = () => {
+      const { free, total } = room();
+      return { free: Math.min(free, spaceBytes - this.#bytes), total: Math.min(total, spaceBytes) };
+    };
   }
 
   /** Lists the files of an earlier process and removes incomplete ones. */
@@ -136,6 +144,19 @@ export class FileCache {
     }
     // Files that running jobs use stay on the disk.
     this.expectRoom(bytes, 0);
+  }
+
+  /**
+   * For a machine that has run out of space: removes files until jobs have room again.
+   * @param removable the size of other files that will be removed @throws as `makeRoom`
+   */
+  async giveWay(removable: number): Promise<void> {
+    for (const name of this.#sizes.keys()) {
+      const { free, total } = this.#room();
+      if (this.#bytes <= this.#maxBytes && !isFreeBelow({ free: free + removable, total }, AMPLE)) break;
+      await this.remove(name);
+    }
+    this.expectRoom(0, removable);
   }
 
   hasRoom(bytes: number): boolean {

@@ -126,9 +126,9 @@ export class InputFiles {
     if (missing > 0) this.#cache.expectRoom(missing, this.#cache.bytes - cached);
   }
 
-  /** As `FileCache.makeRoom`. */
-  async makeRoom(bytes: number): Promise<void> {
-    await this.#cache.makeRoom(bytes);
+  /** As `FileCache.giveWay`. */
+  async giveWay(removable: number): Promise<void> {
+    await this.#cache.giveWay(removable);
   }
 
   #make(keys: readonly string[], work: Promise<void>): Promise<void> {

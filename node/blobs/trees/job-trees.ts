@@ -26,14 +26,14 @@ export class DiskJobTrees implements JobTrees {
   /** @throws a system error */
   static async open(
     blobs: TreeBlobs,
-    { filesFolder, filesBytes, outputBytes }: JobTreesOptions,
+    { filesFolder, filesBytes, spaceBytes, outputBytes }: JobTreesOptions,
   ): Promise<DiskJobTrees> {
     const source: InputBlobs = {
       readMany: (digests) => blobs.readMany(digests),
       areHere: async (digests) => (await blobs.areHere?.(digests)) ?? [],
       write: async (digest, path) => writeFile(path, await openListed(blobs, digest), { flag: 'wx', mode: 0o600 }),
     };
-    const files = await InputFiles.open(filesFolder, source, { maxBytes: filesBytes });
+    const files = await InputFiles.open(filesFolder, source, { maxBytes: filesBytes, spaceBytes });
     return new DiskJobTrees(blobs, files, outputBytes);
   }
 
@@ -60,7 +60,7 @@ export class DiskJobTrees implements JobTrees {
     const deadline = performance.now() + MEASURE_MS;
     const sizes = await Promise.all(removable.map((folder) => diskUsage(folder, deadline)));
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
-    await this.#files.makeRoom(-bytes);
+    await this.#files.giveWay(bytes);
     await this.#blobs.checkDisk(bytes);
     return bytes;
   }

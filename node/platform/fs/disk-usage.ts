@@ -1,17 +1,24 @@
-import { lstat, readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { lstatSync, type Stats } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+export type DiskUnit = 'bytes' | 'inodes';
+
+/** Synchronous calls are many times faster. They are interrupted after this time. */
+const TURN_MS = 2;
 
 /**
- * The bytes that the files of a folder occupy, as far as they were found before the deadline.
+ * What the files of a folder occupy, as far as they were found before the deadline.
  * @param deadline on the clock of `performance.now()`
  * @param onClosed called for each folder inside that this process may not read
  */
 export async function diskUsage(
   folder: string,
   deadline: number,
+  unit: DiskUnit = 'bytes',
   onClosed: (folder: string) => void = () => {},
 ): Promise<number> {
-  let bytes = 0;
+  let used = 0;
   const folders = [folder];
   for (let at = folders.pop(); at !== undefined && performance.now() < deadline; at = folders.pop()) {
     const names = await readdir(at).catch((error: NodeJS.ErrnoException) => {
@@ -19,15 +26,26 @@ export async function diskUsage(
       if (error.code === 'EACCES') onClosed(at);
       return [];
     });
+    let turnEnd = performance.now() + TURN_MS;
     for (const name of names) {
-      const path = join(at, name);
-      const stats = await lstat(path).catch(() => null);
-      if (stats === null) continue;
-      if (stats.isDirectory()) folders.push(path);
+      const stats = statsOf(`${at}/${name}`);
+      if (stats === undefined) continue;
+      if (stats.isDirectory()) folders.push(`${at}/${name}`);
       // A file with other links, such as a blob, stays on the disk.
-      else bytes += (stats.blocks * 512) / stats.nlink;
-      if (performance.now() >= deadline) break;
+      used += (unit === 'bytes' ? stats.blocks * 512 : 1) / (stats.isDirectory() ? 1 : Math.max(stats.nlink, 1));
+      if (performance.now() < turnEnd) continue;
+      if (turnEnd >= deadline) break;
+      await nextTurn();
+      turnEnd = performance.now() + TURN_MS;
     }
   }
-  return bytes;
+  return used;
+}
+
+function statsOf(path: string): Stats | undefined {
+  try {
+    return lstatSync(path, { throwIfNoEntry: false });
+  } catch {
+    return undefined;
+  }
 }

@@ -3,11 +3,12 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import { Rejection, unreachable } from '../../../src/base/errors.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
-import { demandFromSpec } from '../../../src/jobs/demand.ts';
 import { createFolder, completeFolder, type FolderState } from '../folders/attempt-folder.ts';
 import { endOf } from './attempt-end.ts';
 import type { EndCause, JobProcess } from './job-process.ts';
-import type { DiskUser } from './disk-watch.ts';
+import type { DiskWatch } from './disk-watch.ts';
+import type { MemoryWatch } from './memory-watch.ts';
+import type { ResourceUser } from './resource-users.ts';
 import type { Entrance } from '../exec/exec-processes.ts';
 import { IdleWatch } from '../output/idle-watch.ts';
 import { launchFailed, machineFailed, machineUnable, systemCode } from '../launch/launch-failure.ts';
@@ -33,7 +34,9 @@ export interface AttemptsDependencies extends CleanUpDependencies, StartDependen
   readonly retention: Retention;
   /** Called for every start and end, and again for an end when the start of the same attempt is repeated. */
   readonly emit: (event: AttemptEvent) => void;
-  readonly isDiskLow: () => boolean;
+  readonly disk: Pick<DiskWatch, 'isLow' | 'fault' | 'explain'>;
+  /** Null where jobs have control groups. */
+  readonly memory: Pick<MemoryWatch, 'wake' | 'explain'> | null;
   /** Called when the first process of an attempt has ended, before its end is reported. */
   readonly onExit: (key: AttemptKey) => void;
 }
@@ -60,7 +63,7 @@ type Held =
       readonly layout: AttemptLayout;
       readonly process: JobProcess;
       readonly idle: IdleLimit | null;
-      readonly spec: Assignment['spec'];
+      readonly user: ResourceUser;
       /** Outputs that were truncated while the attempt ran. */
       readonly cut: Set<OutputStream>;
       readonly times: OutputTimes;
@@ -119,12 +122,12 @@ export class Attempts {
     return [...this.#held.values()].map((held) => held.key);
   }
 
-  get diskUsers(): readonly DiskUser[] {
-    return [...this.#held.values()].flatMap((held) =>
-      held.state === 'running'
-        ? [{ key: held.key, folder: held.layout.root, requested: demandFromSpec(held.spec.resources).diskBytes }]
-        : [],
-    );
+  get users(): readonly ResourceUser[] {
+    return [...this.#held.values()].flatMap((held) => (held.state === 'running' ? [held.user] : []));
+  }
+
+  get endedFolders(): readonly string[] {
+    return [...this.#held.values()].flatMap((held) => (held.state === 'ended' ? [held.layout.root] : []));
   }
 
   stateOf(key: AttemptKey): Held['state'] | 'unknown' {
@@ -198,12 +201,6 @@ export class Attempts {
     }
   }
 
-  /** Kills an attempt whose files fill the disk. They are removed before its end is reported. */
-  endForDisk(key: AttemptKey, reason: string): void {
-    const held = this.#held.get(attemptName(key));
-    if (held?.state === 'running') held.process.end({ outcome: 'failed', reason }, 0);
-  }
-
   forget(key: AttemptKey): void {
     const name = attemptName(key);
     const held = this.#held.get(name);
@@ -272,14 +269,14 @@ export class Attempts {
 
   /** The reason why the attempt cannot run, or null. */
   #launch(assignment: Assignment, key: AttemptKey, layout: AttemptLayout): AttemptEnd | null {
+    const fault = this.#dependencies.disk.fault();
+    if (fault !== null) return machineUnable(fault);
     const started = startAttempt(this.#dependencies, this.#options, assignment, layout, {
       exited: () => this.#dependencies.onExit(key),
-      ended: (result) => {
-        this.#finish(assignment, key, layout, result);
-      },
+      ended: (result) => this.#explain(key, result, (explained) => this.#finish(assignment, key, layout, explained)),
     });
     if (started.kind === 'refused') return started.end;
-    const { process, entrance } = started;
+    const { process, entrance, user } = started;
     if (process.pid === null) return null;
     const held: Held = {
       state: 'running',
@@ -288,23 +285,37 @@ export class Attempts {
       process,
       entrance,
       idle: idleLimit(assignment),
-      spec: assignment.spec,
+      user,
       cut: new Set(),
       times: new OutputTimes(layout.times),
       metaTimer: scheduleMeta(this.#dependencies, layout, { pid: process.pid, incarnation: this.#options.incarnation }),
     };
     this.#live += 1;
+    this.#dependencies.memory?.wake();
     this.#held.set(attemptName(key), held);
     this.#report(held);
     return null;
   }
 
+  /** Adds the cause to a failure during a shortage. Only then may `finish` be called later. */
+  #explain(key: AttemptKey, attempt: AttemptResult, finish: (attempt: AttemptResult) => void): void {
+    const { process, together } = attempt;
+    if (process.kind !== 'exited' || process.cause !== null || process.exit.exitCode === 0) return finish(attempt);
+    const held = this.#held.get(attemptName(key));
+    if (held?.state !== 'running' || together.outOfMemory !== null) return finish(attempt);
+    const { disk, memory } = this.#dependencies;
+    const found = memory?.explain(held.user) ?? disk.explain(held.user);
+    const finishWith = (cause: EndCause | null) => finish({ ...attempt, process: { ...process, cause } });
+    if (found instanceof Promise) void found.then(finishWith, () => finish(attempt));
+    else finishWith(found);
+  }
+
   /** Removes unneeded files on a nearly full disk: the node may need their space to record the end. */
   #freeDisk(layout: AttemptLayout, { spec }: Assignment, cause: EndCause | null): void {
     const isWanted = (spec.outputs ?? []).length > 0 || spec.caches !== undefined;
-    const isKept = isWanted && cause?.outcome !== 'failed';
-    if (isKept || !this.#dependencies.isDiskLow()) return;
-    emptyFolders(this.#dependencies, cause?.outcome === 'failed' ? [layout.work, layout.outputs] : [layout.work]);
+    const isDiscarded = cause?.outcome === 'failed' || cause?.outcome === 'lost';
+    if ((isWanted && !isDiscarded) || !this.#dependencies.disk.isLow) return;
+    emptyFolders(this.#dependencies, [layout.work, layout.tmp, ...(isDiscarded ? [layout.outputs] : [])]);
   }
 
   #finish(assignment: Assignment, key: AttemptKey, layout: AttemptLayout, attempt: AttemptResult): void {

@@ -1,46 +1,60 @@
 import type { Logger } from 'pino';
-import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import { type DiskShare, isFreeBelow, type Room } from '../../platform/fs/disk-room.ts';
+import { type DiskShare, type Room, shareOf } from '../../platform/fs/disk-room.ts';
+import type { DiskUnit } from '../../platform/fs/disk-usage.ts';
+import type { DiskLimit } from './disk-limit.ts';
+import type { EndCause } from './job-process.ts';
+import { inMiB, mostAboveRequest, type ResourceUser, totalOf, type Use } from './resource-users.ts';
 
 /** The largest folders need not be read completely: what was found by then is enough to compare them. */
 const MEASURE_MS = 2_000;
-/** Removing large files takes time, during which no other job is ended. */
+/** Removing large files takes time, during which no other job is ended. A shortage explains failures for as long. */
 const PAUSE_MS = 2_000;
-const MIB = 1024 * 1024;
-
-/** A running attempt that uses the disk. */
-export interface DiskUser {
-  readonly key: AttemptKey;
-  readonly folder: string;
-  /** The disk space that its job requested, in bytes. */
-  readonly requested: number;
-}
+/** The options are in bytes. They apply to inodes as if each had this size. */
+const INODE_BYTES = 64 * 1024;
+/** Nothing stops a job at a limit, so it needs a wider margin than a file system. */
+const LIMIT_MARGIN_PART = 1 / 8;
+const READ_ONLY = 'the disk of this machine is read-only';
 
 export interface DiskWatchOptions {
   /** Jobs are ended while less than this is free. */
   readonly low: DiskShare;
+  /** A machine that would have less without its jobs is at fault for a shortage, and takes no jobs until it has this. */
+  readonly needed: DiskShare;
   /** A job that exceeds its request by less is not ended, because that would free too little. */
   readonly excessBytes: number;
 }
 
 export interface DiskWatchDependencies {
   readonly logger: Logger;
-  readonly room: () => Room;
-  readonly users: () => readonly DiskUser[];
+  /** @throws a system error */
+  readonly room: () => Readonly<Record<DiskUnit, Room>>;
+  readonly isReadOnly: () => boolean;
+  readonly limit: Pick<DiskLimit, 'room' | 'follow' | 'filesOutside'> | null;
+  readonly users: () => readonly ResourceUser[];
+  /** The folders of attempts that have ended, whose outputs may not be stored yet. */
+  readonly endedFolders: () => readonly string[];
   /** As the function `diskUsage`. */
-  readonly usage: (folder: string, deadline: number) => Promise<number>;
-  readonly end: (key: AttemptKey, reason: string) => void;
+  readonly usage: (folder: string, deadline: number, unit: DiskUnit) => Promise<number>;
+}
+
+/** Something that can run out, in bytes. */
+interface Space extends Record<'free' | 'low' | 'needed', number> {
+  readonly kind: DiskUnit | 'limit';
 }
 
 /**
- * Ends jobs that fill the disk, because the node cannot write its log on a full one: first the job that exceeds the disk
- * space it requested by the most.
+ * Decides who is at fault when space or inodes run out. If the jobs have used them, the one that exceeds its request by
+ * the most fails. Otherwise the machine takes no more jobs. Any other job that fails meanwhile is lost, and runs again.
  */
 export class DiskWatch {
   readonly #dependencies: DiskWatchDependencies;
   readonly #options: DiskWatchOptions;
-  #measuring = false;
+  #isLooking = false;
   #pausedUntil = 0;
+  #lowAt = -Infinity;
+  #lacking: Space['kind'] | null = null;
+  /** Some file systems have no fixed number of inodes, and always report that none are free. */
+  #countsInodes = false;
 
   constructor(dependencies: DiskWatchDependencies, options: DiskWatchOptions) {
     this.#dependencies = dependencies;
@@ -48,47 +62,131 @@ export class DiskWatch {
   }
 
   get isLow(): boolean {
-    try {
-      return isFreeBelow(this.#dependencies.room(), this.#options.low);
-    } catch (err) {
-      this.#dependencies.logger.debug({ err }, 'the free disk space could not be determined');
-      return false;
-    }
+    return this.#shortage() !== undefined;
+  }
+
+  /** Why this machine must not start a job, or null. It costs nothing on a healthy one. */
+  fault(): string | null {
+    if (this.#lacking === null) return null;
+    const space = this.#spaces().find(({ kind, free, needed }) => kind === this.#lacking && free < needed);
+    if (space === undefined) this.#lacking = null;
+    return space === undefined ? null : describeFault(space);
   }
 
   /** Called several times per second. Resolves when the jobs were compared, if the disk is nearly full. */
-  async look(now: number): Promise<void> {
-    if (this.#measuring || now < this.#pausedUntil || !this.isLow) return;
-    this.#measuring = true;
+  async look(): Promise<void> {
+    if (this.#isLooking) return;
+    this.#isLooking = true;
     try {
-      const worst = await this.#findWorst(now + MEASURE_MS);
-      if (worst === null || !this.isLow) return;
-      this.#pausedUntil = performance.now() + PAUSE_MS;
-      const { key, used, requested } = worst;
-      this.#dependencies.logger.warn(
-        { ...key, used, requested },
-        'the disk is nearly full; killing the job that is filling it',
-      );
-      this.#dependencies.end(
-        key,
-        `the disk of this machine was nearly full, and the job used ${inMiB(used)} of it; it requested ${inMiB(requested)}`,
-      );
+      const { limit } = this.#dependencies;
+      if (limit !== null) await limit.follow(this.#marginOf(limit.room));
+      const space = this.#shortage();
+      // A fault that has passed must not return when jobs use the space.
+      if (space === undefined) this.fault();
+      else if (performance.now() >= this.#pausedUntil) await this.#relieve(space);
     } finally {
-      this.#measuring = false;
+      this.#isLooking = false;
     }
   }
 
-  async #findWorst(deadline: number): Promise<(DiskUser & { readonly used: number }) | null> {
-    const { users: find, usage } = this.#dependencies;
-    const users = await Promise.all(
-      find().map(async (user) => ({ ...user, used: await usage(user.folder, deadline) })),
+  /** The cause of an attempt that has failed by itself just now; null if the disk is in order. */
+  explain(user: ResourceUser): Promise<EndCause> | EndCause | null {
+    if (this.#dependencies.isReadOnly()) return { outcome: 'lost', reason: READ_ONLY, causedBy: 'machine' };
+    const space = this.#shortage();
+    const now = performance.now();
+    // Many programs remove what they could not write completely, so there may be room again.
+    if (this.#lowAt < Math.max(user.startedAt, now - PAUSE_MS)) return null;
+    const affected: EndCause = { outcome: 'lost', reason: 'it failed while the disk of this machine was nearly full' };
+    if (space === undefined || now < this.#pausedUntil) return affected;
+    return this.#judge(space).then(({ worst, fault }) => {
+      if (fault !== null) return fault;
+      return worst?.user === user ? this.#blame(space, worst) : affected;
+    });
+  }
+
+  async #relieve(space: Space): Promise<void> {
+    const { worst, fault } = await this.#judge(space);
+    // The jobs of a faulty machine may finish while there is some room.
+    if (worst === null || !this.isLow || (fault !== null && space.free > space.low / 2)) return;
+    const { user, used, requested } = worst;
+    this.#dependencies.logger.warn(
+      { ...user.key, used, requested },
+      'the disk is nearly full; killing the job that is filling it',
     );
-    const excess = ({ used, requested }: { readonly used: number; readonly requested: number }) => used - requested;
-    const [worst] = users.toSorted((a, b) => excess(b) - excess(a));
-    return worst === undefined || excess(worst) < this.#options.excessBytes ? null : worst;
+    this.#pausedUntil = performance.now() + PAUSE_MS;
+    this.#dependencies.limit?.filesOutside(user).remove();
+    user.kill(fault ?? this.#blame(space, worst));
+  }
+
+  async #judge(space: Space): Promise<{ readonly worst: Use | null; readonly fault: EndCause | null }> {
+    const { users, endedFolders, usage, limit } = this.#dependencies;
+    const deadline = performance.now() + MEASURE_MS;
+    const isInodes = space.kind === 'inodes';
+    const measure = async (folder: string): Promise<number> =>
+      isInodes ? (await usage(folder, deadline, 'inodes')) * INODE_BYTES : usage(folder, deadline, 'bytes');
+    const useOf = async (user: ResourceUser): Promise<Use> => ({
+      user,
+      used: (isInodes ? 0 : (limit?.filesOutside(user).bytes ?? 0)) + (await measure(user.folder)),
+      requested: isInodes ? 0 : user.requested().diskBytes,
+    });
+    const [uses, ended] = await Promise.all([
+      Promise.all(users().map(useOf)),
+      Promise.all(endedFolders().map(measure)),
+    ]);
+    const worst = mostAboveRequest(uses, this.#options.excessBytes);
+    const withoutJobs = ended.reduce((sum, bytes) => sum + bytes, space.free + totalOf(uses));
+    if (withoutJobs >= space.needed) return { worst, fault: null };
+    this.#lacking = space.kind;
+    const reason = this.fault();
+    return { worst, fault: reason === null ? null : { outcome: 'lost', reason, causedBy: 'machine' } };
+  }
+
+  #blame(space: Space, { used, requested }: Use): EndCause {
+    this.#pausedUntil = performance.now() + PAUSE_MS;
+    const reason = `the disk of this machine was nearly full, and the job used ${amountOf(space, used)} of it`;
+    const request = space.kind === 'inodes' ? '' : `; it requested ${inMiB(requested)}`;
+    return { outcome: 'failed', reason: reason + request };
+  }
+
+  #shortage(): Space | undefined {
+    const space = this.#spaces().find(({ free, low }) => free < low);
+    // No write fails because of a limit.
+    if (space !== undefined && space.kind !== 'limit') this.#lowAt = performance.now();
+    return space;
+  }
+
+  #spaces(): readonly Space[] {
+    const { room, limit, logger } = this.#dependencies;
+    const { low, needed } = this.#options;
+    const spaceOf = (kind: DiskUnit, { free, total }: Room, bytes: number): Space => {
+      const size = total * bytes;
+      return { kind, free: free * bytes, low: shareOf(size, low), needed: shareOf(size, needed) };
+    };
+    const spaces: Space[] = [];
+    try {
+      const { bytes, inodes } = room();
+      spaces.push(spaceOf('bytes', bytes, 1));
+      this.#countsInodes ||= inodes.free > 0;
+      if (this.#countsInodes) spaces.push(spaceOf('inodes', inodes, INODE_BYTES));
+    } catch (err) {
+      logger.debug({ err }, 'the free disk space could not be determined');
+    }
+    if (limit === null) return spaces;
+    const { free, total } = limit.room;
+    const margin = this.#marginOf(limit.room);
+    return [...spaces, { kind: 'limit', free, low: margin, needed: margin + shareOf(total, needed) }];
+  }
+
+  #marginOf({ total }: Room): number {
+    return shareOf(total, { ...this.#options.low, part: LIMIT_MARGIN_PART });
   }
 }
 
-function inMiB(bytes: number): string {
-  return `${Math.ceil(bytes / MIB)} MiB`;
+function describeFault(space: Space): string {
+  const [free, needed] = [amountOf(space, Math.max(0, space.free)), amountOf(space, space.needed)];
+  return `the disk of this machine is nearly full, and not because of its running jobs: ${free} are free, and it needs ${needed}`;
+}
+
+function amountOf({ kind }: Space, bytes: number): string {
+  return kind === 'inodes' ? `${Math.ceil(bytes / INODE_BYTES)} inodes` : inMiB(bytes);
 }

@@ -7,11 +7,11 @@ import type { JobOutput } from '../output/job-output.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { systemCode } from '../launch/launch-failure.ts';
 
-/** Why the runner ends a job. `failed`: its files fill the disk, and are not kept. */
+/** Why the runner ends a job. `failed`: it has exhausted the disk or the memory. */
 export interface EndCause {
   readonly outcome: Extract<Outcome, 'timedOut' | 'cancelled' | 'lost' | 'failed'>;
   readonly reason: string | null;
-  readonly causedBy?: 'stoppedRunner';
+  readonly causedBy?: 'stoppedRunner' | 'machine';
 }
 
 /** The runner process ends as planned, which does not count against its jobs. */

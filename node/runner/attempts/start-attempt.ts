@@ -1,3 +1,5 @@
+import { USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
+import { demandFromSpec } from '../../../src/jobs/demand.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { signalOfExitCode } from '../../../src/jobs/signal-codes.ts';
@@ -11,6 +13,7 @@ import { machineUnable } from '../launch/launch-failure.ts';
 import type { Launcher } from '../launch/launcher.ts';
 import type { Assignment } from '../protocol/ports.ts';
 import { prepareLaunch } from './prepare-launch.ts';
+import type { ResourceUser } from './resource-users.ts';
 
 export interface StartDependencies extends JobOutputDependencies {
   readonly launcher: Launcher;
@@ -43,7 +46,12 @@ export interface AttemptResult {
 
 export type Start =
   /** If its pid is null, `ended` was called before this is returned. */
-  | { readonly kind: 'started'; readonly process: JobProcess; readonly entrance: Entrance | null }
+  | {
+      readonly kind: 'started';
+      readonly process: JobProcess;
+      readonly entrance: Entrance | null;
+      readonly user: ResourceUser;
+    }
   /** The attempt cannot run, and the listener is not called. */
   | { readonly kind: 'refused'; readonly end: AttemptEnd };
 
@@ -63,6 +71,7 @@ export function startAttempt(
   listener: AttemptListener,
 ): Start {
   const { launcher, enclosures } = dependencies;
+  const startedAt = performance.now();
   let all: JobProcesses;
   try {
     all = dependencies.processes.create(assignment, layout);
@@ -148,7 +157,17 @@ export function startAttempt(
         enter: (wanted: EnteringProcess) => enter(wanted, pid),
       }
     : null;
-  return { kind: 'started', process, entrance };
+  const user: ResourceUser = {
+    key: { job: assignment.job, attempt: assignment.attempt },
+    folder: layout.root,
+    startedAt,
+    limits: assignment.limits ?? USUAL_LIMITS,
+    isPlain: (assignment.isolation ?? 'process') === 'process' && assignment.user === undefined,
+    requested: () => demandFromSpec(assignment.spec.resources),
+    pids: () => (pid === null ? [] : (all.list?.(pid) ?? [])),
+    kill: (cause) => process.end(cause, 0),
+  };
+  return { kind: 'started', process, entrance, user };
 }
 
 /**

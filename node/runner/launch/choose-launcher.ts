@@ -1,8 +1,15 @@
+import { openSync, readFileSync, writeSync } from 'node:fs';
+import { constants } from 'node:os';
 import type { Logger } from 'pino';
 import { unreachable } from '../../../src/base/errors.ts';
+import { loadLibc, PRIO_PGRP } from '../system/libc.ts';
 import type { Launcher, Orphans } from './launcher.ts';
 import { createNodeLauncher } from './launcher-node.ts';
 import { createPosixSpawnLauncher } from './launcher-posix-spawn.ts';
+
+const SCORE_FILE = '/proc/self/oom_score_adj';
+/** This score weighs as much as all memory. */
+const SCORE_MAX = 1000;
 
 /** Uses posix_spawn where Node.js and the C library support it, otherwise child_process, which cannot adopt orphans. */
 export async function chooseLauncher(
@@ -22,4 +29,34 @@ export async function chooseLauncher(
     default:
       return unreachable(prefer);
   }
+}
+
+/**
+ * For jobs without control groups. The kernel kills the processes of this launcher first when memory runs out. Their
+ * score is relative to that of this process, so that a protected Pod does not become the first victim on its node.
+ * @param priority `lowest`: many busy processes cannot keep this one from ending them in time
+ * @throws Error if the system does not support it
+ */
+export async function demoteProcesses(launcher: Launcher, priority: 'lowest' | 'same'): Promise<Launcher> {
+  const libc = await loadLibc();
+  const own = Number(readFileSync(SCORE_FILE, 'latin1'));
+  const file = openSync(SCORE_FILE, 'w');
+  // A score is inherited. If it were set after the start, the first children of a job would not have it.
+  function withScore<Result>(launch: () => Result): Result {
+    writeSync(file, String(Math.min(own + SCORE_MAX, SCORE_MAX)));
+    try {
+      return launch();
+    } finally {
+      writeSync(file, String(own));
+    }
+  }
+  withScore(() => {});
+  return {
+    ...launcher,
+    launch(request, listener) {
+      const pid = withScore(() => launcher.launch(request, listener));
+      if (pid !== null && priority === 'lowest') libc.setPriority(PRIO_PGRP, pid, constants.priority.PRIORITY_LOW);
+      return pid;
+    },
+  };
 }

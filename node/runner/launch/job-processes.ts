@@ -13,6 +13,8 @@ export interface JobProcesses {
   join(request: EnteringRequest): EnteringRequest;
   /** @param first the pid of the first process, which may have ended */
   signal(first: number, name: NodeJS.Signals): void;
+  /** Absent where a control group measures them. */
+  list?(first: number): readonly number[];
   /** Whether others are left after the first one has ended and was reaped. */
   hasSurvivors(first: number): boolean;
   /** Called once the attempt has ended. Returns what is known of all its processes together. */

@@ -17,8 +17,9 @@ type Orphans = Pick<Launcher, 'leftBehind'>;
  * that left it, as daemons do: they descend from the first process, or are orphans that this process has adopted.
  */
 export function searchProcesses({ launcher }: { readonly launcher: Orphans }): JobProcessesFactory {
+  const firsts = new Set<unknown>();
   return {
-    create: ({ limits = USUAL_LIMITS }, { root }) => new SearchedProcesses(launcher, root, limitNames(limits)),
+    create: ({ limits = USUAL_LIMITS }, { root }) => new SearchedProcesses(launcher, firsts, root, limitNames(limits)),
     check() {},
     close: () => Promise.resolve(),
   };
@@ -27,18 +28,25 @@ export function searchProcesses({ launcher }: { readonly launcher: Orphans }): J
 class SearchedProcesses implements JobProcesses {
   readonly groups = new Map<string, string>();
   readonly #orphans: Orphans;
+  /** The pids of the first processes of all attempts, which no other attempt needs to examine. */
+  readonly #firsts: Set<unknown>;
   readonly #folder: string;
   readonly #unenforced: readonly LimitName[];
+  #first: unknown = null;
   #hasFirstEnded = false;
 
-  constructor(orphans: Orphans, folder: string, unenforced: readonly LimitName[]) {
+  constructor(orphans: Orphans, firsts: Set<unknown>, folder: string, unenforced: readonly LimitName[]) {
     this.#orphans = orphans;
+    this.#firsts = firsts;
     this.#folder = folder;
     this.#unenforced = unenforced;
   }
 
   start<Result>(launch: () => Result): Result {
-    return launch();
+    const first = launch();
+    this.#first = first;
+    this.#firsts.add(first);
+    return first;
   }
 
   join(request: EnteringRequest): EnteringRequest {
@@ -62,17 +70,27 @@ class SearchedProcesses implements JobProcesses {
     }
   }
 
+  list(first: number): readonly number[] {
+    return [...this.#search(first).found.keys()];
+  }
+
   hasSurvivors(first: number): boolean {
     this.#hasFirstEnded = true;
     return isGroupLeft(first) || (this.#orphans.leftBehind() === 'maybe' && this.#othersOf(first).length > 0);
   }
 
   close(): ProcessesReport {
+    this.#firsts.delete(this.#first);
     return { used: null, outOfMemory: null, unenforced: this.#unenforced };
   }
 
   /** Those outside of the first one's process group. */
   #othersOf(first: number): readonly number[] {
+    const { found, isReused } = this.#search(first);
+    return [...found].flatMap(([pid, { group }]) => (group !== first || isReused ? [pid] : []));
+  }
+
+  #search(first: number): { readonly found: ReadonlyMap<number, ProcessStat>; readonly isReused: boolean } {
     const childrenOf = openProcessTree();
     // Once the first process has ended, another one may have its pid. A session keeps the number in use.
     const isReused = this.#hasFirstEnded && readLiveProcess(first) !== null;
@@ -82,7 +100,9 @@ class SearchedProcesses implements JobProcesses {
     const seen = new Set<number>();
     // This process may have adopted more while it read the others, whose parents have ended since.
     for (let round = 0; round < ROUNDS_MAX; round += 1) {
-      const roots = childrenOf(process.pid).filter((pid) => !seen.has(pid));
+      const roots = childrenOf(process.pid).filter(
+        (pid) => !seen.has(pid) && (pid === first || !this.#firsts.has(pid)),
+      );
       if (roots.length === 0) break;
       for (const pid of roots) {
         seen.add(pid);
@@ -90,7 +110,7 @@ class SearchedProcesses implements JobProcesses {
         if (stat !== null && isOwn(pid, stat)) addWithDescendants(found, pid, stat, childrenOf);
       }
     }
-    return [...found].flatMap(([pid, { group }]) => (group !== first || isReused ? [pid] : []));
+    return { found, isReused };
   }
 }
 

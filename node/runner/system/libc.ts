@@ -30,6 +30,7 @@ export interface Libc {
   /** The argument is a pointer. */
   ioctl(fd: number, request: bigint, argument: bigint): number;
   setNamespace(fd: number, type: number): number;
+  setPriority(which: number, id: number, niceness: number): number;
 }
 
 export const SPAWN_SETSIGDEF = 0x04;
@@ -48,6 +49,7 @@ export const RLIMIT_NOFILE = 7;
 export const FIONBIO = 0x5421n;
 export const O_CLOEXEC = 0o2000000;
 
+export const PRIO_PGRP = 1;
 export const PR_SET_CHILD_SUBREAPER = 36;
 
 /** @throws Error when this version of Node.js has no ffi */
@@ -95,6 +97,7 @@ export async function loadLibc(): Promise<Libc> {
     pipe: library.getFunction('pipe2', { return: int, arguments: [pointer, int] }),
     ioctl: library.getFunction('ioctl', { return: int, arguments: [int, 'u64', pointer] }),
     setNamespace: library.getFunction('setns', { return: int, arguments: [int, int] }),
+    setPriority: library.getFunction('setpriority', { return: int, arguments: [int, 'u32', int] }),
     getLimit: library.getFunction('getrlimit', { return: int, arguments: [int, pointer] }),
     setLimit: library.getFunction('setrlimit', { return: int, arguments: [int, pointer] }),
     prctl: (option, argument) => prctl(option, argument, 0n, 0n, 0n),

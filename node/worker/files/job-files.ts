@@ -216,9 +216,8 @@ export class JobFiles {
     }
   }
 
-  /** Whether this machine can write inputs and store outputs. It is checked only after that has failed. */
+  /** Whether this machine can write inputs and store outputs. The check also makes the cache give up space. */
   async canStore(): Promise<boolean> {
-    if (!this.#isDiskFailing) return true;
     this.#checking ??= this.#checkDisk().finally(() => (this.#checking = null));
     await this.#checking;
     return !this.#isDiskFailing;

@@ -4,7 +4,10 @@ import { RUNNER_LABEL } from '../../../src/resources/constraint.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import { type Device, deviceAmounts, deviceLabels } from '../../../src/resources/devices.ts';
 import { mapAmounts, type Resources, toMilli } from '../../../src/resources/resources.ts';
-import { readProcessLimits } from './process-limits.ts';
+import { divideDisk } from '../../../src/resources/worker-reserve.ts';
+import { AMPLE } from '../../platform/fs/disk-room.ts';
+import { DEFAULT_RUNNER_OPTIONS, type RunnerOptions } from '../../runner/runner-options.ts';
+import { readProcessLimits } from '../../runner/cgroups/process-limits.ts';
 
 export interface RunnerConfig {
   /** Null for all CPUs of the machine. */
@@ -31,6 +34,28 @@ export interface RunnerConfig {
   readonly jobUser: string | null;
 }
 
+/** How a worker uses its disk. */
+export interface WorkerDisk {
+  readonly jobsBytes: number;
+  readonly cacheBytes: number;
+  /** The most that input files may take while jobs use them. */
+  readonly inputsBytes: number;
+  readonly runner: Pick<RunnerOptions, 'disk' | 'diskLimit' | 'kept'>;
+}
+
+export interface WorkerDiskConfig {
+  readonly dataDir: string;
+  /** The space for the local cache of inputs and layers; null for a part of the disk. */
+  readonly blobSpaceBytes: number | null;
+  /** The use of the disk at which the machine would be ended; null if there is none. */
+  readonly diskLimitBytes: number | null;
+}
+
+/** Where programs write that ignore the TMPDIR and HOME of their job. */
+const SCRATCH_FOLDERS = ['/tmp', '/var/tmp'];
+/** The members have the logs of a worker's ended attempts. */
+const WORKER_KEPT_LOG_BYTES = 32 * 1024 * 1024;
+
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64' };
 
 /** The resources of this machine or container for jobs, unless the configuration sets others. */
@@ -43,6 +68,30 @@ export async function machineResources(config: RunnerConfig, dataDir: string): P
     gpu: config.gpu,
     diskBytes: disk.bavail * disk.bsize,
     custom: { ...mapAmounts(config.resources, toMilli), ...deviceAmounts(config.devices) },
+  };
+}
+
+export function workerDisk(
+  { dataDir, blobSpaceBytes, diskLimitBytes }: WorkerDiskConfig,
+  freeBytes: number,
+): WorkerDisk {
+  const parts = divideDisk(Math.min(freeBytes, diskLimitBytes ?? Infinity));
+  const { disk, kept } = DEFAULT_RUNNER_OPTIONS;
+  // A machine that has little space from its start is not faulty for that.
+  const neededBytes = Math.max(disk.low.bytes, Math.min(AMPLE.bytes, parts.jobsBytes / 2));
+  const cacheBytes = Math.min(
+    blobSpaceBytes ?? parts.cacheBytes,
+    diskLimitBytes === null ? Infinity : parts.cacheBytes,
+  );
+  return {
+    jobsBytes: parts.jobsBytes + Math.max(0, parts.cacheBytes - cacheBytes),
+    cacheBytes,
+    inputsBytes: diskLimitBytes === null ? Infinity : parts.jobsBytes + parts.cacheBytes,
+    runner: {
+      disk: { ...disk, needed: { ...AMPLE, bytes: neededBytes } },
+      diskLimit: diskLimitBytes === null ? null : { bytes: diskLimitBytes, dataDir, scratch: SCRATCH_FOLDERS },
+      kept: { ...kept, bytes: WORKER_KEPT_LOG_BYTES },
+    },
   };
 }
 

@@ -16,6 +16,7 @@ import { describe, expect, test } from 'vitest';
 import type { AttemptKey } from '../../../node/platform/attempts/attempt-layout.ts';
 import type { RunnerEvent } from '../../../node/runner/protocol/ports.ts';
 import { readProcessStat } from '../../../node/runner/processes/process-identity.ts';
+import { USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import { CHECK } from '../../../node/worker/machine/machine-check.ts';
 import { createWorkdir } from '../../../node/runner/folders/workdir.ts';
 import {
@@ -71,7 +72,11 @@ describe.each(['posixSpawn', 'node'] as const)('jobs started by %s', (launcher) 
   });
 
   test('fail when they fill the disk, and their files are removed before that is reported', async () => {
-    const full = { low: { part: 1, bytes: Number.MAX_SAFE_INTEGER }, excessBytes: 100_000 };
+    const full = {
+      low: { part: 1, bytes: Number.MAX_SAFE_INTEGER },
+      needed: { part: 0, bytes: 0 },
+      excessBytes: 100_000,
+    };
     const node = await connect({ disk: full });
     const key = node.start({ ...sh('trap "" TERM; head -c 200000 /dev/zero > big; sleep 1000'), outputs: ['big'] });
     const { end } = await node.ended(key);
@@ -82,6 +87,30 @@ describe.each(['posixSpawn', 'node'] as const)('jobs started by %s', (launcher) 
     expect(readdirSync(node.layout(small).work)).toEqual([]);
     expect(readdirSync(node.layout(small).outputs)).toEqual(['kept']);
   });
+
+  test('do not start on a disk that something else has filled, and are not blamed for failing there', async () => {
+    const all = { part: 1, bytes: Number.MAX_SAFE_INTEGER };
+    const node = await connect({ disk: { low: all, needed: all, excessBytes: 100_000 } });
+    const end = { outcome: 'lost', causedBy: 'machine', reason: expect.stringContaining('disk of this machine') };
+    expect(await node.run({ command: ['false'] })).toMatchObject({ end });
+    expect(await node.run(CHECK)).toMatchObject({ end, startedAt: null });
+  });
+
+  test.runIf(process.platform === 'linux')(
+    'without control groups, are ended for memory before their runner',
+    async () => {
+      const node = await connect({ processes: 'search', memoryBytes: 1 });
+      const own = Number(readFileSync('/proc/self/oom_score_adj', 'utf8'));
+      const scores = sh(`test $(cat /proc/self/oom_score_adj) = ${Math.min(own + 1000, 1000)}`);
+      expect((await node.run(scores)).end.outcome).toBe('succeeded');
+      const limits = { ...USUAL_LIMITS, memoryBytes: 10_000_000 };
+      const key = node.start(sh('dd if=/dev/zero bs=20M count=1 | sleep 1000; true'), { limits });
+      expect((await node.ended(key)).end).toMatchObject({
+        outcome: 'failed',
+        reason: expect.stringMatching(/^outOfMemory/),
+      });
+    },
+  );
 
   test('are lost because of the machine when it cannot create their folders', async () => {
     const node = shared();

@@ -3,10 +3,11 @@ import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import type { Level } from 'pino';
 import { Rejection } from '../../../../src/base/errors.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
 import { plainValue } from '../../../../src/base/plain-value.ts';
+import { expandSizeUnit, parseSize } from '../../../../src/base/units.ts';
 import { splitAddresses } from '../../../../src/client/http/find-cluster.ts';
 import { baseUrl, shownAddress } from '../../../../src/client/http/transport.ts';
+import { DISK_LIMIT_VARIABLE } from '../../../../src/resources/worker-reserve.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { defaultDataDir } from '../../../server/config/default-data-dir.ts';
 import { runnerOf } from '../../../server/config/runner-settings.ts';
@@ -78,7 +79,8 @@ export async function workerConfig(
       name: given('name') ?? hostname(),
       runner: runnerOf(settings),
       exec: settings.exec === false ? 'disabled' : 'allowed',
-      blobSpaceBytes: settings.blobSpace ?? LIMITS.blobSpaceBytes,
+      blobSpaceBytes: settings.blobSpace ?? null,
+      diskLimitBytes: diskLimitOf(plainValue(env[DISK_LIMIT_VARIABLE] ?? '')),
       logLevel: settings.logLevel ?? (context.stderr.isTerminal ? 'warn' : 'info'),
       onSignal: options.keepJobs === true ? 'keepJobs' : 'endJobs',
       deadlineMs: deadlineOf(given('deadline')),
@@ -144,6 +146,14 @@ function limitOf(flag: string, text: string | undefined): number | undefined {
   const ms = text === undefined ? undefined : durationOf(flag, text);
   if (ms === 0) throw new UsageError(`${flag} must be longer than 0s`, HELP);
   return ms;
+}
+
+function diskLimitOf(text: string): number | null {
+  try {
+    return parseSize(expandSizeUnit(text || '0')) || null;
+  } catch {
+    throw new UsageError(`${DISK_LIMIT_VARIABLE} must be a size such as 20GiB, not ${text}`, HELP);
+  }
 }
 
 function maxJobsOf(text: string | undefined): number | undefined {

@@ -1,4 +1,4 @@
-import { diskUsage } from '../../../platform/fs/disk-usage.ts';
+import { type DiskUnit, diskUsage } from '../../../platform/fs/disk-usage.ts';
 import type { Launcher } from '../../launch/launcher.ts';
 import { chooseMakeInputPipe, chooseMakePipe } from '../../system/make-pipe.ts';
 import { createMakeMemoryFile, type MakeMemoryFile } from '../../system/memory-file.ts';
@@ -51,15 +51,16 @@ const CLOSED_MAX = 1_000;
 /** In KiB. The seconds limit it on a slow disk. */
 const MEASURE = 'timeout 2 du -sk --total -- "$@" | tail -n 1';
 
-/** As `diskUsage`, also for folders that only users of a container may read. */
+/** As `diskUsage`, also for the bytes in folders that only users of a container may read. */
 export async function diskUsageAsRoot(
   root: ContainerRoot | string | null,
   folder: string,
   deadline: number,
+  unit: DiskUnit = 'bytes',
 ): Promise<number> {
   const closed: string[] = [];
-  const bytes = await diskUsage(folder, deadline, (path) => closed.push(path));
-  if (closed.length === 0 || root === null || typeof root === 'string') return bytes;
+  const bytes = await diskUsage(folder, deadline, unit, (path) => closed.push(path));
+  if (closed.length === 0 || unit !== 'bytes' || root === null || typeof root === 'string') return bytes;
   const command = ['/bin/sh', '-c', MEASURE, 'sh', ...closed.slice(0, CLOSED_MAX)];
   const { output } = await root.runHelper([...root.within, ...command]);
   return bytes + 1024 * Number(/^(\d+)\ttotal$/m.exec(output)?.[1] ?? 0);

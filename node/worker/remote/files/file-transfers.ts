@@ -28,6 +28,8 @@ export interface FileTransfersOptions extends MemberRequestsOptions {
   readonly dataDir: string;
   /** The maximum size of the local cache of input files and layers. Default: as on a member. */
   readonly cacheBytes?: number | undefined;
+  /** As in `FileCacheOptions`. */
+  readonly spaceBytes?: number | undefined;
 }
 
 /** All that a worker does with the bytes of blobs. Arguments and results are plain data, for calls between threads. */
@@ -46,7 +48,7 @@ export interface FileTransfers {
 
 /** @throws Fault `diskFull`, `diskFailed` */
 export async function openFileTransfers(options: FileTransfersOptions): Promise<FileTransfers> {
-  const { dataDir, cacheBytes: filesBytes = LIMITS.inputFilesBytes } = options;
+  const { dataDir, spaceBytes, cacheBytes: filesBytes = LIMITS.inputFilesBytes } = options;
   const requests = new MemberRequests(options);
   const calls = new FileCalls(requests);
   const downloads = new Downloads(requests, calls);
@@ -54,7 +56,7 @@ export async function openFileTransfers(options: FileTransfersOptions): Promise<
   const blobs = new RemoteTreeBlobs({ downloads, check: () => checkMachine(dataDir, calls) });
   const trees = await withStorageErrors('opening the cache of input files', () =>
     // The members limit the size of outputs.
-    DiskJobTrees.open(blobs, { filesFolder: join(dataDir, 'inputs'), filesBytes, outputBytes: Infinity }),
+    DiskJobTrees.open(blobs, { filesFolder: join(dataDir, 'inputs'), filesBytes, spaceBytes, outputBytes: Infinity }),
   );
 
   async function keep({ stored, ...rest }: OutputPlaces): ReturnType<FileTransfers['keep']> {

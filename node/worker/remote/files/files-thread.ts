@@ -43,8 +43,8 @@ export class FilesThread {
   }
 
   #start(): { readonly thread: Worker; readonly transfers: FileTransfers } {
-    const { urls, token, ca, dataDir, cacheBytes, patienceMs } = this.#options;
-    const workerData = { urls, token, ca, dataDir, cacheBytes, patienceMs };
+    const { urls, token, ca, dataDir, cacheBytes, spaceBytes, patienceMs } = this.#options;
+    const workerData = { urls, token, ca, dataDir, cacheBytes, spaceBytes, patienceMs };
     // A thread uses the cache of compiled code only if its environment names it.
     const cache = getCompileCacheDir();
     const env = { ...(cache !== undefined && { NODE_COMPILE_CACHE: cache }), ...process.env };

@@ -6,6 +6,8 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { jobVariables } from '../../../../src/pools/job-variables.ts';
 import { MACHINE_TOKEN_PREFIX } from '../../../../src/pools/machine.ts';
+import { memoryForJobs } from '../../../../src/resources/worker-reserve.ts';
+import { roomNow } from '../../../platform/fs/disk-room.ts';
 import { NodeWarnings } from '../../../platform/node-warnings.ts';
 import type { RunnerHost } from '../../attempts/runner-host.ts';
 import type { Control } from '../../control/control.ts';
@@ -14,8 +16,8 @@ import { imagesFolder } from '../../images/image-engine.ts';
 import { removeTemporaryImages } from '../../images/open-image-engine.ts';
 import { removeFolder } from '../../images/own-user-namespace.ts';
 import { allocatedGpus } from '../../machine/allocated-gpus.ts';
-import { hasRootJobs, type RunnerConfig } from '../../machine/machine.ts';
-import { readProcessLimits } from '../../machine/process-limits.ts';
+import { hasRootJobs, type RunnerConfig, workerDisk } from '../../machine/machine.ts';
+import { readProcessLimits } from '../../../runner/cgroups/process-limits.ts';
 import { whyJobsEnd } from '../../machine/why-jobs-end.ts';
 import { openWorker } from '../../open-worker.ts';
 import { openRemoteFiles } from '../files/open-remote-files.ts';
@@ -133,7 +135,8 @@ async function openJobs(
 ): Promise<RunnerHost> {
   const { joined, logger, shutdown, onFatal } = parts;
   const { session, assignments, reports, lease, leaseMs, credential } = joined;
-  const { dataDir, urls, ca, exec, blobSpaceBytes } = config;
+  const { dataDir, urls, ca, exec } = config;
+  const disk = workerDisk(config, roomNow(dataDir).free);
   const warnings = new NodeWarnings(logger);
   await removeTemporaryImages(imagesFolder(dataDir)).catch((err: unknown) =>
     logger.warn({ err }, 'temporary files of images could not be removed, and may contain credentials for registries'),
@@ -145,7 +148,7 @@ async function openJobs(
   const context: RemoteContext = { link: session, assignments, waits, logger, shutdown, dataDir, exec };
   const files = openRemoteFiles(
     { logger, onFatal },
-    { dataDir, urls, ca, token: credential.token, cacheBytes: blobSpaceBytes },
+    { dataDir, urls, ca, token: credential.token, cacheBytes: disk.cacheBytes, spaceBytes: disk.inputsBytes },
     shutdown,
   );
   const streams = openRemoteStreams(context);
@@ -173,6 +176,7 @@ async function openJobs(
       ...withinAllocation(config),
       ...setUpForJobs(config, logger),
       dataDir,
+      disk,
       leaseMs,
       keyFiles: config.keyFiles,
       awaitsProbes,
@@ -189,7 +193,7 @@ function withinAllocation({ runner, env }: WorkerConfig): RunnerConfig {
   return {
     ...runner,
     cpu: runner.cpu ?? Math.min(slurm.cpus, own.cpus, cpus().length),
-    memoryBytes: runner.memoryBytes ?? Math.min(slurm.memoryBytes, own.memoryBytes, totalmem()),
+    memoryBytes: runner.memoryBytes ?? memoryForJobs(Math.min(slurm.memoryBytes, own.memoryBytes, totalmem())),
   };
 }
 

@@ -1,10 +1,9 @@
-import type { RunnerConfig } from '../../machine/machine.ts';
+import type { RunnerConfig, WorkerDiskConfig } from '../../machine/machine.ts';
 import type { AddressOptions } from '../link/member-addresses.ts';
 import type { SpotSource } from './spot-notice.ts';
 
 /** The settings of `quorate worker`. Durations are infinite where there is no limit. */
-export interface WorkerConfig extends AddressOptions {
-  readonly dataDir: string;
+export interface WorkerConfig extends AddressOptions, WorkerDiskConfig {
   /** The data folder is new, and is removed at the end. */
   readonly hasTemporaryData?: true;
   /** Null: only the credential in the data folder can be used. */
@@ -14,8 +13,6 @@ export interface WorkerConfig extends AddressOptions {
   readonly name: string;
   readonly runner: RunnerConfig;
   readonly exec: 'allowed' | 'disabled';
-  /** The space for the local cache of inputs and layers. */
-  readonly blobSpaceBytes: number;
   /** What a signal does to the jobs, if they can outlive the process. */
   readonly onSignal: 'endJobs' | 'keepJobs';
   /** The time from the start until the machine ends. */

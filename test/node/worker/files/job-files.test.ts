@@ -305,13 +305,11 @@ describe('the outputs of an attempt', () => {
         checkDisk: async () => ((disk.checks += 1), disk.isFull ? isFull() : 0),
       },
     });
-    expect([await files.canStore(), disk.checks]).toEqual([true, 0]);
+    expect([await files.canStore(), disk.checks]).toEqual([true, 1]);
     await endOf(files, ending());
     expect(await files.canStore()).toBe(false);
     disk.isFull = false;
     expect(await files.canStore()).toBe(true);
-    const { checks } = disk;
-    expect([await files.canStore(), disk.checks]).toEqual([true, checks]);
   });
 
   it('fail the attempt without being read when they are outside of its folder', async () => {

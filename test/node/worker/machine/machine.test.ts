@@ -1,7 +1,26 @@
 import { expect, it } from 'vitest';
 import type { NodeConfig } from '../../../../node/server/config/config.ts';
-import { hasRootJobs, machineResources } from '../../../../node/worker/machine/machine.ts';
+import { hasRootJobs, machineResources, workerDisk } from '../../../../node/worker/machine/machine.ts';
 import type { RunnerConfig } from '../../../../node/worker/machine/machine.ts';
+import { ZERO } from '../../../../src/resources/resources.ts';
+import { memoryForJobs, withWorkerReserve } from '../../../../src/resources/worker-reserve.ts';
+
+const GIB = 2 ** 30;
+
+it.for([GIB, 10 ** 10 + 1, 1000 * GIB])('a machine with the reserve offers what its pool declares: %d', (bytes) => {
+  const { memoryBytes, diskBytes } = withWorkerReserve({ ...ZERO, memoryBytes: bytes, diskBytes: bytes });
+  const disk = workerDisk({ dataDir: '/data', blobSpaceBytes: 5000 * GIB, diskLimitBytes: diskBytes }, 5000 * GIB);
+  expect(memoryForJobs(memoryBytes)).toBe(bytes);
+  expect(disk.jobsBytes - bytes).toBeOneOf([0, 1]);
+  expect(disk.jobsBytes + disk.cacheBytes).toBe(diskBytes - GIB / 2);
+});
+
+it('a worker does not offer the space of its cache', () => {
+  const diskWith = (blobSpaceBytes: number | null) =>
+    workerDisk({ dataDir: '/data', blobSpaceBytes, diskLimitBytes: null }, 10.5 * GIB);
+  expect(diskWith(null)).toMatchObject({ jobsBytes: 8 * GIB, cacheBytes: 2 * GIB });
+  expect(diskWith(GIB)).toMatchObject({ jobsBytes: 9 * GIB, cacheBytes: GIB });
+});
 
 it('offers the GPUs of its configuration', async () => {
   const config = { gpu: 2, cpu: null, memoryBytes: null, resources: {}, devices: [] } as unknown as RunnerConfig;

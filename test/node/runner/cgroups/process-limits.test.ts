@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { readProcessLimits } from '../../../../node/worker/machine/process-limits.ts';
+import { findSharedMemory, readProcessLimits } from '../../../../node/runner/cgroups/process-limits.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';
 
 const GIB = 1024 ** 3;
@@ -25,6 +25,31 @@ describe('the limits of a process', () => {
     }
     return readProcessLimits(temp.path);
   }
+
+  it.for([
+    ['0::/pod/own', 'pod', 'max', 'events', 'anon 100\nfile 900\nshmem 20\nanon_thp 50\ninactive_anon 120'],
+    [
+      '4:memory:/pod/own',
+      'memory/pod',
+      'limit_in_bytes',
+      'oom_control',
+      'rss 1\ntotal_cache 900\ntotal_rss 100\ntotal_shmem 20',
+    ],
+  ] as const)(
+    'include the memory that it shares with jobs, without cached files: %s',
+    async ([line, group, limit, events, stat]) => {
+      expect(findSharedMemory(temp.path)).toBeNull();
+      await limitsWith({
+        'proc/self/cgroup': line,
+        [`${GROUPS}/${group}/own/memory.${limit}`]: '2000',
+        [`${GROUPS}/${group}/memory.${limit}`]: '1000',
+        [`${GROUPS}/${group}/memory.stat`]: stat,
+        [`${GROUPS}/${group}/memory.${events}`]: 'oom_kill_disable 1\noom_kill 3',
+      });
+      const shared = findSharedMemory(temp.path);
+      expect([shared?.limitBytes, shared?.usedBytes(), shared?.kills()]).toEqual([1000, 120, 3]);
+    },
+  );
 
   it('are those of its control group in version 2, to a fraction of a processor', async () => {
     const files = {

@@ -1,10 +1,32 @@
 import { readFileSync } from 'node:fs';
+import { totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
+import { GROUP_FILES } from './group-files.ts';
+import { sumOfFields } from './measure-processes.ts';
 
 /** What the kernel lets this process and its children use; infinite without a limit. */
 export interface ProcessLimits {
   readonly cpus: number;
   readonly memoryBytes: number;
+}
+
+/** The control group whose limit on memory this process shares with its jobs. */
+export interface SharedMemory {
+  readonly limitBytes: number;
+  /** What the kernel cannot reclaim without swap. */
+  usedBytes(): number;
+  /** Rises when the kernel kills a process for lack of memory. */
+  kills(): number;
+}
+
+/** The lines of `memory.stat` that add up to `usedBytes`, and the file that counts kills. */
+const MEMORY_FILES = {
+  1: { used: /^total_(?:rss|shmem) (\d+)/gm, events: 'memory.oom_control' },
+  2: { used: /^(?:anon|shmem|kernel_stack|pagetables|sock|slab_unreclaimable) (\d+)/gm, events: 'memory.events' },
+};
+
+interface GroupLimits extends ProcessLimits {
+  readonly memory?: { readonly folder: string; readonly version: 1 | 2 };
 }
 
 const NO_LIMITS: ProcessLimits = { cpus: Number.POSITIVE_INFINITY, memoryBytes: Number.POSITIVE_INFINITY };
@@ -16,11 +38,7 @@ const NO_LIMITS: ProcessLimits = { cpus: Number.POSITIVE_INFINITY, memoryBytes: 
  * @param root another folder than `/` in tests
  */
 export function readProcessLimits(root = '/'): ProcessLimits {
-  const groups = read(root, 'proc/self/cgroup').split('\n');
-  const found = groups.flatMap((line) => {
-    const [, controllers = '', path = ''] = /^\d+:([^:]*):(\/.*)$/.exec(line) ?? [];
-    return path === '' ? [] : withParents(path).map((folder) => limitsOf(root, controllers.split(','), folder));
-  });
+  const found = groupLimits(root);
   const affinity = countCpus(read(root, 'proc/self/status'));
   return {
     cpus: Math.min(affinity, ...found.map(({ cpus }) => cpus)),
@@ -28,19 +46,43 @@ export function readProcessLimits(root = '/'): ProcessLimits {
   };
 }
 
+/** Null without a limit below the memory of the machine. @param root another folder than `/` in tests */
+export function findSharedMemory(root = '/'): SharedMemory | null {
+  const groups = groupLimits(root).filter(({ memoryBytes }) => memoryBytes < totalmem());
+  const [tightest] = groups.toSorted((a, b) => a.memoryBytes - b.memoryBytes);
+  if (tightest?.memory === undefined) return null;
+  const folder = join(root, 'sys/fs/cgroup', tightest.memory.folder);
+  const { used, events } = MEMORY_FILES[tightest.memory.version];
+  return {
+    limitBytes: tightest.memoryBytes,
+    usedBytes: () => sumOfFields(GROUP_FILES, join(folder, 'memory.stat'), used) ?? 0,
+    kills: () => sumOfFields(GROUP_FILES, join(folder, events), /^oom_kill (\d+)/gm) ?? 0,
+  };
+}
+
+function groupLimits(root: string): readonly GroupLimits[] {
+  const groups = read(root, 'proc/self/cgroup').split('\n');
+  return groups.flatMap((line) => {
+    const [, controllers = '', path = ''] = /^\d+:([^:]*):(\/.*)$/.exec(line) ?? [];
+    return path === '' ? [] : withParents(path).map((folder) => limitsOf(root, controllers.split(','), folder));
+  });
+}
+
 /** Limits of a parent apply as well. In a container, where the parents are not visible, `/` may be the own group. */
 function withParents(path: string): readonly string[] {
   return path === '/' ? ['/'] : [path, ...withParents(dirname(path))];
 }
 
-function limitsOf(root: string, controllers: readonly string[], folder: string): ProcessLimits {
+function limitsOf(root: string, controllers: readonly string[], folder: string): GroupLimits {
   const value = (path: string): string => read(root, join('sys/fs/cgroup', path));
   if (controllers.includes('')) {
     const [quota, period] = value(join(folder, 'cpu.max')).split(' ');
-    return { cpus: cpusOf(quota, period), memoryBytes: limitOf(value(join(folder, 'memory.max'))) };
+    const memoryBytes = limitOf(value(join(folder, 'memory.max')));
+    return { cpus: cpusOf(quota, period), memoryBytes, memory: { folder, version: 2 } };
   }
   if (controllers.includes('memory')) {
-    return { ...NO_LIMITS, memoryBytes: limitOf(value(join('memory', folder, 'memory.limit_in_bytes'))) };
+    const memory = { folder: join('memory', folder), version: 1 } as const;
+    return { ...NO_LIMITS, memoryBytes: limitOf(value(join(memory.folder, 'memory.limit_in_bytes'))), memory };
   }
   if (controllers.includes('cpu')) {
     const quota = value(join('cpu', folder, 'cpu.cfs_quota_us'));
