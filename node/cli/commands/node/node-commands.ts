@@ -113,7 +113,7 @@ const WORKER_FLAGS = defineFlags({
   '--temporary-data': 'use a new folder inside that of --data, and remove it at the end',
   '--name <NAME>': 'name in the list of runners (default: the host name)',
   ...JOB_FLAGS,
-  '--blob-space <SIZE>': 'maximum disk space for cached inputs and layers (default: 64GiB)',
+  '--blob-space <SIZE>': 'maximum disk space for cached inputs and layers (default: a fifth, up to 64GiB)',
   '--log-level <LEVEL>': NODE_FLAGS['--log-level <LEVEL>'],
   '--json': 'print the id as JSON when the worker is ready',
   ...flagGroup('Ending:', {
