@@ -14,6 +14,7 @@ const INODE_BYTES = 64 * 1024;
 /** Nothing stops a job at a limit, so it needs a wider margin than a file system. */
 const LIMIT_MARGIN_PART = 1 / 8;
 const READ_ONLY = 'the disk of this machine is read-only';
+const AFFECTED: EndCause = { outcome: 'lost', reason: 'it failed while the disk of this machine was nearly full' };
 
 export interface DiskWatchOptions {
   /** Jobs are ended while less than this is free. */
@@ -49,6 +50,8 @@ interface Space extends Record<'free' | 'low' | 'needed', number> {
 export class DiskWatch {
   readonly #dependencies: DiskWatchDependencies;
   readonly #options: DiskWatchOptions;
+  /** A job may exit by itself just before it is killed. */
+  readonly #blamed = new WeakMap<ResourceUser, EndCause>();
   #isLooking = false;
   #pausedUntil = 0;
   #lowAt = -Infinity;
@@ -96,12 +99,11 @@ export class DiskWatch {
     const now = performance.now();
     // Many programs remove what they could not write completely, so there may be room again.
     if (this.#lowAt < Math.max(user.startedAt, now - PAUSE_MS)) return null;
-    const affected: EndCause = { outcome: 'lost', reason: 'it failed while the disk of this machine was nearly full' };
-    if (space === undefined || now < this.#pausedUntil) return affected;
-    return this.#judge(space).then(({ worst, fault }) => {
-      if (fault !== null) return fault;
-      return worst?.user === user ? this.#blame(space, worst) : affected;
-    });
+    const known = () => this.#blamed.get(user) ?? AFFECTED;
+    if (space === undefined || now < this.#pausedUntil) return known();
+    return this.#judge(space).then(
+      ({ worst, fault }) => fault ?? (worst?.user === user ? this.#blame(space, worst) : known()),
+    );
   }
 
   async #relieve(space: Space): Promise<void> {
@@ -121,6 +123,7 @@ export class DiskWatch {
   async #judge(space: Space): Promise<{ readonly worst: Use | null; readonly fault: EndCause | null }> {
     const { users, endedFolders, usage, limit } = this.#dependencies;
     const deadline = performance.now() + MEASURE_MS;
+    const pausedUntil = this.#pausedUntil;
     const isInodes = space.kind === 'inodes';
     const measure = async (folder: string): Promise<number> =>
       isInodes ? (await usage(folder, deadline, 'inodes')) * INODE_BYTES : usage(folder, deadline, 'bytes');
@@ -133,6 +136,8 @@ export class DiskWatch {
       Promise.all(users().map(useOf)),
       Promise.all(endedFolders().map(measure)),
     ]);
+    // A job was blamed meanwhile, and its files may have vanished while they were counted.
+    if (this.#pausedUntil !== pausedUntil) return { worst: null, fault: null };
     const worst = mostAboveRequest(uses, this.#options.excessBytes);
     const withoutJobs = ended.reduce((sum, bytes) => sum + bytes, space.free + totalOf(uses));
     if (withoutJobs >= space.needed) return { worst, fault: null };
@@ -141,11 +146,13 @@ export class DiskWatch {
     return { worst, fault: reason === null ? null : { outcome: 'lost', reason, causedBy: 'machine' } };
   }
 
-  #blame(space: Space, { used, requested }: Use): EndCause {
+  #blame(space: Space, { user, used, requested }: Use): EndCause {
     this.#pausedUntil = performance.now() + PAUSE_MS;
     const reason = `the disk of this machine was nearly full, and the job used ${amountOf(space, used)} of it`;
     const request = space.kind === 'inodes' ? '' : `; it requested ${inMiB(requested)}`;
-    return { outcome: 'failed', reason: reason + request };
+    const cause: EndCause = { outcome: 'failed', reason: reason + request };
+    this.#blamed.set(user, cause);
+    return cause;
   }
 
   #shortage(): Space | undefined {

@@ -18,6 +18,7 @@ const TIME_PART = 0.02;
 const EXCESS_BYTES = 16 * MIB;
 /** How long a killed job may take to release its memory, and how long a kill by the kernel explains failures. */
 const AFTERMATH_MS = 2_000;
+const AFFECTED: EndCause = { outcome: 'lost', reason: 'its machine had no memory left' };
 
 export interface MemoryWatchDependencies {
   readonly logger: Logger;
@@ -69,7 +70,7 @@ export class MemoryWatch {
     // The kernel does not say whose process it was.
     return this.#dependencies.users().length === 1 && this.#lastKill.at < since
       ? { outcome: 'failed', reason: 'outOfMemory: the machine had no memory left' }
-      : { outcome: 'lost', reason: 'it failed while its machine had no memory left' };
+      : AFFECTED;
   }
 
   #look(): void {
@@ -105,13 +106,13 @@ export class MemoryWatch {
     const worst = mostAboveRequest(uses, EXCESS_BYTES);
     if (worst === null) return;
     const { used, requested } = worst;
-    const isAfterKill = performance.now() < this.#lastKill.at + AFTERMATH_MS;
-    if (isAfterKill || totalOf(uses) >= Math.min(this.#offeredBytes, container.limitBytes) / 4) {
+    if (totalOf(uses) >= Math.min(this.#offeredBytes, container.limitBytes) / 4) {
       const use = `the job used ${inMiB(used)}; it requested ${inMiB(requested)}`;
       return this.#kill(worst, { outcome: 'failed', reason: `outOfMemory: the machine had little left, and ${use}` });
     }
     const reason = 'the memory of this machine is nearly full, and not because of the processes of its jobs';
-    this.#kill(worst, { outcome: 'lost', reason, causedBy: 'machine' });
+    const isAfterKill = performance.now() < this.#lastKill.at + AFTERMATH_MS;
+    this.#kill(worst, isAfterKill ? AFFECTED : { outcome: 'lost', reason, causedBy: 'machine' });
   }
 
   #enforceLimits(): void {

@@ -55,6 +55,7 @@ test('ends the job that exceeds its request by the most, and blames neither its 
   expect(worst.kills).toEqual([{ outcome: 'failed', reason: expect.stringContaining('used 400 MiB') }]);
   expect([large.kills, small.kills, watch.fault()]).toEqual([[], [], null]);
   disk.free = 401;
+  expect(await watch.explain(worst)).toEqual(worst.kills[0]);
   expect(await watch.explain(small)).toEqual({ outcome: 'lost', reason: expect.stringContaining('nearly full') });
   vi.advanceTimersByTime(3_000);
   expect(watch.explain(large)).toBeNull();

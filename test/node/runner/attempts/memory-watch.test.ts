@@ -50,7 +50,7 @@ test('ends only the job that is most above its request when the container is nea
 
 test('does not wait for a killed job while another keeps allocating', () => {
   const { run } = pod();
-  expect([run(2_050, 0).kills, run(100, 0).kills]).toEqual([[OUT_OF_MEMORY], [OUT_OF_MEMORY]]);
+  expect([run(2_050, 0).kills, run(100, 0).kills]).toMatchObject([[OUT_OF_MEMORY], [{ outcome: 'lost' }]]);
 });
 
 test('lets jobs use all that they have requested', () => {
