@@ -105,12 +105,12 @@ export class Upload {
 
   async #post<Answer = Receipted>(name: string, query: Query, source: AsyncIterable<Uint8Array>): Promise<Answer> {
     const path = `${name}?${new URLSearchParams({ ...this.#owner, ...query }).toString()}`;
-    let failure: unknown = null;
+    let failure: Error | null = null;
     // The request ends normally after a failure of the file, which would otherwise look like one of the network.
     // Only reads are guarded, because a request that fails throws its error into the generator.
     const body = async function* (): AsyncGenerator<Uint8Array, void> {
       const chunks = new ByteReader(source);
-      const next = () => chunks.read().catch((error: unknown) => void (failure = error));
+      const next = () => chunks.read().catch((error: unknown) => void (failure = error as Error));
       try {
         for (let bytes = await next(); bytes; bytes = await next()) yield bytes;
       } finally {
