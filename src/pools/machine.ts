@@ -70,3 +70,6 @@ const LETTERS = 'abcdefghijklmnopqrstuvwxyz234567';
 export function machineName(pool: string, random: Uint8Array): string {
   return `${pool}-${Array.from(random, (byte) => LETTERS[byte % LETTERS.length]).join('')}`;
 }
+
+/** If a driver sets it to `true`, a worker whose jobs a signal has stopped exits as if TERM had killed it. */
+export const FAIL_IF_INTERRUPTED_VARIABLE = 'QUORATE_FAIL_IF_INTERRUPTED';

@@ -84,8 +84,8 @@ function reasonOf(status: Status): string | undefined {
     const { waiting, terminated } = state ?? {};
     if (waiting?.reason && !ORDINARY_WAITS.has(waiting.reason)) return sentence(waiting.reason, waiting.message);
     if (terminated && terminated.exitCode !== 0) {
-      // The message is the end of the container's log, whose last lines matter most, unless the kernel ended it.
-      const log = terminated.reason === 'OOMKilled' ? null : terminated.message?.trim().slice(-MESSAGE_LENGTH / 2);
+      // The message is the end of the container's log, whose last lines matter most, unless a signal ended it.
+      const log = terminated.exitCode > 128 ? null : terminated.message?.trim().slice(-MESSAGE_LENGTH / 2);
       return sentence(`container ${name} exited with ${terminated.exitCode}`, terminated.reason, log);
     }
   }

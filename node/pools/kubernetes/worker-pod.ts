@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { KubernetesOptions } from '../../../src/pools/drivers/kubernetes.ts';
 import { formatSources, SOURCES_VARIABLE, type VariableSources } from '../../../src/pools/job-variables.ts';
+import { FAIL_IF_INTERRUPTED_VARIABLE } from '../../../src/pools/machine.ts';
 import { PLATFORM_LABELS, platformName } from '../../../src/resources/constraint.ts';
 import { DISK_LIMIT_VARIABLE, withWorkerReserve } from '../../../src/resources/worker-reserve.ts';
 import type { DriverContext, MachineRequest } from '../driver.ts';
@@ -100,6 +101,8 @@ function workerContainer(context: Context, request: MachineRequest): object {
     args: ['worker', ...literal, '--data', `${DATA_FOLDER}/data`, ...ca, ...(given?.args ?? [])],
     env: joinByName(env, [
       { name: 'QUORATE_TOKEN', value: request.token },
+      // The kubelet drops the reason of an eviction if the container exits with 0.
+      { name: FAIL_IF_INTERRUPTED_VARIABLE, value: 'true' },
       { name: SOURCES_VARIABLE, value: formatSources({ ...sourcesOf(given?.env ?? []), others }) },
     ]),
     volumeMounts: [...mounts, ...(given?.volumeMounts ?? [])],

@@ -1,6 +1,7 @@
 import { flushCompileCache } from 'node:module';
 import { Fault } from '../../../../src/base/errors.ts';
 import { unencryptedToken } from '../../../../src/client/http/unencrypted-token.ts';
+import { FAIL_IF_INTERRUPTED_VARIABLE } from '../../../../src/pools/machine.ts';
 import { logOutput } from '../../../platform/log-output.ts';
 import { countBuffersWithHeap, returnMemoryWhenIdle } from '../../../platform/threads/idle-memory.ts';
 import { createLogger } from '../../../server/observability/logger.ts';
@@ -38,7 +39,8 @@ export const worker: Action<typeof WORKER> = async (context, _, options) => {
     };
     const reason = await runWorker({ logger, signal: stopping.signal, ready }, config);
     logger.info({ reason }, 'the worker has ended');
-    return EXIT.done;
+    const fails = reason === 'interrupted' && context.env[FAIL_IF_INTERRUPTED_VARIABLE] === 'true';
+    return fails ? interruptExitCode('SIGTERM') : EXIT.done;
   } catch (error) {
     if (!(error instanceof Fault) || error.code !== 'peerUnreachable') throw error;
     const { printReport } = await import('../../terminal/report-error.ts');

@@ -37,7 +37,8 @@ import { openWorkerFolder, type WorkerFolder } from './worker-folder.ts';
 /** How long an ending worker waits until it has left. */
 const LEAVE_MS = 2_000;
 
-export type PlannedReason = LifetimeEnd | 'signal' | 'spotNotice' | 'removed';
+/** `interrupted`: a signal has stopped jobs. */
+export type PlannedReason = LifetimeEnd | 'signal' | 'interrupted' | 'spotNotice' | 'removed';
 
 export interface WorkerProcessDependencies {
   readonly logger: Logger;
@@ -124,8 +125,10 @@ export async function runWorker(
     throw end;
   }
   logger.info({ reason: end }, 'the worker is ending');
-  if (end !== 'signal' || config.onSignal === 'endJobs' || !(await canKeepJobs(parts))) await endAsPlanned(parts);
-  return end;
+  if (end === 'signal' && config.onSignal === 'keepJobs' && (await canKeepJobs(parts))) return end;
+  const isInterrupted = end === 'signal' && assignments.count() > 0;
+  await endAsPlanned(parts);
+  return isInterrupted ? 'interrupted' : end;
 }
 
 async function openJobs(

@@ -124,6 +124,7 @@ describe('a Pod', () => {
             env: [
               { name: 'QUORATE_DISK_LIMIT', value: `${1792 * MIB}` },
               { name: 'QUORATE_TOKEN', value: 'qt_machine' },
+              { name: 'QUORATE_FAIL_IF_INTERRUPTED', value: 'true' },
               { name: 'QUORATE_VARIABLE_SOURCES' },
             ],
             resources: {
@@ -257,8 +258,8 @@ describe('the list', () => {
       { state: 'running' },
     ],
     [
-      'an eviction after which the worker exited with 0',
-      { phase: 'Succeeded', reason: 'Evicted', message: 'Over the limit. ', containerStatuses: [exited('worker', 0)] },
+      'an eviction, not the exit that it caused',
+      { phase: 'Failed', reason: 'Evicted', message: 'Over the limit. ', containerStatuses: [exited('worker', 143)] },
       { state: 'ended', message: 'Evicted: Over the limit.' },
     ],
     [
