@@ -28,7 +28,7 @@ const REFUSAL = /submission failed|allocation failure|invalid|denied|unrecognize
 
 /** Reasons of job_state_reason.c for a job that exceeds a limit by itself. By default, Slurm queues it for ever. */
 const NEVER_STARTS =
-  /Partition(?:TimeLimit|Config)|Max[A-Za-z]+Per(?:Job|Node|Limit)|QOSMin|NotAllowed|BadConstraints|NeverSatisfied|Reservation(?:Deleted|Invalid)/;
+  /PartitionTimeLimit|Max[A-Za-z]+Per(?:Job|Node|Limit)|QOSMin|NotAllowed|BadConstraints|NeverSatisfied|Reservation(?:Deleted|Invalid)/;
 /** Those for a job that waits for an administrator or for a quota, and not for its turn. */
 const BLOCKED = /^Partition|^(?:QOS|Assoc|Max)|[Hh]eld|ReqNodeNotAvail/;
 

@@ -4,6 +4,8 @@ import { firstExample, runExample } from '../../support/pools/first-job.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../examples/pool-command/processes.ts');
 const PORTS = '--http 127.0.0.1:0 --p2p 127.0.0.1:0 --grpc 127.0.0.1:0';
+/** As the member suggests it. */
+const CONNECT = `eval "$(grep '^ *export QUORATE_' log)"`;
 const SHOW_ZONE = `quorate run -- sh -c 'echo "zone \${TZ-unset}"'`;
 
 it.each([
@@ -12,6 +14,6 @@ it.each([
 ])("runs the first example of %s, whose jobs get none of the member's variables", async (page, member) => {
   const example = firstExample(page)
     .replace('/opt/processes.ts', PROGRAM)
-    .replace(/^quorate /m, `quorate ${member} --no-runner ${PORTS}\n$&`);
+    .replace(/^quorate /m, `quorate ${member} --no-runner ${PORTS}\n${CONNECT}\n$&`);
   expect(await runExample(example + SHOW_ZONE, { TZ: 'UTC' })).toMatch(/^hello$.*^zone unset$/ms);
 });

@@ -17,6 +17,7 @@ it('gives jobs different GPUs of the allocation and the set-up, and nothing of t
     `echo '${JSON.stringify({ engines: { slurm: { kind: 'slurm', setup, listInterval: '1s' } } })}' >config.json
 ulimit -St 5000
 quorate up --bootstrap --no-runner --config config.json
+export QUORATE_TOKEN=$(cat ~/.local/state/quorate/admin.token)
 echo '{driver: {kind: slurm}, machine: {cpu: 2, memory: 1GiB, gpu: 2}, url: "http://127.0.0.1:8750", max: 1}' | quorate pool set gpu -
 meet='echo "gpu $CUDA_VISIBLE_DEVICES"; touch $0; until [ -e $1 ]; do sleep 0.1; done'
 (quorate run --gpu 1 -- sh -c "$meet" ~/a ~/b & quorate run --gpu 1 -- sh -c "$meet" ~/b ~/a; wait)

@@ -25,8 +25,7 @@ export function firstExample(page: string): string {
 export async function runExample(example: string, variables: NodeJS.ProcessEnv = {}): Promise<string> {
   const HOME = await programFolder();
   const pool = /pool set (\w+)/.exec(example)?.[1];
-  const awaitMember =
-    'until quorate pool list >/dev/null 2>&1; do kill -0 $! || { cat log >&2; exit 1; }; sleep 1; done';
+  const awaitMember = 'until grep -q "quorate run" log; do kill -0 $! || { cat log >&2; exit 1; }; sleep 1; done';
   const script = `${example.replace(/^quorate (?:up|dev)\b.*/m, (start) => `${start} >log 2>&1 &\n${awaitMember}`)}
 quorate pool delete ${pool}
 while quorate pool show ${pool} >/dev/null 2>&1; do sleep 1; done
