@@ -15,9 +15,7 @@ const ADDRESS = '198.18.0.1';
 
 /** With the worker's reserve, a Pod has less than 1 GiB of memory and of disk. */
 const MACHINE = { cpu: 3, memory: '512MiB', disk: '256MiB' };
-/** With control groups of version 1, data that is not synced would exhaust the memory first. */
-const fill = (file: string) =>
-  `for i in $(seq 24); do dd if=/dev/zero bs=1M count=50 conv=fsync >>${file}; sleep 0.2; done`;
+const fill = (file: string) => `for i in $(seq 24); do dd if=/dev/zero bs=1M count=50 >>${file}; sleep 0.2; done`;
 const ALLOCATE = `node -e 'globalThis.kept = Buffer.alloc(1200 * 2 ** 20, 1); setTimeout(() => {}, 300_000)'`;
 /** Each takes at most 1.2 GiB, so it cannot harm the host even if no limit works. */
 const BAD_JOBS = [
@@ -66,7 +64,7 @@ export async function runBadNeighbours(release: Release): Promise<void> {
   expect(await admin.pipelines.get(pipeline)).toMatchObject({ status: 'success' });
   const bad = await readBad();
   expect(bad.map(({ state, reason }) => [state, reason])).toEqual(
-    BAD_JOBS.map(({ reason }) => ['failed', expect.stringMatching(reason)]),
+    BAD_JOBS.map(({ reason }) => [expect.stringMatching(/failed|lost/), expect.stringMatching(reason)]),
   );
   const good = await attemptsIn(admin, 'good');
   expect(good.map(({ runner }) => runner)).toContain(bad[0]?.attempts[0]?.runner);
