@@ -13,7 +13,7 @@ export function endOf(exit: ProcessExit, cause: EndCause | null, together: Proce
 }
 
 function outcomeOf(exit: ProcessExit, cause: EndCause | null, { used, outOfMemory }: ProcessesReport): AttemptEnd {
-  const ended = { ...exit, usage: usageOf(exit.usage, used) };
+  const ended = { exitCode: exit.exitCode, signal: exit.signal, usage: usageOf(exit.usage, used) };
   if (cause !== null) return { ...ended, ...cause };
   if (exit.exitCode === 0) return { ...ended, outcome: 'succeeded', reason: null };
   return { ...ended, outcome: 'failed', reason: reasonOf(exit, used, outOfMemory) };

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { cpus } from 'node:os';
+import { constants, cpus } from 'node:os';
 import type { ProcessExit } from './launcher.ts';
 
 /**
@@ -8,10 +8,12 @@ import type { ProcessExit } from './launcher.ts';
  */
 
 const LONGEST_HOLD_MS = 300;
-/** The exit of a shorter process is held only until the runner has handled the signals that it has received. */
+/** A shorter process without a handler for TERM is held only until the runner has handled its pending signals. */
 const SHORT_RUN_MS = 20;
-/** A longer one is held for this share of its duration. */
+/** Any other is held for this share of its duration. */
 const HOLD_SHARE = 0.02;
+/** Reading the handlers of a process takes about 2 % of this time. */
+const EXAMINED_RUN_MS = 3;
 const CHECK_MS = 2;
 const TERMINATED_SHELL = 143;
 
@@ -25,19 +27,31 @@ export interface HoldOptions {
 /** Calls `release` when the exit can be taken as the process's own, unless the runner has received TERM by then. */
 export function holdExit(exit: ProcessExit, ranMs: number, options: HoldOptions, release: () => void): void {
   const { signalOrder, isOverloaded = hasWaitingProcesses } = options;
-  const exitedAt = performance.now();
+  const latest = performance.now() + Math.min(exit.handlesTerm ? Infinity : ranMs, LONGEST_HOLD_MS);
   // Handlers of signals run when the event loop polls, which it does between these two callbacks.
   const releaseAfterSignals = (): void => void setImmediate(() => setImmediate(release));
   function check(): void {
-    const mayWait = performance.now() - exitedAt < Math.min(ranMs, LONGEST_HOLD_MS);
     // No processor is idle meanwhile, so this wait costs no throughput.
-    if (mayWait && isOverloaded()) setTimeout(check, CHECK_MS);
+    if (performance.now() < latest && isOverloaded()) setTimeout(check, CHECK_MS);
     else releaseAfterSignals();
   }
   const isTerminated = exit.signal === 'SIGTERM' || exit.exitCode === TERMINATED_SHELL;
   if (isTerminated || signalOrder === 'jobsFirst') setTimeout(releaseAfterSignals, LONGEST_HOLD_MS);
-  else if (ranMs < SHORT_RUN_MS) releaseAfterSignals();
+  else if (ranMs < SHORT_RUN_MS && !exit.handlesTerm) releaseAfterSignals();
   else setTimeout(check, Math.min(ranMs * HOLD_SHARE, LONGEST_HOLD_MS));
+}
+
+/** @param pid of a child that has exited, and is not reaped yet */
+export function hadTermHandler(pid: number, ranMs: number): boolean {
+  if (ranMs < EXAMINED_RUN_MS) return false;
+  try {
+    // Field 34 of proc(5), `sigcatch`.
+    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+    const caught = Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[31]);
+    return (caught & (1 << (constants.signals.SIGTERM - 1))) !== 0;
+  } catch {
+    return false;
+  }
 }
 
 let processors: number | undefined;

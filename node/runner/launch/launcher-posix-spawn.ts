@@ -21,6 +21,7 @@ import {
   type Memory,
 } from '../system/libc.ts';
 import { createOpenFilesLimit } from '../system/open-files-limit.ts';
+import { hadTermHandler } from './exit-hold.ts';
 import { adoptOrphans, leaveOrphans } from './orphans.ts';
 import type { Launcher, LaunchListener, LaunchRequest, Orphans, ProcessExit } from './launcher.ts';
 
@@ -49,15 +50,16 @@ export async function createPosixSpawnLauncher(options: { readonly orphans: Orph
   let group: number | null = null;
   const spawn = (request: LaunchRequest): Spawned => spawnProcess(request, group);
   const { peek, reap } = createReaper(libc, allocate);
-  const live = new Map<number, LaunchListener>();
+  const live = new Map<number, { readonly listener: LaunchListener; readonly since: number }>();
   const orphans = options.orphans === 'adopt' ? adoptOrphans(libc, live) : leaveOrphans();
 
   function finish(pid: number): void {
-    const listener = live.get(pid);
-    assert(listener !== undefined, 'only processes of this launcher are reaped');
+    const child = live.get(pid);
+    assert(child !== undefined, 'only processes of this launcher are reaped');
+    const handlesTerm = hadTermHandler(pid, performance.now() - child.since);
     const exit = reap(pid);
     live.delete(pid);
-    listener.exited(exit);
+    child.listener.exited(handlesTerm ? { ...exit, handlesTerm } : exit);
   }
 
   function sweep(): void {
@@ -97,7 +99,7 @@ export async function createPosixSpawnLauncher(options: { readonly orphans: Orph
         listener.failed(getSystemErrorName(-spawned.errno));
         return null;
       }
-      live.set(spawned.pid, listener);
+      live.set(spawned.pid, { listener, since: performance.now() });
       sweepLater();
       return spawned.pid;
     },

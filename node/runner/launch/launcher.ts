@@ -33,6 +33,8 @@ export interface ProcessExit {
   readonly signal: string | null;
   /** Null when the launcher cannot measure it. */
   readonly usage: Usage | null;
+  /** It had a handler for TERM at its end. Absent: it had none, or that is unknown. */
+  readonly handlesTerm?: true;
 }
 
 export interface LaunchListener {

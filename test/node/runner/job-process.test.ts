@@ -1,3 +1,5 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import {
   type EndCause,
@@ -7,6 +9,8 @@ import {
   STOPPED_RUNNER,
 } from '../../../node/runner/attempts/job-process.ts';
 import type { LaunchListener, LaunchRequest, ProcessExit } from '../../../node/runner/launch/launcher.ts';
+import { hadTermHandler } from '../../../node/runner/launch/exit-hold.ts';
+import { readProcessStat } from '../../../node/runner/processes/process-identity.ts';
 import { connectNode, tempDataDir } from './support.ts';
 
 const TERMINATED = { exitCode: null, signal: 'SIGTERM' };
@@ -92,6 +96,24 @@ it.each([
     expect(causeAfter(exit, STOPPED_RUNNER, some)).toBe(STOPPED_RUNNER);
     expect(causeAfter(exit, STOPPED_RUNNER, { ...some, lateMs: freeMs })).toBeNull();
   }
+});
+
+it('waits for a stalled sender of TERM after a short job that has a handler', () => {
+  const exit = { exitCode: 0, signal: null, handlesTerm: true } as const;
+  expect(causeAfter(exit, STOPPED_RUNNER, { ranMs: 5, lateMs: 299, isOverloaded: () => true })).toBe(STOPPED_RUNNER);
+  expect(causeAfter(exit, STOPPED_RUNNER, { ranMs: 5, lateMs: 5 })).toBeNull();
+});
+
+it.each([
+  ['trap : TERM', true],
+  ['trap : INT', false],
+])('finds out whether a process that has exited had a handler for TERM: %s', async (script, expected) => {
+  const child = spawn('sh', ['-c', script], { stdio: 'ignore' });
+  const pid = child.pid ?? 0;
+  // The event loop would reap it.
+  while (readProcessStat(pid)?.state !== 'Z');
+  expect(hadTermHandler(pid, 10)).toBe(expected);
+  await once(child, 'exit');
 });
 
 it('holds back the success of a job in an allocation of Slurm', async () => {
