@@ -39,8 +39,8 @@ export interface JobProcess {
   readonly startedAt: Timestamp;
   /** Whether its first process has ended; others may still write its output. */
   hasExited(): boolean;
-  /** Whether the runner has begun to end it. */
-  isEnding(): boolean;
+  /** Why the runner has begun to end it, or null. A stop of the runner replaces other causes. */
+  ending(): EndCause | null;
   /** Copies what is still in its pipes to the output files. */
   copyOutput(): void;
   /**
@@ -88,6 +88,7 @@ export function startProcess(
   const launchedAt = performance.now();
   let cause: EndCause | null = null;
   let isEnding = false;
+  let ending: EndCause | null = null;
   let over = false;
   /** That of the first process. */
   let exit: ProcessExit | null = null;
@@ -158,6 +159,7 @@ export function startProcess(
   }
 
   function end(why: EndCause, graceMs: number): void {
+    if (ending?.causedBy !== 'stoppedRunner') ending = why;
     if (over || pid === null) return;
     if (isHeld && why.causedBy === 'stoppedRunner') cause ??= why;
     if (!isEnding) {
@@ -191,7 +193,7 @@ export function startProcess(
     pid,
     startedAt,
     hasExited: () => exit !== null,
-    isEnding: () => isEnding,
+    ending: () => ending,
     copyOutput: () => void output.drain(),
     end,
   };

@@ -153,7 +153,7 @@ export function startAttempt(
         tmp: layout.tmp,
         owner,
         output,
-        isEnding: () => process.isEnding(),
+        ending: () => process.ending(),
         enter: (wanted: EnteringProcess) => enter(wanted, pid),
       }
     : null;

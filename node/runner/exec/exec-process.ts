@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { unreachable } from '../../../src/base/errors.ts';
+import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import { encodeFrame } from '../protocol/frames.ts';
 import type { EnteringRequest } from '../launch/enclosure.ts';
 import { holdExit, type HoldOptions } from '../launch/exit-hold.ts';
@@ -13,6 +14,8 @@ import { signalSession } from './process-session.ts';
 import type { ProcessStreams } from './process-streams.ts';
 
 const NOTHING = new Uint8Array(0);
+/** Replaces the exit code 0 of an interrupted command, which a client would take for a success. */
+const TERMINATED = { exitCode: null, signal: 'SIGTERM' } as const;
 
 export interface ExecProcessDependencies extends HoldOptions {
   readonly launcher: Launcher;
@@ -23,7 +26,8 @@ export interface ExecProcessDependencies extends HoldOptions {
   readonly client: Duplex;
   /** Called once the process has started. Null: only its client gets its output. */
   readonly joinLog: (() => JoinedOutput) | null;
-  readonly isJobEnding: () => boolean;
+  /** Why the runner has begun to end the job, or null. */
+  readonly jobEnding: () => Pick<AttemptEnd, 'causedBy'> | null;
   /** The time between HUP and KILL when the client is gone. */
   readonly graceMs: number;
   /** Called once, when the process has ended and its end was sent, or when the client has disconnected. */
@@ -130,12 +134,15 @@ export class ExecProcess {
   jobEnded(): void {
     if (this.#isOver) return;
     // A command that is complete may itself have made the job end.
-    if (this.#exit === null || this.#openOutputs > 0) this.#endCause ??= 'jobEnded';
+    if (this.#exit === null || (this.#exit.exitCode !== 0 && this.#openOutputs > 0)) this.#endCause ??= 'jobEnded';
     this.#signal('SIGKILL');
   }
 
   exited(exit: ProcessExit): void {
     this.#exit = exit;
+    if (this.#parts.jobEnding() !== null) this.#endCause ??= 'jobEnded';
+    // It has exited before the KILL of `jobEnded` arrived.
+    else if (this.#endCause === 'jobEnded' && exit.exitCode === 0) this.#endCause = null;
     if (this.#endCause === null) this.#hold(exit);
     this.#finishIfOver();
     if (!this.#isOver && this.#endCause !== 'clientGone') this.#check(EXEC_LIMITS.openOutputMs);
@@ -146,7 +153,7 @@ export class ExecProcess {
     this.#isExitHeld = true;
     holdExit(exit, performance.now() - this.#startedAt, this.#parts, () => {
       this.#isExitHeld = false;
-      if (this.#parts.isJobEnding()) this.#endCause ??= 'jobEnded';
+      if (this.#parts.jobEnding()?.causedBy === 'stoppedRunner') this.#endCause ??= 'jobEnded';
       this.#finishIfOver();
     });
   }
@@ -211,8 +218,9 @@ export class ExecProcess {
     this.#signal('SIGKILL');
     streams.close();
     this.#log?.end();
-    const { exitCode, signal } = this.#exit;
-    this.#send({ kind: 'exited', exitCode, signal, ...(this.#endCause === 'jobEnded' && { jobEnded: true }) });
+    const jobEnded = this.#endCause === 'jobEnded';
+    const { exitCode, signal } = jobEnded && this.#exit.exitCode === 0 ? TERMINATED : this.#exit;
+    this.#send({ kind: 'exited', exitCode, signal, ...(jobEnded && { jobEnded }) });
     client.end();
     done();
   }

@@ -11,7 +11,7 @@ import type { JobOutput } from '../output/job-output.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { launchFailed } from '../launch/launch-failure.ts';
 import type { Launcher } from '../launch/launcher.ts';
-import { type ExecProcess, startExec } from './exec-process.ts';
+import { type ExecProcess, type ExecProcessDependencies, startExec } from './exec-process.ts';
 import { EXEC_LIMITS } from './limits.ts';
 import type { ExecRequest, FromProcess, Terminal, ToProcess } from '../protocol/exec-messages.ts';
 import type { OpenTerminal } from './open-terminal.ts';
@@ -31,8 +31,7 @@ export interface Entrance {
   /** The user of the job, who may open the streams again. Undefined: that of this process. */
   readonly owner: StreamOwner | undefined;
   readonly output: Pick<JobOutput, 'join'>;
-  /** Whether the runner has begun to end the attempt. */
-  readonly isEnding: () => boolean;
+  readonly ending: ExecProcessDependencies['jobEnding'];
   enter(wanted: EnteringProcess): Entry;
 }
 
@@ -137,11 +136,11 @@ export class ExecProcesses {
     const streams = this.#openStreams(terminal, `${entrance.tmp}/.exec-${(this.#made += 1)}`);
     if (entrance.owner !== undefined) streams.giveTo(entrance.owner);
     const done = (): void => this.#remove(key, entrance.project, started);
-    const { processes, output, isEnding: isJobEnding } = entrance;
+    const { processes, output, ending: jobEnding } = entrance;
     const { graceMs, signalOrder } = this.#options;
     const joinLog = role === 'job' ? () => output.join() : null;
     const start = startExec(
-      { launcher, processes, streams, client, joinLog, isJobEnding, graceMs, signalOrder, done },
+      { launcher, processes, streams, client, joinLog, jobEnding, graceMs, signalOrder, done },
       request,
     );
     if (start.kind === 'failed') throw new NotStarted(launchFailed(start.code, command[0] ?? ''));

@@ -2,6 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { HOLD, holderOf, untilRunning } from '../../../node/client/held-job.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
@@ -150,6 +151,16 @@ describe('quorate test on three nodes', () => {
       'succeeded',
       'cancelled',
     ]);
+  });
+
+  // That happens to the commands of a killed client after `execResumeMs`.
+  it('leaves no job when the command that holds it is hung up', async () => {
+    const { id } = await client.jobs.submit(holderOf({}));
+    await untilRunning(client, id, new AbortController().signal);
+    const session = await client.jobs.exec(id, { command: ['sh', '-c', `${HOLD}; echo held; exec sleep 600`] });
+    await session.output.next();
+    session.close();
+    expect(await client.jobs.wait(id)).toMatchObject({ state: 'failed', exitCode: 129 });
   });
 
   it('loses and fails no test when the machine dies that is the leader, serves the command and runs tests', async () => {

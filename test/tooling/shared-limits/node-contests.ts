@@ -223,7 +223,7 @@ async function execProcesses(): Promise<Contest> {
     processes: { join: <Request>(given: Request) => given },
     tmp,
     owner: undefined,
-    isEnding: () => false,
+    ending: () => null,
     output: { join: () => expect.unreachable() },
     enter: () => ({ kind: 'ready', request }) as const,
   };

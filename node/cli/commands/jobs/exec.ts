@@ -53,7 +53,7 @@ interface ExecRequest {
   readonly role?: 'job';
   /**
    * Returns the exit code if the job ends before the end of the command is seen. By default, a message is printed and
-   * the exit code of the command is used.
+   * the command fails.
    */
   readonly jobEnded?: () => Promise<number>;
 }
@@ -86,7 +86,8 @@ export async function execInJob(
       if (end.jobEnded !== true) return exitCode;
       if (jobEnded !== undefined) return await jobEnded();
       await context.stderr.line(`quorate: job ${id} has ended, which also ended this command`);
-      return exitCode;
+      // Machines before version 0.4 report 0 for a command that has handled TERM.
+      return exitCode === 0 ? EXIT.failed : exitCode;
     } catch (error) {
       restoreTerminal();
       signal.throwIfAborted();

@@ -147,7 +147,7 @@ test('a command waits until the job can be entered', async () => {
     processes: { join: <Request>(request: Request) => request },
     tmp: tempDataDir(),
     owner: undefined,
-    isEnding: () => false,
+    ending: () => null,
     output: { join: () => expect.fail('only its client gets its output') },
     enter: () => (isReady ? ({ kind: 'ready', request } as const) : ({ kind: 'notReady' } as const)),
   };

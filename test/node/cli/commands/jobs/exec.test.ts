@@ -46,6 +46,15 @@ describe('a command in a job', () => {
     expect([await execInJob(context, client, 'id', request), context.terminal.written]).toEqual([3, 'out']);
   });
 
+  it('fails if it ended with its job, although an older machine reports 0', async () => {
+    async function* output(): ExecSession['output'] {
+      yield { stream: 'stdout', data: Buffer.from('half') };
+      return { exitCode: 0, signal: null, jobEnded: true };
+    }
+    const session = { output: output(), write: async () => {}, endInput() {}, resize() {}, close() {} };
+    expect(await execInJob(fakeContext(), { jobs: { exec: async () => session } }, 'id', REQUEST)).toBe(1);
+  });
+
   it('ends without a message when it is interrupted', async () => {
     const context = fakeContext();
     const { client, reading } = quietCommand();
