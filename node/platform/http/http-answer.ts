@@ -36,7 +36,7 @@ export class HttpAnswer {
 
   /** Whether the server reports a condition that may pass, so that the same request can succeed later. */
   get isTemporaryFailure(): boolean {
-    return isTemporaryStatus(this.status);
+    return this.status >= 500 || this.status === 408 || this.status === 429;
   }
 
   /** The pause that `Retry-After` asks for, or 0. A date is compared with the server's own clock if that is known. */
@@ -77,10 +77,6 @@ export class HttpAnswer {
   discard(): void {
     void this.#body.dump({ limit: DISCARDED_BYTES });
   }
-}
-
-export function isTemporaryStatus(status: number): boolean {
-  return status >= 500 || status === 408 || status === 429;
 }
 
 export function unreachableHost({ host }: URL, cause: unknown, proxy: URL | null = null): Fault {

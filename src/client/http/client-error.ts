@@ -45,6 +45,11 @@ export function foreignAnswer(host: string, status: number): string {
   return `a proxy or another server at ${host} answered with ${status} instead of a node: ${cause}`;
 }
 
+/** Whether a proxy has answered as an ingress does while its routes are being replaced. */
+export function isMisrouted(error: unknown): boolean {
+  return error instanceof ApiError && error.code === 'badAnswer' && [403, 404].includes(error.status);
+}
+
 /** Whether a member has refused a request because it has no quorum. The request has had no effect. */
 export function isQuorumLoss(error: unknown): boolean {
   return error instanceof ApiError && error.problem.limit?.name === 'quorumLossMs';

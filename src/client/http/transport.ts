@@ -6,6 +6,7 @@ import {
   ApiError,
   type FailedAddress,
   foreignAnswer,
+  isMisrouted,
   isQuorumLoss,
   OutcomeUnknownError,
   ProtocolError,
@@ -66,6 +67,8 @@ export interface ApiRequest {
 
 /** A node may need 30 s to answer that it found no leader, which says more than a timeout of the client. */
 const DEFAULTS = { answerTimeoutMs: 40_000, busyMs: 15_000, unreachableMs: 2_000 } as const;
+/** Behind a load balancer, each try may hang at the same dead member. A caller who shortens `unreachableMs` gets fewer. */
+const TRIES_MIN = 5;
 const FIRST_PAUSE_MS = 50;
 const LAST_PAUSE_MS = 1_000;
 /** The longest body of an error that is read. */
@@ -145,7 +148,9 @@ export class Transport {
         this.#onQuorumWait = undefined;
         if (performance.now() >= outage.until) throw outage.error;
       } else if (performance.now() >= givesUpAt) {
-        throw busy ?? new UnreachableError([...failed.values()]);
+        const isAnswered = busy !== null && busy.code !== 'badAnswer';
+        if (isAnswered || tries >= TRIES_MIN || unreachableMs < DEFAULTS.unreachableMs)
+          throw busy ?? new UnreachableError([...failed.values()]);
       }
       if (tries % this.#urls.length === 0) await sleepBeforeRetry(tries / this.#urls.length, request.signal);
     }
@@ -182,7 +187,7 @@ export class Transport {
       }
       if (response.ok) return { kind: 'answered', value: await read(response) };
       const error = new ApiError(await readProblem(response, request.method, url), url);
-      if (error.retryable) return { kind: 'busy', error };
+      if (error.retryable || (this.#wasServed && isMisrouted(error))) return { kind: 'busy', error };
       throw error;
     } catch (error) {
       request.signal?.throwIfAborted();

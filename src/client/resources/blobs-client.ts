@@ -1,6 +1,6 @@
 import { patience } from '../../async/retry.ts';
 import { type AnswerOf, type CallOptions, type Calls, type DownloadOptions, toRequest } from '../http/calls.ts';
-import { ApiError, UnreachableError } from '../http/client-error.ts';
+import { ApiError, isMisrouted, UnreachableError } from '../http/client-error.ts';
 import { readJson, readNothing } from '../http/read-body.ts';
 import { type ApiRequest, type RequestBody, sleepBeforeRetry } from '../http/transport.ts';
 import { uploadInParts, type UploadPosition } from '../http/upload-in-parts.ts';
@@ -65,7 +65,8 @@ export class BlobsClient {
       const hasTime = patience(reconnectMs, () => performance.now());
       let round = 0;
       return async (error: unknown) => {
-        const mayPass = isCut(error) || lacksParts(error) || (error instanceof ApiError && error.retryable);
+        const mayPass =
+          isCut(error) || isMisrouted(error) || lacksParts(error) || (error instanceof ApiError && error.retryable);
         if (!mayPass || !hasTime()) throw error;
         await sleepBeforeRetry((round += 1), signal);
       };

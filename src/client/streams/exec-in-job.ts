@@ -1,6 +1,6 @@
 import { LIMITS } from '../../base/limits.ts';
 import { ReplayReceiver, ReplaySender } from '../../base/replay.ts';
-import { ApiError, ProtocolError, UnreachableError } from '../http/client-error.ts';
+import { ApiError, isMisrouted, ProtocolError, UnreachableError } from '../http/client-error.ts';
 import type { CallOptions } from '../http/calls.ts';
 import { sleepBeforeRetry, type Transport } from '../http/transport.ts';
 import { type ExecMessage, type ExecOutput, ExecSocket } from './exec-socket.ts';
@@ -198,7 +198,7 @@ class RemoteCommand {
     if (!(error instanceof ApiError) || CUT_CODES.includes(error.code))
       return isNew && tries >= START_TRIES ? 'fail' : 'reconnect';
     if (isNew) return TOO_OLD_CODES.includes(error.code) ? 'fallBack' : 'fail';
-    return error.retryable && this.#socket === null ? 'reconnect' : 'fail';
+    return (error.retryable || isMisrouted(error)) && this.#socket === null ? 'reconnect' : 'fail';
   }
 
   #receive(socket: ExecSocket, message: ExecMessage): void {

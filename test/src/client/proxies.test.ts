@@ -38,6 +38,20 @@ it.each([null, 502, 503, 504])('repeats a request that ends with %s after a minu
   expect(await behindProxy(() => answers.shift()!).blobs.missing([])).toEqual([]);
 });
 
+it('tries one address five times although each try hangs', async () => {
+  const { blobs, methods } = behindProxy(() => null);
+  await expect(blobs.missing([])).rejects.toMatchObject({ code: 'noNodeReachable' });
+  expect(methods).toHaveLength(5);
+});
+
+it.each([403, 404])('waits out a page with %i at an address that has worked', async (status) => {
+  const part = (stored: boolean) => Response.json({ upload: 'one', offset: 0, stored });
+  const answers = [null, part(false), page(status), part(true), page(status), Response.json({ missing: [] })];
+  const { blobs } = behindProxy(() => answers.shift()!);
+  await blobs.put(HASH, BLOB);
+  expect(await blobs.missing([])).toEqual([]);
+});
+
 it('uploads a blob in parts that are small enough to arrive, and waits for its copies', async () => {
   let [offset, polls] = [0, 0];
   const { blobs } = behindProxy(({ body }, query) => {

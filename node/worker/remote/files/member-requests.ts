@@ -4,8 +4,8 @@ import { backoffMs } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection, type RejectionCode, type RejectionDetails } from '../../../../src/base/errors.ts';
 import type { HttpAnswer } from '../../../platform/http/http-answer.ts';
 import { FILES_PATH } from '../../protocol/files.ts';
-import { proxyError, ProxyRefusal } from '../link/answer-error.ts';
-import { type AddressOptions, MemberAddresses } from '../link/member-addresses.ts';
+import { ProxyRefusal } from '../link/answer-error.ts';
+import { type AddressOptions, type MemberAddress, MemberAddresses } from '../link/member-addresses.ts';
 
 export interface MemberRequestsOptions extends Omit<AddressOptions, 'env'> {
   /** The worker's own credential. */
@@ -17,6 +17,11 @@ export interface MemberRequestsOptions extends Omit<AddressOptions, 'env'> {
 const PATIENCE_MS = 60_000;
 const PAUSES = { minMs: 50, maxMs: 5_000 };
 const PROBLEM_BYTES = 64 * 1024;
+/** A request is sent again after a silence of this share of the patience, plus the time to store what it has sent. */
+const OVERLAP = { share: 1 / 6, storedBytesPerMs: 10_000, requestsMax: 4 };
+
+/** JSON, or a function that returns the bytes for each try. */
+type Body = Readonly<Record<string, unknown>> | (() => AsyncIterable<Uint8Array>);
 
 /** A member has answered that it cannot reach the others. */
 class OthersUnreachable extends Fault {}
@@ -36,23 +41,58 @@ export class MemberRequests {
     this.#addresses = new MemberAddresses(Math.random, { ...options, env: process.env });
   }
 
-  /** @param path below `FILES_PATH`, with the query @throws the member's Rejection or Fault; Fault `peerUnreachable` */
-  async post(path: string, body: object | AsyncIterable<Uint8Array>): Promise<HttpAnswer> {
-    const { token } = this.#options;
-    const isStream = Symbol.asyncIterator in body;
-    const refused = new AbortController();
-    const answer = await this.#addresses.current.send(`${FILES_PATH}/${path}`, {
-      method: 'POST',
-      headers: {
-        authorization: `Bearer ${token}`,
-        'content-type': isStream ? 'application/octet-stream' : 'application/json',
-      },
-      body: isStream ? body : Buffer.from(JSON.stringify(body)),
-      signal: refused.signal,
-    });
+  /**
+   * A silent member may be dead or only slow. So its request stays open while the next is sent, and the first success
+   * counts. Only the first request decides on a failure, because a copy may exceed a limit.
+   * @param path below `FILES_PATH`, with the query
+   * @throws the member's Rejection or Fault; Fault `peerUnreachable`
+   */
+  async post(path: string, body: Body): Promise<HttpAnswer> {
+    const { promise, resolve, reject } = Promise.withResolvers<{ answer: HttpAnswer; request: AbortController }>();
+    const silentMs = (this.#options.patienceMs || PATIENCE_MS) * OVERLAP.share;
+    const requests = new Set<AbortController>();
+    let address = this.#addresses.current;
+    let timer: NodeJS.Timeout | undefined;
+    const awaitSilence = (sentBytes: number): void => {
+      clearTimeout(timer);
+      if (requests.size === 0 || requests.size === OVERLAP.requestsMax) return;
+      timer = setTimeout(send, silentMs + sentBytes / OVERLAP.storedBytesPerMs);
+    };
+    const send = (): void => {
+      if (requests.size > 0) this.#addresses.failed(address);
+      address = this.#addresses.current;
+      const request = new AbortController();
+      const failed = requests.size === 0 ? reject : () => request.abort();
+      requests.add(request);
+      awaitSilence(0);
+      const bytes = typeof body === 'function' ? counted(body(), awaitSilence) : Buffer.from(JSON.stringify(body));
+      this.#send(address, path, bytes, request.signal).then((answer) => resolve({ answer, request }), failed);
+    };
+    try {
+      send();
+      const { answer, request } = await promise;
+      requests.delete(request);
+      return answer;
+    } finally {
+      clearTimeout(timer);
+      for (const request of requests) request.abort();
+      requests.clear();
+    }
+  }
+
+  async #send(
+    address: MemberAddress,
+    path: string,
+    body: Buffer | AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+  ): Promise<HttpAnswer> {
+    const headers = {
+      authorization: `Bearer ${this.#options.token}`,
+      'content-type': body instanceof Uint8Array ? 'application/json' : 'application/octet-stream',
+    };
+    const answer = await address.send(`${FILES_PATH}/${path}`, { method: 'POST', headers, body, signal });
     if (answer.status === 200 && answer.headers['content-type']?.startsWith('text/html') !== true) return answer;
-    // The rest of a large body is not sent.
-    throw await errorOf(answer).finally(() => isStream && refused.abort());
+    throw await errorOf(answer);
   }
 
   /** Repeats a step as `retries` decides. */
@@ -74,8 +114,8 @@ export class MemberRequests {
     return async (error) => {
       if (!(error instanceof Fault)) throw error;
       // The size depends on the job, so another machine would not help.
-      if (error instanceof ProxyRefusal && ++refusals >= this.#addresses.count)
-        throw error.status === 413 ? new Rejection('tooLarge', error.message) : error;
+      if (error instanceof ProxyRefusal && error.status === 413 && ++refusals >= this.#addresses.count)
+        throw new Rejection('tooLarge', error.message);
       // A member that is busy with other workers is worth waiting for.
       if (hasTime === undefined || error.code === 'overloaded') hasTime = patience(patienceMs, () => performance.now());
       if (!hasTime()) throw error;
@@ -85,6 +125,14 @@ export class MemberRequests {
       await sleep(backoffMs(count, PAUSES) * Math.random());
       [count, used] = [count + 1, this.#addresses.current];
     };
+  }
+}
+
+async function* counted(source: AsyncIterable<Uint8Array>, sent: (bytes: number) => void): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
+  for await (const chunk of source) {
+    sent((bytes += chunk.length));
+    yield chunk;
   }
 }
 
@@ -99,14 +147,14 @@ export async function jsonOf<Value>(answer: HttpAnswer, maxBytes: number): Promi
   try {
     return JSON.parse(bytes.toString()) as Value;
   } catch {
-    throw new Fault('peerUnreachable', proxyError(answer).message);
+    throw new ProxyRefusal(answer);
   }
 }
 
 async function errorOf(answer: HttpAnswer): Promise<Error> {
   const problem = await jsonOf<SentProblem | null>(answer, PROBLEM_BYTES).catch(() => null);
-  const { code, detail = answer.summary, limit } = problem ?? {};
-  if (typeof code !== 'string') return proxyError(answer);
+  const { code, detail, limit } = problem ?? {};
+  if (typeof code !== 'string' || typeof detail !== 'string') return new ProxyRefusal(answer);
   if (code === 'blobUnavailable' || code === 'diskFull') return new Fault(code, detail);
   if (code === 'peerUnreachable') return new OthersUnreachable(code, detail);
   if (code === 'tooManyRequests') return new Fault('overloaded', detail);

@@ -11,7 +11,6 @@ import { combineReceipts, digestHeader, NO_RECEIPT } from '../../../blobs/worker
 import { ByteReader } from '../../../platform/streams/byte-reader.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import type { UploadOwner } from '../../protocol/files.ts';
-import { ProxyRefusal } from '../link/answer-error.ts';
 import { Batches } from './batches.ts';
 import { isUnreachable, jsonOf, type MemberRequests } from './member-requests.ts';
 
@@ -19,6 +18,7 @@ const CHUNK_BYTES = 256 * 1024;
 const ANSWER_BYTES = 4096;
 
 type Query = Readonly<Record<string, string>>;
+type Source = () => AsyncIterable<Uint8Array>;
 
 /** Members before version 0.4 accept only whole blobs. */
 class PartsUnknown extends Fault {}
@@ -35,7 +35,7 @@ export class Upload {
   /** A file may have the bytes of a folder, and a second receipt would cancel the first. */
   readonly #sent = new Set<string>();
   readonly #batches = new Batches(async (blobs: readonly Uint8Array[]) => {
-    this.#add(await this.#requests.repeat(() => this.#post('write', {}, singleChunk(Buffer.concat(blobs)))));
+    this.#add(await this.#requests.repeat(() => this.#post('write', {}, () => singleChunk(Buffer.concat(blobs)))));
     return blobs.map(() => null);
   });
   #receipt = NO_RECEIPT;
@@ -75,18 +75,18 @@ export class Upload {
     const begin = async (): Promise<Receipted | (Receipted & UploadPosition)> => {
       try {
         return await (failure === null
-          ? this.#post('write', {}, whole())
-          : this.#postPart(digest, {}, singleChunk(new Uint8Array())));
+          ? this.#post('write', {}, whole)
+          : this.#postPart(digest, {}, () => singleChunk(new Uint8Array())));
       } catch (error) {
         if (error instanceof PartsUnknown) failure = null;
-        else if (isUnreachable(error) && !(error instanceof ProxyRefusal)) failure = error;
+        else if (isUnreachable(error)) failure = error;
         throw error;
       }
     };
     const begun = await this.#requests.repeat(begin);
     if (!('upload' in begun)) return this.#add(begun);
     const send = ({ upload, offset }: UploadPosition, end: number) =>
-      this.#postPart(digest, { upload, offset: String(offset) }, bytesOf(path, offset, end));
+      this.#postPart(digest, { upload, offset: String(offset) }, () => bytesOf(path, offset, end));
     const retries = () => this.#requests.retries();
     this.#add(await uploadInParts(begun, { size: digest.size, send, retries, failure }));
   }
@@ -95,7 +95,7 @@ export class Upload {
     this.#receipt = combineReceipts(this.#receipt, receipt);
   }
 
-  #postPart(digest: Digest, position: Query, body: AsyncIterable<Uint8Array>): Promise<Receipted & UploadPosition> {
+  #postPart(digest: Digest, position: Query, body: Source): Promise<Receipted & UploadPosition> {
     const query = { ...position, name: formatName(digest), size: String(digest.size) };
     return this.#post<Receipted & UploadPosition>('writePart', query, body).catch((error: unknown) => {
       if (!(error instanceof Rejection) || error.code !== 'notFound') throw error;
@@ -103,13 +103,13 @@ export class Upload {
     });
   }
 
-  async #post<Answer = Receipted>(name: string, query: Query, source: AsyncIterable<Uint8Array>): Promise<Answer> {
+  async #post<Answer = Receipted>(name: string, query: Query, source: Source): Promise<Answer> {
     const path = `${name}?${new URLSearchParams({ ...this.#owner, ...query }).toString()}`;
     let failure: Error | null = null;
     // The request ends normally after a failure of the file, which would otherwise look like one of the network.
     // Only reads are guarded, because a request that fails throws its error into the generator.
     const body = async function* (): AsyncGenerator<Uint8Array, void> {
-      const chunks = new ByteReader(source);
+      const chunks = new ByteReader(source());
       const next = () => chunks.read().catch((error: unknown) => void (failure = error as Error));
       try {
         for (let bytes = await next(); bytes; bytes = await next()) yield bytes;
@@ -117,7 +117,7 @@ export class Upload {
         await chunks.close();
       }
     };
-    const send = async () => await jsonOf<Answer>(await this.#requests.post(path, body()), ANSWER_BYTES);
+    const send = async () => await jsonOf<Answer>(await this.#requests.post(path, body), ANSWER_BYTES);
     return await this.#places.run(send).finally(() => {
       if (failure !== null) throw failure;
     });

@@ -6,7 +6,7 @@ import { retry } from '../../../../src/async/retry.ts';
 import { Backoff } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { ANSWER_BYTES_MAX, answerError, proxyError, ProxyRefusal } from './answer-error.ts';
+import { ANSWER_BYTES_MAX, answerError, ProxyRefusal } from './answer-error.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
 import { RECONNECT } from './dialer.ts';
 
@@ -41,7 +41,6 @@ export function admit(
   const delayMs = (error: unknown): number | null => {
     if (!(error instanceof Fault || error instanceof Rejection)) return null;
     if (error instanceof Rejection && ++refusals >= Math.min(REFUSALS_MAX, addresses.count)) return null;
-    if (error instanceof ProxyRefusal && ++refusals >= REFUSALS_MAX * addresses.count) return null;
     if (performance.now() > until) return null;
     if (error.message !== logged && !admission.signal.aborted)
       logger.warn({ reason: (logged = error.message) }, 'the worker is not admitted yet');
@@ -67,7 +66,7 @@ async function ask(address: MemberAddress, { poolToken, credential, name, signal
   try {
     return admitted.parse(JSON.parse(text)).pool;
   } catch {
-    throw proxyError(answer);
+    throw new ProxyRefusal(answer);
   }
 }
 

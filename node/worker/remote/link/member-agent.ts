@@ -5,7 +5,7 @@ import tls from 'node:tls';
 import { callbackify } from 'node:util';
 import { assert } from '../../../../src/base/errors.ts';
 import { hostOf } from '../../../platform/net/address.ts';
-import { proxyError } from './answer-error.ts';
+import { ProxyRefusal } from './answer-error.ts';
 
 export interface AgentOptions {
   readonly proxy: URL | null;
@@ -67,7 +67,7 @@ function tunnel(socket: Socket, url: URL, proxy: URL, deadline: AbortSignal): Pr
       deadline.removeEventListener('abort', expire);
       if (statusCode === 200) return resolve(socket);
       socket.destroy();
-      reject(proxyError({ url: proxy, status: statusCode }));
+      reject(new ProxyRefusal({ url: proxy, status: statusCode }));
     });
     request.end();
   });

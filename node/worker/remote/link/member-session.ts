@@ -1,23 +1,25 @@
 import type { Logger } from 'pino';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
+import { backoffMs } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { VERSION } from '../../../platform/version.ts';
 import { Connection, type Failure } from '../../protocol/connection.ts';
 import { hello, PROTOCOL_VERSIONS, type Welcome } from '../../protocol/core.ts';
 import { Handlers } from '../../protocol/handlers.ts';
 import type { MemberLink } from '../member-link.ts';
-import { ProxyRefusal } from './answer-error.ts';
 import { Dialer } from './dialer.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
 import { openSocket } from './open-socket.ts';
 
-/** For each address. They end only a worker that never had a session: later, a proxy may be changing its settings. */
-const PROXY_REFUSALS_MAX = 3;
 /** A connection that ends sooner counts as a failed attempt. */
 const STABLE_MS = 2_000;
 /** A late request of the worker itself can replace its session once. */
 const REPLACEMENTS_MAX = 3;
-const HELLO_MS = 10_000;
+/**
+ * A member that is cut off accepts a connection, but does not answer. While a lease runs out, the wait is short at first,
+ * and doubles in case all members are slow. Two greetings must not overlap, because each starts a feed of assignments.
+ */
+const HELLO = { minMs: 750, maxMs: 10_000 };
 const WAIT_MS = 10_000;
 /** Renewals find a dead connection sooner. This is for a worker that sends none. */
 const PING_MS = 20_000;
@@ -51,7 +53,7 @@ export class MemberSession implements MemberLink {
   #current: Connection | null = null;
   #lastFailure = '';
   #connectedAt = performance.now();
-  #refusals = 0;
+  #unansweredHellos = 0;
 
   constructor(dependencies: SessionDependencies, options: SessionOptions) {
     this.#dependencies = dependencies;
@@ -134,8 +136,6 @@ export class MemberSession implements MemberLink {
     const { unreachableMs } = this.#options;
     const withoutMemberMs = performance.now() - this.#connectedAt;
     if (error.code === 'unauthenticated') return this.close(error);
-    if (error instanceof ProxyRefusal && this.#current === null) this.#refusals += 1;
-    if (this.#refusals >= PROXY_REFUSALS_MAX * this.#dependencies.addresses.count) return this.close(error);
     if (withoutMemberMs >= unreachableMs) {
       const time = `${Math.round(withoutMemberMs / 1000)}s`;
       return this.close(
@@ -165,7 +165,9 @@ export class MemberSession implements MemberLink {
     try {
       this.#over.signal.throwIfAborted();
       const greeting = { protocol: PROTOCOL_VERSIONS.current, version: VERSION, index: index(), now: Date.now() };
-      const welcome = await connection.call(hello, greeting, { timeoutMs: HELLO_MS });
+      const timeoutMs = this.#current === null ? HELLO.maxMs : backoffMs(this.#unansweredHellos++, HELLO);
+      const welcome = await connection.call(hello, greeting, { timeoutMs });
+      this.#unansweredHellos = 0;
       logger.info({ url, member: welcome.member }, 'connected to a member');
       this.#welcome.resolve(welcome);
     } catch (error) {

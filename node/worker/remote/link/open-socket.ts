@@ -48,10 +48,10 @@ export async function openSocket<Result>(
     void answerError(answer).then((error) => {
       if (seconds >= 1) return reject(new MemberBusy(error.message, seconds));
       // A member finds the request invalid if a proxy has removed the headers of the upgrade.
-      if (error.code !== 'invalidRequest' && !(error instanceof ProxyRefusal)) return reject(error);
-      return reject(
-        new ProxyRefusal(answer.status, `a proxy at ${answer.url.host} must pass on WebSockets: ${error.message}`),
-      );
+      const isBlocked =
+        error.code === 'invalidRequest' || (error instanceof ProxyRefusal && !answer.isTemporaryFailure);
+      const advice = `a proxy at ${answer.url.host} must pass on WebSockets`;
+      return reject(isBlocked ? new Fault('peerUnreachable', `${advice}: ${error.message}`) : error);
     });
   });
   socket.once('open', () => resolve(use(socket)));

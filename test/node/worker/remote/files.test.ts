@@ -157,12 +157,21 @@ describe('a worker', () => {
     expect(await ask('one')).toMatchObject({ code: 'tooLarge' });
   });
 
-  it.each([413, 403, 407, 431, 302, 200])('reports a page with %i at once', async (status) => {
+  it.each([413, 403, 407, 431, 302, 200])('reports a page with %i, and 413 at once', async (status) => {
     const member = await serveFiles(store);
     member.troubles.push(status);
-    const kept = keep(await member.transfers(), member.assign(1, {}), await workWith({ file: sample(6, MIB) }));
+    const transfers = await member.transfers(status === 413 ? undefined : 0);
+    const kept = keep(transfers, member.assign(1, {}), await workWith({ file: sample(6, MIB) }));
     await expect(kept).rejects.toThrow(new RegExp(`a proxy .* ${status}`));
     await expect(kept).rejects.toMatchObject(status === 413 ? { code: 'tooLarge' } : { causedBy: 'machine' });
+  });
+
+  it.each([404, 403, 'foreignJson', 'silent'] as const)('stores outputs after two tries met %s', async (trouble) => {
+    const member = await serveFiles(store);
+    member.troubles.push(trouble, trouble);
+    const transfers = await member.transfers(trouble === 'silent' ? 600 : undefined);
+    const kept = await keep(transfers, member.assign(1, {}), await workWith({ file: sample(7, MIB) }));
+    expect(kept?.sealed).toMatchObject({ bytes: MIB });
   });
 
   it('reads a batch of small files again that was changed', async () => {

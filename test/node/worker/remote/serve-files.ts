@@ -24,7 +24,16 @@ export const RETENTION_MS = 24 * 3_600_000;
 export const TREE_BYTES = 8 * 1024 * 1024;
 
 /** What a proxy does with the answer to a request. `cut` passes only its first half. A number is a page with that status. */
-type Trouble = 'none' | 'cut' | 'changed' | 'badGateway' | 'tooFewCopies' | 'oldMember' | number;
+type Trouble =
+  | 'none'
+  | 'cut'
+  | 'changed'
+  | 'badGateway'
+  | 'tooFewCopies'
+  | 'oldMember'
+  | 'silent'
+  | 'foreignJson'
+  | number;
 
 /** A member with the real routes behind a proxy, and the worker `one`. Tokens are the ids of workers. */
 export async function serveFiles(store: BlobClient, more: Partial<WorkerFilesDependencies> = {}) {
@@ -99,8 +108,10 @@ async function startProxy(port: number) {
     paths.push(path.replace(/.*\/|\?.*/g, ''));
     const trouble = troubles.shift() ?? 'none';
     if (trouble === 'badGateway') return void response.writeHead(502).end('<h1>Bad Gateway</h1>');
-    if (trouble === 'tooFewCopies') return void response.writeHead(503).end('{"code":"peerUnreachable"}');
-    if (trouble === 'oldMember') return void response.writeHead(404).end('{"code":"notFound"}');
+    if (trouble === 'tooFewCopies') return void response.writeHead(503).end('{"code":"peerUnreachable","detail":""}');
+    if (trouble === 'oldMember') return void response.writeHead(404).end('{"code":"notFound","detail":""}');
+    if (trouble === 'foreignJson') return void response.writeHead(404).end('{"code":"NoRoute"}');
+    if (trouble === 'silent') return;
     if (typeof trouble === 'number')
       return void response.writeHead(trouble, { 'content-type': 'text/html' }).end('<p>');
     const target = { host: '127.0.0.1', port, path, method, headers: { ...headers, host: `127.0.0.1:${port}` } };

@@ -17,13 +17,18 @@ const INCARNATION = 'one' as Incarnation;
 async function fakeMember(member: string, renewal: 'renewed' | 'unreachable' | 'silent' = 'renewed') {
   const handlers = new Handlers<null>();
   const connections: Connection[] = [];
-  handlers.onCall(core.hello, () => ({ protocol: 1, member: member as NodeId, leaseMs: 10_000, now: 0 }));
+  /** For the next attempts: the status of a proxy's page, or no answer to `hello`. */
+  const troubles: (number | 'silent')[] = [];
+  const welcome = { protocol: 1, member: member as NodeId, leaseMs: 10_000, now: 0 };
+  handlers.onCall(core.hello, () => (troubles.shift() === 'silent' ? new Promise<never>(() => {}) : welcome));
   handlers.onCall(core.renew, () => (renewal === 'silent' ? new Promise<never>(() => {}) : renewal));
   const server = createServer();
-  new WebSocketServer({ server }).on('connection', (socket) => {
+  const verifyClient = (_: unknown, done: (isAccepted: boolean, status?: number) => void) =>
+    typeof troubles[0] === 'number' ? done(false, Number(troubles.shift())) : done(true);
+  new WebSocketServer({ server, verifyClient }).on('connection', (socket) => {
     connections.push(new Connection({ socket, handlers, peer: null }, { side: 'member' }));
   });
-  return { ...(await listen(server)), connections };
+  return { ...(await listen(server)), connections, troubles };
 }
 
 function refusing(status: number, body: string) {
@@ -72,8 +77,23 @@ describe('the session of a worker', () => {
   it.each([
     [400, JSON.stringify({ code: 'invalidRequest', detail: 'no upgrade' }), /must pass on WebSockets/],
     [403, '<html>', /answered with 403/],
-  ])('does not begin behind a proxy that leads to %i', async (status, body, message) => {
-    await expect(sessionTo([await refusing(status, body)]).start()).rejects.toThrow(message);
+  ])('names a proxy that leads to %i', async (status, body, message) => {
+    await expect(sessionTo([await refusing(status, body)], 0).start()).rejects.toThrow(message);
+  });
+
+  it('begins after a proxy has refused it for a while', async () => {
+    const member = await fakeMember('a');
+    member.troubles.push(404, 403, 404);
+    expect(await sessionTo([member]).start()).toMatchObject({ member: 'a' });
+  });
+
+  it('does not spend its lease on a member that never answers hello', async () => {
+    const member = await fakeMember('a');
+    const session = sessionTo([member]);
+    await session.start();
+    member.troubles.push('silent');
+    session.current?.close(new Rejection('wrongState', 'cut'));
+    await expect(session.connection()).resolves.toBeDefined();
   });
 
   it('ends when another process keeps replacing it', async () => {
