@@ -85,6 +85,7 @@ const SEPARATE = [
   'exchangedTokensEach', 'exchangedTokenTtlMaxMs', 'joinTokenUses', 'joinTokenTtlMaxMs', 'tokenRunners',
   'poolSettingsLength', 'poolPeriods', 'machineChanges', 'machineAddresses', 'engineMessageLength',
   'lostWorkerKeptMs', 'workerUnits', 'workerMemoryBytes', 'workerDiskBytes', 'workerCustomUnits', 'workerOfferLength',
+  'workerReservedMemoryBytes', 'workerReservedDiskBytes',
   'hostedWaitMaxMs', 'hostedLogPieceBytes', 'hostedArtifactBytes', 'httpHeaderBytes', 'logBytes', 'stopReportMs',
   'drainWaitMs', 'execSilentMs', 'execResumeMs', 'execBufferBytes', 'keptAttemptsMs', 'workerOverdueMs',
 ] as const;
