@@ -19,7 +19,7 @@ const ABOUT_MACHINE = '; the machine ';
 const AT_DEADLINE = 'its machine reached the end of its lifetime';
 
 export function isInterrupted(attempt: EndedAttempt): boolean {
-  return attempt.outcome === 'lost' && (attempt.lostWith === 'runner' || runnerLeft(attempt));
+  return attempt.outcome === 'lost' && (attempt.lostWith !== undefined || runnerLeft(attempt));
 }
 
 /**
@@ -41,8 +41,11 @@ export function afterInterruption(
   // The engine reports the end of the last machine only after the job is final.
   const alike = job.past.filter((one) => runnerLeft(one) === runnerLeft(last) && !one.reason?.includes(AT_DEADLINE));
   const explained = isDeadline ? undefined : alike.findLast((one) => one.reason?.includes(ABOUT_MACHINE));
-  const earlier = explained === undefined ? '' : `. Attempt ${explained.attempt}: ${explained.reason}`;
+  const hint = machine === undefined || isDeadline ? '' : `. The pool's manager logs why the machine ${machine} ended`;
+  const earlier = explained === undefined ? hint : `. Attempt ${explained.attempt}: ${explained.reason}`;
   if (isFinal(next)) return { ...next, reason: `${isDeadline ? reason : next.reason}${earlier}` };
+  // A job cannot cause the removal of its runner.
+  if (last.lostWith === 'removedRunner') return next;
   const limit = limitReached(job);
   if (limit !== null) return finish(next, 'lost', `${reason}; ${limit}${earlier}`, now);
   if (machine === undefined) return next;
@@ -63,10 +66,10 @@ function limitReached({ past, plan }: Job): string | null {
 }
 
 /** @param precaution null removes it */
-export function withPrecaution(job: Job, precaution: Precaution | null): Job {
+export function withPrecaution<J extends Job>(job: J, precaution: Precaution | null): J {
   const { precaution: _, ...rest } = job;
   const { precaution: __, ...plan } = job.plan;
-  return precaution === null ? { ...rest, plan } : { ...rest, precaution, plan: { ...plan, precaution } };
+  return (precaution === null ? { ...rest, plan } : { ...rest, precaution, plan: { ...plan, precaution } }) as J;
 }
 
 /** Adds what a pool says about the end of a machine to the attempt that ended with it, in place of what it said before. */

@@ -17,7 +17,7 @@ interface Cautious {
 
 interface Occupied {
   readonly record: { readonly worker?: WorkerRunner };
-  readonly neighbours?: Neighbours;
+  readonly neighbours?: Neighbours | undefined;
 }
 
 export function isSuspect({ precaution }: Cautious): boolean {

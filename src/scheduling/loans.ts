@@ -5,7 +5,7 @@ import { attemptOf } from '../jobs/lifecycle.ts';
 import { depthOf } from '../jobs/nesting.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { takesJobs } from '../matching/feasibility.ts';
-import { isSuspect, meetsPrecautions } from '../matching/precaution.ts';
+import { countNeighbour, isSuspect, meetsPrecautions, type Neighbours } from '../matching/precaution.ts';
 import { hasTimeFor } from '../matching/worker.ts';
 import { orderKey } from '../queue/lane.ts';
 import { pathOfShare } from '../queue/share-account.ts';
@@ -121,6 +121,8 @@ export class Loans {
   /** The runners on which a job may find more room than an ordinary round offers it. */
   readonly #promising: readonly Allocation[];
   readonly #rooms = new Map<Allocation, Room>();
+  /** Including the jobs of this round, because `assign` does not check the precautions of a borrower. */
+  readonly #neighbours = new Map<Allocation, Neighbours>();
   readonly #placed: JobPlan[] = [];
   /** By top-level project. */
   readonly #uses = new Map<string, Use>();
@@ -211,8 +213,9 @@ export class Loans {
       if (this.#reserved.has(allocation) && lenders.length === 0 && room.free.cpuMilli < record.total.cpuMilli)
         continue;
       const isOwn = lenders.some(({ id }) => ancestors.has(id));
+      const neighbours = this.#neighbours.get(allocation) ?? allocation.neighbours;
       // An ancestor may be waiting for this job, so its precaution does not keep the job out.
-      if ((!isOwn || isSuspect(plan)) && !meetsPrecautions(allocation, plan)) continue;
+      if ((!isOwn || isSuspect(plan)) && !meetsPrecautions({ record, neighbours }, plan)) continue;
       const isDraining = record.state === 'draining';
       if (isDraining && !isOwn && this.#hasOtherRunner(plan)) continue;
       const rank = (isDraining ? 4 : 0) + (room.free.cpuMilli >= plan.demand.cpuMilli ? 0 : 2) + (isOwn ? 0 : 1);
@@ -247,6 +250,12 @@ export class Loans {
   #count(plan: JobPlan, allocation: Allocation): void {
     const { free, attempts } = this.#roomAt(allocation);
     this.#rooms.set(allocation, { free: subtract(free, plan.demand), attempts: attempts + 1 });
+    const known = this.#neighbours.get(allocation) ?? allocation.neighbours;
+    if (known !== undefined) {
+      const neighbours = { ...known, projects: new Map(known.projects) };
+      countNeighbour(neighbours, plan, 1);
+      this.#neighbours.set(allocation, neighbours);
+    }
     this.#placed.push(plan);
     const project = this.#teamOf(plan);
     this.#uses.set(project, withOneMore(this.#useOf(project), plan.demand));

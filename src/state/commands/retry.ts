@@ -3,6 +3,7 @@ import type { Caller } from '../access/permissions.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import type { JobId } from '../../base/ids.ts';
 import { FINAL_STATES, type FinalJob, type FinalState, type Shared, type ScheduleOrigin } from '../../jobs/job.ts';
+import { withPrecaution } from '../../jobs/interruptions.ts';
 import { isMet, reviveJob, unmetReason } from '../../jobs/lifecycle.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
 import { keptUntil } from '../../jobs/retention.ts';
@@ -81,6 +82,7 @@ const isFinalJob = shape({
   inCi: optional(oneOf(true)),
   traceparent: optional(isTraceparent),
   fromOtherProject: optional(oneOf(true)),
+  precaution: optional(shape({ kind: oneOf('apart', 'newMachine') })),
   index: isCount,
   state: oneOf(...FINAL_STATES),
   finalAt: isTime,
@@ -148,7 +150,9 @@ function revive(changes: ChangeSet, { job: id, record, outcomes = [] }: RetryCom
   const pipeline = reopeningFor(state, caller, plan);
   if (pipeline !== null && 'code' in pipeline) return pipeline;
   const sequence = cluster.submissions + 1;
-  const result = putStep(changes, final, reviveJob(final, sequence, missing, now));
+  // The new plan needs the precaution too, because a member that reads the job from its disk puts it there.
+  const cautious = final.precaution === undefined ? final : withPrecaution(final, final.precaution);
+  const result = putStep(changes, final, reviveJob(cautious, sequence, missing, now));
   if (!result.ok) return result;
   state.cluster = { ...cluster, submissions: sequence };
   if (pipeline !== null) reopenPipeline(changes, pipeline.id, pipeline.owner);

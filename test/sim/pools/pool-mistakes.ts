@@ -8,12 +8,7 @@ export const POOL_MISTAKES: readonly Mistake[] = [
     'if (limit !== null) return',
     'if (false) return',
   ),
-  mistake(
-    "a reason without the engine's words",
-    'src/jobs/interruptions.ts',
-    "explained === undefined ? ''",
-    "true ? ''",
-  ),
+  mistake("a reason without the engine's words", 'src/jobs/interruptions.ts', 'explained === undefined ?', 'true ?'),
   mistake('suspects that run together', 'src/jobs/interruptions.ts', 'return isSuspect ?', 'return false ?'),
   mistake(
     'a sick runner that is not paused',
@@ -32,21 +27,36 @@ export const POOL_MISTAKES: readonly Mistake[] = [
       { file: 'src/pools/pool-plan.ts', find: 'return isIdle &&', replace: 'return false &&' },
     ],
   },
-  mistake(
-    'stopping machines that do not count',
-    'src/pools/pool-plan.ts',
-    'this.#machines.length + this.#planned <',
-    "this.#machines.filter(({ state }) => state !== 'stopping').length + this.#planned <",
-  ),
-  mistake('late machines that are no problem', 'src/pools/problem.ts', 'if (late === undefined) return', 'return'),
-  mistake('late machines that keep jobs from other pools', 'src/pools/pool-plan.ts', 'this.late.add(bin)', 'void 0'),
   {
-    name: 'stops that wait for one that hangs',
+    name: 'stopping machines that do not count',
     mutations: [
-      { file: 'node/server/pools/limits.ts', find: 'stops: 8,', replace: 'stops: 1,' },
-      { file: 'node/server/pools/limits.ts', find: 'slowCallMs: 5_000', replace: 'slowCallMs: 60_000' },
+      {
+        file: 'src/pools/pool-plan.ts',
+        find: 'this.#machines.length + this.#planned <',
+        replace: "this.#machines.filter(({ state }) => state !== 'stopping').length + this.#planned <",
+      },
+      { file: 'node/server/pools/pool-manager.ts', find: 'max - records.length', replace: 'max' },
     ],
   },
+  mistake('late machines that are no problem', 'src/pools/problem.ts', 'if (late === undefined) return', 'return'),
+  mistake(
+    'only the cheapest pool',
+    'src/pools/decide.ts',
+    'shares = suitable.map(',
+    'shares = suitable.slice(0, 1).map(',
+  ),
+  mistake(
+    'a failed stop that is not repeated',
+    'node/server/pools/limits.ts',
+    '{ minMs: 500, maxMs: 15_000 }',
+    '{ minMs: 1e9, maxMs: 1e9 }',
+  ),
+  mistake(
+    'a running machine stopped as a copy',
+    'node/server/pools/compare-machines.ts',
+    "entries.filter(({ state }) => state === 'ended').map(",
+    'entries.map(',
+  ),
   mistake(
     'an edit that drains all machines',
     'src/pools/replacement.ts',

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { makeWorkerCredential } from '../../../src/access/worker-credential.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { FinalJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { decide } from '../../../src/pools/decide.ts';
 import { explain } from '../../../src/scheduling/explain.ts';
@@ -71,6 +72,30 @@ it.each([
   expect(replica.job(1).past).toHaveLength(attempts);
   expect(replica.job(1).past[0]?.reason).toMatch(/^[^;]+; the machine ci-1: Evicted$/);
   expect(replica.job(1)).toMatchObject({ state: 'lost', reason: expect.stringMatching(/Evicted$/) });
+});
+
+it.each(['crash', 'planned', 'unstarted'] as const)('names the machine of a job that runs only once: %s', (how) => {
+  const { replica, endMachines } = withJobs([{ retry: 'never' }]);
+  endMachines(1, how);
+  expect(replica.job(1)).toMatchObject({ state: 'lost', reason: expect.stringContaining('the machine ci-1') });
+});
+
+it('gives a retried suspect the same plan as a member that has restarted', () => {
+  const { replica, endMachines } = withJobs([{}]);
+  endMachines(4, 'planned');
+  replica.local({ kind: 'retry', job: jobId(1), record: replica.job(1) as FinalJob });
+  const { plan } = decodeRecord('job', encodeRecord('job', replica.job(1)));
+  expect(replica.job(1)).toMatchObject({ state: 'queued', plan });
+});
+
+it('keeps suspects apart that borrow in the same round', () => {
+  const { replica, join, end, jobsAt, requested } = withJobs([{ resources: { cpu: 4 } }]);
+  join(1);
+  replica.local(...[2, 3].map((n) => submit(n, { spec: { parent: jobId(1) } })));
+  join(2);
+  join(3);
+  for (const n of [2, 3]) end(n, 'planned');
+  expect([jobsAt(1), requested()]).toEqual([[1, 2], 1]);
 });
 
 it('changes nothing below level 4', () => {
