@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
 import { Fault } from '../../src/base/errors.ts';
+import { urlsInUse } from '../../src/state/cluster/pool-members.ts';
 import { LATEST_LEVEL } from '../../src/state/tables/cluster-level.ts';
 import type { ReportCertificate } from '../platform/net/certificate-watch.ts';
 import { answerDispatch } from './answer-dispatch.ts';
@@ -197,7 +198,7 @@ async function serveHttp(
       logger,
       reportCertificate: certificateReport(foundation, 'HTTPS'),
       layerRoutes: [...(await layers.httpRoutes({ core, blobs, mirror, logger })), ...workerRoutes],
-      poolUrls: () => [...replica.state.pools.values()].flatMap(({ settings }) => settings.urls ?? []),
+      poolUrls: () => urlsInUse(replica.state),
     },
     { address, tls, url, allowedHosts, allowedOrigins, auth: authOf(foundation, replica), version: VERSION },
   );

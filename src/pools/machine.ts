@@ -20,6 +20,8 @@ export interface Machine {
   readonly revision: number;
   /** Only of an outdated machine: the hash of the settings that gave it, in case the pool returns to them. */
   readonly blueprint?: string;
+  /** Only of an outdated machine: the `urls` of those settings, whose hosts members must still serve. */
+  readonly urls?: readonly string[];
   readonly state: MachineState;
   /** The member that requested it. */
   readonly requestedBy: NodeId;

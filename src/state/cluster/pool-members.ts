@@ -34,6 +34,12 @@ export function workerUrlsOf(state: Members, { urls, driver }: PoolSettings): re
   return remote.length === 0 && (driver.kind === 'local' || driver.kind === 'command') ? all : remote;
 }
 
+/** The URLs that the settings of pools give to workers, or gave to machines that still exist. */
+export function urlsInUse({ pools, machines }: Pick<ClusterState, 'pools' | 'machines'>): ReadonlySet<string> {
+  const sources = [...pools.values().map(({ settings }) => settings), ...machines.values()];
+  return new Set(sources.flatMap(({ urls = [] }) => urls));
+}
+
 /** Adds the labels `os` and `arch`, unless the settings have them. */
 export function withPlatform(state: Members, settings: PoolSettings): PoolSettings {
   const { driver, machine } = settings;

@@ -156,13 +156,15 @@ function replaceSettings(changes: ChangeSet, known: Pool, settings: PoolSettings
   const manager = member !== undefined && hasEngine(member, settings.driver) ? known.manager : null;
   changes.put(state.pools, known.name, { ...known, settings, revision, manager, problem: null });
   const areAlike = isSame(blueprintOf(known.settings), blueprintOf(settings));
-  const [before, after] = [hashOf(blueprintOf(known.settings)), hashOf(blueprintOf(settings))];
+  const { urls } = known.settings;
+  const before = { blueprint: hashOf(blueprintOf(known.settings)), ...(urls && { urls }) };
+  const after = hashOf(blueprintOf(settings));
   const hasOtherProjects = !isSame(known.settings.projects, settings.projects);
   for (const machine of machinesOf(state, known.name)) {
-    const { blueprint, ...rest } = machine;
+    const { blueprint, urls: _, ...rest } = machine;
     const wasCurrent = machine.revision === known.revision;
     if (wasCurrent ? areAlike : blueprint === after) putMachine(changes, { ...rest, revision });
-    else if (wasCurrent && levelOf(state) >= BLUEPRINTS_LEVEL) putMachine(changes, { ...machine, blueprint: before });
+    else if (wasCurrent && levelOf(state) >= BLUEPRINTS_LEVEL) putMachine(changes, { ...machine, ...before });
     if (hasOtherProjects) updateRunnerOf(changes, machine);
   }
 }

@@ -60,7 +60,7 @@ export function createGuard(options: GuardOptions): Guard {
     if (anyPort.has(name)) return true;
     const bare = name.replace(/^\[(.*)\]$/, '$1');
     if ((addressesAllowed && isIP(bare) !== 0) || options.secure?.isValidFor(bare) === true) return true;
-    // They are kept, because machines still use the previous URL after a pool has changed.
+    // They are kept, so that only the first request for a host searches the pools.
     for (const url of options.poolUrls?.() ?? []) if (URL.canParse(url)) anyPort.add(new URL(url).hostname);
     return anyPort.has(name);
   }
