@@ -351,9 +351,9 @@ tests:
       - alertname: QuoratePoolProblem
         eval_time: 40m
         exp_alerts:
-          - exp_labels: { job: quorate, severity: warning, pool: linux }
+          - exp_labels: { job: quorate, severity: warning, pool: linux, kind: machine }
             exp_annotations:
-              summary: 'The pool linux has a problem.'
+              summary: 'The pool linux has a problem: machine.'
               runbook: operations/monitoring.md#quoratepoolproblem
   - name: QuoratePoolProblem does not fire
     interval: 1m
@@ -362,6 +362,9 @@ tests:
       - { series: 'quorate_raft_leader{job="quorate",instance="b"}', values: 0x60 }
       - { series: 'quorate_pool_problem{job="quorate",instance="a",pool="linux",kind="shortage"}', values: 1x10 0x50 }
     alert_rule_test:
+      - alertname: QuoratePoolProblem
+        eval_time: 10m
+        exp_alerts: []
       - alertname: QuoratePoolProblem
         eval_time: 40m
         exp_alerts: []

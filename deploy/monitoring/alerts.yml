@@ -94,12 +94,15 @@ groups:
           summary: 'The next job of {{ $labels.project }} has been queued for more than half an hour.'
           runbook: operations/monitoring.md#quoratejobswait
       - alert: QuoratePoolProblem
-        # A lasting problem may change its kind, and be absent for a moment between two tries.
-        expr: max by (job, pool) (max_over_time(quorate_pool_problem[2m]) and on (job, instance) quorate_raft_leader == 1) > 0
-        for: 15m
+        # A lasting problem may change its kind, which would restart `for`, and be absent for a moment between two tries.
+        expr: >-
+          max by (job, pool, kind) (max_over_time(quorate_pool_problem[2m]) and on (job, instance) quorate_raft_leader == 1) > 0
+          and on (job, pool) sum_over_time(
+            (max by (job, pool) (max_over_time(quorate_pool_problem[2m]) and on (job, instance) quorate_raft_leader == 1))[20m:1m]
+          ) > 15
         labels: { severity: warning }
         annotations:
-          summary: 'The pool {{ $labels.pool }} has a problem.'
+          summary: 'The pool {{ $labels.pool }} has a problem: {{ $labels.kind }}.'
           runbook: operations/monitoring.md#quoratepoolproblem
       - alert: QuoratePipelineStuck
         expr: max by (job) (quorate_pipelines_with_problem and on (job, instance) quorate_raft_leader == 1) > 0
