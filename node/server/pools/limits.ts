@@ -13,6 +13,8 @@ export const MANAGER_LIMITS = {
   messageLength: 500,
   /** Pauses of a worker within `pausesWithinMs` after which its machine is replaced. */
   pauses: 3,
+  /** If it takes this many bad jobs to explain why machines end, their pool is blamed instead. */
+  badJobs: 3,
   /** The random part of a machine's name. */
   nameBytes: 10,
   /** After a round the next one waits this many times as long as it took. */

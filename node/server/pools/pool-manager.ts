@@ -1,15 +1,18 @@
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
+import { INTERRUPTIONS_LEVEL } from '../../../src/jobs/interruptions.ts';
 import type { PoolDecision } from '../../../src/pools/decision.ts';
 import { isStarting, type Machine, machineName } from '../../../src/pools/machine.ts';
 import type { Pool, PoolProblem } from '../../../src/pools/pool.ts';
 import { describeLate, lateToJoinAt } from '../../../src/pools/problem.ts';
 import { isOn, machinesOf } from '../../../src/state/cluster/machines.ts';
 import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
+import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import type { RunnerRecord, WorkerCredentialRecord } from '../../../src/state/tables/records.ts';
 import type { MachineRequest } from '../../pools/driver.ts';
 import type { Replica } from '../replica/replica.ts';
+import { Casualties } from './casualties.ts';
 import { compareMachines, type Step, type WatchedMachine } from './compare-machines.ts';
 import { EngineCalls } from './engine-calls.ts';
 import type { EngineLink } from './engine-link.ts';
@@ -32,6 +35,7 @@ export class PoolManager {
   readonly tenure: NonNullable<Pool['manager']>;
   readonly #parts: PoolManagerDependencies;
   readonly #calls: EngineCalls;
+  readonly #casualties = new Casualties();
   #pool: Pool;
   #link: EngineLink;
   /** `behind`: this replica may lack changes of the pool, such as a proposal whose outcome is unknown. */
@@ -67,6 +71,8 @@ export class PoolManager {
     const machines = this.#watch(records);
     const steps = this.#compare(machines);
     for (const step of steps) if (step.kind === 'report') this.#calls.fail(step.failure);
+    const failure = this.#casualties.observe(pool, machines);
+    if (failure !== null) this.#calls.fail(failure);
     const removals = steps.flatMap((step) => (step.kind === 'remove' ? this.#remove(step) : []));
     const ending = records.filter((one) => isEnding(one, this.#parts.now()));
     const wanted = decided(decision, steps, ending).filter((change) => !this.#mayHaveWorker(change));
@@ -130,10 +136,12 @@ export class PoolManager {
     if (outcome !== 'ended' && this.#calls.notesOf(name).isCounted !== true) {
       this.#calls.note(name, { isCounted: true });
       const kind = outcome === 'refused' ? outcome : 'machine';
+      // At lower levels only the pause slows down a job that keeps ending its machines.
+      const blamesJob = outcome === 'suspect' && levelOf(this.#parts.replica.state) >= INTERRUPTIONS_LEVEL;
       this.#calls.fail({
         kind,
         message: `the machine ${name} ${reason}`,
-        source: outcome === 'suspect' ? 'job' : 'other',
+        source: blamesJob ? 'job' : 'other',
       });
     }
     const { state, worker } = machines.get(name) ?? {};
@@ -183,7 +191,9 @@ export class PoolManager {
       failures[0];
     if (failure === undefined) {
       if (problem === null || (this.#hasListProblem && listedAt !== null)) return null;
-      return isSolved(problem, { now, machines, listedAt, jobsPerMachine: settings.jobsPerMachine }) ? null : problem;
+      const { jobsPerMachine } = settings;
+      const needsJob = this.#casualties.hasFailed;
+      return isSolved(problem, { now, machines, listedAt, jobsPerMachine, needsJob }) ? null : problem;
     }
     const isFirst = (problem?.failures ?? 0) === 0;
     if (failure.source !== 'job' || isFirst)

@@ -30,6 +30,8 @@ export interface Evidence {
   readonly now: Timestamp;
   readonly machines: readonly WatchedMachine[];
   readonly jobsPerMachine: number | undefined;
+  /** Machines end under their jobs, so one that lasts proves nothing. */
+  readonly needsJob: boolean;
   /** When the engine was last asked for a list, if it answered. */
   readonly listedAt: Timestamp | null;
 }
@@ -37,7 +39,7 @@ export interface Evidence {
 /** Whether the pool has shown since its last failure that it works, or has had no reason to fail for a long time. */
 export function isSolved(
   problem: PoolProblem,
-  { now, machines, listedAt, jobsPerMachine = Infinity }: Evidence,
+  { now, machines, listedAt, needsJob, jobsPerMachine = Infinity }: Evidence,
 ): boolean {
   if (listedAt === null) return false;
   const failedAt =
@@ -55,7 +57,7 @@ export function isSolved(
     // Any machine can show that a job was at fault, but only a new one that machines start.
     if ((problem.failures === 0 ? Math.max(joinedAt, lastEndedAt) : requestedAt) < failedAt) return false;
     if (problem.kind !== 'machine') return true;
-    if (lostAt !== undefined || lacks !== undefined || notes.pauses !== undefined) return false;
+    if (needsJob || lostAt !== undefined || lacks !== undefined || notes.pauses !== undefined) return false;
     if (hasWorked === true || attempts >= jobsPerMachine) return true;
     return runner !== undefined && now - joinedAt >= PROVEN_MS;
   });

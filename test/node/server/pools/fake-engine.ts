@@ -24,7 +24,7 @@ export class FakeEngine {
   /** The name of each machine that was ever created. */
   readonly created: string[] = [];
   readonly requests: MachineRequest[] = [];
-  traits: Pick<Driver, 'isAnonymous' | 'isOnMember' | 'startWorker'> = {};
+  traits: Pick<Driver, 'isAnonymous' | 'isOnMember' | 'startWorker' | 'startCallMs'> = {};
   /** How long a new machine is missing from lists. */
   lagMs = 0;
   fault: (verb: Verb, id?: string) => EngineFault | null = () => null;

@@ -20,7 +20,6 @@ import { FakeEngine, type Instance } from './fake-engine.ts';
 
 export const [A, B] = ['a' as NodeId, 'b' as NodeId];
 const STEP_MS = 500;
-const logger = pino({ level: 'silent' });
 
 /** Replaces the global clocks and timers. @returns what advances them */
 function fakeTime(): (ms: number) => Promise<unknown> {
@@ -36,6 +35,8 @@ export class PoolWorld {
   /** The machines that were stopped while they had a job. */
   readonly stoppedBusy: string[] = [];
   readonly secrets = new Map<string, string>();
+  /** Of the members that start from now on. */
+  logger = pino({ level: 'silent' });
   bootMs = 2000;
   /** Labels that workers have instead of the declared ones. */
   labels: Record<string, string> = {};
@@ -87,9 +88,9 @@ export class PoolWorld {
   }
 
   /** It needs a whole machine. */
-  submit(ms = 1000): number {
+  submit(ms = 1000, spec: object = {}): number {
     const n = this.replica.index;
-    this.admin(submit(n, { spec: { resources: { cpu: 4 } } }));
+    this.admin(submit(n, { spec: { resources: { cpu: 4 }, ...spec } }));
     this.#jobs.set(n, { ms, endsAt: Infinity });
     return n;
   }
@@ -168,7 +169,7 @@ export class PoolWorld {
         propose,
         barrier: travel,
       },
-      logger,
+      logger: this.logger,
       now: Date.now,
       randomBytes: (length) => hashOf(String(++this.#names)).subarray(0, length),
       openLink: (pool) => this.#link(self, pool),
@@ -205,7 +206,7 @@ export class PoolWorld {
         openDriver: async (_, { secret }) =>
           this.engine(pool).driverOf(self, () => Promise.all([...this.secrets.keys()].map(secret))),
         secret: (name) => ({ kind: 'ready', value: this.secrets.get(name) ?? '' }),
-        logger,
+        logger: this.logger,
         folder: '/pools',
       },
       { clusterId: 'cluster', pool, settings, callMs: MANAGER_TIMES.callMs },

@@ -1,9 +1,12 @@
+import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
 import { EngineError } from '../../../../node/pools/driver.ts';
 import { toPoolView } from '../../../../src/api/views/pool-view.ts';
 import { alertOf } from '../../../../src/pools/problem.ts';
 import { explainPools } from '../../../../src/scheduling/explain-pools.ts';
 import { machinesOf } from '../../../../src/state/cluster/machines.ts';
+import { urlsInUse } from '../../../../src/state/cluster/pool-members.ts';
+import { liveJobsOn } from '../../../../src/state/tables/queries.ts';
 import type { Instance } from './fake-engine.ts';
 import { A, B, PoolWorld } from './pool-world.ts';
 
@@ -118,6 +121,15 @@ describe('a pool that cannot serve its jobs', () => {
     expect(engine.instances.size).toBe(1);
   });
 
+  it('waits for a start as long as its driver asks for', async () => {
+    const world = new PoolWorld();
+    world.engine().traits = { startCallMs: 2 * MINUTE };
+    world.setPool({ startTimeout: '1d' }).fault = (verb) => (verb === 'start' ? 'hang' : null);
+    world.submit();
+    await world.until(() => world.pool().problem !== null, 3 * MINUTE);
+    expect(world.pool().problem?.message).toBe('the engine did not answer within 120 s');
+  });
+
   it('stops a machine while the stops of many others hang', async () => {
     const world = new PoolWorld();
     const engine = world.setPool();
@@ -129,6 +141,60 @@ describe('a pool that cannot serve its jobs', () => {
 });
 
 describe('a machine that ends under a job', () => {
+  /** Ends each machine of `ci` that has had its job for this time. */
+  function endBusy(world: PoolWorld, how: 'leave' | 'lose', afterMs = 0): void {
+    for (const instance of world.engine().instances) {
+      const [job] = instance.worker === undefined ? [] : liveJobsOn(world.state, instance.worker);
+      if (job === undefined || Date.now() - job.current.assignedAt < afterMs) continue;
+      Object.assign(instance, { state: 'ended', message: 'kernel panic' });
+      world[how](job.current.runner);
+    }
+  }
+
+  it.each([
+    ['lose', 0, {}],
+    ['leave', 0, { jobsPerMachine: 1 }],
+    ['lose', 70_000, {}],
+  ] as const)('pauses a pool where that happens to every job: %s after %i ms, %j', async (how, afterMs, settings) => {
+    const world = new PoolWorld();
+    world.system({ kind: 'raiseLevel', level: 4 });
+    world.setPool({ max: 20, ...settings });
+    world.setPool({ max: 20, cost: 2 }, 'dear');
+    const jobs = Array.from({ length: 6 }, () => world.submit(afterMs + 10_000));
+    await world.until(() => {
+      endBusy(world, how, afterMs);
+      return world.waiting === 0;
+    }, 10 * MINUTE);
+    expect(jobs.map((n) => world.replica.job(n).state)).toEqual(Array(6).fill('succeeded'));
+    expect(shown(world, jobs[0]!)).toMatch(/^machine: .*kernel panic$/);
+    await world.until(() => world.machines.length === 0, 2 * MINUTE);
+    world.submit();
+    await world.until(() => world.pool().problem === null, MINUTE);
+  });
+
+  it('does not pause a pool whose machines are all reclaimed at once', async () => {
+    const { world } = await running({ max: 20 });
+    for (let i = 0; i < 5; i += 1) world.submit(10 * MINUTE);
+    await world.until(() => world.state.queue.size === 0);
+    endBusy(world, 'leave');
+    await world.run(2000);
+    expect(world.pool().problem?.failures).toBe(0);
+  });
+
+  it.each(['leave', 'lose'] as const)('has its reason in the log, for a job that runs only once: %s', async (how) => {
+    const world = new PoolWorld();
+    const lines: string[] = [];
+    world.logger = pino({}, { write: (line) => lines.push(line) });
+    world.restart(A);
+    world.system({ kind: 'raiseLevel', level: 4 });
+    const engine = world.setPool();
+    world.submit(10 * MINUTE, { retry: 'never' });
+    await world.run(70_000);
+    endBusy(world, how);
+    await world.until(() => engine.instances.size === 0);
+    expect(lines.join('')).toMatch(new RegExp(`${engine.created[0]}.*kernel panic`));
+  });
+
   it.each(['leave', 'lose'] as const)('does not pause its pool: %s', async (how) => {
     const { world, engine, job } = await running();
     for (let i = 0; i < 3; i += 1) {
@@ -138,6 +204,7 @@ describe('a machine that ends under a job', () => {
       await world.until(() => !engine.instances.has(instance));
     }
     expect(shown(world, job)).toMatch(/OOMKilled$/);
+    expect(world.pool().problem?.failures).toBe(0);
     const others = [world.submit(MINUTE), world.submit(MINUTE)];
     await world.until(() => others.every((n) => world.replica.job(n).state === 'assigned'), 3000);
   });
@@ -196,6 +263,15 @@ describe('an edit', () => {
     const world = new PoolWorld();
     expect(await editUnderLoad(world, { max }, { arch: 'other' })).toBe(left);
     expect(world.pool().problem?.message).toMatch(/lacks the label/);
+  });
+
+  it('leaves the former URL in the state while a machine uses it', async () => {
+    const { world, worker } = await running({ url: 'http://first' });
+    for (const url of ['http://second', 'http://third']) world.setPool({ url });
+    world.replica.reload();
+    expect([...urlsInUse(world.state)]).toEqual(['http://third', 'http://first']);
+    world.leave(worker);
+    await world.until(() => !urlsInUse(world.state).has('http://first'));
   });
 
   it('does not drain a machine beside its long job, and can be taken back', async () => {

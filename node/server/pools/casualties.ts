@@ -1,0 +1,66 @@
+import type { JobId } from '../../../src/base/ids.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
+import type { Machine } from '../../../src/pools/machine.ts';
+import type { Pool } from '../../../src/pools/pool.ts';
+import { DEADLINE_MARGIN_MS } from '../../worker/remote/process/worker-config.ts';
+import type { WatchedMachine } from './compare-machines.ts';
+import { MANAGER_LIMITS } from './limits.ts';
+import type { Failure } from './pool-problem.ts';
+
+/** The machines that have ended under their first jobs since any job finished. */
+interface Series {
+  readonly revision: number;
+  readonly since: Timestamp;
+  /** Disjoint sets. If jobs are to blame, each contains one of them. */
+  readonly suspects: Set<JobId>[];
+  /** The engine's latest words about one of the machines. */
+  said: string | undefined;
+  hasFailed: boolean;
+}
+
+/** Tells a pool whose machines end under every job from a pool that has a bad job. A new manager counts again. */
+export class Casualties {
+  #series: Series | null = null;
+  #counted = new Set<string>();
+
+  /** Whether only a finished job can show that the pool works. */
+  get hasFailed(): boolean {
+    return this.#series?.hasFailed === true;
+  }
+
+  /** @returns the failure of the pool that the ends since the last call show */
+  observe(pool: Pool, machines: readonly WatchedMachine[]): Failure | null {
+    const { revision } = pool;
+    const current = machines.filter(({ machine }) => machine.revision === revision);
+    const since = this.#series?.since ?? Infinity;
+    const works = current.some(({ machine }) => machine.hasWorked === true && (machine.lastEndedAt ?? 0) > since);
+    if (works || this.#series?.revision !== revision) this.#series = null;
+    const ended = current.filter(({ machine }) => isCasualty(pool, machine));
+    const said = ended.findLast(({ notes }) => notes.said !== undefined)?.notes.said;
+    if (this.#series !== null && said !== undefined) this.#series.said = said;
+    const failures = ended.map(({ machine }) => (this.#counted.has(machine.name) ? null : this.#count(machine)));
+    this.#counted = new Set(ended.map(({ machine }) => machine.name));
+    return failures.find((failure) => failure !== null) ?? null;
+  }
+
+  #count({ name, revision, requestedAt, lastEndedAt: since = 0, interrupted }: Machine): Failure | null {
+    const series = (this.#series ??= { revision, since, suspects: [], said: undefined, hasFailed: false });
+    const { suspects, said } = series;
+    const jobs = new Set(interrupted);
+    const known = suspects.find((earlier) => !earlier.isDisjointFrom(jobs));
+    if (known !== undefined) suspects[suspects.indexOf(known)] = known.intersection(jobs);
+    else if (suspects.length < MANAGER_LIMITS.badJobs) suspects.push(jobs);
+    // One reclaim can take many machines, but not those that replace them.
+    if (suspects.length < MANAGER_LIMITS.badJobs || requestedAt < series.since) return null;
+    series.hasFailed = true;
+    const message = `machines such as ${name} keep ending under different jobs, and none finishes a job`;
+    return { kind: 'machine', message: said === undefined ? message : `${message}: ${said}`, source: 'other' };
+  }
+}
+
+/** An end in the second half of the lifetime may be the planned one, because the time to boot is unknown. */
+function isCasualty({ settings: { lifetimeMs = Infinity } }: Pool, machine: Machine): boolean {
+  const { interrupted, hasWorked, joinedAt = 0, lostAt, leftAt } = machine;
+  const ageMs = (lostAt ?? leftAt ?? Infinity) - joinedAt;
+  return interrupted !== undefined && hasWorked !== true && ageMs < (lifetimeMs - DEADLINE_MARGIN_MS) / 2;
+}
