@@ -51,5 +51,7 @@ it('ends an attempt although what its isolation needed cannot be cleaned up', as
     release: fail,
   }));
   exit();
-  expect(results).toMatchObject([{ process: { kind: 'exited', exit: { exitCode: 1 } }, failure: null }]);
+  await expect
+    .poll(() => results)
+    .toMatchObject([{ process: { kind: 'exited', exit: { exitCode: 1 } }, failure: null }]);
 });
