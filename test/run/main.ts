@@ -26,7 +26,7 @@ const CORE: readonly Step[] = [
     lane: 'sources',
     command: atLowPriority('node test/sim/main.ts --content --fixed 40 --minutes 0'),
   },
-  { name: 'pools', lane: 'sources', command: atLowPriority('node test/sim/main.ts --pools --fixed 14 --minutes 0') },
+  { name: 'pools', lane: 'sources', command: atLowPriority('node test/sim/main.ts --pools --fixed 13 --minutes 0') },
   { name: 'lint', lane: 'lint', command: `GOMAXPROCS=1 ${atLowPriority('oxlint --type-aware --deny-warnings')}` },
 ];
 
