@@ -141,6 +141,8 @@ export class DiskWatch {
     const worst = mostAboveRequest(uses, this.#options.excessBytes);
     const withoutJobs = ended.reduce((sum, bytes) => sum + bytes, space.free + totalOf(uses));
     if (withoutJobs >= space.needed) return { worst, fault: null };
+    // The jobs may have more than was counted. Once the worst has gone, the next look shows whether the machine is at fault.
+    if (worst !== null && performance.now() >= deadline) return { worst, fault: AFFECTED };
     this.#lacking = space.kind;
     const reason = this.fault();
     return { worst, fault: reason === null ? null : { outcome: 'lost', reason, causedBy: 'machine' } };

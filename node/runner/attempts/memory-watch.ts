@@ -101,8 +101,13 @@ export class MemoryWatch {
 
   #relieve(container: SharedMemory): void {
     const resident = this.#measure();
-    // Only then were shared pages counted many times.
-    const uses = totalOf(resident) > container.usedBytes() ? resident.map((use) => this.#exact(use)) : resident;
+    // Shared pages are counted many times. That shows in the total, unless they are less than what the worker uses.
+    const isClear = totalOf(resident) <= container.usedBytes();
+    const uses = resident.map((use) => {
+      const excess = use.used - use.requested;
+      const isClose = use.requested > 0 && excess >= EXCESS_BYTES && excess < LIMITS.workerReservedMemoryBytes;
+      return isClear && !isClose ? use : this.#exact(use);
+    });
     const worst = mostAboveRequest(uses, EXCESS_BYTES);
     if (worst === null) return;
     const { used, requested } = worst;

@@ -1,3 +1,4 @@
+import { globSync } from 'node:fs';
 import { chmod, link, lstat, readdir, readFile, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -62,6 +63,28 @@ async function kept(): Promise<readonly string[]> {
 }
 
 describe('the files of inputs', () => {
+  it('give way on a machine that has run out of space, the oldest first and no more than needed', async () => {
+    let size = 1000;
+    const files = await open(1000, () => ({
+      free: size - 40 * globSync(join(temp.path, 'files/*/*')).length,
+      total: 1000,
+    }));
+    for (const letter of 'abc') await place(files, letter.repeat(40));
+    size = 150;
+    await files.giveWay(70);
+    expect(await kept()).toHaveLength(3);
+    await files.giveWay(0);
+    expect(await kept()).toEqual([expect.stringContaining(blob('c'.repeat(40)).hash)]);
+  });
+
+  it('stay within a limit that the file system does not show', async () => {
+    const options = { maxBytes: Infinity, spaceBytes: 1.5 * LARGE.length };
+    const files = await InputFiles.open(join(temp.path, 'files'), source, options);
+    for (const letter of 'ab') await place(files, LARGE + letter);
+    await expect(place(files, LARGE + LARGE)).rejects.toMatchObject({ code: 'diskFull' });
+    expect(await kept()).toHaveLength(1);
+  });
+
   it('are written once and linked for each job', async () => {
     const files = await open();
     const [one, other] = [await place(files, 'text'), await place(files, 'text')];

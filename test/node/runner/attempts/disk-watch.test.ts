@@ -164,3 +164,12 @@ test('a file with several links counts in part for each', async () => {
   expect((await diskUsage(join(base, 'work'), Infinity)) / MIB).toBeCloseTo(0.5, 1);
   expect(await diskUsage(base, Infinity, 'inodes')).toBe(3);
 });
+
+test('does not blame the machine for a job with more files than can be counted in time', async () => {
+  const { add, watch } = machine(1);
+  const job = add(200);
+  const looking = watch.look();
+  vi.advanceTimersByTime(2_000);
+  await looking;
+  expect([job.kills, watch.fault()]).toEqual([[{ outcome: 'lost', reason: expect.any(String) }], null]);
+});

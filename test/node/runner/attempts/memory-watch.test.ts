@@ -91,3 +91,9 @@ test('rests without jobs', () => {
   vi.advanceTimersByTime(500);
   expect(vi.getTimerCount()).toBe(0);
 });
+
+test('does not end a job that exceeds its request only if shared pages count twice', () => {
+  const { kernel, run } = pod();
+  kernel.used = 250;
+  expect(run(1_990, 2_000, { resident: 2_200 }).kills).toEqual([]);
+});
