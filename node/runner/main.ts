@@ -13,7 +13,7 @@ import { STOPPED_RUNNER } from './attempts/job-process.ts';
 import { createTryEnclosure } from './attempts/try-enclosure.ts';
 import { openJobGroups } from './cgroups/open-job-groups.ts';
 import { enterOwnScope, SCOPE_STOP_SIGNAL } from './cgroups/own-scope.ts';
-import { findSharedMemory } from './cgroups/process-limits.ts';
+import { findSharedMemory, hasOwnCpuGroup } from './cgroups/process-limits.ts';
 import { closeInheritedDescriptors } from './system/close-inherited.ts';
 import { chooseLauncher, demoteProcesses } from './launch/choose-launcher.ts';
 import type { Launcher } from './launch/launcher.ts';
@@ -180,7 +180,8 @@ async function startRunner(
 }
 
 function demoteJobs(logger: Logger, launcher: Launcher): Promise<Launcher> {
-  return demoteProcesses(launcher, findSharedMemory() === null ? 'same' : 'lowest').catch((err: unknown) => {
+  const priority = findSharedMemory() !== null && hasOwnCpuGroup() ? 'lowest' : 'same';
+  return demoteProcesses(launcher, priority).catch((err: unknown) => {
     logger.info({ err }, 'the kernel cannot be told to prefer this process to jobs');
     return launcher;
   });

@@ -60,6 +60,17 @@ export function findSharedMemory(root = '/'): SharedMemory | null {
   };
 }
 
+/**
+ * Whether the group of this process competes for processors as a whole. Otherwise a lower priority also counts against
+ * the processes of others. @param root another folder than `/` in tests
+ */
+export function hasOwnCpuGroup(root = '/'): boolean {
+  const groups = read(root, 'proc/self/cgroup');
+  const pathOf = (controller: string) => new RegExp(`[:,]${controller}(?:,[^:]*)?:(/.*)`).exec(groups)?.[1];
+  if (pathOf('cpu') !== undefined) return pathOf('cpu') === pathOf('memory');
+  return read(root, join('sys/fs/cgroup', pathOf('') ?? '/', 'cpu.weight')) !== '';
+}
+
 function groupLimits(root: string): readonly GroupLimits[] {
   const groups = read(root, 'proc/self/cgroup').split('\n');
   return groups.flatMap((line) => {

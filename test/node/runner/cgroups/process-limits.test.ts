@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { findSharedMemory, readProcessLimits } from '../../../../node/runner/cgroups/process-limits.ts';
+import { findSharedMemory, hasOwnCpuGroup, readProcessLimits } from '../../../../node/runner/cgroups/process-limits.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';
 
 const GIB = 1024 ** 3;
@@ -50,6 +50,16 @@ describe('the limits of a process', () => {
       expect([shared?.limitBytes, shared?.usedBytes(), shared?.kills()]).toEqual([1000, 120, 3]);
     },
   );
+
+  it.for([
+    [VERSION_1, true],
+    ['5:cpuset:/slurm/job_1\n4:memory:/slurm/job_1\n2:cpu,cpuacct:/\n', false],
+    ['0::/weighted\n', true],
+    ['0::/weighted/session\n', false],
+  ] as const)('show whether priorities count only within its group: %j', async ([groups, expected]) => {
+    await limitsWith({ 'proc/self/cgroup': groups, [`${GROUPS}/weighted/cpu.weight`]: '100\n' });
+    expect(hasOwnCpuGroup(temp.path)).toBe(expected);
+  });
 
   it('are those of its control group in version 2, to a fraction of a processor', async () => {
     const files = {
