@@ -24,10 +24,10 @@ const OF_WORKER =
   /^(?:QUORATE_.*|PATH|HOME|TMPDIR|USER|LOGNAME|SHELL|(?:OLD)?PWD|SHLVL|_|XDG_RUNTIME_DIR|NODE_COMPILE_CACHE|\w+_VISIBLE_DEVICES)$/;
 
 const CREDENTIAL_NAME =
-  /SECRET|PASSW|PASSPHRASE|CREDENTIAL|(?:TOKEN|KEY|JWT|AUTH|AUTHORIZATION|COOKIE)(?![A-Z])|(?<![A-Z])(?:PASS|PWD|PAT|CREDS)(?![A-Z])/i;
+  /SECRET|PASSW|PASSPHRASE|CREDENTIAL|WEBHOOK|(?:TOKEN|KEYS?|(?<!BY|COM|ASK)PASS|JWT|AUTH|AUTHORIZATION|COOKIE)(?![A-Z])|(?<![A-Z])(?:PWD|PAT|CREDS)(?![A-Z])/i;
 /** A user in a URL, a password in an address without a scheme or in options, a private key, or a JWT. */
 const CREDENTIAL_VALUE =
-  /:\/\/[^\s/@]+@|^(?:\w+:\/\/)?[^\s:/]+:(?!\d*\/)\S+@|(?:password|pwd|secret|token|key|authorization|sig)"?[=:]|PRIVATE KEY|\beyJ[\w-]{8,200}\.eyJ/i;
+  /:\/\/[^\s/@]+@|^(?:\w+:\/\/)?[^\s:/]+:(?!\d*\/)\S+@|(?:password|pwd|secret|token|key|authorization|sig)"?[=:]|(?:--password|--token|\bBearer) |PRIVATE KEY|\beyJ[\w-]{8,200}\.eyJ/i;
 /** A shorter value occurs in others by chance. */
 const CREDENTIAL_LENGTH_MIN = 8;
 

@@ -27,12 +27,15 @@ it.each<Record<string, string>>([
   { SLURM_JWT: 'a', VAULT_TOKEN: 'a', AWS_ACCESS_KEY_ID: 'a', PGPASSWORD: 'a', MYSQL_PWD: 'a' },
   { HTTPS_PROXY: 'http://me:a@proxy', http_proxy: 'me:a@proxy:3128', JAVA_OPTS: '-Dhttp.proxyPassword=a' },
   { NOMAD_TOKEN: '0123456789', COPY: 'x 0123456789', OWN: 'of-the-machine' },
+  { SSHPASS: 'a', DBPASS: 'a', API_KEYS: 'a', SLACK_WEBHOOK_URL: 'https://hooks/a' },
+  { HEADER: 'Bearer a', OPTIONS: '--password a' },
   { HOME: '/root', TMPDIR: '/scratch', QUORATE_URL: 'http://member' },
 ])('withholds %j from any source', (env) => expect(chosen(env).passed).toEqual({}));
 
 it('passes what only resembles a credential', () => {
   const env = {
     TOKENIZERS_PARALLELISM: 'false',
+    PROXY_BYPASS: 'a',
     GIT_AUTHOR_EMAIL: 'a@b',
     NODE_PATH: '/lib:/opt/node@22',
     INDEX: 'http://a:81/@b',
