@@ -8,9 +8,11 @@ import {
   encodeDispatchRequest,
 } from '../../node/server/p2p/dispatch-messages.ts';
 import {
+  decodeAppended,
   decodeBulk,
   decodeHoldings,
   decodeProgress,
+  encodeAppended,
   encodeHoldings,
   encodeProgress,
   decodeHead as decodeBlobHead,
@@ -309,6 +311,7 @@ describeParsers([
     samples: [encodeHoldings({ found: ['none'], leaving: false, leastCopies: 2 })],
     parse: decodeHoldings,
   },
+  { name: 'the position of an upload', samples: [encodeAppended({ offset: 7, stored: false })], parse: decodeAppended },
   { name: 'the progress of a copy', samples: [encodeProgress('durable')], parse: decodeProgress },
   { name: 'a key of the blob index', samples: [blobKey(BLOB).subarray(1)], parse: readName },
   { name: 'a frame of a request', samples: [encodeRpcFrame('request', 7, Buffer.from('x'))], parse: decodeRpcFrame },

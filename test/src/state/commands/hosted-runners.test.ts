@@ -119,7 +119,7 @@ describe('a hosted runner that stops', () => {
     const replica = founded(registerHosted(H1));
     const spec = { ...ASKS, retry: { lostMax: 1 } };
     replica.local(submit(1, { spec }));
-    for (let attempt = 1; attempt <= 5; attempt += 1) {
+    for (let attempt = 1; attempt < LIMITS.plannedEnds; attempt += 1) {
       ask(replica);
       replica.system(started(1, attempt), leave(H1));
       replica.reload();
