@@ -8,11 +8,9 @@ import {
   encodeDispatchRequest,
 } from '../../node/server/p2p/dispatch-messages.ts';
 import {
-  decodeAppended,
   decodeBulk,
   decodeHoldings,
   decodeProgress,
-  encodeAppended,
   encodeHoldings,
   encodeProgress,
   decodeHead as decodeBlobHead,
