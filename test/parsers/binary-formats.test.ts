@@ -78,6 +78,8 @@ import {
   encodeShort,
   encodeShortBlob,
   encodeShortBlobs,
+  decodeAppended,
+  encodeAppended,
 } from '../../node/blobs/peers/short-messages.ts';
 import { BadFrame, FrameDecoder, joinFrames } from '../../node/platform/libp2p/framing.ts';
 import { decodeRpcFrame, encodeRpcFrame } from '../../node/platform/libp2p/rpc-frames.ts';
