@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { FIND_SCOPE } from '../../node/pools/common/own-scope.ts';
 import type { JobView } from '../../src/api/views/job-view.ts';
 import { quote } from '../../src/base/quote.ts';
 import releases from '../releases/releases.json' with { type: 'json' };
@@ -18,6 +19,8 @@ const PACKAGES = 'bubblewrap busybox-static crun git libatomic1 passt podman pyt
 const ALLOCATE = 'exec dd if=/dev/zero of=/dev/null bs=200M count=1';
 const LIMITED = { limits: { memory: '32MiB' } };
 const OUT_OF_MEMORY = { state: 'failed', attempts: [{ reason: expect.stringContaining('outOfMemory') }] };
+const PASS_ON_TERM = 'trap "exit 0" TERM; sleep 999 & wait';
+const STOPPED = { state: 'lost', reason: 'its runner was stopped' };
 const SERVICES = [
   { unit: 'quorate', ids: '100000-165535', there: { constraints: ['role == member'] } },
   { unit: 'quorate-worker', ids: '200000-265535', there: { constraints: ['role == worker'] } },
@@ -62,6 +65,15 @@ async function expectSandboxesAndLimits(at: Installation, there: object = {}): P
 async function expectImages(at: Installation, there: object = {}): Promise<void> {
   const job = await at.runJob('busybox ls /bin', { ...there, image: await at.pushImage() });
   expect(job, JSON.stringify(job.attempts)).toMatchObject({ state: 'succeeded', log: 'busybox\nsh\n' });
+}
+
+/** Starts a worker of the pool `name` in a unit of that name. @returns the part of a spec that selects it */
+async function startWorker(name: string, systemdRun: string): Promise<object> {
+  await node.run(`${FIND_SCOPE}
+    quorate token create --worker --pool ${name} >/root/${name}.token
+    ${systemdRun} --unit ${name} quorate worker --url http://127.0.0.1:8750 --token @/root/${name}.token \\
+      --data /srv/${name} --cpu 4 --isolation process </dev/null >/tmp/${name}.log 2>&1 &`);
+  return { constraints: [`pool == ${name}`], retry: 'never' };
 }
 
 beforeAll(async () => {
@@ -147,6 +159,23 @@ describe('the package', () => {
     expect(output).toContain('2 passed');
   });
 
+  it('passes no job when systemd stops the scope of a worker, as on a machine of a cloud', async () => {
+    const there = await startWorker('cloud', '$quorate_scope');
+    const ids = await Promise.all([1, 2, 3, 4].map(() => node.start(PASS_ON_TERM, there)));
+    await machine.run('systemctl stop cloud.scope');
+    for (const id of ids) expect(await node.result(id)).toMatchObject(STOPPED);
+  });
+
+  it('ends only the job that exhausts a shared memory limit, as in a Pod', async () => {
+    const there = await startWorker('pod', 'systemd-run -p MemoryMax=1G -p OOMPolicy=kill -p ProtectControlGroups=yes');
+    const neighbour = await node.start(waitFor('/tmp/survived'), there);
+    const allocate = 'for _ in $(seq 60); do dd if=/dev/zero bs=25M count=1 | sleep 200 & done; wait';
+    expect(await node.runJob(allocate, there)).toMatchObject(OUT_OF_MEMORY);
+    await machine.run('touch /tmp/survived');
+    expect(await node.result(neighbour)).toMatchObject({ state: 'succeeded' });
+    await machine.run('systemctl stop pod');
+  });
+
   it('has a doctor that examines both services as they run', async () => {
     const { code, stdout, stderr } = await machine.tryRun('quorate doctor');
     expect(code, stdout + stderr).toBe(0);
@@ -223,9 +252,9 @@ describe('the package', () => {
       await expectSandboxesAndLimits(own);
       expect((await own.runJob('cat /proc/self/cgroup')).log).toMatch(/user\.slice.*quorate-jobs-\d+\.scope/);
       await expectImages(own);
-      const id = await own.start('trap "exit 0" TERM; sleep 999 & wait', { retry: 'never' });
+      const id = await own.start(PASS_ON_TERM, { retry: 'never' });
       await machine.run(`systemctl ${user === 'root' ? '' : `--user --machine ${user}@`} stop 'quorate-jobs-*.scope'`);
-      expect(await own.result(id)).toMatchObject({ state: 'lost', reason: 'its runner was stopped' });
+      expect(await own.result(id)).toMatchObject(STOPPED);
     } finally {
       await machine.run(`pid=$(<${data}/lock.pid); kill $pid; while kill -0 $pid; do sleep 1; done`);
     }
