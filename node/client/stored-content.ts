@@ -13,7 +13,7 @@ const DOWNLOAD_TRIES = 4;
 /** @returns the name of the blob, as `sha256:…` */
 export async function putBlob({ blobs }: QuorateClient, bytes: Uint8Array<ArrayBuffer>): Promise<string> {
   const name = { function: 'sha256', hash: hash('sha256', bytes) } as const;
-  await blobs.put(name.hash, bytes.length > LIMITS.batchedBlobBytes ? new Blob([bytes]) : () => bytes);
+  await blobs.put(name.hash, bytes.length > LIMITS.batchedBlobBytes ? new Blob([bytes]) : () => bytes, { onSent() {} });
   return formatName(name);
 }
 

@@ -57,7 +57,8 @@ function fitsBatch({ digest: { size } }: Upload): boolean {
 }
 
 async function putSingle(client: QuorateClient, { digest, whole }: Upload, call: CallOptions): Promise<void> {
-  await client.blobs.put(digest.hash, await whole(), call);
+  // Only an upload whose bytes are counted is repeated when it stalls.
+  await client.blobs.put(digest.hash, await whole(), { ...call, onSent() {} });
 }
 
 async function putBatch(client: QuorateClient, some: readonly Upload[], call: CallOptions): Promise<void> {

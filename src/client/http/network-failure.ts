@@ -44,18 +44,20 @@ const HANDSHAKE: Readonly<Record<string, { readonly reason: string; readonly nex
   ERR_SSL_PACKET_LENGTH_TOO_LONG: NO_HTTPS,
 };
 
+export const TIMED_OUT = 'timed out waiting for a response';
+
 const LOST: Readonly<Record<string, string>> = {
   ECONNRESET: 'the connection was closed',
   EPIPE: 'the connection was closed',
   UND_ERR_SOCKET: 'the connection was closed',
-  UND_ERR_HEADERS_TIMEOUT: 'timed out waiting for a response',
+  UND_ERR_HEADERS_TIMEOUT: TIMED_OUT,
   UND_ERR_BODY_TIMEOUT: 'the response stalled',
 };
 
 /** Browsers do not say why a fetch failed; that counts as lost. */
 export function failureOf(error: unknown): NetworkFailure {
   if (error instanceof Error && error.name === 'TimeoutError') {
-    return { kind: 'lost', reason: 'timed out waiting for a response', cause: error };
+    return { kind: 'lost', reason: TIMED_OUT, cause: error };
   }
   const code = codeOf(error);
   const unsent = UNSENT[code];

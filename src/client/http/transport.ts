@@ -12,7 +12,7 @@ import {
   ProtocolError,
   UnreachableError,
 } from './client-error.ts';
-import { failureOf, type NetworkFailure } from './network-failure.ts';
+import { failureOf, type NetworkFailure, TIMED_OUT } from './network-failure.ts';
 import type { FetchedResponse } from './read-body.ts';
 
 /** What the client uses of `fetch`. */
@@ -49,14 +49,16 @@ export interface ApiRequest {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE';
   /** With the query, from the root of the API. It is read for each try. */
   readonly path: string;
-  /** Called for each try: a stream can be read only once. */
-  readonly body?: () => RequestBody;
+  /** Called for each try: a stream can be read only once. `progressed` restarts the time for the answer. */
+  readonly body?: (progressed: () => void) => RequestBody;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
   /** `always`: the request is safe to repeat. `unsent`: only when it is certain that no node has received it. */
   readonly repeat: 'always' | 'unsent';
   /** How long the server was asked to wait; the time for the answer starts after it. */
   readonly waitsMs?: number;
+  /** Time for sending the body. It grows after each timeout, because the link may only be slow. */
+  readonly sendsMs?: number;
   /** Replaces `unreachableMs`, for callers that continue after a restart. */
   readonly unreachableMs?: number;
   /** Replaces `busyMs`. */
@@ -69,6 +71,9 @@ export interface ApiRequest {
 const DEFAULTS = { answerTimeoutMs: 40_000, busyMs: 15_000, unreachableMs: 2_000 } as const;
 /** Behind a load balancer, each try may hang at the same dead member. A caller who shortens `unreachableMs` gets fewer. */
 const TRIES_MIN = 5;
+/** These further tries are short at an address that has timed out, so that a frozen node is reported soon. */
+const SHORT_TRY_MS = 1_500;
+const SENDS_GROWTH = 4;
 const FIRST_PAUSE_MS = 50;
 const LAST_PAUSE_MS = 1_000;
 /** The longest body of an error that is read. */
@@ -115,6 +120,7 @@ export class Transport {
   async send<Value>(request: ApiRequest, read: (response: FetchedResponse) => Promise<Value> | Value): Promise<Value> {
     const failed = new Map<string, FailedAddress>();
     const { unreachableMs = this.#options.unreachableMs, busyMs = this.#options.busyMs, awaitsQuorumUntil } = request;
+    const timeouts = new Map<string, number>();
     let givesUpAt: number | undefined;
     let busy: ApiError | null = null;
     let outage: { readonly error: ApiError; readonly tries: number; readonly until: number } | null = null;
@@ -123,13 +129,15 @@ export class Transport {
     for (let tries = 1; ; tries += 1) {
       const position = (first + tries - 1) % this.#urls.length;
       const url = this.#urls[position] ?? '';
-      const result = await this.#try(url, request, read);
+      const missed = timeouts.get(url) ?? 0;
+      const result = await this.#try(url, request, read, this.#timeFor(request, missed, givesUpAt));
       if (result.kind === 'answered') {
         if (tries > 1) this.#current = position;
         this.#wasServed = true;
         return result.value;
       }
       this.leave(url);
+      timeouts.set(url, result.kind === 'lost' && result.reason === TIMED_OUT ? missed + 1 : 0);
       // The time begins now, because a proxy may cut a request after any time.
       givesUpAt ??= performance.now() + unreachableMs;
       if (request.repeat !== 'always') refuseRepetition(result, url);
@@ -161,17 +169,27 @@ export class Transport {
     if (`${url}/`.startsWith(`${this.address.url}/`)) this.#current = (this.#current + 1) % this.#urls.length;
   }
 
+  /** @param timeouts of this request at the address, in a row */
+  #timeFor({ waitsMs = 0, sendsMs = 0 }: ApiRequest, timeouts: number, givesUpAt = Infinity): number {
+    const leftMs = timeouts === 0 ? Infinity : Math.max(SHORT_TRY_MS, givesUpAt - performance.now());
+    return waitsMs + sendsMs * SENDS_GROWTH ** timeouts + Math.min(leftMs, this.#options.answerTimeoutMs);
+  }
+
   async #try<Value>(
     url: string,
     request: ApiRequest,
     read: (response: FetchedResponse) => Promise<Value> | Value,
+    timeoutMs: number,
   ): Promise<Attempt<Value>> {
     request.signal?.throwIfAborted();
     const deadline = new AbortController();
-    const timer = setTimeout(
-      () => deadline.abort(new DOMException('timed out waiting for a response', 'TimeoutError')),
-      (request.waitsMs ?? 0) + this.#options.answerTimeoutMs,
-    );
+    const expire = (): void => deadline.abort(new DOMException(TIMED_OUT, 'TimeoutError'));
+    let timer = setTimeout(expire, timeoutMs);
+    let isOver = false;
+    const progressed = (): void => {
+      clearTimeout(timer);
+      if (!isOver) timer = setTimeout(expire, Math.max(timeoutMs, this.#options.answerTimeoutMs));
+    };
     const signals = request.signal === undefined ? [deadline.signal] : [deadline.signal, request.signal];
     try {
       const response = await this.#fetch(url + request.path, {
@@ -179,8 +197,9 @@ export class Transport {
         headers: this.#headers(request),
         signal: AbortSignal.any(signals),
         redirect: 'error',
-        ...(request.body === undefined ? {} : { body: request.body(), duplex: 'half' }),
+        ...(request.body === undefined ? {} : { body: request.body(progressed), duplex: 'half' }),
       });
+      if (timeoutMs < this.#options.answerTimeoutMs) progressed();
       if (response.ok && isPage(response) && request.headers?.['accept'] !== 'application/octet-stream') {
         await response.body?.getReader().cancel();
         throw new ProtocolError(foreignAnswer(new URL(url).host, response.status));
@@ -194,6 +213,7 @@ export class Transport {
       if (error instanceof ApiError || error instanceof ProtocolError) throw error;
       return failureOf(error);
     } finally {
+      isOver = true;
       clearTimeout(timer);
     }
   }

@@ -6,10 +6,12 @@ import { type ApiRequest, type RequestBody, sleepBeforeRetry } from '../http/tra
 import { uploadInParts, type UploadPosition } from '../http/upload-in-parts.ts';
 
 const TRANSFER_MS = 60 * 60 * 1000;
+/** With the time for the answer, an upload that hangs is repeated after a minute. */
+const WATCHED = { waitsMs: 0, sendsMs: 20_000 } as const;
 const BYTES = { 'content-type': 'application/octet-stream' };
 
 export interface PutOptions extends CallOptions {
-  /** How long one request with the whole blob may take. */
+  /** How long one request with the whole blob may take. With `onSent`, how long it may stall: by default a minute. */
   readonly transferMs?: number;
   /** For a `Blob`: called with the number of bytes that were sent. It falls when some are sent again. */
   readonly onSent?: ((bytes: number) => void) | undefined;
@@ -31,11 +33,17 @@ export class BlobsClient {
       ...toRequest('PUT /v1/blobs/sha256/:hash', { params: { hash }, waitsMs, signal }),
       headers: BYTES,
     };
-    if (typeof body === 'function') return await transport.send({ ...request, body }, readNothing);
-    const whole = { ...request, body: () => counted(body, 0, onSent) };
-    if (body.size === 0) return await transport.send(whole, readNothing);
+    const times = onSent && options.transferMs === undefined && WATCHED;
+    if (typeof body === 'function') return await transport.send({ ...request, ...times, body }, readNothing);
+    const whole: ApiRequest = {
+      ...request,
+      headers: { ...BYTES, ...(onSent && { 'content-length': String(body.size) }) },
+      body: (progressed) => counted(body, 0, onSent, progressed),
+    };
+    const watched = { ...whole, ...times };
+    if (body.size === 0) return await transport.send(watched, readNothing);
     try {
-      await transport.send({ ...whole, unreachableMs: 0 }, readNothing);
+      await transport.send({ ...watched, unreachableMs: 0 }, readNothing);
     } catch (failure) {
       if (!isCut(failure) || !(await isReadable(body))) throw failure;
       if ((await this.#putInParts(hash, body, failure, options)) === null) await transport.send(whole, readNothing);
@@ -59,7 +67,11 @@ export class BlobsClient {
     const send = ({ upload, offset }: UploadPosition, end: number) =>
       post(
         { upload, offset },
-        { body: () => counted(blob.slice(offset, end), offset, onSent), unreachableMs: 0, busyMs: 0 },
+        {
+          body: (progressed) => counted(blob.slice(offset, end), offset, onSent, progressed),
+          unreachableMs: 0,
+          busyMs: 0,
+        },
       );
     const retries = () => {
       const hasTime = patience(reconnectMs, () => performance.now());
@@ -84,8 +96,8 @@ export class BlobsClient {
    */
   async putAll(blobs: readonly Uint8Array[], { signal }: CallOptions = {}): Promise<readonly string[]> {
     const body = framedAlready(blobs) ?? framed(blobs);
-    const request = toRequest('POST /v1/blobs', { repeat: 'always', waitsMs: TRANSFER_MS, signal });
-    const sent = { ...request, body: () => body, headers: BYTES };
+    const request = toRequest('POST /v1/blobs', { repeat: 'always', signal });
+    const sent = { ...request, ...WATCHED, body: () => body, headers: BYTES };
     return (await this.#calls.transport.send(sent, readJson<AnswerOf<'POST /v1/blobs'>>)).names;
   }
 
@@ -140,12 +152,13 @@ function isReadable(blob: Blob): Promise<boolean> {
     );
 }
 
-/** A request declares its size only if its bytes are not counted. */
-function counted(blob: Blob, offset: number, onSent: PutOptions['onSent']): RequestBody {
+/** Only on request, because not every browser can send a stream. */
+function counted(blob: Blob, offset: number, onSent: PutOptions['onSent'], progressed: () => void): RequestBody {
   if (onSent === undefined) return blob;
   let sent = offset;
   const counter = new TransformStream<Uint8Array, Uint8Array>({
     transform(chunk, controller) {
+      progressed();
       onSent((sent += chunk.length));
       controller.enqueue(chunk);
     },

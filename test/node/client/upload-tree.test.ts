@@ -34,9 +34,9 @@ function fakeNode(refusedBatch = 0) {
       const { names } = JSON.parse(body as string) as { names: string[] };
       return Response.json({ missing: names.filter((name) => !stored.has(name)) });
     }
-    if (body instanceof Blob) {
+    if (body instanceof ReadableStream) {
       counts.single += 1;
-      stored.add(`sha256:${hash('sha256', await body.bytes())}`);
+      stored.add(`sha256:${hash('sha256', await new Response(body).bytes())}`);
       return Response.json({});
     }
     if ((counts.batches += 1) === refusedBatch) return Response.json({ code: 'storageFull' }, { status: 403 });

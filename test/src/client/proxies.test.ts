@@ -95,3 +95,37 @@ it.each([
   while (hasTime()) failures += 1;
   expect(failures).toBe(expected);
 });
+
+/** The first requests reach a frozen member. */
+async function withSilence(requests: number, call: (client: QuorateClient) => Promise<unknown>) {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  let left = requests;
+  const fetch = async (_: string, { signal }: FetchInit) => {
+    if (left-- > 0) await new Promise((resolve) => signal.addEventListener('abort', resolve));
+    signal.throwIfAborted();
+    return Response.json({ stored: true });
+  };
+  const outcome = call(new QuorateClient({ urls: ['http://proxy.test'], fetch })).then(
+    () => 'served',
+    () => 'failed',
+  );
+  return (ms: number) => Promise.race([outcome, vi.advanceTimersByTimeAsync(ms)]);
+}
+
+it.each([
+  [4, 'served'],
+  [Infinity, 'failed'],
+])('with %d silent tries, a request has %s within 48 s', async (requests, outcome) => {
+  const after = await withSilence(requests, ({ blobs }) => blobs.missing([]));
+  expect(await after(48_000)).toBe(outcome);
+});
+
+it.each([
+  ({ blobs }: QuorateClient) => blobs.putAll([new Uint8Array(1)]),
+  ({ blobs }: QuorateClient) => blobs.put(HASH, BLOB, { onSent() {} }),
+])('repeats a hanging upload after a minute (%#)', async (upload) => {
+  const after = await withSilence(1, upload);
+  await after(61_000);
+  await expect.poll(() => after(0)).toBe('served');
+});

@@ -26,7 +26,7 @@ export const blob: Action<typeof BLOB> = {
       const content = await openAsBlob(path);
       const total = inMiB(content.size);
       using progress = context.stderr.isTerminal ? new Progress(context, { what: 'MiB', total }) : undefined;
-      const onSent = progress && ((bytes: number) => progress.set(inMiB(bytes)));
+      const onSent = (bytes: number): void => progress?.set(inMiB(bytes));
       await client.blobs.put(hash, content, { onSent });
       return { value: { hash, size: content.size }, text: hash };
     } finally {
