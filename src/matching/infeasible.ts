@@ -4,8 +4,8 @@ import { formatConstraint, matches } from '../resources/constraint.ts';
 import { demandsOf } from './demands.ts';
 import { boundsOf, type Capacity, couldHold, isOpenTo } from './feasibility.ts';
 import { EXECUTOR_LABEL } from './hosted-runner.ts';
-import { declaredBy, poolsFor, poolsServing, type WantedOfPool } from './pool-fit.ts';
-import { servesProject } from './worker.ts';
+import { declaredBy, LIFETIME_MARGIN_MS, outlasts, poolsServing, type WantedOfPool } from './pool-fit.ts';
+import { POOL_LABEL, servesProject } from './worker.ts';
 
 /** The reason why no known runner could run a job, even an idle one, and no machine that a pool could add. */
 export interface Infeasible {
@@ -16,23 +16,31 @@ export interface Infeasible {
 
 /**
  * The message says nothing about pools that do not serve the job's project.
+ * @param marginMs with 0, as at earlier levels, the existing machines of a pool also fit any timeout
  * @returns null if some runner or pool could run the job
  */
 export function whyInfeasible(
   known: Iterable<Capacity>,
   wanted: WantedOfPool,
   allPools: Iterable<Pool> = [],
+  marginMs = LIFETIME_MARGIN_MS,
 ): Infeasible | null {
-  const ofAnyProject = [...known];
-  if (ofAnyProject.some((runner) => couldHold(runner, wanted))) return null;
   const { project } = wanted;
   const pools = poolsServing(allPools, project);
-  if (poolsFor(pools, wanted).length > 0) return null;
-  const tooShort = pools.find((pool) => couldHold(declaredBy(pool), wanted));
+  const fitting = pools.filter((pool) => couldHold(declaredBy(pool), wanted));
+  if (fitting.some((pool) => outlasts(pool, wanted, marginMs))) return null;
+  const endsEarly = ({ labels, worker }: Capacity): boolean =>
+    marginMs > 0 &&
+    worker !== undefined &&
+    'endsAt' in worker &&
+    fitting.some(({ name }) => name === labels[POOL_LABEL]);
+  const ofAnyProject = [...known];
+  if (ofAnyProject.some((runner) => couldHold(runner, wanted) && !endsEarly(runner))) return null;
+  const [tooShort] = fitting;
   if (tooShort !== undefined) {
     const seconds = (tooShort.settings.lifetimeMs ?? 0) / 1000;
     const message = `the machines of the pool ${tooShort.name} have a lifetime of ${seconds}s, and the job's timeout must be shorter`;
-    return { message, field: 'timeout' };
+    return { message: marginMs === 0 ? message : `${message} than ${seconds - marginMs / 1000}s`, field: 'timeout' };
   }
   const serving = ofAnyProject.filter((runner) => project === undefined || servesProject(runner, project));
   const all = [...serving, ...pools.map(declaredBy)];

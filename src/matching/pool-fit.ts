@@ -22,8 +22,17 @@ export function declaredBy({ name, settings: { machine } }: Pool): Capacity {
   return { total: machine.total, labels: { ...machine.labels, [POOL_LABEL]: name } };
 }
 
-export function outlasts({ settings: { lifetimeMs } }: Pool, { timeoutMs }: WantedOfPool): boolean {
-  return lifetimeMs === undefined || (timeoutMs ?? 0) < lifetimeMs;
+/** The part of a lifetime that jobs cannot use: a worker needs some seconds to join, and ends its jobs 20 s early. */
+export const LIFETIME_MARGIN_MS = 25_000;
+/** Below this level, `apply` uses no margin. */
+export const LIFETIME_MARGIN_LEVEL = 4;
+
+export function outlasts(
+  { settings: { lifetimeMs } }: Pool,
+  { timeoutMs }: WantedOfPool,
+  marginMs = LIFETIME_MARGIN_MS,
+): boolean {
+  return lifetimeMs === undefined || (timeoutMs ?? -Infinity) + marginMs < lifetimeMs;
 }
 
 /** The pools on whose new machines such a job could run. */

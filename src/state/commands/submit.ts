@@ -6,13 +6,14 @@ import { isolationOf } from '../../jobs/isolation.ts';
 import { FINAL_STATES, type FinalState, type Job, type LiveJob, type Placement } from '../../jobs/job.ts';
 import { compactSpec } from '../../jobs/compact-job.ts';
 import { assignJob, meetDependency, submitJob } from '../../jobs/lifecycle.ts';
-import { DEFAULT_NAME } from '../../jobs/plan.ts';
+import { DEFAULT_NAME, type JobPlan } from '../../jobs/plan.ts';
 import { levelOfSpec } from '../../jobs/spec-level.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { isTraceparent, TRACES_LEVEL } from '../../jobs/traceparent.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { whyInfeasible } from '../../matching/infeasible.ts';
+import { type Infeasible, whyInfeasible } from '../../matching/infeasible.ts';
+import { LIFETIME_MARGIN_LEVEL, LIFETIME_MARGIN_MS, outlasts } from '../../matching/pool-fit.ts';
 import { scopePriority } from '../admission/priority-scope.ts';
 import { type BatchKey, isBatchKey, lineUnderKey, noteLine, repeatedLine } from '../jobs/batch-keys.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
@@ -152,11 +153,7 @@ export function submitAs(
   const unknown = checkSecrets(state, plan.project, isolated);
   if (unknown !== null) return unknown;
   const infeasible =
-    isolated.infeasible === 'refuse'
-      ? ((someRunnerCouldHold(state, plan)
-          ? null
-          : whyInfeasible(state.runners.values(), plan, state.pools.values())) ?? demandOverLimit(state, plan))
-      : null;
+    isolated.infeasible === 'refuse' ? (whyNoMachine(state, plan) ?? demandOverLimit(state, plan)) : null;
   if (infeasible !== null) return refuse('infeasible', infeasible.message, infeasible.field ?? undefined);
   const spec = compactSpec(isolated);
   const sequence = cluster.submissions + 1;
@@ -275,4 +272,11 @@ function sharesSecrets({ plan, spec }: LiveJob, child: JobSpec): boolean {
   const named = secretsOf(child);
   const own: readonly string[] = spec.secrets ?? [];
   return named.length === 0 || (projectOf(child) === plan.project && named.every(({ name }) => own.includes(name)));
+}
+
+function whyNoMachine(state: ClusterState, plan: JobPlan): Infeasible | null {
+  const marginMs = levelOf(state) < LIFETIME_MARGIN_LEVEL ? 0 : LIFETIME_MARGIN_MS;
+  const isInTime = marginMs === 0 || state.pools.values().every((pool) => outlasts(pool, plan));
+  if (isInTime && someRunnerCouldHold(state, plan)) return null;
+  return whyInfeasible(state.runners.values(), plan, state.pools.values(), marginMs);
 }

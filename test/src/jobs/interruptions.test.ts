@@ -177,3 +177,16 @@ it('quotes an attempt that ended like the last one', () => {
   }
   expect(replica.job(1)).toMatchObject({ reason: expect.stringContaining('Attempt 3:') });
 });
+
+it.each([
+  [4, '34s', true],
+  [4, '50s', false],
+  [3, '50s', true],
+])('at level %i, a timeout of %s fits a lifetime of 1m: %s', (level, timeout, ok) => {
+  const { replica, join } = withJobs([{}], level);
+  replica.local(setPool({ lifetime: '1m' }));
+  const spec = { timeout, infeasible: 'refuse' } as const;
+  expect(replica.local(submit(2, { spec }))).toMatchObject([{ ok }]);
+  join(1, { remainingMs: 38_000 });
+  expect(replica.local(submit(3, { spec }))).toMatchObject([{ ok }]);
+});
