@@ -4,10 +4,20 @@ import { open } from 'node:fs/promises';
 const LINES = 3;
 const LENGTH = 600;
 
-/** How much of a worker's output is worth reading for `lastLines`. */
+/** How much of a worker's output is worth reading for `lastError`. */
 export const OUTPUT_END_BYTES = 4096;
 
-/** The end of a worker's output as one line, for the message of its machine. */
+const UNTIL_READY = /^[^]*^The worker \S+ is up\n.*/m;
+/** Also one whose beginning or end was cut off. */
+const LOG_RECORD = /^\{"level":.*|^.*"\}$/gm;
+const JOB_ID = /\b[\da-f]{8}-[\da-f]{4}-7[\da-f]{3}-[\da-f]{4}-[\da-f]{12}\b/g;
+
+/** The error with which a worker or its set-up has ended. All projects of a pool can read it, so its log is left out. */
+export function lastError(output: string): string {
+  return lastLines(output.replace(UNTIL_READY, '').replaceAll(LOG_RECORD, '').replaceAll(JOB_ID, 'JOB'));
+}
+
+/** The end of a program's output as one line. */
 export function lastLines(output: string): string {
   const lines = output.split('\n').map((line) => line.replaceAll(/\p{Cc}/gu, ' ').trim());
   return lines
@@ -19,9 +29,9 @@ export function lastLines(output: string): string {
 }
 
 /** Jobs can replace the file, so a link or a pipe is not read. @throws a system error */
-export async function lastLinesOfFile(path: string): Promise<string> {
+export async function lastErrorInFile(path: string): Promise<string> {
   await using file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
   const position = Math.max(0, (await file.stat()).size - OUTPUT_END_BYTES);
   const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(OUTPUT_END_BYTES), position });
-  return lastLines(buffer.toString('utf8', 0, bytesRead));
+  return lastError(buffer.toString('utf8', 0, bytesRead));
 }

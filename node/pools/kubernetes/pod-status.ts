@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { lastError } from '../common/last-lines.ts';
 import type { EngineMachine } from '../driver.ts';
 import { WORKER_CONTAINER } from './worker-pod.ts';
 
@@ -85,7 +86,7 @@ function reasonOf(status: Status): string | undefined {
     if (waiting?.reason && !ORDINARY_WAITS.has(waiting.reason)) return sentence(waiting.reason, waiting.message);
     if (terminated && terminated.exitCode !== 0) {
       // The message is the end of the container's log, whose last lines matter most, unless a signal ended it.
-      const log = terminated.exitCode > 128 ? null : terminated.message?.trim().slice(-MESSAGE_LENGTH / 2);
+      const log = terminated.exitCode > 128 ? null : lastError(terminated.message ?? '');
       return sentence(`container ${name} exited with ${terminated.exitCode}`, terminated.reason, log);
     }
   }

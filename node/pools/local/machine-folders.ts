@@ -7,7 +7,7 @@ import { readIfPresent } from '../../platform/fs/durable-file.ts';
 import { readRunnerFile } from '../../runner/folders/runner-file.ts';
 import { isAlive, type ProcessIdentity } from '../../runner/processes/process-identity.ts';
 import { removeFolder } from '../../worker/images/own-user-namespace.ts';
-import { lastLinesOfFile } from '../common/last-lines.ts';
+import { lastErrorInFile } from '../common/last-lines.ts';
 import type { EngineMachine } from '../driver.ts';
 
 const PROCESS_FILE = 'process.json';
@@ -52,7 +52,7 @@ export class MachineFolders {
         if (this.#creating.has(name)) return { id: name, name, state: 'pending' };
         const worker = await this.#workerOf(name);
         if (worker !== null && isAlive(worker)) return { id: name, name, state: 'running' };
-        const message = await lastLinesOfFile(join(this.#root, name, LOG_FILE)).catch(() => '');
+        const message = await lastErrorInFile(join(this.#root, name, LOG_FILE)).catch(() => '');
         return { id: name, name, state: 'ended', ...(message !== '' && { message }) };
       }),
     );

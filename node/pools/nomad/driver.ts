@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import type { NomadOptions } from '../../../src/pools/drivers/nomad.ts';
 import type { VariableSources } from '../../../src/pools/job-variables.ts';
-import { lastLines, OUTPUT_END_BYTES } from '../common/last-lines.ts';
+import { lastError, lastLines, OUTPUT_END_BYTES } from '../common/last-lines.ts';
 import { workerScript } from '../common/worker-script.ts';
 import { type Driver, type DriverContext, EngineError, type EngineMachine, type MachineRequest } from '../driver.ts';
 import type { NomadEngine } from './engine.ts';
@@ -167,7 +167,7 @@ class NomadDriver implements Driver {
     const event = failed?.Events?.findLast(({ Type }) => /Fail|Terminated/.test(Type));
     const query = { task: name, type: 'stderr', origin: 'end', offset: String(OUTPUT_END_BYTES), plain: 'true' };
     const output = await this.#api.text({ path: `client/fs/logs/${allocation.ID}`, query }, signal).catch(() => '');
-    return [summary, lastLines(event?.DisplayMessage ?? ''), lastLines(output)]
+    return [summary, lastLines(event?.DisplayMessage ?? ''), lastError(output)]
       .filter((part) => part !== '')
       .join(': ');
   }

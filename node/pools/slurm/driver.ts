@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { quote } from '../../../src/base/quote.ts';
 import { parseDuration } from '../../../src/base/units.ts';
 import type { SlurmOptions } from '../../../src/pools/drivers/slurm.ts';
-import { lastLines, lastLinesOfFile } from '../common/last-lines.ts';
+import { lastErrorInFile, lastLines } from '../common/last-lines.ts';
 import { programEnvironment, type ProgramResult, runProgram } from '../common/run-program.ts';
 import { workerScript } from '../common/worker-script.ts';
 import { type Driver, type DriverContext, EngineError, type EngineMachine, type MachineRequest } from '../driver.ts';
@@ -151,7 +151,7 @@ class SlurmDriver implements Driver {
     const file = this.#outputFile(job.name);
     // In the other states, Slurm has ended the worker.
     if (file === null || !/ is (?:FAILED|COMPLETED)/.test(job.message ?? '')) return job;
-    const output = await lastLinesOfFile(file).catch(
+    const output = await lastErrorInFile(file).catch(
       () => `no output in ${file}; do the compute nodes have that folder?`,
     );
     return output === '' ? job : { ...job, message: `${job.message}: ${output}` };

@@ -7,7 +7,8 @@ import type { ProcessExit } from '../launch/launcher.ts';
 export function endOf(exit: ProcessExit, cause: EndCause | null, together: ProcessesReport): AttemptEnd {
   const end = outcomeOf(exit, cause, together);
   const { unenforced = [] } = together;
-  if (unenforced.length === 0) return end;
+  // The cluster continues the reason of a lost attempt with its cause.
+  if (unenforced.length === 0 || end.outcome === 'lost') return end;
   const note = `its machine could not enforce its limits: ${unenforced.join(', ')}`;
   return { ...end, reason: end.reason === null ? note : `${end.reason}; ${note}` };
 }

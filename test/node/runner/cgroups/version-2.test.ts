@@ -151,6 +151,9 @@ test('limits without a controller are reported by the trial, and by each attempt
   expect([reasonWith(groups, { processes: 10 }), reasonWith(none, {})]).toEqual([null, null]);
   expect(reasonWith(groups, limits)).toBe('its machine could not enforce its limits: memory');
   expect(reasonWith(none, limits)).toBe('its machine could not enforce its limits: memory, processes');
+  const stopped = { outcome: 'lost', reason: 'stopped' } as const;
+  const report = { used: null, outOfMemory: null, unenforced: ['memory'] } as const;
+  expect(endOf({ exitCode: 0, signal: null, usage: null }, stopped, report).reason).toBe('stopped');
 });
 
 test('groups that a job removes while they are read have no processes', () => {
