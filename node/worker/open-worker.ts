@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import { roomNow } from '../platform/fs/disk-room.ts';
 import type { NodeWarnings } from '../platform/node-warnings.ts';
-import { RunnerHost } from './attempts/runner-host.ts';
+import { RunnerHost, type RunnerHostOptions } from './attempts/runner-host.ts';
 import type { Control } from './control/control.ts';
 import { installCommandLine } from './files/install-command-line.ts';
 import { JobCaches, type JobCachesDependencies } from './files/job-caches.ts';
@@ -13,6 +13,7 @@ import { EngineCheck } from './images/engine-check.ts';
 import { imagesFolder } from './images/image-engine.ts';
 import { JobImages } from './images/images.ts';
 import { openImageEngine, tryImageEngine } from './images/open-image-engine.ts';
+import { sharedGpus } from './machine/allocated-gpus.ts';
 import { checkSettings } from './machine/check-settings.ts';
 import { MachineOffer } from './machine/machine-offer.ts';
 import { machineLabels, machineResources, type RunnerConfig, type WorkerDisk } from './machine/machine.ts';
@@ -29,13 +30,11 @@ export interface WorkerDependencies extends Pick<JobFilesDependencies, 'findJob'
   readonly warnings: Pick<NodeWarnings, 'set'>;
 }
 
-export interface WorkerOptions extends RunnerConfig {
+export interface WorkerOptions extends RunnerConfig, Pick<RunnerHostOptions, 'awaitsProbes' | 'declaredIsolations'> {
   readonly dataDir: string;
   readonly leaseMs: number;
   /** As in `CheckedSettings`. */
   readonly keyFiles: readonly string[];
-  /** As in `RunnerHostOptions`. */
-  readonly awaitsProbes?: boolean;
   /** Absent on a member, which offers all free space. */
   readonly disk?: WorkerDisk;
 }
@@ -80,7 +79,7 @@ export async function openWorker(
   const offer = new MachineOffer({ engine: engineCheck, warnings, logger }, options);
   const host = new RunnerHost(
     { ...control, supervisor, files, images, commandLine, offer, logger },
-    { ...options, total, labels: machineLabels(options, control.self) },
+    { ...sharedGpus(process.env), ...options, total, labels: machineLabels(options, control.self) },
   );
   return shutdown.adopt(host, () => host.stop('keep'));
 }

@@ -95,6 +95,9 @@ export function aliasesOf({ alias, aliases = [] }: Pick<ServiceSpec, 'alias' | '
   return alias === undefined ? aliases : [alias, ...aliases];
 }
 
+/** The label by which a pool's machine says why a declared isolation does not work. */
+export const ISOLATION_PROBLEM_LABEL = 'isolation.problem';
+
 /** The label by which a runner says that it offers an isolation. */
 export function isolationLabel(isolation: Isolation): string {
   return `isolation.${isolation}`;

@@ -1,5 +1,6 @@
 import type { JobId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
+import { ISOLATION_PROBLEM_LABEL } from '../jobs/isolation.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import type { Edit, WaitingClass } from '../pools/decision.ts';
 import { type Machine, PROVEN_MS } from '../pools/machine.ts';
@@ -75,7 +76,12 @@ export class PoolHistory {
     for (const [name, { revision, seenAt }] of this.#offers) {
       if (pools.get(name)?.revision !== revision || now - seenAt >= OFFERS_KEPT_MS) this.#offers.delete(name);
     }
-    const current = joined.filter(({ machine }) => machine.revision === pools.get(machine.pool)?.revision);
+    // A broken machine says nothing about the next one, which is tried after the pool's pause.
+    const current = joined.filter(
+      ({ machine, allocation }) =>
+        machine.revision === pools.get(machine.pool)?.revision &&
+        !(ISOLATION_PROBLEM_LABEL in allocation.record.labels),
+    );
     for (const [name, own] of Map.groupBy(current, ({ machine }) => machine.pool)) {
       const revision = pools.get(name)?.revision ?? 0;
       this.#offers.set(name, { revision, seenAt: now, runners: own.map(({ allocation }) => allocation.record) });

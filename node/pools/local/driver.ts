@@ -14,8 +14,8 @@ import { MachineFolders } from './machine-folders.ts';
 const PASSED_VARIABLES =
   /^(PATH|HOME|USER|LOGNAME|LANG|LC_\w+|TZ|XDG_RUNTIME_DIR|NODE_EXTRA_CA_CERTS|(HTTPS?|NO)_PROXY)$/i;
 
-/** A machine with GPUs uses none that the member may not use. */
-const GPU_VARIABLES = /_VISIBLE_DEVICES$|^CUDA_DEVICE_ORDER$/;
+/** A machine uses no GPU that the member may not use. */
+const GPU_VARIABLES = /_VISIBLE_DEVICES$|^(CUDA_DEVICE_ORDER|GPU_DEVICE_ORDINAL|ZE_AFFINITY_MASK)$/;
 
 /** Workers that end with this process. They outlast their driver, which is replaced when its pool changes. */
 const dependent = new Set<ChildProcess>();
@@ -40,7 +40,7 @@ export function openDriver({ engine, folder, settings }: DriverContext<object, L
 
   async function launch(request: MachineRequest, path: string, log: number): Promise<void> {
     const passed = Object.entries(process.env).filter(
-      ([name]) => PASSED_VARIABLES.test(name) || (GPU_VARIABLES.test(name) && settings.machine.total.gpu > 0),
+      ([name]) => PASSED_VARIABLES.test(name) || GPU_VARIABLES.test(name),
     );
     const child = spawn('/bin/sh', [], {
       cwd: path,

@@ -2,6 +2,7 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { formatDuration } from '../../../src/base/units.ts';
+import { ISOLATION_PROBLEM_LABEL } from '../../../src/jobs/isolation.ts';
 import { type Machine, PROVEN_MS } from '../../../src/pools/machine.ts';
 import type { Pool } from '../../../src/pools/pool.ts';
 import { NOT_STOPPED } from '../../../src/pools/problem.ts';
@@ -126,7 +127,10 @@ function starting(input: Comparison, watched: WatchedMachine, entries: readonly 
   if (problem === 'refused') return remove('refused', saying('cannot start', entries));
   if (now - machine.requestedAt >= pool.settings.startTimeoutMs) {
     const reason = `did not join within ${formatDuration(pool.settings.startTimeoutMs)}`;
-    return remove('failed', saying(reason, [...entries, machine]));
+    const url = pool.settings.urls?.join(', ') ?? "the members' addresses (the pool has no url)";
+    const isUnheard = alive?.state === 'running' && machine.worker === undefined;
+    const advice = isUnheard ? `; check that it can reach ${url}, and read the log of the next machine's worker` : '';
+    return remove('failed', saying(reason, [...entries, machine]) + advice);
   }
   if (isForeign(input, machine)) {
     const isOverdue = now - notes.askedAt >= MANAGER_TIMES.foreignStartMs;
@@ -193,13 +197,20 @@ function joined(input: Comparison, watched: WatchedMachine, entries: readonly En
 
 function defectOf({ now }: Comparison, { machine, runner, notes: { pauses = [] } }: WatchedMachine): string | null {
   // Otherwise the pool would grow to its maximum for jobs that none of its machines accepts.
-  if (machine.lacks !== undefined) return `lacks ${machine.lacks}`;
+  if (machine.lacks !== undefined) return describeLack(machine.lacks, runner?.labels);
   const { paused } = runner ?? {};
   // A short idle time drains it first, and that must not hide the failure.
   const patienceMs = machine.state === 'draining' ? 0 : MANAGER_TIMES.pausedMs;
   if (paused !== undefined && now - paused.since >= patienceMs) return `cannot run jobs: ${paused.reason}`;
   const recent = pauses.filter(({ since }) => now - since < MANAGER_TIMES.pausesWithinMs);
   return recent.length >= MANAGER_LIMITS.pauses ? `cannot run jobs: ${recent.at(-1)?.reason}` : null;
+}
+
+function describeLack(lacks: string, labels: RunnerRecord['labels'] = {}): string {
+  const problem = labels[ISOLATION_PROBLEM_LABEL];
+  if (problem !== undefined) return `lacks the isolation ${problem}`;
+  const own = Object.entries(labels).find(([name]) => lacks.startsWith(`the label ${name}=`));
+  return `lacks ${lacks}${own === undefined ? '' : `: it has ${own.join('=')}`}`;
 }
 
 /**

@@ -4,7 +4,8 @@ import { sleep } from '../../../src/async/sleep.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import { unreachable } from '../../../src/base/errors.ts';
 import type { Incarnation, JobId } from '../../../src/base/ids.ts';
-import type { Isolation } from '../../../src/jobs/isolation.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { type Isolation, ISOLATION_PROBLEM_LABEL } from '../../../src/jobs/isolation.ts';
 import type { AttemptEnd, Job, LiveJob, UnfinishedJob } from '../../../src/jobs/job.ts';
 import { cancelGraceMsOf } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
@@ -70,6 +71,8 @@ export interface RunnerHostOptions extends WantedIsolation, DeclaredResources {
   readonly leaseMs: number;
   /** It registers only when all allowed isolations were tried. A pool removes a machine that lacks one. */
   readonly awaitsProbes?: boolean;
+  /** What its pool declares. If one does not work, it registers with the cause, so that the pool can report it. */
+  readonly declaredIsolations?: readonly Isolation[];
 }
 
 /**
@@ -272,7 +275,7 @@ export class RunnerHost {
       this.#logObstacle();
       // A runner that holds attempts registers despite an obstacle, without resources, because they need a lease.
       const isEarly = this.#options.awaitsProbes === true && this.isProbing;
-      if ((this.obstacle !== null || isEarly) && held.length === 0) return;
+      if ((this.obstacle !== null || isEarly) && held.length === 0 && this.#problemLabel() === null) return;
     }
     session.registered = 'pending';
     if (held.length > 0) {
@@ -303,6 +306,13 @@ export class RunnerHost {
     const { obstacle } = this;
     const isKnown = obstacle !== null && obstacle.kind !== 'probing';
     return isKnown ? obstacle : isolationHere(spec, this.#options.isolations);
+  }
+
+  #problemLabel(): Readonly<Record<string, string>> | null {
+    const isolation = this.#options.declaredIsolations?.find((one) => this.whyMissing(one) !== null);
+    if (isolation === undefined) return null;
+    const cause = `${isolation}: ${this.whyMissing(isolation)}`.replaceAll(/[^ -~]+/g, ' ');
+    return { [ISOLATION_PROBLEM_LABEL]: cause.slice(0, LIMITS.nameLength) };
   }
 
   #logObstacle(): void {
@@ -378,7 +388,11 @@ export class RunnerHost {
     session.level = assignments.level();
     // Other machines can run the jobs meanwhile. Attempts that run here are not affected.
     const total = this.obstacle === null ? this.#options.total : ZERO;
-    const labels = { ...this.#options.labels, ...isolationLabels(this.#session?.abilities.isolations ?? []) };
+    const labels = {
+      ...this.#options.labels,
+      ...isolationLabels(this.#session?.abilities.isolations ?? []),
+      ...this.#problemLabel(),
+    };
     const sentAt = performance.now();
     try {
       const result = await reports.register({ incarnation, total, labels, ended: this.#uncommittedEnds() });

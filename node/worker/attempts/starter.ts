@@ -226,9 +226,17 @@ export class Starter {
   #specOf({ spec }: LiveJob, isolation: Isolation): JobSpec {
     const { variables, gpuVariables } = this.#options;
     if (isolation === 'image' || (variables ?? gpuVariables) === undefined) return spec;
+    // A job may choose among the GPUs that it shares.
+    const forced = Object.entries(gpuVariables ?? {}).filter(
+      ([name, ids]) => !spec.env?.[name]?.split(',').every((id) => id === '-1' || ids.split(',').includes(id)),
+    );
     return {
       ...spec,
-      env: { ...(spec.baseEnv !== 'none' && variables), ...spec.env, ...(isolation === 'process' && gpuVariables) },
+      env: {
+        ...(spec.baseEnv !== 'none' && variables),
+        ...spec.env,
+        ...(isolation === 'process' && Object.fromEntries(forced)),
+      },
     };
   }
 

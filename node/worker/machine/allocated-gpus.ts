@@ -13,6 +13,14 @@ const SELECTORS = [...AFTER_ROCR, ROCR, 'ZE_AFFINITY_MASK'];
 const NO_GPU = '-1';
 const UUID = /^(?:GPU|MIG)-/;
 
+/** Confines jobs to the GPUs of this process, on a machine that does not divide them among its jobs. */
+export function sharedGpus(env: Environment): Pick<RunnerConfig, 'gpuVariables'> {
+  const set = [...SELECTORS, 'CUDA_DEVICE_ORDER'].flatMap((name) =>
+    env[name] === undefined ? [] : [[name, env[name]] as const],
+  );
+  return set.length === 0 ? {} : { gpuVariables: Object.fromEntries(set) };
+}
+
 /**
  * The GPUs that were allocated to a worker, as devices for its jobs. It offers no more than these. Empty if nothing
  * says which they are, or if the operator has declared them as devices.
@@ -22,15 +30,9 @@ export function allocatedGpus(
   { gpu, devices }: Pick<RunnerConfig, 'gpu' | 'devices'>,
   startedBy: 'pool' | 'operator',
 ): Partial<Pick<RunnerConfig, 'gpu' | 'gpus' | 'gpuVariables'>> {
-  if (devices.some((device) => SELECTORS.some((name) => name in device.env))) return {};
-  const whole = Object.fromEntries(
-    [...SELECTORS, 'CUDA_DEVICE_ORDER'].flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]]])),
-  );
-  const isOfPool = startedBy === 'pool';
-  // No job can request them, so all jobs share them.
-  if (gpu === 0) return isOfPool ? { gpuVariables: whole } : {};
+  if (gpu === 0 || devices.some((device) => SELECTORS.some((name) => name in device.env))) return {};
   const named = namedGpus(env);
-  if (named === null && !isOfPool) return {};
+  if (named === null && startedBy !== 'pool') return {};
   // An instance or a container sees only its own GPUs, but a job of Slurm may see those of others.
   const ownCount = env['SLURM_JOB_ID'] === undefined ? gpu : 0;
   const lists = [...(named ?? [[CUDA, Array.from({ length: ownCount }, (_, at) => String(at))] as const])];
@@ -45,7 +47,11 @@ export function allocatedGpus(
     env: Object.fromEntries(lists.map(([name, ids]) => [name, ids[at] ?? NO_GPU])),
     cdi: named === null ? at : ((isRenumbered ? onNode[Number(id)] : id) ?? id),
   }));
-  return { gpu: count, gpus, gpuVariables: { ...whole, ...Object.fromEntries(lists.map(([name]) => [name, NO_GPU])) } };
+  return {
+    gpu: count,
+    gpus,
+    gpuVariables: { ...sharedGpus(env).gpuVariables, ...Object.fromEntries(lists.map(([name]) => [name, NO_GPU])) },
+  };
 }
 
 /** The lists that are divided among jobs, by their variables. */

@@ -19,7 +19,7 @@ export interface RunnerConfig {
   readonly devices: readonly Device[];
   /** The GPUs behind `gpu`. Absent: they are only counted. */
   readonly gpus?: readonly Device[];
-  /** They keep a plain process from GPUs that it has not requested, so its own variables do not replace them. */
+  /** They keep a plain process from GPUs that it has not requested, so its own variables can only narrow them. */
   readonly gpuVariables?: Readonly<Record<string, string>>;
   /** For jobs that have a base environment and no image. Their own variables take precedence. */
   readonly variables?: Readonly<Record<string, string>>;

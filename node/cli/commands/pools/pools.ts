@@ -1,8 +1,9 @@
 import type { MachineView, PoolView } from '../../../../src/api/views/pool-view.ts';
 import type { Page } from '../../../../src/api/views/views.ts';
+import { sleep } from '../../../../src/async/sleep.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { expandSizeUnit, parseSize } from '../../../../src/base/units.ts';
-import type { PoolRequest } from '../../../../src/client/resources/pools-client.ts';
+import type { PoolRequest, PoolsClient } from '../../../../src/client/resources/pools-client.ts';
 import { formatCount, formatDuration, formatSize } from '../../../client/format.ts';
 import { nameOf, readText } from '../../../client/read-input.ts';
 import { connect } from '../../flags/connect.ts';
@@ -14,12 +15,14 @@ import type { Result } from '../../terminal/result.ts';
 import { fields, table } from '../../terminal/table.ts';
 import type { POOL } from './pool-commands.ts';
 
+const MANAGER_POLLS = { count: 10, pauseMs: 200 } as const;
+
 export const pool: Action<typeof POOL> = {
   async set(context, { name, file }, options) {
     const { parsePoolFile } = await import('./pool-file.ts');
     const settings = parsePoolFile(await readText(file, context.stdin, 'specBytes'), nameOf(file)) as PoolRequest;
     const { pools } = connect(context, options);
-    if (options.dryRun !== true) return poolResult(await pools.set(name, settings));
+    if (options.dryRun !== true) return poolResult(await withManager(pools, await pools.set(name, settings)));
     const check = await pools.check(name, settings);
     return { value: check, text: plain(check.message), note: `Checked by ${check.member}. Nothing was changed.` };
   },
@@ -51,6 +54,20 @@ export const pool: Action<typeof POOL> = {
     return { value: { name, deleted: true }, text: `${name} deleted`, note };
   },
 };
+
+/** The leader chooses the manager of a new pool a moment after its creation. */
+export async function withManager(pools: Pick<PoolsClient, 'get'>, created: PoolView): Promise<PoolView> {
+  let view = created;
+  try {
+    for (let polls = 0; view.manager === null && polls < MANAGER_POLLS.count; polls += 1) {
+      await sleep(MANAGER_POLLS.pauseMs);
+      view = await pools.get(view.name);
+    }
+  } catch {
+    // The pool has been set, so the command has succeeded.
+  }
+  return view;
+}
 
 async function allOf<Item>(read: (query: { limit: number; cursor?: string }) => Promise<Page<Item>>): Promise<Item[]> {
   let page = await read({ limit: LIMITS.listMax });

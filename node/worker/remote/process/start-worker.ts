@@ -183,6 +183,7 @@ async function openJobs(
       leaseMs,
       keyFiles: config.keyFiles,
       awaitsProbes,
+      declaredIsolations: config.poolToken?.startsWith(MACHINE_TOKEN_PREFIX) ? config.runner.namedIsolations : [],
     },
     shutdown,
   );

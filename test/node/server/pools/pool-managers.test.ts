@@ -399,7 +399,7 @@ describe('machines that fail', () => {
     world.labels = { arch: 'arm64' };
     world.setPool({ min: 1 });
     await world.run(5000);
-    expect([world.pool().problem?.message, world.machines]).toEqual([expect.stringMatching(/label arch=amd64$/), []]);
+    expect([world.pool().problem?.message, world.machines]).toEqual([expect.stringMatching(/has arch=arm64$/), []]);
   });
 });
 

@@ -47,6 +47,28 @@ async function running(settings: object = {}) {
 }
 
 describe('a pool that cannot serve its jobs', () => {
+  it('says why an isolation does not work, and tries another machine', async () => {
+    const world = new PoolWorld();
+    world.system({ kind: 'raiseLevel', level: 4 });
+    world.setPool({});
+    world.labels = { 'isolation.process': 'no', 'isolation.problem': 'process: no such user' };
+    const job = world.submit();
+    await world.run(5000);
+    expect(shown(world, job)).toMatch(/^machine: .* lacks the isolation process: no such user$/);
+    world.labels = {};
+    await world.until(() => world.waiting === 0);
+  });
+
+  it('names the URL if a running machine does not join', async () => {
+    const world = new PoolWorld();
+    const engine = world.setPool({ startTimeout: '30s', url: 'http://proxy' });
+    const job = world.submit();
+    await world.run(500);
+    [...engine.instances][0]!.state = 'running';
+    await world.run(32_000);
+    expect(shown(world, job)).toContain('within 30s; check that it can reach http://proxy');
+  });
+
   it('has no problem while it is only busy', async () => {
     const { world } = await running({ max: 1 });
     const job = world.submit();
@@ -262,7 +284,7 @@ describe('an edit', () => {
   ])('that breaks new machines leaves a pool with max %i with %i old ones', async (max, left) => {
     const world = new PoolWorld();
     expect(await editUnderLoad(world, { max }, { arch: 'other' })).toBe(left);
-    expect(world.pool().problem?.message).toMatch(/lacks the label/);
+    expect(world.pool().problem?.message).toMatch(/lacks the label arch=\w+: it has arch=other/);
   });
 
   it('leaves the former URL in the state while a machine uses it', async () => {

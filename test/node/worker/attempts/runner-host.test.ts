@@ -73,6 +73,7 @@ function setUp(
     isolations = ['process', 'sandbox'] as readonly Isolation[],
     jobUser = null as string | null,
     awaitsProbes = false,
+    declaredIsolations = [] as readonly 'sandbox'[],
     level = 2,
     held = left.map(({ job, attempt }) => ({ job, attempt })),
     close = async (): Promise<void> => undefined,
@@ -140,6 +141,7 @@ function setUp(
       labels: {},
       isolations,
       awaitsProbes,
+      declaredIsolations,
       jobUser,
       devices: [],
       leaseMs: LEASE_MS,
@@ -253,6 +255,14 @@ describe('RunnerHost', () => {
     await expect.poll(() => host.isRegistered).toBe(true);
     expect(proposed).toHaveLength(1);
     expect((proposed[0] as { labels: Record<string, string> }).labels['isolation.sandbox']).toBe(label);
+  });
+
+  it("registers a pool's machine without resources, and with the cause, if it cannot isolate jobs", async () => {
+    const { host, proposed, emit } = setUp([SELF], [], { isolations: ['sandbox'], declaredIsolations: ['sandbox'] });
+    await host.start();
+    emit({ kind: 'offers', isolations: ['process'], missing: { sandbox: 'no\ntun' } });
+    await expect.poll(() => host.isRegistered).toBe(true);
+    expect(proposed).toMatchObject([{ total: { cpuMilli: 0 }, labels: { 'isolation.problem': 'sandbox: no tun' } }]);
   });
 
   it('registers a runner that holds attempts, and refuses others while its machine cannot isolate them', async () => {

@@ -291,3 +291,13 @@ it.each([
   starter.begin(job);
   expect(started[0]?.spec.env).toEqual(env);
 });
+
+it.each([
+  ['3', '3'],
+  ['3,4', '2,3'],
+  ['', '2,3'],
+])('gives a job that names the GPUs %j those of %j', (own, given) => {
+  const { starter, job, started } = setUp({ env: { VISIBLE: own } }, { gpuVariables: { VISIBLE: '2,3' } });
+  starter.begin(job);
+  expect(started[0]?.spec.env).toEqual({ VISIBLE: given });
+});

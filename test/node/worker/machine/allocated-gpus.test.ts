@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { allocatedGpus } from '../../../../node/worker/machine/allocated-gpus.ts';
+import { allocatedGpus, sharedGpus } from '../../../../node/worker/machine/allocated-gpus.ts';
 
 const [CUDA, ROCR, NVIDIA] = ['CUDA_VISIBLE_DEVICES', 'ROCR_VISIBLE_DEVICES', 'NVIDIA_VISIBLE_DEVICES'] as const;
 const TWO = { gpu: 2, devices: [] };
@@ -20,8 +20,10 @@ it.each([
   expect([gpu, gpus?.map(({ cdi }) => cdi), gpuVariables?.[name]]).toEqual([ids.length, names, '-1']);
 });
 
-it('lets jobs share an allocation that the pool does not declare', () => {
-  expect(allocatedGpus({ [CUDA]: '3' }, { ...TWO, gpu: 0 }, 'pool')).toEqual({ gpuVariables: { [CUDA]: '3' } });
+it('lets jobs share an allocation that is not divided', () => {
+  expect(allocatedGpus({ [CUDA]: '3' }, { ...TWO, gpu: 0 }, 'operator')).toEqual({});
+  expect(sharedGpus({ [CUDA]: '3', [ROCR]: '', HOME: '/' })).toEqual({ gpuVariables: { [CUDA]: '3', [ROCR]: '' } });
+  expect(sharedGpus({})).toEqual({});
 });
 
 it('only counts GPUs that are unknown, or declared as devices', () => {

@@ -1,5 +1,7 @@
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
+import { withManager } from '../../../../../node/cli/commands/pools/pools.ts';
+import { toPoolView } from '../../../../../src/api/views/pool-view.ts';
 import { describeExplanation } from '../../../../../src/api/wording/describe-explanation.ts';
 import { registerPoolMetrics } from '../../../../../node/server/service/cluster/pool-metrics.ts';
 import { toExplanationView } from '../../../../../src/api/views/explanation-view.ts';
@@ -143,4 +145,9 @@ it('reports the demand for managed pools, and for those that only have a token',
       'quorate_pool_problem{pool="b",kind="shortage"} 1',
     ]),
   );
+});
+
+it('waits for the manager of a new pool', async () => {
+  const managed = toPoolView(pool('a'), [], { scopes: ['admin'] }, START);
+  expect(await withManager({ get: async () => managed }, { ...managed, manager: null })).toBe(managed);
 });
