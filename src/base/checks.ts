@@ -1,0 +1,131 @@
+import { type GroupId, type Incarnation, isGroupId, isJobId, type JobId, type NodeId, type TokenId } from './ids.ts';
+import { LIMITS } from './limits.ts';
+
+/**
+ * Checks the form of a value from the log or from another process, and is the declaration of its type. Unlike the
+ * schemas of the API, a check neither copies the value nor says what is wrong with it.
+ *
+ * Every replica has to refuse the same commands, so what an existing check accepts must never change.
+ */
+export type Check<Value = unknown> = (value: unknown) => value is Value;
+/** The type of the values that a check accepts. */
+export type Checked<One> = One extends Check<infer Value> ? Value : never;
+
+/** The checks of an object's fields, by their names. */
+export type Fields = Readonly<Record<string, Check>>;
+/** The object that has these fields, with their comments. A field whose check accepts `undefined` is optional. */
+export type Shape<All extends Fields> = Flat<
+  { [Name in keyof All as undefined extends Checked<All[Name]> ? never : Name]: Checked<All[Name]> } & {
+    [Name in keyof All as undefined extends Checked<All[Name]> ? Name : never]?: Exclude<Checked<All[Name]>, undefined>;
+  }
+>;
+type Flat<Value> = { readonly [Name in keyof Value]: Value[Name] };
+/** For a type that is declared elsewhere: one check for each field, so that none is forgotten. */
+export type ChecksOf<Value> = { readonly [Name in keyof Value]-?: Check<Value[Name]> };
+
+/** The last moment that a Date can represent. */
+const MAX_TIMESTAMP = 8.64e15;
+const MAX_ID_LENGTH = 128;
+
+export const isBoolean = (value: unknown): value is boolean => typeof value === 'boolean';
+export const isAmount = (value: unknown): value is number => Number.isFinite(value);
+export const isInteger = (value: unknown): value is number => Number.isSafeInteger(value);
+export const isCount = (value: unknown): value is number => isInteger(value) && value >= 0;
+export const isPositive = (value: unknown): value is number => isInteger(value) && value > 0;
+export const isTime = (value: unknown): value is number => isAmount(value) && value >= 0 && value <= MAX_TIMESTAMP;
+
+export const isString = (value: unknown): value is string => typeof value === 'string';
+export const isName = textOf(LIMITS.nameLength);
+export const isId = (value: unknown): value is string =>
+  isString(value) && value.length <= MAX_ID_LENGTH && value !== '';
+/** Keys of records join several of these with a blank. */
+export const isKeyPart = where(isId, (id) => !id.includes(' '));
+
+export const isNodeId = isId as Check<NodeId>;
+export const isIncarnation = isId as Check<Incarnation>;
+export const isTokenId = isId as Check<TokenId>;
+/** An id that is only looked up may have any form. */
+export const isAnyJobId = isId as Check<JobId>;
+export const isAnyGroupId = isId as Check<GroupId>;
+/** An id under which something is stored must be well-formed. */
+export const isNewJobId = (value: unknown): value is JobId => isString(value) && isJobId(value);
+export const isNewGroupId = (value: unknown): value is GroupId => isString(value) && isGroupId(value);
+
+export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+/** A value that also meets a condition. */
+export function where<Value>(check: Check<Value>, condition: (value: Value) => boolean): Check<Value> {
+  return (value): value is Value => check(value) && condition(value);
+}
+
+export function positiveUpTo(max: number): Check<number> {
+  return (value): value is number => isPositive(value) && value <= max;
+}
+
+export function textOf(maxLength: number): Check<string> {
+  return (value): value is string => isString(value) && value.length <= maxLength;
+}
+
+export function matching(pattern: RegExp): Check<string> {
+  return (value): value is string => isString(value) && pattern.test(value);
+}
+
+/** One of these constants. */
+export function oneOf<const Values extends readonly unknown[]>(...values: Values): Check<Values[number]> {
+  const known = new Set(values);
+  return (value): value is Values[number] => known.has(value);
+}
+
+/** A value that passes at least one of the checks. */
+export function anyOf<All extends readonly Check[]>(...checks: All): Check<Checked<All[number]>> {
+  return (value): value is Checked<All[number]> => checks.some((check) => check(value));
+}
+
+export function orNull<Value>(check: Check<Value>): Check<Value | null> {
+  return (value): value is Value | null => value === null || check(value);
+}
+
+export function optional<Value>(check: Check<Value>): Check<Value | undefined> {
+  return (value): value is Value | undefined => value === undefined || check(value);
+}
+
+export function listOf<Item>(maxLength: number, check: Check<Item>): Check<readonly Item[]> {
+  return (value): value is readonly Item[] =>
+    Array.isArray(value) && value.length <= maxLength && value.every((item) => check(item));
+}
+
+/** An object with any names. */
+export function recordOf<Part>(check: Check<Part>): Check<Readonly<Record<string, Part>>> {
+  return (value): value is Record<string, Part> => isObject(value) && Object.values(value).every((part) => check(part));
+}
+
+/** An object whose named fields pass; further fields are ignored. */
+export function shape<All extends Fields>(fields: All): Check<Shape<All>> {
+  const entries = Object.entries(fields);
+  return (value): value is Shape<All> => {
+    if (!isObject(value)) return false;
+    for (const [name, check] of entries) if (!check(value[name])) return false;
+    return true;
+  };
+}
+
+/** An object that has only named fields, any of which may be absent. */
+export function partialShape<All extends Fields>(fields: All): Check<Partial<Shape<All>>> {
+  return (value): value is Partial<Shape<All>> =>
+    isObject(value) &&
+    Object.entries(value).every(([name, part]) => Object.hasOwn(fields, name) && fields[name]?.(part) === true);
+}
+
+/** The member of a tagged union that has this `kind` and these fields. */
+export type Variant<Kind, All extends Fields> = Flat<{ kind: Kind } & Shape<All>>;
+type Variants<Kinds extends Readonly<Record<string, Fields>>> = {
+  [Kind in keyof Kinds]: Variant<Kind, Kinds[Kind]>;
+}[keyof Kinds];
+
+/** A tagged union: an object whose `kind` says which other fields it has. */
+export function variants<Kinds extends Readonly<Record<string, Fields>>>(kinds: Kinds): Check<Variants<Kinds>> {
+  const checks = new Map<unknown, Check>(Object.entries(kinds).map(([kind, fields]) => [kind, shape(fields)]));
+  return (value): value is Variants<Kinds> => isObject(value) && checks.get(value['kind'])?.(value) === true;
+}
