@@ -3,6 +3,7 @@ import type { Logger } from 'pino';
 import type { NodeId } from '../../src/base/ids.ts';
 import { type BlobName, type Digest, formatName, type WantedBlob } from '../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../src/base/errors.ts';
+import { levelHas } from '../../src/base/features.ts';
 import type { LogCall } from './api/log-packs.ts';
 import type { BulkHandlers } from './network/bulk-network.ts';
 import type { NetworkKeys } from '../platform/libp2p/cluster-key.ts';
@@ -19,7 +20,7 @@ import type { ClusterStore } from './cluster/cluster-store.ts';
 import { SmallReads } from './cluster/small-reads.ts';
 import { FolderCheck } from './local/folder-check.ts';
 import type { BlobMember, BlobMembers, Holders } from './peers/holders.ts';
-import { BLOB_LIMITS, type BlobLimits, PACKS_LEVEL } from './bytes/limits.ts';
+import { BLOB_LIMITS, type BlobLimits } from './bytes/limits.ts';
 import type { ExportedStore } from './export/export-blobs.ts';
 import type { BatchOptions, HeldBlob, LocalStore, OpenBlob, PutOptions, Stored } from './local/local-store.ts';
 import { openLocalStore } from './local/open-local-store.ts';
@@ -216,7 +217,7 @@ export class BlobHost {
         await this.#setMembers(call);
         return null;
       case 'level':
-        if (call.level < PACKS_LEVEL) return null;
+        if (!levelHas(call.level, 'packs')) return null;
         this.#local.allowPacks();
         this.#replication.peers.allowBatches();
         return null;

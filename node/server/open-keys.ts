@@ -1,8 +1,7 @@
 import type { Principal } from '../../src/access/auth.ts';
 import type { RotatedKey } from '../../src/api/endpoints/cluster.ts';
 import type { NodeId } from '../../src/base/ids.ts';
-import { ROTATION_LEVEL } from '../../src/state/keys/rotation.ts';
-import { levelOf } from '../../src/state/tables/cluster-level.ts';
+import { clusterHas } from '../../src/state/tables/cluster-level.ts';
 import type { BlobClient } from './blobs/blob-client.ts';
 import type { MemberInquiry } from './cluster/member-inquiry.ts';
 import type { MemberSearch } from './cluster/member-search.ts';
@@ -76,7 +75,7 @@ export function openKeys(
     review() {
       const { state } = replica;
       const isUsed = state.cluster?.keys !== undefined || ring.otherKeys.length > 0;
-      if (!isUsed || levelOf(state) < ROTATION_LEVEL) return;
+      if (!isUsed || !clusterHas(state, 'keyRotation')) return;
       void load()
         .then(({ leader }) => leader.review())
         .then(() => replica.isLeader || warnings.set('keyRotationWaits', null), reactions.fatal);

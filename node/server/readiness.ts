@@ -1,6 +1,5 @@
 import type { Readiness } from '../../src/api/views/views.ts';
-import { POOLS_LEVEL } from '../../src/pools/pool.ts';
-import { levelOf } from '../../src/state/tables/cluster-level.ts';
+import { clusterHas } from '../../src/state/tables/cluster-level.ts';
 import type { NodeWarnings } from '../platform/node-warnings.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import type { Replica } from './replica/replica.ts';
@@ -26,7 +25,7 @@ export function readinessOf(
   if (warnings.list().some(({ code }) => code === 'keyRefused')) missing.push(KEY_REFUSED);
   if (replica.leader === null) missing.push('no leader is known');
   if (replica.state.cluster === null) missing.push('the state of the cluster has not arrived yet');
-  const hasEngines = Object.keys(config.engines).length > 0 && levelOf(replica.state) >= POOLS_LEVEL;
+  const hasEngines = Object.keys(config.engines).length > 0 && clusterHas(replica.state, 'pools');
   if (hasEngines && replica.state.nodes.get(network.self)?.engines === undefined) {
     missing.push('the cluster does not know the engines of this node yet');
   }

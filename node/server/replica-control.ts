@@ -10,11 +10,9 @@ import { findName } from '../../src/content/names/find-name.ts';
 import { ZERO } from '../../src/resources/resources.ts';
 import { followOn } from '../../src/scheduling/follow-on.ts';
 import { endOf } from '../../src/state/commands/ended.ts';
-import { OWN_LEASES } from '../../src/state/commands/register-runner.ts';
-import { STOPPED_RUNNERS } from '../../src/state/commands/stop-runner.ts';
 import { memoryRuleOf } from '../../src/state/placement/memory-rule.ts';
 import type { Command } from '../../src/state/proposal.ts';
-import { levelOf } from '../../src/state/tables/cluster-level.ts';
+import { clusterHas, levelOf } from '../../src/state/tables/cluster-level.ts';
 import { liveJobsOn } from '../../src/state/tables/queries.ts';
 import type { ClusterState } from '../../src/state/tables/state.ts';
 import type { Assignments, CacheNames, EndedEvent, ImageNames, Lease, ReportSink } from '../worker/control/control.ts';
@@ -61,7 +59,7 @@ export function reportsTo(
   const propose = (commands: readonly Command[]) => replica.propose(SYSTEM, commands);
   return {
     async register({ ended, ...offer }) {
-      const lease = levelOf(replica.state) >= OWN_LEASES && { lostAfterMs };
+      const lease = clusterHas(replica.state, 'leasePerMember') && { lostAfterMs };
       const [result] = await propose([
         { kind: 'registerRunner', runner, ...offer, ...lease, ...(ended.length > 0 && { ended }) },
       ]);
@@ -70,7 +68,7 @@ export function reportsTo(
     },
     async stop(incarnation, what) {
       const known = replica.state.runners.get(runner);
-      if (levelOf(replica.state) >= STOPPED_RUNNERS) await propose([{ kind: 'stopRunner', runner, incarnation }]);
+      if (clusterHas(replica.state, 'stoppedRunners')) await propose([{ kind: 'stopRunner', runner, incarnation }]);
       else if (what === 'machine' && known?.incarnation === incarnation && known.state !== 'lost') {
         // At lower levels, a runner without resources is the nearest equivalent. It would undo a newer registration.
         await propose([{ kind: 'registerRunner', runner, incarnation, total: ZERO, labels: known.labels }]);

@@ -1,13 +1,11 @@
 import { Rejection } from '../base/errors.ts';
+import type { UsedFeatures } from '../base/features.ts';
 import { type Refusal, refuse } from '../base/refusal.ts';
 import type { Identity, JobAccess } from './auth.ts';
 import type { Grant, ProjectScope } from './grants.ts';
 
-/** The level from which a job can ask for access to its project, and a token can forbid that. */
-export const PROJECT_ACCESS = 3;
-
-export function levelOfGrants(grants: readonly Grant[]): number {
-  return grants.some(({ access }) => access !== undefined) ? PROJECT_ACCESS : 2;
+export function featuresOfGrants(grants: readonly Grant[]): UsedFeatures {
+  return ['grants', grants.some(({ access }) => access !== undefined) && 'spec.access'];
 }
 
 /** What a token needs in a project to submit jobs with access to it. Clients in such jobs rely on all of them. */

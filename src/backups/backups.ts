@@ -1,7 +1,6 @@
 import type { NodeId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 
-export const BACKUPS_LEVEL = 3;
 export const BACKUP_ERROR_LENGTH = 1000;
 /** For this long after a complete backup has succeeded or failed, those without content are not recorded. */
 export const COMPLETE_BACKUP_MS = 31 * 24 * 60 * 60 * 1000;

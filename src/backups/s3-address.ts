@@ -1,8 +1,5 @@
 import { Rejection } from '../base/errors.ts';
 
-/** Members of lower levels refuse an address with options. */
-export const S3_OPTIONS_LEVEL = 4;
-
 const OPTIONS = {
   addressing: /^(path|virtual)$/,
   /** Other services than AWS have algorithms of their own. */

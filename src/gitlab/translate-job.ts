@@ -1,3 +1,4 @@
+import { levelHas } from '../base/features.ts';
 import { LIMITS } from '../base/limits.ts';
 import type { JobSpec } from '../jobs/spec.ts';
 import { planCaches } from './job/caches.ts';
@@ -18,8 +19,6 @@ export interface Translation {
   readonly names: Variables;
 }
 
-/** From this level of the cluster on, a cancelled job can get more time than a few seconds. */
-const CANCEL_GRACE_LEVEL = 3;
 /** For keeping the artifacts after `after_script`. */
 const ARCHIVE_MS = 60_000;
 
@@ -54,7 +53,8 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
     caches: [...(template.caches ?? []), ...caches.map((cache) => cache.spec)],
     constraints: [...(template.constraints ?? []), ...containers.constraints],
     timeout: `${job.timeoutMs}ms`,
-    ...(job.afterScript.length > 0 && level >= CANCEL_GRACE_LEVEL && { cancelGracePeriod: `${graceMs}ms` }),
+    ...(job.afterScript.length > 0 &&
+      levelHas(level, 'spec.cancelGracePeriod') && { cancelGracePeriod: `${graceMs}ms` }),
   };
   return { spec, settings, names };
 }

@@ -7,8 +7,6 @@ import { runnerLeft } from './retry.ts';
 
 /** What becomes of a job whose attempt has ended together with its machine (ADR 83). */
 
-/** The level of the cluster from which these rules apply. */
-export const INTERRUPTIONS_LEVEL = 4;
 /** The jobs that learn why one machine has ended, so that no entry takes long. */
 export const INTERRUPTED_PER_MACHINE = 256;
 

@@ -1,30 +1,19 @@
+import { type Feature, FEATURES, type UsedFeatures } from '../base/features.ts';
 import type { JobSpec } from './spec.ts';
 
-/**
- * The fields of the spec that are newer than version 0.1, with the level of the cluster that they need. Older members
- * and runner processes would ignore them.
- */
-const FIELD_LEVELS: Readonly<Partial<Record<keyof JobSpec, number>>> = {
-  isolation: 2,
-  limits: 2,
-  image: 2,
-  services: 2,
-  network: 2,
-  caches: 2,
-  commandLine: 2,
-  cancelGracePeriod: 3,
-  access: 3,
-  awaitedBy: 3,
-  avoidRunners: 3,
-};
-const LEVEL_OF_FIELD = new Map(Object.entries(FIELD_LEVELS));
-const WRITABLE_INPUTS = 2;
-const SERVICE_ALIASES = 3;
+/** The features that are named `spec.FIELD`, by their field. */
+const FIELD_FEATURES = new Map(
+  (Object.keys(FEATURES) as Feature[])
+    .filter((feature) => /^spec\.\w+$/.test(feature))
+    .map((feature) => [feature.slice('spec.'.length), feature]),
+);
 
-/** The level that a job needs because of the fields of its spec. */
-export function levelOfSpec(spec: JobSpec): number {
-  let needed = spec.inputs?.writable === undefined ? 1 : WRITABLE_INPUTS;
-  if (spec.services?.some(({ aliases }) => aliases !== undefined) === true) needed = SERVICE_ALIASES;
-  for (const field in spec) needed = Math.max(needed, LEVEL_OF_FIELD.get(field) ?? 1);
-  return needed;
+/** What members and runner processes must have to understand this spec. Only nested fields need a line here. */
+export function featuresOfSpec(spec: JobSpec): UsedFeatures {
+  const used: (Feature | false)[] = [
+    spec.inputs?.writable !== undefined && 'spec.inputs.writable',
+    spec.services?.some(({ aliases }) => aliases !== undefined) === true && 'spec.services.aliases',
+  ];
+  for (const field in spec) used.push(FIELD_FEATURES.get(field) ?? false);
+  return used;
 }

@@ -5,9 +5,6 @@ export interface SpanContext {
   readonly isSampled: boolean;
 }
 
-/** The level from which a job keeps the span that it was submitted in. */
-export const TRACES_LEVEL = 3;
-
 const TRACEPARENT = /^(?!ff)([0-9a-f]{2})-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-([0-9a-f]{2})(-|$)/;
 
 /** @returns null for an invalid value, which the standard says to ignore */

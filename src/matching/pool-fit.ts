@@ -24,8 +24,6 @@ export function declaredBy({ name, settings: { machine } }: Pool): Capacity {
 
 /** The part of a lifetime that jobs cannot use: a worker needs some seconds to join, and ends its jobs 20 s early. */
 export const LIFETIME_MARGIN_MS = 25_000;
-/** Below this level, `apply` uses no margin. */
-export const LIFETIME_MARGIN_LEVEL = 4;
 
 export function outlasts(
   { settings: { lifetimeMs } }: Pool,

@@ -3,9 +3,6 @@ import type { TokenId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 import type { Precaution } from '../jobs/plan.ts';
 
-/** The level of the cluster from which on it has workers. */
-export const WORKERS_LEVEL = 3;
-
 /** The label that names the pool of a worker. Grants can limit jobs to its values. */
 export const POOL_LABEL = 'pool';
 

@@ -3,9 +3,6 @@ import type { Timestamp } from '../base/time.ts';
 import type { Isolation } from '../jobs/isolation.ts';
 import type { Resources } from '../resources/resources.ts';
 
-/** The level of the cluster from which on it has pools. */
-export const POOLS_LEVEL = 3;
-
 /** The project of the secrets that the options of drivers name. */
 export const POOL_SECRETS_PROJECT = 'pools';
 

@@ -4,7 +4,7 @@ import type { ChangeEvent } from './tables/change-event.ts';
 import { ChangeSet } from './tables/change-set.ts';
 import { isTime } from './checks/checks.ts';
 import { auditedPrincipal, describeCommand, noteCommand } from './audit-command.ts';
-import { levelOf, refuseBelow } from './tables/cluster-level.ts';
+import { clusterHas, refuseBelow } from './tables/cluster-level.ts';
 import type { CommandResult } from './checks/command-result.ts';
 import type { EntryPayload, Proposal } from './proposal.ts';
 import { type Command, definitionOf, neededLevel } from './commands/command.ts';
@@ -109,7 +109,7 @@ function applyCommands(changes: ChangeSet, { commands, principal }: Proposal, ca
  * @throws Rejection `wrongVersion`
  */
 function expectNotNewer(state: ClusterState, command: Command): void {
-  if (levelOf(state) === 1) return;
+  if (!clusterHas(state, 'stopAtUnknownCommand')) return;
   const what = JSON.stringify(command).slice(0, 100);
   throw new Rejection('wrongVersion', `the log contains a command that this program does not know: ${what}`);
 }

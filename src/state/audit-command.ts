@@ -1,9 +1,9 @@
 import type { AuditChain } from '../access/audit/entry.ts';
 import type { Principal, Scope } from '../access/auth.ts';
 import { PROJECT_SCOPES } from '../access/grants.ts';
-import { AUDIT_LEVEL, type AuditedPrincipal } from './tables/audit-trail.ts';
+import type { AuditedPrincipal } from './tables/audit-trail.ts';
 import type { ChangeSet } from './tables/change-set.ts';
-import { levelOf } from './tables/cluster-level.ts';
+import { clusterHas } from './tables/cluster-level.ts';
 import type { CommandResult } from './checks/command-result.ts';
 import type { Command } from './commands/command.ts';
 import type { AuditedCommand, CommandDefinition } from './commands/definition.ts';
@@ -78,7 +78,7 @@ export function noteCommand(
 
 /** The log contains addresses only once all members know them. */
 export function proposedPrincipal(state: ClusterState, principal: Principal): Principal {
-  if (principal.address === undefined || levelOf(state) >= AUDIT_LEVEL) return principal;
+  if (principal.address === undefined || clusterHas(state, 'auditLog')) return principal;
   const { address: _, ...known } = principal;
   return known;
 }

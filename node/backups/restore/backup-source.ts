@@ -1,7 +1,8 @@
+import { levelHas } from '../../../src/base/features.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { concat } from '../../blobs/bytes/blob-bytes.ts';
 import { BlobBatch } from '../../blobs/bytes/blob-batch.ts';
-import { BLOB_LIMITS, PACKS_LEVEL } from '../../blobs/bytes/limits.ts';
+import { BLOB_LIMITS } from '../../blobs/bytes/limits.ts';
 import type { HeldBlob, LocalStore } from '../../blobs/local/local-store.ts';
 import { openLocalStore } from '../../blobs/local/open-local-store.ts';
 import { DIRECTORY_BYTES_MAX } from '../../blobs/trees/read-directory.ts';
@@ -29,7 +30,7 @@ export function backupSource(target: Target, backup: Backup, { keys, onBlob }: S
       // On a full disk, the store must fail instead of evicting what was restored.
       store.setHooks({ mayEvict: async (names) => names.map(() => false) });
       store.foldersChecked();
-      if (level >= PACKS_LEVEL) store.allowPacks();
+      if (levelHas(level, 'packs')) store.allowPacks();
       await forEachPack(backup.packs, async ({ id, used }) => {
         const [blobs, bits] = [await readIndex(target, id), Buffer.from(used, 'base64')];
         catalog.add(id, blobs, bits);

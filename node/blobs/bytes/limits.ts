@@ -3,9 +3,6 @@ import { LIMITS } from '../../../src/base/limits.ts';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** From this level of the cluster on, all members know packs and batches of copies. */
-export const PACKS_LEVEL = 3;
-
 /** Internal limits of the blob store and its replication. Tests use other values for some. */
 export const BLOB_LIMITS = {
   /** Maximum bytes of one blob; the only limit here that users see, besides those of uploads. */

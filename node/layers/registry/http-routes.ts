@@ -2,12 +2,12 @@ import { z } from 'zod';
 import { endpoint, type Method } from '../../../src/api/endpoints/endpoint.ts';
 import type { Scope } from '../../../src/access/auth.ts';
 import { Rejection, unreachable } from '../../../src/base/errors.ts';
+import { FEATURES } from '../../../src/base/features.ts';
 import { allowsIn } from '../../../src/access/grants.ts';
 import { isRegistry } from '../../../src/content/images/image-name.ts';
 import { IMAGE_SPACE } from '../../../src/content/names/content-name.ts';
 import { permitNames } from '../../../src/content/names/permit-names.ts';
 import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
-import { changeNames } from '../../../src/state/commands/change-names.ts';
 import { type Answer, handle, type Route } from '../../server/http/requests/route.ts';
 import { BlobFinder } from './blob-finder.ts';
 import { deleteBlob, getBlob } from './blobs.ts';
@@ -122,7 +122,7 @@ async function expectMayChange(
 ): Promise<void> {
   const refusal =
     permitNames(identity, [{ space: IMAGE_SPACE, project }]) ??
-    (await core.state.read('stale', (state) => refuseBelow(changeNames.level ?? 1, state)));
+    (await core.state.read('stale', (state) => refuseBelow(FEATURES.contentNames, state)));
   if (refusal !== null) throw new Rejection(refusal.code, refusal.message);
 }
 

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
-import { PROJECT_ACCESS } from '../../../src/access/job-access.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import { levelHas } from '../../../src/base/features.ts';
 import { identifier } from '../../../src/base/fields.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { shorten } from '../../../src/base/shorten.ts';
@@ -46,7 +46,7 @@ export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSp
   const tags = job.tags.map((tag) => variables.expand(tag)).filter((tag) => tag !== '');
   const isIgnored = placement.tags === 'ignore';
   const warnings = isIgnored ? [`the tags are ignored, because no runner has all of them: ${tags.join(', ')}`] : [];
-  const offered = placement.level >= PROJECT_ACCESS ? placement.access : undefined;
+  const offered = levelHas(placement.level, 'spec.access') ? placement.access : undefined;
   const { resources, constraints = [], access = offered } = run.settings.template;
   const required = [...constraints, ...(isIgnored ? [] : tags.map(constraintOf))];
   const { spec, settings } = translateJob({ ...ciJob, warnings }, { constraints: required }, placement.level);

@@ -1,6 +1,7 @@
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import { isFinalView } from '../../../src/api/views/views.ts';
 import { assert, Rejection } from '../../../src/base/errors.ts';
+import { FEATURES, levelHas } from '../../../src/base/features.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import { StoredFolder } from '../../client/stored-folder.ts';
@@ -80,7 +81,10 @@ export class JobStarter {
   }
 
   /** A token may not be allowed to read the level of the cluster or its runners, so refusals show what is possible. */
-  async #startScript(start: Due<ScriptJob>, placement: Placement = { tags: 'require', level: 3 }): Promise<void> {
+  async #startScript(
+    start: Due<ScriptJob>,
+    placement: Placement = { tags: 'require', level: FEATURES.pipelines },
+  ): Promise<void> {
     const access = this.#access;
     try {
       await this.#run.submit(start, { ...scriptSpec(start, { ...placement, access }), ...this.#extra });
@@ -89,7 +93,8 @@ export class JobStarter {
         this.#access = undefined;
         return await this.#startScript(start, placement);
       }
-      if (needsUpgrade(error) && placement.level > 2) return await this.#startScript(start, { ...placement, level: 2 });
+      if (needsUpgrade(error) && levelHas(placement.level, 'pipelines'))
+        return await this.#startScript(start, { ...placement, level: FEATURES.pipelines - 1 });
       if (!isInfeasible(error) || start.job.tags.length === 0 || placement.tags === 'ignore') throw error;
       await this.#startScript(start, { ...placement, tags: 'ignore' });
     }

@@ -6,9 +6,6 @@ import type { Assignment, RunnerEvent } from './ports.ts';
 /** Increased with every incompatible change of the messages. It is part of each frame. */
 export const PROTOCOL_VERSION = 1;
 
-/** Runner processes of this level let attempts wait for others. */
-export const SUCCESSORS_LEVEL = 3;
-
 export type ToRunner =
   | { readonly kind: 'hello' }
   /** `after`, from level 3 on: as in `RunnerSupervisor.start`. */

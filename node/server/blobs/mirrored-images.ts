@@ -2,13 +2,13 @@ import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { FEATURES } from '../../../src/base/features.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import { type Manifest, mediaTypeOf, parseManifest } from '../../../src/content/images/manifest.ts';
 import { isDigest, nameOfImage } from '../../../src/content/images/repository.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { nameKey, needsRenewal } from '../../../src/content/names/content-name.ts';
 import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
-import { changeNames } from '../../../src/state/commands/change-names.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { Arrival, MirroredRegistry, RegistryMirror } from '../../blobs/api/registry-mirror.ts';
 import type { BlobStore } from '../../blobs/api/blob-store.ts';
@@ -102,7 +102,7 @@ export class MirroredImages {
 
   /** Earlier members know neither names for content nor all digests that images may have. */
   #expectLevel(): void {
-    const refusal = refuseBelow(changeNames.level ?? 1, this.#dependencies.replica.state);
+    const refusal = refuseBelow(FEATURES.contentNames, this.#dependencies.replica.state);
     if (refusal !== null) throw new Rejection(refusal.code, refusal.message);
   }
 

@@ -4,8 +4,7 @@ import { membersOf } from '../../../raft/membership.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { POOLS_LEVEL } from '../../../src/pools/pool.ts';
-import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { NodeRecord } from '../../../src/state/tables/records.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -81,8 +80,9 @@ export class Membership {
         await this.#parts.replica.barrier();
         const { state } = this.#parts.replica;
         const known = state.nodes.get(this.#parts.self);
-        const node: Announcement =
-          levelOf(state) >= POOLS_LEVEL ? announced : { http: announced.http, version: announced.version };
+        const node: Announcement = clusterHas(state, 'pools')
+          ? announced
+          : { http: announced.http, version: announced.version };
         const same = ANNOUNCED.every((field) => isDeepStrictEqual(known?.[field], node[field]));
         if (known !== undefined && same && sameAddresses(known.addresses, addresses)) return;
         const [result] = await this.#parts.replica.propose(SYSTEM, [

@@ -2,9 +2,8 @@ import type { Logger } from 'pino';
 import { type Principal, SYSTEM } from '../../../src/access/auth.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import type { RejectionCode } from '../../../src/base/errors.ts';
-import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { type Access, ACCESSES_MAX } from '../../../src/state/commands/note-access.ts';
-import { AUDIT_LEVEL } from '../../../src/state/tables/audit-trail.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
 
@@ -71,7 +70,7 @@ export class AccessNotes {
 
   /** Counts it with equal ones, so that nobody can fill the log with refused requests. */
   refused({ principal, address, action, kind, object, code }: RefusedRequest): void {
-    if (this.#stopped || levelOf(this.#replica.state) < AUDIT_LEVEL) return;
+    if (this.#stopped || !clusterHas(this.#replica.state, 'auditLog')) return;
     const { id = 'nobody', token = null } = principal ?? {};
     const isKnown = this.#waiting.size < this.#options.waiting || this.#waiting.has(keyOf(id, address, action, code));
     const who = isKnown ? { principal: id, token, address } : { principal: 'several', token: null, address: null };
@@ -118,7 +117,7 @@ export class AccessNotes {
   }
 
   async #propose(accesses: readonly Access[]): Promise<void> {
-    if (levelOf(this.#replica.state) < AUDIT_LEVEL) return;
+    if (!clusterHas(this.#replica.state, 'auditLog')) return;
     throwIfRefused(await this.#replica.propose(SYSTEM, [{ kind: 'noteAccess', accesses }]));
   }
 }

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { dispatch, type Renewal } from '../p2p/dispatch-messages.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import { renewAtLeader, type RenewalRequest } from '../p2p/renew-at-leader.ts';
@@ -8,9 +8,6 @@ import type { Replica } from '../replica/replica.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
 import type { Leases } from './leases.ts';
 import { LEADER_LIMITS, LEADER_TIMES } from './limits.ts';
-
-/** From this level on, every leader accepts a list of renewals. */
-const BATCHED_RENEWALS = 3;
 
 export interface LeaseBatcherDependencies {
   readonly self: NodeId;
@@ -72,7 +69,7 @@ export class LeaseBatcher {
     const timeoutMs = LEADER_TIMES.renewalTimeoutMs;
     if (leader === null) return [];
     if (leader === self) return leases.renewAll(self, renewals);
-    if (levelOf(replica.state) < BATCHED_RENEWALS) {
+    if (!clusterHas(replica.state, 'batchedRenewals')) {
       const access = { self, network, logger, leader, renewHere: () => 'notLeader' as const };
       return await Promise.all(renewals.map((renewal) => renewAtLeader(access, renewal, { timeoutMs })));
     }

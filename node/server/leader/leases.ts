@@ -2,10 +2,10 @@ import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
-import { type LoseRunnerCommand, LOSS_OF_REGISTRATION } from '../../../src/state/commands/lose-runner.ts';
+import type { LoseRunnerCommand } from '../../../src/state/commands/lose-runner.ts';
 import { LOST_PER_COMMAND } from '../../../src/state/jobs/lost-attempts.ts';
 import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
-import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { RunnerRecord } from '../../../src/state/tables/records.ts';
 import type { Renewal } from '../p2p/dispatch-messages.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -207,7 +207,7 @@ export class Leases {
   }
 
   #lossOf(runner: NodeId, { incarnation, registeredAt }: Lease): LoseRunnerCommand {
-    const namesRegistration = levelOf(this.#replica.state) >= LOSS_OF_REGISTRATION;
+    const namesRegistration = clusterHas(this.#replica.state, 'lossOfRegistration');
     return { kind: 'loseRunner', runner, incarnation, ...(namesRegistration && { registeredAt }) };
   }
 

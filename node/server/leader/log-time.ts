@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { restartWait } from '../../../src/jobs/restart-wait.ts';
-import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { WAITS_PER_COMMAND } from '../../../src/state/commands/restart-waits.ts';
 import { SET_BACK_FROM_MS } from '../../../src/state/commands/set-clock.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -15,8 +15,6 @@ export interface LogTimeDependencies {
   readonly logger: Logger;
 }
 
-/** The first cluster level at which the time of the log can go back. */
-const SETTABLE_FROM = 2;
 /** Jobs that are examined before the event loop may run. */
 const JOBS_PER_SLICE = 10_000;
 
@@ -53,7 +51,7 @@ export class LogTime {
   async #review(): Promise<void> {
     const { replica, logger } = this.#parts;
     const tenure = this.#tenure;
-    if (tenure === null || levelOf(replica.state) < SETTABLE_FROM) return;
+    if (tenure === null || !clusterHas(replica.state, 'clockCorrection')) return;
     try {
       await this.#setBack(tenure);
       if (tenure.deadlines === 'unchecked') await this.#restartWaits(tenure);

@@ -3,9 +3,8 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import { isFinal, isFinalState } from '../../../src/jobs/job.ts';
 import { keptUntil } from '../../../src/jobs/retention.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
-import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { Command } from '../../../src/state/proposal.ts';
-import { STORED_BYTES } from '../../../src/state/commands/ended.ts';
 import { purgedJob } from '../../../src/state/commands/purge.ts';
 import type { Applier } from '../replica/applier.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -158,7 +157,7 @@ export class Purger {
   /** Final jobs are on disk only, so the command says what they had stored. */
   async #purgeCommand(due: readonly KeptJob[]): Promise<Extract<Command, { kind: 'purge' }>> {
     const { applier, state } = this.#parts.replica;
-    if (levelOf(state) < STORED_BYTES) return { kind: 'purge', jobs: due.map((job) => purgedJob(job, null)) };
+    if (!clusterHas(state, 'storedBytes')) return { kind: 'purge', jobs: due.map((job) => purgedJob(job, null)) };
     const readAt = applier.applied;
     const records = await applier.read((store) => Promise.all(due.map(({ id }) => store.get('job', id))));
     return { kind: 'purge', jobs: due.map((job, at) => purgedJob(job, records[at] ?? null)), readAt };

@@ -4,16 +4,13 @@ import { membersOf } from '../../../raft/membership.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { StateDifference } from '../p2p/member-messages.ts';
 import type { StateComparison } from '../cluster/state-comparison.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
 import { compareDigests, type TableDigests } from '../cluster/compare-digests.ts';
 import { LEADER_TIMES } from './limits.ts';
-
-/** The first level at which members support the command. */
-const LEVEL = 2;
 
 export interface StateComparerDependencies {
   readonly replica: Pick<Replica, 'consensus' | 'state' | 'propose' | 'digests'>;
@@ -75,7 +72,7 @@ export class StateComparer {
     const tenure = this.#tenure;
     if (tenure === null || tenure.state === 'comparing') return;
     // After an upgrade, the members are compared soon.
-    if (levelOf(this.#parts.replica.state) < LEVEL) tenure.dueAt = this.#soon();
+    if (!clusterHas(this.#parts.replica.state, 'stateComparison')) tenure.dueAt = this.#soon();
     if (this.#parts.now() < tenure.dueAt) return;
     tenure.state = 'comparing';
     try {

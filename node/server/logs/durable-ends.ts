@@ -1,8 +1,9 @@
 import { Fault } from '../../../src/base/errors.ts';
+import { levelHas } from '../../../src/base/features.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import type { ArchiveLogsCommand } from '../../../src/state/commands/archive-logs.ts';
 import type { EndedCommand } from '../../../src/state/commands/ended.ts';
-import { type KeepLogCommand, KEPT_LOGS } from '../../../src/state/commands/keep-log.ts';
+import type { KeepLogCommand } from '../../../src/state/commands/keep-log.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { LogRecord } from '../../../src/state/tables/records.ts';
 import type { LogPack, LogPacks } from '../../blobs/api/log-packs.ts';
@@ -78,7 +79,7 @@ export class DurableEnds {
   #shortLogs(ends: readonly EndedCommand[]): ReadonlyMap<EndedCommand, KeepLogCommand> {
     const { shortLogBytes, shortLogsBytes } = LOG_ARCHIVE_LIMITS;
     const short = new Map<EndedCommand, KeepLogCommand>();
-    let room = this.#parts.level() >= KEPT_LOGS ? shortLogsBytes : 0;
+    let room = levelHas(this.#parts.level(), 'keptLogs') ? shortLogsBytes : 0;
     for (const ended of ends) {
       const { job, attempt, end } = ended;
       if ((end.logBytes ?? Infinity) > Math.min(shortLogBytes, room)) continue;

@@ -1,14 +1,13 @@
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
-import { INTERRUPTIONS_LEVEL } from '../../../src/jobs/interruptions.ts';
 import type { PoolDecision } from '../../../src/pools/decision.ts';
 import { isStarting, type Machine, machineName } from '../../../src/pools/machine.ts';
 import type { Pool, PoolProblem } from '../../../src/pools/pool.ts';
 import { describeLate, lateToJoinAt } from '../../../src/pools/problem.ts';
 import { isOn, machinesOf } from '../../../src/state/cluster/machines.ts';
 import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
-import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { RunnerRecord, WorkerCredentialRecord } from '../../../src/state/tables/records.ts';
 import type { MachineRequest } from '../../pools/driver.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -137,7 +136,7 @@ export class PoolManager {
       this.#calls.note(name, { isCounted: true });
       const kind = outcome === 'refused' ? outcome : 'machine';
       // At lower levels only the pause slows down a job that keeps ending its machines.
-      const blamesJob = outcome === 'suspect' && levelOf(this.#parts.replica.state) >= INTERRUPTIONS_LEVEL;
+      const blamesJob = outcome === 'suspect' && clusterHas(this.#parts.replica.state, 'interruptions');
       this.#calls.fail({
         kind,
         message: `the machine ${name} ${reason}`,

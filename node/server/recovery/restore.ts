@@ -3,6 +3,7 @@ import { type FileHandle, mkdir, open, readdir, rename, rm, rmdir, stat } from '
 import { dirname, join } from 'node:path';
 import { newId } from '../../platform/new-id.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { FEATURES, FIRST_LEVEL } from '../../../src/base/features.ts';
 import type { ContentSource } from '../../../src/content/cas/lost-content.ts';
 import type { Succession } from '../../../src/state/content/detach-original.ts';
 import { createClusterKey } from '../../platform/libp2p/cluster-key.ts';
@@ -19,8 +20,6 @@ import { type NewCluster, onlyVoter, forkCluster } from './cluster-fork.ts';
 import { type Settled, settleState } from './settle-state.ts';
 
 const READ_BYTES = 1024 * 1024;
-/** Members of this level understand what a restore writes. */
-const RESTORE_LEVEL = 3;
 
 /** A backup that is about to be restored. */
 export interface RestoreSource {
@@ -182,7 +181,7 @@ async function build(
  * from level 2 on they would subtract lost outputs from the storage of a project a second time.
  */
 function levelAfter(head: BackupHead, { keys }: RestoreSource): number {
-  return head.level === 1 && keys === null ? 1 : Math.max(head.level, RESTORE_LEVEL);
+  return head.level === FIRST_LEVEL && keys === null ? FIRST_LEVEL : Math.max(head.level, FEATURES.restoredState);
 }
 
 async function writeState(folder: DataFolder, head: BackupHead, dump: AsyncIterable<Uint8Array>): Promise<StateStore> {

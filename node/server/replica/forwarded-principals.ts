@@ -1,12 +1,10 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 import type { Logger } from 'pino';
 import type { NodeId, TokenId } from '../../../src/base/ids.ts';
-import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { PrincipalReader } from '../../../src/state/principal-reader.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 
-/** From this cluster level, all members forward the secrets of tokens. */
-const LEVEL = 2;
 /** Secrets of tokens that no longer exist are removed when there are more than this besides the others. */
 const OUTDATED_SECRETS = 1_000;
 
@@ -64,7 +62,7 @@ export class ForwardedPrincipals {
     { proposals, tokens }: { readonly proposals: readonly Uint8Array[]; readonly tokens: readonly PresentedToken[] },
   ): Promise<readonly Uint8Array[]> {
     const { state, logger, catchUp } = this.#dependencies;
-    if (levelOf(state()) < LEVEL) return proposals;
+    if (!clusterHas(state(), 'forwardedTokenSecrets')) return proposals;
     const principals = proposals.map((proposal) => this.#reader.read(proposal));
     const ids = new Set(principals.flatMap((principal) => principal?.token ?? []));
     // The member may already have applied that the token was created.

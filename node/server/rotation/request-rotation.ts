@@ -2,8 +2,9 @@ import type { Principal } from '../../../src/access/auth.ts';
 import type { RotatedKey } from '../../../src/api/endpoints/cluster.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import { FEATURES } from '../../../src/base/features.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { keysOf, ROTATION_LEVEL } from '../../../src/state/keys/rotation.ts';
+import { keysOf } from '../../../src/state/keys/rotation.ts';
 import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
 import type { MemberInquiry } from '../cluster/member-inquiry.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -29,7 +30,7 @@ export async function requestRotation(
 ): Promise<RotatedKey> {
   const { replica } = parts;
   await replica.barrier();
-  const tooOld = refuseBelow(ROTATION_LEVEL, replica.state);
+  const tooOld = refuseBelow(FEATURES.keyRotation, replica.state);
   if (tooOld !== null) throw new Rejection(tooOld.code, tooOld.message);
   await expectAllMembers(parts);
   throwIfRefused(await replica.propose(principal, [{ kind: 'rotateKey' }]));

@@ -2,10 +2,10 @@ import type { GroupId, JobId } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { type FinalJob, isFinal, isFinalState, type Job, type JobState, type LiveJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { formatTraceparent, parseTraceparent, type SpanContext, TRACES_LEVEL } from '../../../src/jobs/traceparent.ts';
+import { formatTraceparent, parseTraceparent, type SpanContext } from '../../../src/jobs/traceparent.ts';
 import type { Pipeline } from '../../../src/pipelines/pipeline.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
-import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import { createLru } from '../../platform/lru.ts';
 import { attemptSpans, jobSpan, lastWaitSpan, type Seen } from './job-spans.ts';
@@ -59,7 +59,7 @@ export class Tracer {
    */
   originOf({ parent, awaitedBy }: JobSpec, header: unknown): Pick<Job, 'traceparent'> {
     const origin = parseTraceparent(header) ?? this.#within(parent ?? awaitedBy)[0];
-    if (origin === undefined || levelOf(this.#state) < TRACES_LEVEL) return {};
+    if (origin === undefined || !clusterHas(this.#state, 'traces')) return {};
     return { traceparent: formatTraceparent(origin) };
   }
 

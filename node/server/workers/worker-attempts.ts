@@ -2,12 +2,13 @@ import type { Duplex } from 'node:stream';
 import { z } from 'zod';
 import { sleep } from '../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { levelHas } from '../../../src/base/features.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { levelOfVersion } from '../../../src/state/tables/cluster-level.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import { nodeId } from '../../platform/messages/message-shapes.ts';
 import { decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
-import { execRequest, type MemberExec, relayExec, RESUMABLE_LEVEL } from '../../worker/exec/exec-here.ts';
+import { execRequest, type MemberExec, relayExec } from '../../worker/exec/exec-here.ts';
 import { attemptWait, exec } from '../../worker/protocol/streams.ts';
 import type { SessionLocator } from '../leader/session-locator.ts';
 import { dispatch } from '../p2p/dispatch-messages.ts';
@@ -92,7 +93,7 @@ export class WorkerAttempts {
     const session = this.#sessionOf(worker);
     if (session === undefined)
       throw new Fault('runnerUnavailable', 'the worker of the job is not connected to the cluster; try again');
-    if (request.resumable !== undefined && levelOfVersion(session.version) < RESUMABLE_LEVEL)
+    if (request.resumable !== undefined && !levelHas(levelOfVersion(session.version), 'resumableExec'))
       throw new Rejection('needsUpgrade', 'the worker of the job is too old to resume commands');
     return session.connection.open(exec, request);
   }

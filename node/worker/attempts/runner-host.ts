@@ -3,6 +3,7 @@ import { retry } from '../../../src/async/retry.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import { unreachable } from '../../../src/base/errors.ts';
+import { levelHas } from '../../../src/base/features.ts';
 import type { Incarnation, JobId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type Isolation, ISOLATION_PROBLEM_LABEL } from '../../../src/jobs/isolation.ts';
@@ -12,7 +13,6 @@ import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { ZERO } from '../../../src/resources/resources.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import { STOPPED_RUNNER } from '../../runner/attempts/job-process.ts';
-import { SUCCESSORS_LEVEL } from '../../runner/protocol/messages.ts';
 import type { OfferedIsolations, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
 import { attemptOf, type Control, type EndedEvent } from '../control/control.ts';
 import {
@@ -118,7 +118,7 @@ export class RunnerHost {
       begin: (job) => this.#stopped || this.#starter.begin(job),
       sendAhead: (job, after) =>
         !this.#stopped &&
-        this.level >= SUCCESSORS_LEVEL &&
+        levelHas(this.level, 'runnerSuccessors') &&
         this.#starter.sendAhead(job, after, this.#session?.abilities.isolations ?? []),
       withdraw: (attempt) => supervisor.withdraw(attempt),
     });

@@ -1,3 +1,4 @@
+import { levelHas } from '../../../src/base/features.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import { attemptLimits } from '../../../src/jobs/attempt-limits.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
@@ -39,9 +40,6 @@ export interface StarterOptions
 }
 
 type PreparedParts = Pick<Assignment, 'inputs' | 'images' | 'commandLine'>;
-
-/** See `Assignment.leavesNothing`. */
-const OUTCOME_SLOTS_LEVEL = 3;
 
 /** The result for an attempt that needs no preparation of this kind. */
 const NOTHING = { kind: 'ready' } as const;
@@ -210,7 +208,7 @@ export class Starter {
       idleTimeoutMs: job.plan.idleTimeoutMs,
       env: this.#envOf(job),
       limits: attemptLimits(job, assignments.memoryRule(job.plan.queue)),
-      ...(leavesNothing && assignments.level() >= OUTCOME_SLOTS_LEVEL && { leavesNothing }),
+      ...(leavesNothing && levelHas(assignments.level(), 'outcomeSlots') && { leavesNothing }),
       ...enclosureOf(isolation, this.#options),
     };
   }

@@ -11,9 +11,6 @@ import { encodeFrame } from '../../runner/protocol/frames.ts';
 import type { RunnerSupervisor } from '../../runner/protocol/ports.ts';
 import { ResumableExec } from './resumable-exec.ts';
 
-/** Members and workers below it would ignore `resumable`, and so start a command again. */
-export const RESUMABLE_LEVEL = 4;
-
 export const execRequest = z.object({
   /** The principal of the client. No other can resume the process. */
   by: text,

@@ -4,10 +4,10 @@ import type { Logger } from 'pino';
 import { retry, type RetryOptions } from '../../../src/async/retry.ts';
 import { sleep, sleepOrAbort } from '../../../src/async/sleep.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
+import { levelHas } from '../../../src/base/features.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { AttemptEnd, Job, LiveJob, Outputs } from '../../../src/jobs/job.ts';
-import { PAUSED_RUNNERS } from '../../../src/state/commands/ended.ts';
 import { attemptOf } from '../control/control.ts';
 import {
   COPIES_WAIT_MS,
@@ -163,7 +163,7 @@ export class JobFiles {
         : this.#keepWithCopies({ job, attempt }, places));
     } catch (error) {
       this.#dependencies.logger.warn({ err: error, job, attempt }, 'the outputs of a job could not be kept');
-      const runner = this.#dependencies.level() < PAUSED_RUNNERS ? 'staysActive' : 'mayBePaused';
+      const runner = !levelHas(this.#dependencies.level(), 'pausedRunners') ? 'staysActive' : 'mayBePaused';
       return await this.#withCause(endWithoutOutputs(error, end, runner), [work, outputs, tmp]);
     }
     const whole = kept === null ? end : { ...end, outputs: kept };

@@ -1,11 +1,9 @@
+import { FEATURES, levelHas, levelNeededFor } from '../../../src/base/features.ts';
 import { type Isolation, isolationLabel, isolationOf, OFFERED } from '../../../src/jobs/isolation.ts';
-import { levelOfSpec } from '../../../src/jobs/spec-level.ts';
+import { featuresOfSpec } from '../../../src/jobs/spec-level.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import type { Assignment, OfferedIsolations } from '../../runner/protocol/ports.ts';
-
-/** Runner processes of this level can run jobs in other ways than as plain processes of their own user. */
-const ISOLATION_LEVEL = 2;
 
 /** How the configuration wants jobs to run. */
 export interface WantedIsolation {
@@ -55,7 +53,8 @@ export interface Obstacle {
  * @param level that of the runner process
  */
 export function levelObstacle(spec: JobSpec, level: number): Obstacle | null {
-  if (level >= LATEST_LEVEL || levelOfSpec(spec) <= Math.max(level, ISOLATION_LEVEL)) return null;
+  if (level >= LATEST_LEVEL || levelNeededFor(featuresOfSpec(spec)) <= Math.max(level, FEATURES.runnerIsolation))
+    return null;
   return { kind: 'outdated', reason: 'the runner process of an earlier version does not know all fields of the job' };
 }
 
@@ -63,7 +62,7 @@ export function levelObstacle(spec: JobSpec, level: number): Obstacle | null {
 export function findObstacle(wanted: WantedIsolation, runner: RunnerAbilities): Obstacle | null {
   const isolation = defaultOf(wanted.isolations);
   if (isolation === null) return { kind: 'missing', reason: '--isolation allows only jobs with an image' };
-  if (runner.level < ISOLATION_LEVEL && (isolation !== 'process' || wanted.jobUser !== null)) {
+  if (!levelHas(runner.level, 'runnerIsolation') && (isolation !== 'process' || wanted.jobUser !== null)) {
     const reason = 'jobs that an earlier version has started still run, and its runner process cannot isolate others';
     return { kind: 'outdated', reason };
   }
@@ -79,7 +78,9 @@ export function isProbing(
   { isolations: allowed }: WantedIsolation,
   { level, isolations, missing }: RunnerAbilities,
 ): boolean {
-  return level >= ISOLATION_LEVEL && allowed.some((one) => !isolations.includes(one) && missing[one] === undefined);
+  return (
+    levelHas(level, 'runnerIsolation') && allowed.some((one) => !isolations.includes(one) && missing[one] === undefined)
+  );
 }
 
 /** What every assignment says about how its job is separated from the machine. */

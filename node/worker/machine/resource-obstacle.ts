@@ -1,11 +1,9 @@
+import { levelHas } from '../../../src/base/features.ts';
 import { demandFromSpec } from '../../../src/jobs/demand.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { type Device, deviceRequests } from '../../../src/resources/devices.ts';
 import { fits, type Resources, ZERO } from '../../../src/resources/resources.ts';
 import type { Obstacle } from './isolation-here.ts';
-
-/** Runner processes of this level give devices to attempts. */
-const DEVICE_LEVEL = 2;
 
 export interface DeclaredResources {
   readonly total: Resources;
@@ -25,6 +23,6 @@ export function resourceObstacle(
   if (!fits({ ...ZERO, custom }, total))
     return { kind: 'missing', reason: 'this machine no longer has the custom resources that the job requests' };
   // While the connection is broken, the level is 0. Jobs are begun again when it is back.
-  if (level >= DEVICE_LEVEL || deviceRequests(custom, devices).length === 0) return null;
+  if (levelHas(level, 'runnerDevices') || deviceRequests(custom, devices).length === 0) return null;
   return { kind: 'outdated', reason: 'the runner process of an earlier version cannot give devices to jobs' };
 }

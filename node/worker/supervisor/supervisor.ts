@@ -7,6 +7,7 @@ import type { Registry } from 'prom-client';
 import { sleep } from '../../../src/async/sleep.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
 import { Fault, Rejection, unreachable } from '../../../src/base/errors.ts';
+import { levelHas } from '../../../src/base/features.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import { findRunner } from './find-runner.ts';
@@ -52,8 +53,6 @@ export function createRunnerSupervisor(
 const RECONNECT_DELAYS = { minMs: 100, maxMs: 30_000 };
 /** The pause before a runner process that has received TERM is replaced: this process may be about to stop too. */
 const AFTER_TERM_MS = 1_000;
-/** Runner processes of this level start further processes in attempts. */
-const EXEC_LEVEL = 2;
 
 type Connection = Awaited<ReturnType<RunnerSupervisor['connect']>>;
 
@@ -165,7 +164,7 @@ class Supervisor implements RunnerSupervisor {
   openExec(request: Omit<ExecRequest, 'kind'>): Duplex {
     if (this.#link === null || this.#known === null)
       throw new Fault('runnerUnavailable', 'the runner process of the machine is restarting');
-    if (levelOfRunner(this.#link) < EXEC_LEVEL) {
+    if (!levelHas(levelOfRunner(this.#link), 'runnerExec')) {
       const why = 'the job was started by an earlier version of quorate, which cannot start a command in it';
       throw new Rejection('notSupported', why);
     }

@@ -1,15 +1,13 @@
 import type { TokenId } from '../../base/ids.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { Caller } from './permissions.ts';
 import type { ClusterState } from '../tables/state.ts';
 
-/** The level from which on schedules need a token that does not come from a login. */
-const REFUSES_LOGINS = 2;
-
 /** A login ends after some hours, and the schedules that it created would end with it. */
 export function refuseLogin(state: ClusterState, caller: Caller): Refusal | null {
-  if (levelOf(state) < REFUSES_LOGINS || caller.kind !== 'token' || !isOfLogin(state, caller.token)) return null;
+  if (!clusterHas(state, 'schedulesRefuseLogins') || caller.kind !== 'token' || !isOfLogin(state, caller.token))
+    return null;
   const remedy = 'use a token that an administrator created with: quorate token create';
   return refuse('forbidden', `a schedule would stop when your login expires: ${remedy}`);
 }

@@ -2,12 +2,9 @@ import type { JobPlan } from '../../jobs/plan.ts';
 import type { QueueLimits } from '../../jobs/queue-settings.ts';
 import type { Infeasible } from '../../matching/infeasible.ts';
 import { limitInTheWay, NO_USE } from '../../queue/use.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import { findAbove } from '../placement/project-limits.ts';
 import { type ClusterState, settingsOf } from '../tables/state.ts';
-
-/** The level from which such jobs are refused. */
-const REFUSED = 2;
 
 const UNITS = {
   cpuMilli: { field: 'resources.cpu', what: 'processors', perUnit: 1000 },
@@ -16,7 +13,7 @@ const UNITS = {
 
 /** Why a limit of its queue or project keeps a job from starting, even if nothing else runs; null: none does. */
 export function demandOverLimit(state: ClusterState, { queue, project, demand }: JobPlan): Infeasible | null {
-  if (levelOf(state) < REFUSED) return null;
+  if (!clusterHas(state, 'demandWithinLimits')) return null;
   function over(limits: QueueLimits, whose: string): Infeasible | null {
     // A limit of no running jobs is a pause.
     const found = limitInTheWay(NO_USE, { ...limits, running: null }, demand, 'requested');

@@ -56,9 +56,6 @@ export function limitJob(caller: Caller, spec: JobSpec): LimitedJob | Refusal {
   return { spec: complete(spec, limits), limits };
 }
 
-/** From this level on, a job keeps the limits of the token that wrote it, even if another token resubmits it. */
-export const KEEPS_LIMITS = 3;
-
 /**
  * As `limitJob`, for a spec that another token may have written: the narrower limits apply. A stronger caller would
  * otherwise lend its rights to a command that it has not chosen.

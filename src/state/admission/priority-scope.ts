@@ -3,11 +3,8 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Job } from '../../jobs/job.ts';
 import { confinePriority, DEFAULT_PRIORITY, type JobPlan } from '../../jobs/plan.ts';
 import type { Caller } from '../access/permissions.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
-
-/** At lower levels, every priority counts against all projects. */
-const PRIORITY_SCOPES = 3;
 
 /**
  * Priorities come before shares, so a team could take the whole cluster with a high one. Unless its grant names a highest
@@ -19,7 +16,7 @@ export function scopePriority(
   limits: JobLimits | undefined,
 ): Pick<Job, 'plan' | 'priorityScope'> {
   const isConfined = limits !== undefined && limits.priority === undefined && plan.priority > DEFAULT_PRIORITY;
-  return isConfined && levelOf(state) >= PRIORITY_SCOPES
+  return isConfined && clusterHas(state, 'priorityScopes')
     ? { plan: confinePriority(plan), priorityScope: 'project' }
     : { plan };
 }
@@ -30,7 +27,7 @@ export function refuseWiderPriority(
   caller: Caller,
   grants: readonly Grant[] = [],
 ): Refusal | null {
-  if (caller.kind !== 'token' || levelOf(state) < PRIORITY_SCOPES) return null;
+  if (caller.kind !== 'token' || !clusterHas(state, 'priorityScopes')) return null;
   const held = { ...caller, grants: (caller.grants ?? []).map((grant) => ({ priority: DEFAULT_PRIORITY, ...grant })) };
   const wider = grants.find((grant) => grant.priority !== undefined && scopeNotHeld(held, grant) !== null);
   if (wider === undefined) return null;

@@ -1,8 +1,8 @@
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuseOver, refuse } from '../../base/refusal.ts';
 import type { Holding } from '../../base/shares.ts';
-import { levelOf } from '../tables/cluster-level.ts';
-import { SHARES_LEVEL, type StateLimit } from '../tables/holdings.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
+import type { StateLimit } from '../tables/holdings.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 const COUNTED = {
@@ -33,7 +33,7 @@ export function refuseOverShare(
   const code = name === 'liveJobs' ? 'queueFull' : 'tooManyRequests';
   const full = `the cluster holds ${value} ${COUNTED[name]} (${name})`;
   // Lower levels name the limit in a field only for jobs.
-  if (levelOf(state) < SHARES_LEVEL)
+  if (!clusterHas(state, 'sharedLimits'))
     return name === 'liveJobs' ? refuseOver(code, { name, value }, full) : refuse(code, full);
   if (shares.hasRoom(value, wanted)) return null;
   return refuseOver(code, { name, value }, `${full}; its reserve is for projects that hold fewer`);
@@ -41,5 +41,5 @@ export function refuseOverShare(
 
 /** The field by which a record that names no project otherwise is counted. Lower levels do not store it. */
 export function chargedTo(state: Pick<ClusterState, 'cluster'>, project: string): { readonly project?: string } {
-  return levelOf(state) >= SHARES_LEVEL ? { project } : {};
+  return clusterHas(state, 'sharedLimits') ? { project } : {};
 }

@@ -6,14 +6,11 @@ import type { MachineSettings } from '../../pools/pool.ts';
 import { demandsOf } from '../../matching/demands.ts';
 import { PLATFORM_LABELS, platformName } from '../../resources/constraint.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { RunnerRecord, WorkerCredentialRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /** Keeps the record of a machine and the records of its worker in agreement (ADR 83). */
-
-/** From this level on, a machine that lacks what its pool declares gets no job. */
-const DRAINS_LACKING = 4;
 
 /** In the same order at every replica. */
 export function machinesOf({ machines }: Pick<ClusterState, 'machines'>, pool: string): Machine[] {
@@ -79,7 +76,7 @@ export function noteJoined(changes: ChangeSet, name: string): void {
     ...(lacks !== undefined && { lacks }),
   };
   putMachine(changes, machine);
-  if (lacks !== undefined && runner.state === 'ready' && levelOf(state) >= DRAINS_LACKING)
+  if (lacks !== undefined && runner.state === 'ready' && clusterHas(state, 'drainingOfLackingMachines'))
     changes.putRunner({ ...runner, state: 'draining' });
   updateRunnerOf(changes, machine);
   if (!isNew) return;

@@ -1,7 +1,7 @@
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import { secretKey } from '../../access/secrets/secret.ts';
 import { type DriverSettings, POOL_SECRETS_PROJECT, type PoolSettings } from '../../pools/pool.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { NodeRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -11,8 +11,6 @@ const EVERY_INTERFACE = /^https?:\/\/(?:0\.0\.0\.0|\[::\])(?::|$)/;
 const LOOPBACK = /^https?:\/\/(?:localhost|127\.[\d.]+|\[::1\])(?::|$)/;
 /** What a pool declares unless it has these labels, or its machines are processes of members. */
 const USUAL_PLATFORM = { os: 'linux', arch: 'amd64' };
-/** From this level on, the address of a member with the wrong scheme is refused. */
-const CHECKS_SCHEME = 4;
 
 export function hasEngine({ engines = {} }: NodeRecord, { kind, engine }: DriverSettings): boolean {
   return Object.hasOwn(engines, engine) && engines[engine] === kind;
@@ -70,7 +68,7 @@ export function refuseUnusable(state: ClusterState, settings: PoolSettings): Ref
     );
   }
   const other = membersOf(state).find(({ http }) => settings.urls?.some((url) => hasOtherScheme(url, http)));
-  if (other !== undefined && levelOf(state) >= CHECKS_SCHEME)
+  if (other !== undefined && clusterHas(state, 'memberSchemeCheck'))
     return refuse('invalidRequest', `url: has the wrong scheme: that member serves ${other.http}`, 'url');
   for (const name of driver.secrets ?? []) {
     const secret = state.secrets.get(secretKey({ project: POOL_SECRETS_PROJECT, name }));

@@ -1,7 +1,6 @@
 import { workerIdOf } from '../../access/worker-credential.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
-import { POOLS_LEVEL } from '../../pools/pool.ts';
 import { isId, isName } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import { awaitsWorker, tie } from '../cluster/machines.ts';
@@ -19,7 +18,7 @@ export interface AdmitMachineCommand {
 
 export const admitMachine: CommandDefinition<AdmitMachineCommand> = {
   kind: 'admitMachine',
-  level: POOLS_LEVEL,
+  feature: 'pools',
   isValid: fieldsOf<AdmitMachineCommand>({ machine: isId, hash: isId, name: isName }),
   scope: null,
   system: 'may',

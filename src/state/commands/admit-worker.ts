@@ -2,7 +2,6 @@ import { workerIdOf } from '../../access/worker-credential.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
-import { WORKERS_LEVEL } from '../../matching/worker.ts';
 import { isId, isName, listOf, optional } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import { awaitsWorker, isOn, machinesOf, tie } from '../cluster/machines.ts';
@@ -23,7 +22,7 @@ export interface AdmitWorkerCommand {
 
 export const admitWorker: CommandDefinition<AdmitWorkerCommand> = {
   kind: 'admitWorker',
-  level: WORKERS_LEVEL,
+  feature: 'workers',
   isValid: fieldsOf<AdmitWorkerCommand>({
     token: isId,
     hash: isId,

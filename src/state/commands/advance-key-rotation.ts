@@ -4,7 +4,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
 import { type Check, isCount, isId, isName, listOf, oneOf, shape } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
-import { keysOf, putKeys, ROTATION_LEVEL } from '../keys/rotation.ts';
+import { keysOf, putKeys } from '../keys/rotation.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import type { KeysRecord } from '../tables/records.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -38,7 +38,7 @@ const STEPS: readonly Check[] = [
 
 export const advanceKeyRotation: CommandDefinition<AdvanceKeyRotationCommand> = {
   kind: 'advanceKeyRotation',
-  level: ROTATION_LEVEL,
+  feature: 'keyRotation',
   isValid: fieldsOf<AdvanceKeyRotationCommand>({
     rotation: isCount,
     step: (value) => STEPS.some((check) => check(value)),

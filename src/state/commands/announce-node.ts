@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/ids.ts';
-import { DRIVER_KINDS, POOLS_LEVEL } from '../../pools/pool.ts';
+import { DRIVER_KINDS } from '../../pools/pool.ts';
 import { isId, isName, oneOf, optional, orNull, recordOf, shape } from '../checks/checks.ts';
 import { isAddresses } from '../checks/field-checks.ts';
 import { putMember } from '../cluster/members.ts';
@@ -27,7 +27,7 @@ export const announceNode: CommandDefinition<AnnounceNodeCommand> = {
     engines: optional(recordOf(oneOf(...DRIVER_KINDS))),
     platform: optional(shape({ os: isName, arch: isName })),
   }),
-  levelOfFields: ({ engines, platform }) => ((engines ?? platform) === undefined ? 1 : POOLS_LEVEL),
+  featuresOfFields: ({ engines, platform }) => [(engines ?? platform) !== undefined && 'pools'],
   scope: null,
   system: 'may',
   apply: (changes, { node: id, addresses, http, version, engines, platform }) =>

@@ -3,13 +3,13 @@ import { refuse } from '../../base/refusal.ts';
 import type { Placement } from '../../jobs/job.ts';
 import { assignJob } from '../../jobs/lifecycle.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { isId, isPositive, optional } from '../checks/checks.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import { isPlacement } from '../checks/field-checks.ts';
 import { findJob, isJob, putStep } from '../jobs/job-steps.ts';
-import { asHost, checkLoan, hostsOf, LENDING_LEVEL } from '../placement/lending.ts';
+import { asHost, checkLoan, hostsOf } from '../placement/lending.ts';
 import { checkPlacement, checkSuccession, currentAllocation, refuseAtWorker } from '../placement/placement.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
@@ -24,12 +24,9 @@ export interface AssignCommand {
   readonly borrowsAt?: number;
 }
 
-/** From this level on, only one request of a hosted runner gets an attempt. */
-const SINGLE_DELIVERY = 3;
-
 export const assign: CommandDefinition<AssignCommand> = {
   kind: 'assign',
-  levelOfFields: ({ borrowsAt }) => (borrowsAt === undefined ? 1 : LENDING_LEVEL),
+  featuresOfFields: ({ borrowsAt }) => [borrowsAt !== undefined && 'lending'],
   isValid: fieldsOf<AssignCommand>({
     job: isId,
     attempt: isPositive,
@@ -69,5 +66,5 @@ function assignAsProposed(changes: ChangeSet, command: AssignCommand): CommandRe
 
 /** Two members may choose the same job for two requests of a hosted runner, which would run it for each of them. */
 function isAskedFor(state: ClusterState, { runner }: Placement): boolean {
-  return levelOf(state) >= SINGLE_DELIVERY && state.runners.get(runner)?.hosted !== undefined;
+  return clusterHas(state, 'singleDelivery') && state.runners.get(runner)?.hosted !== undefined;
 }

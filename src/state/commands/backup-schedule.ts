@@ -1,5 +1,4 @@
-import { BACKUP_ERROR_LENGTH, BACKUPS_LEVEL, type BackupSettings, ONLY } from '../../backups/backups.ts';
-import { S3_OPTIONS_LEVEL } from '../../backups/s3-address.ts';
+import { BACKUP_ERROR_LENGTH, type BackupSettings, ONLY } from '../../backups/backups.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
@@ -41,9 +40,8 @@ const SEALED_LENGTH = 50 * LIMITS.nameLength;
 
 export const setBackupSchedule: CommandDefinition<SetBackupScheduleCommand> = {
   kind: 'setBackupSchedule',
-  level: BACKUPS_LEVEL,
-  levelOfFields: ({ target }) =>
-    target.startsWith('s3://') && target.includes('?') ? S3_OPTIONS_LEVEL : BACKUPS_LEVEL,
+  feature: 'backups',
+  featuresOfFields: ({ target }) => [target.startsWith('s3://') && target.includes('?') && 's3Options'],
   isValid: fieldsOf<SetBackupScheduleCommand>({
     cron: textOf(LIMITS.cronLength),
     timeZone: isName,
@@ -68,7 +66,7 @@ export const setBackupSchedule: CommandDefinition<SetBackupScheduleCommand> = {
 
 export const deleteBackupSchedule: CommandDefinition<DeleteBackupScheduleCommand> = {
   kind: 'deleteBackupSchedule',
-  level: BACKUPS_LEVEL,
+  feature: 'backups',
   isValid: fieldsOf<DeleteBackupScheduleCommand>({}),
   scope: 'admin',
   system: 'mayNot',
@@ -83,7 +81,7 @@ export const deleteBackupSchedule: CommandDefinition<DeleteBackupScheduleCommand
 
 export const startBackup: CommandDefinition<StartBackupCommand> = {
   kind: 'startBackup',
-  level: BACKUPS_LEVEL,
+  feature: 'backups',
   isValid: fieldsOf<StartBackupCommand>({ revision: isPositive, dueAt: isTime, run: isId, node: isId }),
   scope: null,
   system: 'may',
@@ -99,7 +97,7 @@ export const startBackup: CommandDefinition<StartBackupCommand> = {
 
 export const endBackup: CommandDefinition<EndBackupCommand> = {
   kind: 'endBackup',
-  level: BACKUPS_LEVEL,
+  feature: 'backups',
   isValid: fieldsOf<EndBackupCommand>({
     run: isId,
     id: orNull(isId),

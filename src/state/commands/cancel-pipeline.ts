@@ -16,7 +16,7 @@ export interface CancelPipelineCommand {
 
 export const cancelPipeline: CommandDefinition<CancelPipelineCommand> = {
   kind: 'cancelPipeline',
-  level: 3,
+  feature: 'pipelines',
   isValid: fieldsOf<CancelPipelineCommand>({ id: isId }),
   scope: 'jobs:write',
   system: 'mayNot',

@@ -5,7 +5,7 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { withEndOfMachine } from '../../jobs/interruptions.ts';
 import { type Machine, MACHINE_NAME } from '../../pools/machine.ts';
-import { type Pool, type PoolProblem, POOLS_LEVEL, PROBLEM_KINDS } from '../../pools/pool.ts';
+import { type Pool, type PoolProblem, PROBLEM_KINDS } from '../../pools/pool.ts';
 import { NOT_STOPPED } from '../../pools/problem.ts';
 import {
   type Check,
@@ -90,7 +90,7 @@ const CHANGES: ReadonlyMap<unknown, Check> = new Map(
 
 export const changeMachines: CommandDefinition<ChangeMachinesCommand> = {
   kind: 'changeMachines',
-  level: POOLS_LEVEL,
+  feature: 'pools',
   isValid: fieldsOf<ChangeMachinesCommand>({
     pool: isId,
     manager: shape({ node: isId, epoch: isCount }),

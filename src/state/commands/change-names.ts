@@ -63,7 +63,7 @@ const isNewName = shape({
 
 export const changeNames: CommandDefinition<ChangeNamesCommand> = {
   kind: 'changeNames',
-  level: 2,
+  feature: 'contentNames',
   isValid: fieldsOf<ChangeNamesCommand>({
     set: listOf(LIMITS.namesAtOnce, isNewName),
     deleted: listOf(

@@ -1,4 +1,5 @@
 import * as table from './table.ts';
+import { FEATURES, FIRST_LEVEL, levelNeededFor } from '../../base/features.ts';
 import { isObject } from '../checks/checks.ts';
 import type { CommandDefinition } from './definition.ts';
 
@@ -24,6 +25,7 @@ export function definitionOf(value: unknown): CommandDefinition<Command> | null 
 
 /** The level that the cluster must have for this command. */
 export function neededLevel(command: Command): number {
-  const { level = 1, levelOfFields } = definitionOf(command) ?? {};
-  return levelOfFields === undefined ? level : Math.max(level, levelOfFields(command));
+  const { feature, featuresOfFields } = definitionOf(command) ?? {};
+  const level = feature === undefined ? FIRST_LEVEL : FEATURES[feature];
+  return featuresOfFields === undefined ? level : Math.max(level, levelNeededFor(featuresOfFields(command)));
 }

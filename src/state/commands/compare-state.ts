@@ -17,7 +17,7 @@ const KEY_LENGTH_MAX = 4096;
 
 export const compareState: CommandDefinition<CompareStateCommand> = {
   kind: 'compareState',
-  level: 2,
+  feature: 'stateComparison',
   isValid: fieldsOf<CompareStateCommand>({ from: textOf(KEY_LENGTH_MAX) }),
   scope: null,
   system: 'may',

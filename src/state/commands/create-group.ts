@@ -2,8 +2,8 @@ import type { GroupId } from '../../base/ids.ts';
 import { createGroup as newGroup, type GroupSpec } from '../../jobs/group.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
-import { KEEPS_LIMITS, limitedRightsOf } from '../admission/limited-jobs.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { limitedRightsOf } from '../admission/limited-jobs.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type ChecksOf, isName, isNewGroupId, oneOf, optional, orNull, positiveUpTo, shape } from '../checks/checks.ts';
@@ -64,7 +64,7 @@ function create(changes: ChangeSet, command: CreateGroupCommand, by: Caller): Co
   if (refusal !== null) return refusal;
   const { name, project, labels, maxRunning, onFailure } = spec;
   const group = newGroup(id, { name, project, labels, maxRunning, onFailure }, by.id, changes.now);
-  const rights = levelOf(changes.state) < KEEPS_LIMITS ? undefined : limitedRightsOf(by, project);
+  const rights = clusterHas(changes.state, 'keptJobLimits') ? limitedRightsOf(by, project) : undefined;
   changes.putGroup({ ...group, ...(rights && { rights }) });
   return { ok: true, group: id };
 }

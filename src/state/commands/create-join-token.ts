@@ -3,7 +3,7 @@ import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
 import { isId, isPositive, isTime } from '../checks/checks.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import { DONE } from '../checks/command-result.ts';
 import { permitDelegation } from '../access/permissions.ts';
 import { refuseWhileRotating } from '../keys/rotation.ts';
@@ -19,9 +19,6 @@ export interface CreateJoinTokenCommand {
   readonly expiresAt: Timestamp;
 }
 
-/** The level from which on a join token ends with the token that created it: new members receive the cluster key. */
-const LIMITED_BY_CREATOR = 2;
-
 export const createJoinToken: CommandDefinition<CreateJoinTokenCommand> = {
   kind: 'createJoinToken',
   isValid: fieldsOf<CreateJoinTokenCommand>({ id: isId, hash: isId, uses: isPositive, expiresAt: isTime }),
@@ -30,7 +27,7 @@ export const createJoinToken: CommandDefinition<CreateJoinTokenCommand> = {
   audit: ({ id }) => ({ action: 'createJoinToken', kind: 'joinToken', objects: [id] }),
   apply(changes, { id, hash, uses, expiresAt }, caller) {
     const { joinTokens } = changes.state;
-    const isLimited = levelOf(changes.state) >= LIMITED_BY_CREATOR;
+    const isLimited = clusterHas(changes.state, 'joinTokenEndsWithCreator');
     const refusal =
       (isLimited ? permitDelegation(caller, { scopes: [], expiresAt }) : null) ?? refuseWhileRotating(changes.state);
     if (refusal !== null) return refusal;

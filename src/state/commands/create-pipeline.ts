@@ -45,7 +45,7 @@ export const SUBJECT_CHECKS = {
 
 export const createPipeline: CommandDefinition<CreatePipelineCommand> = {
   kind: 'createPipeline',
-  level: 3,
+  feature: 'pipelines',
   isValid: fieldsOf<CreatePipelineCommand>({
     id: isNewGroupId,
     spec: shape({

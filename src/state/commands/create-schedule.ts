@@ -2,7 +2,7 @@ import { limitJob } from '../admission/limited-jobs.ts';
 import { refuseLogin } from '../access/login-tokens.ts';
 import { mayIn } from '../access/permissions.ts';
 import { projectOfSpec } from '../access/projects.ts';
-import { levelOfSpec } from '../../jobs/spec-level.ts';
+import { featuresOfSpec } from '../../jobs/spec-level.ts';
 import { refuse } from '../../base/refusal.ts';
 import { createSchedule as newSchedule, type ScheduleSettings } from '../../schedules/schedule.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';
@@ -20,7 +20,7 @@ export interface CreateScheduleCommand {
 
 export const createSchedule: CommandDefinition<CreateScheduleCommand> = {
   kind: 'createSchedule',
-  levelOfFields: ({ settings }) => levelOfSpec(settings.spec),
+  featuresOfFields: ({ settings }) => featuresOfSpec(settings.spec),
   isValid: fieldsOf<CreateScheduleCommand>({ name: isId, settings: shape(scheduleSettings) }),
   scope: 'jobs:write',
   system: 'mayNot',

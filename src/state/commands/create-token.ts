@@ -23,10 +23,10 @@ import {
 } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { isGrant, isLabels } from '../checks/field-checks.ts';
-import { levelOfGrants } from '../../access/job-access.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { featuresOfGrants } from '../../access/job-access.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { RunnerTerms } from '../../matching/hosted-runner.ts';
-import { WORKERS_LEVEL, type WorkerTerms } from '../../matching/worker.ts';
+import type { WorkerTerms } from '../../matching/worker.ts';
 import { type Caller, permitDelegation } from '../access/permissions.ts';
 import { projectsIn, refuseSimilarProjects } from '../access/similar-projects.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -47,9 +47,6 @@ export interface CreateTokenCommand {
   readonly workers?: WorkerTerms;
 }
 
-/** The level from which on only logins have names that begin with an identity provider. */
-const KEEPS_NAMES_OF_LOGINS = 2;
-
 const isTerms = shape({
   protocol: oneOf('gitlab'),
   labels: isLabels,
@@ -65,10 +62,11 @@ const isWorkerTerms = shape({
 
 export const createToken: CommandDefinition<CreateTokenCommand> = {
   kind: 'createToken',
-  levelOfFields: ({ grants, runners, workers }) => {
-    if (workers !== undefined) return WORKERS_LEVEL;
-    return grants === undefined && runners === undefined ? 1 : levelOfGrants(grants ?? []);
-  },
+  featuresOfFields: ({ grants, runners, workers }) => [
+    ...(grants === undefined ? [] : featuresOfGrants(grants)),
+    runners !== undefined && 'hostedRunners',
+    workers !== undefined && 'workers',
+  ],
   isValid: fieldsOf<CreateTokenCommand>({
     id: isId,
     name: isName,
@@ -103,7 +101,7 @@ export const createToken: CommandDefinition<CreateTokenCommand> = {
     const known = tokens.get(id);
     if (known !== undefined)
       return known.hash === hash ? DONE : refuse('conflict', 'the id of the token is already in use');
-    const provider = levelOf(changes.state) >= KEEPS_NAMES_OF_LOGINS ? providerIn(changes.state, name) : null;
+    const provider = clusterHas(changes.state, 'reservedLoginNames') ? providerIn(changes.state, name) : null;
     if (provider !== null) {
       return refuse(
         'forbidden',
@@ -116,7 +114,7 @@ export const createToken: CommandDefinition<CreateTokenCommand> = {
     if (similar !== null) return similar;
     const tooMany = refuseOverShare(changes.state, 'tokens', [holderOf({ scopes, grants: grants ?? [] }), 1]);
     if (tooMany !== null) return tooMany;
-    const createdWith = levelOf(changes.state) >= 2 && caller.kind === 'token' ? caller.token : null;
+    const createdWith = clusterHas(changes.state, 'tokenCreators') && caller.kind === 'token' ? caller.token : null;
     const origin = {
       ...(runners && { runners }),
       ...(workers && { workers: { ...workers, used: 0, present: 0 } }),

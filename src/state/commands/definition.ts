@@ -1,3 +1,4 @@
+import type { Feature, UsedFeatures } from '../../base/features.ts';
 import type { AuditChain } from '../../access/audit/entry.ts';
 import type { AuditKind } from '../../access/audit/kinds.ts';
 import type { Refusal } from '../../base/refusal.ts';
@@ -33,10 +34,10 @@ export interface AuditedCommand {
  */
 export interface CommandDefinition<Command extends AnyCommand> extends ProposalRule<Command> {
   readonly kind: Command['kind'];
-  /** The level of the cluster from which on it may be proposed. Absent: any. */
-  readonly level?: number;
-  /** The level that the fields of a command need, for those that came later than the command itself. */
-  readonly levelOfFields?: (command: Command) => number;
+  /** What the cluster must have before it may be proposed. Absent: the command exists since version 0.1. */
+  readonly feature?: Feature;
+  /** The same for fields that came later than the command itself. */
+  readonly featuresOfFields?: (command: Command) => UsedFeatures;
   /** Whether a value of this kind from the log has the fields of the command. */
   readonly isValid: Check;
   /** What a running job may do with the token in its environment. Absent: nothing of this kind. */

@@ -11,7 +11,7 @@ export interface DeleteGitlabConnectionCommand {
 
 export const deleteGitlabConnection: CommandDefinition<DeleteGitlabConnectionCommand> = {
   kind: 'deleteGitlabConnection',
-  level: 2,
+  feature: 'gitlabConnections',
   isValid: fieldsOf<DeleteGitlabConnectionCommand>({ name: isKeyPart }),
   scope: 'admin',
   system: 'mayNot',

@@ -13,7 +13,7 @@ export interface DeleteIdentityProviderCommand {
 
 export const deleteIdentityProvider: CommandDefinition<DeleteIdentityProviderCommand> = {
   kind: 'deleteIdentityProvider',
-  level: 2,
+  feature: 'identities',
   isValid: fieldsOf<DeleteIdentityProviderCommand>({ name: isId }),
   scope: 'admin',
   system: 'mayNot',

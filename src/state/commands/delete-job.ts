@@ -12,11 +12,9 @@ export interface DeleteJobCommand {
   readonly readAt: number;
 }
 
-export const DELETES_JOBS = 3;
-
 export const deleteJob: CommandDefinition<DeleteJobCommand> = {
   kind: 'deleteJob',
-  level: DELETES_JOBS,
+  feature: 'jobDeletion',
   isValid: fieldsOf<DeleteJobCommand>({ purged: isPurgedJob, readAt: isCount }),
   scope: 'jobs:write',
   system: 'mayNot',

@@ -19,7 +19,7 @@ export interface DeleteManifestCommand {
 
 export const deleteManifest: CommandDefinition<DeleteManifestCommand> = {
   kind: 'deleteManifest',
-  level: 2,
+  feature: 'contentNames',
   isValid: fieldsOf<DeleteManifestCommand>({
     project: isKeyPart,
     path: textOf(LIMITS.contentNameLength),

@@ -12,7 +12,7 @@ export interface DeletePipelineSettingsCommand {
 
 export const deletePipelineSettings: CommandDefinition<DeletePipelineSettingsCommand> = {
   kind: 'deletePipelineSettings',
-  level: 3,
+  feature: 'pipelines',
   isValid: fieldsOf<DeletePipelineSettingsCommand>({ project: isKeyPart }),
   scope: 'secrets:write',
   system: 'mayNot',

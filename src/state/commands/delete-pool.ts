@@ -1,5 +1,4 @@
 import { refuse } from '../../base/refusal.ts';
-import { POOLS_LEVEL } from '../../pools/pool.ts';
 import { isId, oneOf, optional } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { abandonMachines, removeIfDone } from '../cluster/remove-machines.ts';
@@ -15,7 +14,7 @@ export interface DeletePoolCommand {
 
 export const deletePool: CommandDefinition<DeletePoolCommand> = {
   kind: 'deletePool',
-  level: POOLS_LEVEL,
+  feature: 'pools',
   isValid: fieldsOf<DeletePoolCommand>({ name: isId, force: optional(oneOf(true)) }),
   scope: 'admin',
   system: 'mayNot',

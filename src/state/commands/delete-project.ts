@@ -10,7 +10,7 @@ export interface DeleteProjectCommand {
 
 export const deleteProject: CommandDefinition<DeleteProjectCommand> = {
   kind: 'deleteProject',
-  level: 2,
+  feature: 'projectSettings',
   isValid: fieldsOf<DeleteProjectCommand>({ name: isName }),
   scope: 'cluster:write',
   system: 'mayNot',

@@ -2,7 +2,7 @@ import type { ScopedName } from '../../projects/scoped-name.ts';
 import { projectsOfSchedule } from '../access/projects.ts';
 import { DONE } from '../checks/command-result.ts';
 import { findSchedule, scheduleName } from '../jobs/schedules.ts';
-import { levelOfName } from '../tables/project-table.ts';
+import { featuresOfName } from '../tables/project-table.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Deletes a schedule; its jobs stay. */
@@ -12,7 +12,7 @@ export interface DeleteScheduleCommand extends ScopedName {
 
 export const deleteSchedule: CommandDefinition<DeleteScheduleCommand> = {
   kind: 'deleteSchedule',
-  levelOfFields: levelOfName,
+  featuresOfFields: featuresOfName,
   isValid: fieldsOf<DeleteScheduleCommand>({ ...scheduleName }),
   scope: 'jobs:write',
   system: 'mayNot',

@@ -3,7 +3,6 @@ import { refuse } from '../../base/refusal.ts';
 import { expireJob } from '../../jobs/lifecycle.ts';
 import { isCount, isId, isString } from '../checks/checks.ts';
 import { findJob, isJob, putStep } from '../jobs/job-steps.ts';
-import { LENDING_LEVEL } from '../placement/lending.ts';
 import { isLive } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
@@ -18,7 +17,7 @@ export interface EndDeadlockCommand {
 
 export const endDeadlock: CommandDefinition<EndDeadlockCommand> = {
   kind: 'endDeadlock',
-  level: LENDING_LEVEL,
+  feature: 'lending',
   isValid: fieldsOf<EndDeadlockCommand>({ job: isId, index: isCount, reason: isString }),
   scope: null,
   system: 'may',

@@ -21,7 +21,7 @@ export interface EndGitlabJobCommand {
 
 export const endGitlabJob: CommandDefinition<EndGitlabJobCommand> = {
   kind: 'endGitlabJob',
-  level: 2,
+  feature: 'gitlabConnections',
   isValid: fieldsOf<EndGitlabJobCommand>({ connection: isKeyPart, id: isCount, mode: oneOf('cancel', 'forget') }),
   scope: null,
   system: 'may',

@@ -1,8 +1,8 @@
+import { levelHas } from '../../base/features.ts';
 import type { Timestamp } from '../../base/time.ts';
 import type { Incarnation, JobId, NodeId } from '../../base/ids.ts';
 import type { AttemptEnd, Outputs, Placement, Usage } from '../../jobs/job.ts';
 import { endJob } from '../../jobs/lifecycle.ts';
-import { WORKERS_LEVEL } from '../../matching/worker.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { levelOf } from '../tables/cluster-level.ts';
 import { isAttemptEnd } from '../checks/attempt-end-checks.ts';
@@ -24,16 +24,6 @@ export interface EndedCommand {
   readonly end: AttemptEnd;
 }
 
-/** The level from which the current rules for retries apply. */
-const RETRY_RULES = 2;
-/** The level from which a runner is paused when its machine cannot start attempts. */
-export const PAUSED_RUNNERS = 2;
-/** The level from which the usage includes what was counted for all processes together. */
-const USAGE_OF_ALL = 2;
-
-/** The level from which the cluster counts what the jobs of a project store. */
-export const STORED_BYTES = 2;
-
 /** Characters that are kept of what a runner reports as signal and reason. */
 const MAX_REASON_LENGTH = 1024;
 
@@ -48,7 +38,7 @@ export const ended: CommandDefinition<EndedCommand> = {
     endedAt: isTime,
     end: isAttemptEnd,
   }),
-  levelOfFields: ({ runner }) => (runner === undefined ? 1 : WORKERS_LEVEL),
+  featuresOfFields: ({ runner }) => [runner !== undefined && 'workers'],
   scope: null,
   system: 'may',
   apply(changes, command) {
@@ -58,7 +48,7 @@ export const ended: CommandDefinition<EndedCommand> = {
     const level = levelOf(changes.state);
     const end = endOf(command.end, level);
     const report = { attempt, incarnation, runner, startedAt, endedAt, end };
-    const rules = level < RETRY_RULES ? 'level1' : 'current';
+    const rules = levelHas(level, 'retryRules') ? 'current' : 'level1';
     const result = putStep(changes, job, endJob(job, report, changes.now, rules));
     if (result.ok && end.causedBy === 'machine' && isLive(job) && job.current.attempt === attempt)
       pauseRunner(changes, job.current, end.reason ?? '');
@@ -76,7 +66,7 @@ function pauseRunner(changes: ChangeSet, { runner, incarnation }: Placement, rea
 /** Only the fields that the members know at this level, because the record of the job keeps them for long. */
 export function endOf(end: AttemptEnd, level: number): AttemptEnd {
   const { outcome, exitCode, signal, reason, usage, outputs, silent, logBytes = 0, cut, causedBy } = end;
-  const isCounted = level >= STORED_BYTES && (logBytes > 0 || outputs !== undefined);
+  const isCounted = levelHas(level, 'storedBytes') && (logBytes > 0 || outputs !== undefined);
   return {
     outcome,
     exitCode,
@@ -87,7 +77,7 @@ export function endOf(end: AttemptEnd, level: number): AttemptEnd {
     ...(silent === undefined ? {} : { silent }),
     ...(isCounted ? { logBytes } : {}),
     ...(cut === undefined ? {} : { cut }),
-    ...(causedBy === undefined || level < PAUSED_RUNNERS ? {} : { causedBy }),
+    ...(causedBy === undefined || !levelHas(level, 'pausedRunners') ? {} : { causedBy }),
   };
 }
 
@@ -98,7 +88,7 @@ function outputsOf({ rootDigest, entries, bytes }: Outputs): Outputs {
 function usageOf(usage: Usage, level: number): Usage {
   const { cpuUserMs, cpuSystemMs, maxRssBytes, memoryPeakBytes, readBytes, writtenBytes } = usage;
   const known = { cpuUserMs, cpuSystemMs, maxRssBytes };
-  if (level < USAGE_OF_ALL) return known;
+  if (!levelHas(level, 'usageOfAllProcesses')) return known;
   return {
     ...known,
     ...(memoryPeakBytes === undefined ? {} : { memoryPeakBytes }),

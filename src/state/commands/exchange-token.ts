@@ -35,7 +35,7 @@ export interface ExchangeTokenCommand {
 
 export const exchangeToken: CommandDefinition<ExchangeTokenCommand> = {
   kind: 'exchangeToken',
-  level: 2,
+  feature: 'identities',
   isValid: fieldsOf<ExchangeTokenCommand>({
     id: isId,
     hash: isId,

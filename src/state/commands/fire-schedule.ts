@@ -6,7 +6,7 @@ import { note, planNext, type Schedule } from '../../schedules/schedule.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { isCount, isNewJobId, isTime, oneOf, orNull, shape } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
-import { levelOfName } from '../tables/project-table.ts';
+import { featuresOfName } from '../tables/project-table.ts';
 import { startFiring } from './schedule-firings.ts';
 import { findUnchanged, scheduleName } from '../jobs/schedules.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -29,7 +29,7 @@ export interface FireScheduleCommand extends ScopedName {
 
 export const fireSchedule: CommandDefinition<FireScheduleCommand> = {
   kind: 'fireSchedule',
-  levelOfFields: levelOfName,
+  featuresOfFields: featuresOfName,
   isValid: fieldsOf<FireScheduleCommand>({
     ...scheduleName,
     revision: isCount,

@@ -4,9 +4,6 @@ import { logKey } from '../tables/log-key.ts';
 import { ARCHIVED_LOG_CHECKS, type ArchivedLog } from './archive-logs.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
-/** The level from which the state can hold logs. */
-export const KEPT_LOGS = 4;
-
 /** A short log in the entry that ends its attempt, where it needs no further sync. */
 export interface KeepLogCommand extends ArchivedLog {
   readonly kind: 'keepLog';
@@ -16,7 +13,7 @@ export interface KeepLogCommand extends ArchivedLog {
 
 export const keepLog: CommandDefinition<KeepLogCommand> = {
   kind: 'keepLog',
-  level: KEPT_LOGS,
+  feature: 'keptLogs',
   isValid: fieldsOf<KeepLogCommand>({ ...ARCHIVED_LOG_CHECKS, bytes: isString }),
   scope: null,
   system: 'may',

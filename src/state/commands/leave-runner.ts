@@ -16,7 +16,7 @@ export interface LeaveRunnerCommand {
 
 export const leaveRunner: CommandDefinition<LeaveRunnerCommand> = {
   kind: 'leaveRunner',
-  level: 2,
+  feature: 'hostedRunners',
   isValid: fieldsOf<LeaveRunnerCommand>({ runner: isId, incarnation: isId }),
   scope: null,
   system: 'may',

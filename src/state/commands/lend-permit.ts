@@ -3,7 +3,7 @@ import { refuse } from '../../base/refusal.ts';
 import { releaseJob } from '../../jobs/lifecycle.ts';
 import { isId } from '../checks/checks.ts';
 import { findJob, isJob, putStep } from '../jobs/job-steps.ts';
-import { LENDING_LEVEL, permitsWithLoans } from '../placement/lending.ts';
+import { permitsWithLoans } from '../placement/lending.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the leader: queues a nested job whose group has reached `maxRunning` only because it counts lenders. */
@@ -14,7 +14,7 @@ export interface LendPermitCommand {
 
 export const lendPermit: CommandDefinition<LendPermitCommand> = {
   kind: 'lendPermit',
-  level: LENDING_LEVEL,
+  feature: 'lending',
   isValid: fieldsOf<LendPermitCommand>({ job: isId }),
   scope: null,
   system: 'may',

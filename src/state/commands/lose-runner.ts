@@ -16,12 +16,10 @@ export interface LoseRunnerCommand {
   readonly registeredAt?: Timestamp;
 }
 
-export const LOSS_OF_REGISTRATION = 3;
-
 export const loseRunner: CommandDefinition<LoseRunnerCommand> = {
   kind: 'loseRunner',
   isValid: fieldsOf<LoseRunnerCommand>({ runner: isId, incarnation: isId, registeredAt: optional(isTime) }),
-  levelOfFields: ({ registeredAt }) => (registeredAt === undefined ? 1 : LOSS_OF_REGISTRATION),
+  featuresOfFields: ({ registeredAt }) => [registeredAt !== undefined && 'lossOfRegistration'],
   scope: null,
   system: 'may',
   apply(changes, { runner: id, incarnation, registeredAt }) {

@@ -33,7 +33,7 @@ const isAccess = shape({
 
 export const noteAccess: CommandDefinition<NoteAccessCommand> = {
   kind: 'noteAccess',
-  level: 2,
+  feature: 'auditLog',
   isValid: fieldsOf<NoteAccessCommand>({ accesses: listOf(ACCESSES_MAX, isAccess) }),
   scope: null,
   system: 'may',

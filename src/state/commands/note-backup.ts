@@ -1,4 +1,4 @@
-import { BACKUP_ERROR_LENGTH, type BackupAttempt, BACKUPS_LEVEL } from '../../backups/backups.ts';
+import { BACKUP_ERROR_LENGTH, type BackupAttempt } from '../../backups/backups.ts';
 import { isId, isName, oneOf, orNull, textOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { expectsCompleteBackups, recordFailure, recordSuccess } from '../cluster/backups.ts';
@@ -13,7 +13,7 @@ export interface NoteBackupCommand extends BackupAttempt {
 
 export const noteBackup: CommandDefinition<NoteBackupCommand> = {
   kind: 'noteBackup',
-  level: BACKUPS_LEVEL,
+  feature: 'backups',
   isValid: fieldsOf<NoteBackupCommand>({
     scope: oneOf('full', 'state'),
     target: isName,

@@ -11,7 +11,7 @@ export interface NoteGitlabLogCommand extends Pick<GitlabJob, 'connection' | 'id
 
 export const noteGitlabLog: CommandDefinition<NoteGitlabLogCommand> = {
   kind: 'noteGitlabLog',
-  level: 2,
+  feature: 'gitlabConnections',
   isValid: fieldsOf<NoteGitlabLogCommand>({ connection: isKeyPart, id: isCount, attempt: isPositive, start: isCount }),
   scope: null,
   system: 'may',

@@ -13,7 +13,7 @@ export interface NoteGitlabProblemCommand {
 
 export const noteGitlabProblem: CommandDefinition<NoteGitlabProblemCommand> = {
   kind: 'noteGitlabProblem',
-  level: 2,
+  feature: 'gitlabConnections',
   isValid: fieldsOf<NoteGitlabProblemCommand>({ name: isKeyPart, problem: orNull(textOf(LIMITS.nameLength)) }),
   scope: null,
   system: 'may',

@@ -23,8 +23,7 @@ import {
 } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import type { Caller } from '../access/permissions.ts';
-import { levelOf } from '../tables/cluster-level.ts';
-import { SHARES_LEVEL } from '../tables/holdings.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import { nameAtLevel } from '../tables/project-table.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { permitWithAccess } from '../access/delegation.ts';
@@ -39,9 +38,6 @@ export interface NoteInvocationCommand {
   readonly events: KeptEvents;
   readonly facts: InvocationFacts;
 }
-
-/** From this level on, no member stores more than the harmless part of an event. */
-const FILTERS_EVENTS = 3;
 
 const isEventPack = shape({ blob: isName, bytes: isCount } satisfies ChecksOf<EventPack>);
 const isFacts = partialShape({
@@ -99,7 +95,7 @@ function note(
   if (last !== after)
     return refuse('conflict', `the next events of this invocation must follow event ${last}, not ${after}`);
   if (known === undefined) makeRoom(changes);
-  const filtered = levelOf(state) >= FILTERS_EVENTS && { filtered: true as const };
+  const filtered = clusterHas(state, 'filteredBuildEvents') && { filtered: true as const };
   const first = known ?? { id, project, owner, createdAt: now.at, ...filtered };
   const invocation = { ...first, ...facts, events, changedAt: now.at };
   changes.put(state.invocations, state.invocations.keyOf(state, invocation), invocation);
@@ -110,7 +106,7 @@ function note(
 function makeRoom(changes: ChangeSet): void {
   const { invocations, holdings } = changes.state;
   if (invocations.size < LIMITS.invocations) return;
-  const surplus = levelOf(changes.state) >= SHARES_LEVEL ? holdings.invocations.surplus(invocations.size - 1) : null;
+  const surplus = clusterHas(changes.state, 'sharedLimits') ? holdings.invocations.surplus(invocations.size - 1) : null;
   let oldest: Invocation | null = null;
   for (const invocation of invocations.values()) {
     if (oldest !== null && !isBefore(invocation, oldest)) continue;

@@ -32,7 +32,7 @@ export interface NotePipelineCommand extends PipelineSummary {
 
 export const notePipeline: CommandDefinition<NotePipelineCommand> = {
   kind: 'notePipeline',
-  level: 3,
+  feature: 'pipelines',
   isValid: fieldsOf<NotePipelineCommand>({
     id: isId,
     epoch: isCount,

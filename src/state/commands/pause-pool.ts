@@ -1,5 +1,4 @@
 import { refuse } from '../../base/refusal.ts';
-import { POOLS_LEVEL } from '../../pools/pool.ts';
 import { isId, oneOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -13,7 +12,7 @@ export interface PausePoolCommand {
 
 export const pausePool: CommandDefinition<PausePoolCommand> = {
   kind: 'pausePool',
-  level: POOLS_LEVEL,
+  feature: 'pools',
   isValid: fieldsOf<PausePoolCommand>({ name: isId, mode: oneOf('pause', 'resume') }),
   scope: 'runners:write',
   system: 'mayNot',

@@ -7,7 +7,7 @@ import type { ChangeSet } from '../tables/change-set.ts';
 import { isCount, isName, isTime, orNull, shape, textOf } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import { findUnchanged, scheduleName } from '../jobs/schedules.ts';
-import { levelOfName } from '../tables/project-table.ts';
+import { featuresOfName } from '../tables/project-table.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** From the leader, which knows cron lines and time zones: when a schedule fires next. */
@@ -25,7 +25,7 @@ const MAX_MESSAGE_LENGTH = 4096;
 
 export const planSchedule: CommandDefinition<PlanScheduleCommand> = {
   kind: 'planSchedule',
-  levelOfFields: levelOfName,
+  featuresOfFields: featuresOfName,
   isValid: fieldsOf<PlanScheduleCommand>({
     ...scheduleName,
     revision: isCount,

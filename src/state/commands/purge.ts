@@ -44,7 +44,7 @@ export const isPurgedJob = shape({
 
 export const purge: CommandDefinition<PurgeCommand> = {
   kind: 'purge',
-  levelOfFields: ({ readAt }) => (readAt === undefined ? 1 : 2),
+  featuresOfFields: ({ readAt }) => [readAt !== undefined && 'storedBytes'],
   isValid: fieldsOf<PurgeCommand>({ jobs: listOf(JOBS_PER_PURGE, isPurgedJob), readAt: optional(isCount) }),
   scope: null,
   system: 'may',

@@ -1,6 +1,6 @@
+import { levelHas } from '../../base/features.ts';
 import { unfinishedOf } from '../../jobs/group.ts';
 import { refuse } from '../../base/refusal.ts';
-import { KEEPS_LIMITS } from '../admission/limited-jobs.ts';
 import { noteLimitsOfSchedules } from '../jobs/schedules.ts';
 import { isPositive } from '../checks/checks.ts';
 import { expectKnownLevel, levelOf, levelOfVersion } from '../tables/cluster-level.ts';
@@ -37,7 +37,7 @@ export const raiseLevel: CommandDefinition<RaiseLevelCommand> = {
       (group) => group.state === 'open' && group.idleSince === undefined && unfinishedOf(group) === 0,
     );
     for (const group of idle.toSorted((a, b) => (a.id < b.id ? -1 : 1))) changes.putGroup(group);
-    if (before < KEEPS_LIMITS && level >= KEEPS_LIMITS) noteLimitsOfSchedules(changes);
+    if (!levelHas(before, 'keptJobLimits') && levelHas(level, 'keptJobLimits')) noteLimitsOfSchedules(changes);
     return DONE;
   },
 };

@@ -12,7 +12,7 @@ export interface ReceiveGitlabJobCommand extends Pick<GitlabJob, 'connection' | 
 
 export const receiveGitlabJob: CommandDefinition<ReceiveGitlabJobCommand> = {
   kind: 'receiveGitlabJob',
-  level: 2,
+  feature: 'gitlabConnections',
   isValid: fieldsOf<ReceiveGitlabJobCommand>({
     connection: isKeyPart,
     id: isCount,

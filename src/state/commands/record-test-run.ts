@@ -87,7 +87,7 @@ const isProgress = shape({
   problem: orNull(isText),
 } satisfies ChecksOf<Progress>);
 
-const RULE = { level: 3, scope: 'jobs:write', system: 'mayNot' } as const;
+const RULE = { feature: 'testRuns', scope: 'jobs:write', system: 'mayNot' } as const;
 
 export const createTestRun: CommandDefinition<CreateTestRunCommand> = {
   kind: 'createTestRun',

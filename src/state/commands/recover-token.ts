@@ -17,7 +17,7 @@ export interface RecoverTokenCommand {
 
 export const recoverToken: CommandDefinition<RecoverTokenCommand> = {
   kind: 'recoverToken',
-  level: 2,
+  feature: 'tokenRecovery',
   isValid: fieldsOf<RecoverTokenCommand>({ id: isId, hash: isId }),
   scope: null,
   system: 'may',

@@ -39,9 +39,6 @@ export interface RegisterRunnerCommand {
 
 type Registration = Omit<RegisterRunnerCommand, 'kind' | 'hosted'>;
 
-/** From this level on, a member registers with its own `lostAfterMs`. */
-export const OWN_LEASES = 3;
-
 const OF_OTHER_KIND = refuse('conflict', 'a member and a hosted runner cannot have the same id');
 
 /** Starts of one runner that are known to have come back; the oldest are forgotten. */
@@ -67,7 +64,10 @@ export const registerRunner: CommandDefinition<RegisterRunnerCommand> = {
     hosted: optional(isHosted),
     lostAfterMs: optional(isPositive),
   }),
-  levelOfFields: ({ hosted, lostAfterMs }) => (lostAfterMs !== undefined ? OWN_LEASES : hosted === undefined ? 1 : 2),
+  featuresOfFields: ({ hosted, lostAfterMs }) => [
+    hosted !== undefined && 'hostedRunners',
+    lostAfterMs !== undefined && 'leasePerMember',
+  ],
   scope: null,
   system: 'may',
   apply: register,

@@ -1,7 +1,7 @@
 import type { Incarnation, JobId, NodeId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { POOL_LABEL, type WorkerRunner, WORKERS_LEVEL } from '../../matching/worker.ts';
+import { POOL_LABEL, type WorkerRunner } from '../../matching/worker.ts';
 import { RUNNER_LABEL } from '../../resources/constraint.ts';
 import type { Resources } from '../../resources/resources.ts';
 import { isCount, isId, isPositive, listOf, optional } from '../checks/checks.ts';
@@ -39,7 +39,7 @@ const LONGEST_MS = 10 * 365 * 24 * 60 * 60 * 1000;
 
 export const registerWorker: CommandDefinition<RegisterWorkerCommand> = {
   kind: 'registerWorker',
-  level: WORKERS_LEVEL,
+  feature: 'workers',
   isValid: fieldsOf<RegisterWorkerCommand>({
     runner: isId,
     incarnation: isId,

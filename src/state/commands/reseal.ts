@@ -1,6 +1,5 @@
 import { isString, oneOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
-import { ROTATION_LEVEL } from '../keys/rotation.ts';
 import { SEALED_TABLES, type SealedTable, tagOf } from '../keys/sealed-texts.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -17,7 +16,7 @@ export interface ResealCommand {
 
 export const reseal: CommandDefinition<ResealCommand> = {
   kind: 'reseal',
-  level: ROTATION_LEVEL,
+  feature: 'keyRotation',
   isValid: fieldsOf<ResealCommand>({ table: oneOf(...SEALED_TABLES), key: isString, tag: isString, sealed: isString }),
   scope: null,
   system: 'may',

@@ -15,7 +15,7 @@ export const WAITS_PER_COMMAND = 1000;
 
 export const restartWaits: CommandDefinition<RestartWaitsCommand> = {
   kind: 'restartWaits',
-  level: 2,
+  feature: 'clockCorrection',
   isValid: fieldsOf<RestartWaitsCommand>({ jobs: listOf(WAITS_PER_COMMAND, isNewJobId) }),
   scope: null,
   system: 'may',

@@ -36,7 +36,7 @@ const isAdoption = shape({ ...SUBJECT_CHECKS, secrets: listOf(LIMITS.jobSecrets,
 
 export const resumePipeline: CommandDefinition<ResumePipelineCommand> = {
   kind: 'resumePipeline',
-  level: 3,
+  feature: 'pipelines',
   isValid: fieldsOf<ResumePipelineCommand>({
     id: isId,
     ifEnded: oneOf('keep', 'reopen'),

@@ -1,4 +1,4 @@
-import { KEEPS_LIMITS, limitStoredJob, withoutPools } from '../admission/limited-jobs.ts';
+import { limitStoredJob, withoutPools } from '../admission/limited-jobs.ts';
 import type { Caller } from '../access/permissions.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import type { JobId } from '../../base/ids.ts';
@@ -28,7 +28,7 @@ import {
   orNull,
   shape,
 } from '../checks/checks.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import { isJobLimits, isSpec } from '../checks/field-checks.ts';
 import { followUpKey } from '../tables/follow-up-key.ts';
@@ -41,9 +41,7 @@ import { reopeningFor, reopenPipeline } from '../pipelines/pipelines.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { submitterOf } from '../access/delegation.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
-import { DELETES_JOBS } from './delete-job.ts';
 import { refuseIfPurgedSince } from './purge.ts';
-import { PROJECT_OF_SUBMITTER } from './submit.ts';
 
 /** Gives a final job another attempt. */
 export interface RetryCommand {
@@ -62,9 +60,6 @@ export interface DependencyOutcome {
   /** Null: the job is no longer kept. */
   readonly state: FinalState | null;
 }
-
-/** At lower levels a retried job does not wait for the jobs that it depends on. */
-export const RETRY_WITH_DEPENDENCIES = 2;
 
 const isFinalJob = shape({
   id: isNewJobId,
@@ -90,12 +85,11 @@ const isFinalJob = shape({
 
 export const retry: CommandDefinition<RetryCommand> = {
   kind: 'retry',
-  levelOfFields: ({ outcomes, record, readAt }) =>
-    Math.max(
-      readAt === undefined ? 1 : DELETES_JOBS,
-      outcomes === undefined ? 1 : RETRY_WITH_DEPENDENCIES,
-      record.fromOtherProject === undefined ? 1 : PROJECT_OF_SUBMITTER,
-    ),
+  featuresOfFields: ({ outcomes, record, readAt }) => [
+    readAt !== undefined && 'jobDeletion',
+    outcomes !== undefined && 'retryWithDependencies',
+    record.fromOtherProject !== undefined && 'projectOfSubmitter',
+  ],
   isValid: fieldsOf<RetryCommand>({
     job: isId,
     record: isFinalJob,
@@ -127,7 +121,7 @@ function revive(changes: ChangeSet, { job: id, record, outcomes = [] }: RetryCom
   if (record.index < lastFinal) return refuse('wrongState', 'the job has been retried since it was read');
   const tooMany = refuseMoreJobs(state, record.spec);
   if (tooMany !== null) return tooMany;
-  const written = levelOf(state) < KEEPS_LIMITS ? undefined : record.limits;
+  const written = clusterHas(state, 'keptJobLimits') ? record.limits : undefined;
   const limited = limitStoredJob(caller, withoutPools(record), written);
   if ('code' in limited) return limited;
   // A caller without limits leaves those of the job unchanged.
@@ -145,7 +139,7 @@ function revive(changes: ChangeSet, { job: id, record, outcomes = [] }: RetryCom
     ...submitterOf(state, caller, spec),
   };
   if (keptUntil(final) <= now.at) return refuse('notFound', 'the retention time of the job has passed');
-  const missing = levelOf(state) < RETRY_WITH_DEPENDENCIES ? null : missingOf(state, plan, outcomes);
+  const missing = clusterHas(state, 'retryWithDependencies') ? missingOf(state, plan, outcomes) : null;
   if (missing !== null && 'code' in missing) return missing;
   const pipeline = reopeningFor(state, caller, plan);
   if (pipeline !== null && 'code' in pipeline) return pipeline;

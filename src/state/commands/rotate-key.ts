@@ -1,5 +1,5 @@
 import { DONE } from '../checks/command-result.ts';
-import { beginRotation, ROTATION_LEVEL } from '../keys/rotation.ts';
+import { beginRotation } from '../keys/rotation.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Begins a rotation of the cluster key, which the leader carries out with `advanceKeyRotation`. */
@@ -9,7 +9,7 @@ export interface RotateKeyCommand {
 
 export const rotateKey: CommandDefinition<RotateKeyCommand> = {
   kind: 'rotateKey',
-  level: ROTATION_LEVEL,
+  feature: 'keyRotation',
   isValid: fieldsOf<RotateKeyCommand>({}),
   scope: 'cluster:write',
   system: 'mayNot',

@@ -32,7 +32,7 @@ export interface RotateTokenCommand {
 
 export const rotateToken: CommandDefinition<RotateTokenCommand> = {
   kind: 'rotateToken',
-  level: 3,
+  feature: 'tokenRotation',
   isValid: fieldsOf<RotateTokenCommand>({
     id: isId,
     newId: isId,

@@ -21,7 +21,7 @@ export const SET_BACK_FROM_MS = 10_000;
 
 export const setClock: CommandDefinition<SetClockCommand> = {
   kind: 'setClock',
-  level: 2,
+  feature: 'clockCorrection',
   isValid: fieldsOf<SetClockCommand>({ at: isTime }),
   scope: null,
   system: 'may',

@@ -1,4 +1,3 @@
-import { PROJECT_ACCESS } from '../../access/job-access.ts';
 import type { GitlabConnection } from '../../gitlab/connection.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
@@ -16,8 +15,8 @@ export interface SetGitlabConnectionCommand extends Omit<GitlabConnection, 'owne
 
 export const setGitlabConnection: CommandDefinition<SetGitlabConnectionCommand> = {
   kind: 'setGitlabConnection',
-  level: 2,
-  levelOfFields: ({ template }) => (template.access === undefined ? 2 : PROJECT_ACCESS),
+  feature: 'gitlabConnections',
+  featuresOfFields: ({ template }) => [template.access !== undefined && 'spec.access'],
   isValid: fieldsOf<SetGitlabConnectionCommand>({
     name: isKeyPart,
     url: isName,

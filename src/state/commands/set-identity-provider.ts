@@ -23,7 +23,7 @@ import {
 import { DONE } from '../checks/command-result.ts';
 import { isGrant } from '../checks/field-checks.ts';
 import { projectsIn, refuseSimilarProjects } from '../access/similar-projects.ts';
-import { levelOfGrants } from '../../access/job-access.ts';
+import { featuresOfGrants } from '../../access/job-access.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Creates an identity provider, or replaces the one of this name. */
@@ -47,11 +47,11 @@ const isLogin = shape({
 
 export const setIdentityProvider: CommandDefinition<SetIdentityProviderCommand> = {
   kind: 'setIdentityProvider',
-  level: 2,
-  levelOfFields: ({ login, rules }) =>
-    (login?.clientSecret ?? login?.flow ?? login?.redirectUri) === undefined
-      ? levelOfGrants(rules.flatMap(({ grants }) => grants))
-      : 3,
+  feature: 'identities',
+  featuresOfFields: ({ login, rules }) => [
+    ...featuresOfGrants(rules.flatMap(({ grants }) => grants)),
+    (login?.clientSecret ?? login?.flow ?? login?.redirectUri) !== undefined && 'loginOptions',
+  ],
   isValid: fieldsOf<SetIdentityProviderCommand>({
     name: isId,
     issuer: isName,

@@ -24,7 +24,7 @@ const isKey = shape({ id: isId, x: isId, y: isId, sealed: isName } satisfies Che
 
 export const setIssuerUrl: CommandDefinition<SetIssuerUrlCommand> = {
   kind: 'setIssuerUrl',
-  level: 2,
+  feature: 'identities',
   isValid: fieldsOf<SetIssuerUrlCommand>({ issuer: orNull(shape({ url: isName, key: isKey })) }),
   scope: 'cluster:write',
   system: 'mayNot',

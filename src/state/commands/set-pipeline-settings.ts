@@ -39,7 +39,7 @@ const isVariable: Check = (value) => isPublic(value) || isPrivate(value);
 
 export const setPipelineSettings: CommandDefinition<SetPipelineSettingsCommand> = {
   kind: 'setPipelineSettings',
-  level: 3,
+  feature: 'pipelines',
   isValid: fieldsOf<SetPipelineSettingsCommand>({
     project: isKeyPart,
     set: listOf(LIMITS.pipelineVariables, isVariable),

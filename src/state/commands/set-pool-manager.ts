@@ -1,6 +1,5 @@
 import type { NodeId } from '../../base/ids.ts';
 import { refuse } from '../../base/refusal.ts';
-import { POOLS_LEVEL } from '../../pools/pool.ts';
 import { isId, orNull } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { hasEngine } from '../cluster/pool-members.ts';
@@ -19,7 +18,7 @@ export interface SetPoolManagerCommand {
 
 export const setPoolManager: CommandDefinition<SetPoolManagerCommand> = {
   kind: 'setPoolManager',
-  level: POOLS_LEVEL,
+  feature: 'pools',
   isValid: fieldsOf<SetPoolManagerCommand>({ pool: isId, node: orNull(isId) }),
   scope: null,
   system: 'may',

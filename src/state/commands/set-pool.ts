@@ -8,7 +8,6 @@ import {
   type DriverSettings,
   type MachineSettings,
   type Pool,
-  POOLS_LEVEL,
   type PoolSettings,
   type SparePeriod,
 } from '../../pools/pool.ts';
@@ -33,7 +32,7 @@ import { isJson, isLabels, isResources } from '../checks/field-checks.ts';
 import { machinesOf, putMachine, updateRunnerOf } from '../cluster/machines.ts';
 import { hasEngine, refuseUnusable, withPlatform } from '../cluster/pool-members.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
@@ -46,8 +45,6 @@ export interface SetPoolCommand {
 
 /** Levels of nesting. The templates of engines have about ten. */
 const SETTINGS_DEPTH = 32;
-/** The level from which outdated machines are current again when their settings return. */
-const BLUEPRINTS_LEVEL = 4;
 
 const hasFields = shape({
   driver: shape({
@@ -96,7 +93,7 @@ const hasFields = shape({
 
 export const setPool: CommandDefinition<SetPoolCommand> = {
   kind: 'setPool',
-  level: POOLS_LEVEL,
+  feature: 'pools',
   isValid: fieldsOf<SetPoolCommand>({
     name: isKeyPart,
     settings: (value) => hasFields(value) && isJson(value, SETTINGS_DEPTH),
@@ -164,7 +161,7 @@ function replaceSettings(changes: ChangeSet, known: Pool, settings: PoolSettings
     const { blueprint, urls: _, ...rest } = machine;
     const wasCurrent = machine.revision === known.revision;
     if (wasCurrent ? areAlike : blueprint === after) putMachine(changes, { ...rest, revision });
-    else if (wasCurrent && levelOf(state) >= BLUEPRINTS_LEVEL) putMachine(changes, { ...machine, ...before });
+    else if (wasCurrent && clusterHas(state, 'revertedPoolSettings')) putMachine(changes, { ...machine, ...before });
     if (hasOtherProjects) updateRunnerOf(changes, machine);
   }
 }

@@ -29,7 +29,7 @@ const isProjectChange = partialShape({
 
 export const setProject: CommandDefinition<SetProjectCommand> = {
   kind: 'setProject',
-  level: 2,
+  feature: 'projectSettings',
   isValid: fieldsOf<SetProjectCommand>({ name: isName, change: isProjectChange }),
   scope: 'cluster:write',
   system: 'mayNot',

@@ -32,7 +32,7 @@ const isQueueChange = partialShape({
 
 export const setQueue: CommandDefinition<SetQueueCommand> = {
   kind: 'setQueue',
-  levelOfFields: ({ change }) => ('isolation' in change || 'memory' in change ? 2 : 1),
+  featuresOfFields: ({ change }) => ['isolation' in change && 'queueIsolation', 'memory' in change && 'enforcedMemory'],
   isValid: fieldsOf<SetQueueCommand>({ name: isName, change: isQueueChange }),
   scope: 'cluster:write',
   system: 'mayNot',

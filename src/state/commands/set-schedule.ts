@@ -1,10 +1,10 @@
 import { refuse } from '../../base/refusal.ts';
 import type { ScopedName } from '../../projects/scoped-name.ts';
-import { KEEPS_LIMITS, limitStoredJob } from '../admission/limited-jobs.ts';
+import { limitStoredJob } from '../admission/limited-jobs.ts';
 import { identify } from '../access/permissions.ts';
 import { refuseLogin } from '../access/login-tokens.ts';
 import { projectOfSpec, projectsOfSchedule } from '../access/projects.ts';
-import { levelOfSpec } from '../../jobs/spec-level.ts';
+import { featuresOfSpec } from '../../jobs/spec-level.ts';
 import { changeSchedule, nameOfSchedule, type Schedule, type ScheduleSettings } from '../../schedules/schedule.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';
 import { partialShape } from '../checks/checks.ts';
@@ -18,8 +18,8 @@ import {
   withLimits,
 } from '../jobs/schedules.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
-import { levelOf } from '../tables/cluster-level.ts';
-import { levelOfName } from '../tables/project-table.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
+import { featuresOfName } from '../tables/project-table.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Changes settings of a schedule; those left out stay as they are. */
@@ -30,8 +30,10 @@ export interface SetScheduleCommand extends ScopedName {
 
 export const setSchedule: CommandDefinition<SetScheduleCommand> = {
   kind: 'setSchedule',
-  levelOfFields: ({ change: { spec }, ...name }) =>
-    Math.max(levelOfName(name), spec === undefined ? 1 : levelOfSpec(spec)),
+  featuresOfFields: ({ change: { spec }, ...name }) => [
+    ...featuresOfName(name),
+    ...(spec === undefined ? [] : featuresOfSpec(spec)),
+  ],
   isValid: fieldsOf<SetScheduleCommand>({ ...scheduleName, change: partialShape(scheduleSettings) }),
   scope: 'jobs:write',
   system: 'mayNot',
@@ -62,7 +64,7 @@ export const setSchedule: CommandDefinition<SetScheduleCommand> = {
 
 /** An owner whose token is valid stays, unless the caller replaces the job or asks for a takeover by changing nothing. */
 function takesOver({ state, now }: ChangeSet, { owner }: Schedule, change: Partial<ScheduleSettings>): boolean {
-  if (levelOf(state) < KEEPS_LIMITS || change.spec !== undefined || Object.keys(change).length === 0) return true;
+  if (!clusterHas(state, 'keptJobLimits') || change.spec !== undefined || Object.keys(change).length === 0) return true;
   return 'code' in identify(state, owner, now.at);
 }
 

@@ -1,11 +1,11 @@
 import { LIMITS } from '../../base/limits.ts';
 import { secretKey } from '../../access/secrets/secret.ts';
-import { POOL_SECRETS_PROJECT, POOLS_LEVEL } from '../../pools/pool.ts';
+import { POOL_SECRETS_PROJECT } from '../../pools/pool.ts';
 import { isAdmin } from '../access/permissions.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';
 import { isKeyPart, textOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import { refuseChange } from '../tables/secrets.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
@@ -38,7 +38,7 @@ export const setSecret: CommandDefinition<SetSecretCommand> = {
       known === undefined ? refuseOverShare(changes.state, 'secrets', [project, 1]) : refuseChange(known, by);
     if (refusal !== null) return refusal;
     const createdAt = known?.createdAt ?? now.at;
-    const mayBeForPools = project === POOL_SECRETS_PROJECT && by === 'admin' && levelOf(changes.state) >= POOLS_LEVEL;
+    const mayBeForPools = project === POOL_SECRETS_PROJECT && by === 'admin' && clusterHas(changes.state, 'pools');
     const forPools = known === undefined ? mayBeForPools : known.forPools;
     changes.put(secrets, key, { project, name, sealed, ...(forPools && { forPools }), createdAt, changedAt: now.at });
     return known === undefined ? DONE : { ok: true, existed: true };

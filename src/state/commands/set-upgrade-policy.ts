@@ -11,7 +11,7 @@ export interface SetUpgradePolicyCommand {
 
 export const setUpgradePolicy: CommandDefinition<SetUpgradePolicyCommand> = {
   kind: 'setUpgradePolicy',
-  level: 2,
+  feature: 'upgradePolicy',
   isValid: fieldsOf<SetUpgradePolicyCommand>({ after: (value) => isTime(value) || value === 'never' }),
   scope: 'cluster:write',
   system: 'mayNot',

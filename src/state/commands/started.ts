@@ -2,7 +2,6 @@ import type { Timestamp } from '../../base/time.ts';
 import type { Incarnation, JobId, NodeId } from '../../base/ids.ts';
 import type { Outputs } from '../../jobs/job.ts';
 import { startJob } from '../../jobs/lifecycle.ts';
-import { WORKERS_LEVEL } from '../../matching/worker.ts';
 import { isId, isPositive, isTime, optional } from '../checks/checks.ts';
 import { isOutputs } from '../checks/attempt-end-checks.ts';
 import { findJob, isJob, putStep } from '../jobs/job-steps.ts';
@@ -34,10 +33,10 @@ export const started: CommandDefinition<StartedCommand> = {
     via: optional(isId),
     outputs: optional(isOutputs),
   }),
-  levelOfFields: ({ runner, via, outputs }) => {
-    if (runner !== undefined) return WORKERS_LEVEL;
-    return via === undefined && outputs === undefined ? 1 : 2;
-  },
+  featuresOfFields: ({ runner, via, outputs }) => [
+    runner !== undefined && 'workers',
+    (via !== undefined || outputs !== undefined) && 'hostedRunners',
+  ],
   scope: null,
   system: 'may',
   apply(changes, command) {

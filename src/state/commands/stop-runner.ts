@@ -11,11 +11,9 @@ export interface StopRunnerCommand {
   readonly incarnation: Incarnation;
 }
 
-export const STOPPED_RUNNERS = 3;
-
 export const stopRunner: CommandDefinition<StopRunnerCommand> = {
   kind: 'stopRunner',
-  level: STOPPED_RUNNERS,
+  feature: 'stoppedRunners',
   isValid: fieldsOf<StopRunnerCommand>({ runner: isId, incarnation: isId }),
   scope: null,
   system: 'may',

@@ -1,7 +1,7 @@
 import { type GitlabConnection, type GitlabJob, gitlabJobKey } from '../../gitlab/connection.ts';
 import { type JobLimits, SEPARATED } from '../../access/grants.ts';
 import { DEFAULT_NAME, DEFAULT_PRIORITY } from '../../jobs/plan.ts';
-import { levelOfSpec } from '../../jobs/spec-level.ts';
+import { featuresOfSpec } from '../../jobs/spec-level.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
@@ -24,8 +24,8 @@ export interface SubmitGitlabJobCommand extends Pick<GitlabJob, 'connection' | '
 
 export const submitGitlabJob: CommandDefinition<SubmitGitlabJobCommand> = {
   kind: 'submitGitlabJob',
-  level: 2,
-  levelOfFields: ({ spec }) => levelOfSpec(spec),
+  feature: 'gitlabConnections',
+  featuresOfFields: ({ spec }) => featuresOfSpec(spec),
   isValid: fieldsOf<SubmitGitlabJobCommand>({
     connection: isKeyPart,
     id: isCount,

@@ -7,21 +7,21 @@ import { FINAL_STATES, type FinalState, type Job, type LiveJob, type Placement }
 import { compactSpec } from '../../jobs/compact-job.ts';
 import { assignJob, meetDependency, submitJob } from '../../jobs/lifecycle.ts';
 import { DEFAULT_NAME, type JobPlan } from '../../jobs/plan.ts';
-import { levelOfSpec } from '../../jobs/spec-level.ts';
+import { featuresOfSpec } from '../../jobs/spec-level.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import { isTraceparent, TRACES_LEVEL } from '../../jobs/traceparent.ts';
+import { isTraceparent } from '../../jobs/traceparent.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import { type Infeasible, whyInfeasible } from '../../matching/infeasible.ts';
-import { LIFETIME_MARGIN_LEVEL, LIFETIME_MARGIN_MS, outlasts } from '../../matching/pool-fit.ts';
+import { LIFETIME_MARGIN_MS, outlasts } from '../../matching/pool-fit.ts';
 import { scopePriority } from '../admission/priority-scope.ts';
 import { type BatchKey, isBatchKey, lineUnderKey, noteLine, repeatedLine } from '../jobs/batch-keys.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { isId, isNewJobId, listOf, oneOf, optional, orNull, shape } from '../checks/checks.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import { isPlacement, isSpec } from '../checks/field-checks.ts';
-import { keyOwnerOf, KEYS_OF_GROUPS, permitGroupKey } from '../jobs/group-keys.ts';
+import { keyOwnerOf, permitGroupKey } from '../jobs/group-keys.ts';
 import {
   type Idempotency,
   isIdempotency,
@@ -69,17 +69,13 @@ export interface SubmitCommand {
   readonly traceparent?: string;
 }
 
-/** At lower levels, which have no caches, jobs do not show that a job of another project submitted them. */
-export const PROJECT_OF_SUBMITTER = 2;
-
 export const submit: CommandDefinition<SubmitCommand> = {
   kind: 'submit',
-  levelOfFields: ({ spec, keyScope, traceparent }) =>
-    Math.max(
-      levelOfSpec(spec),
-      keyScope === undefined ? 1 : KEYS_OF_GROUPS,
-      traceparent === undefined ? 1 : TRACES_LEVEL,
-    ),
+  featuresOfFields: ({ spec, keyScope, traceparent }) => [
+    ...featuresOfSpec(spec),
+    keyScope !== undefined && 'idempotencyPerGroup',
+    traceparent !== undefined && 'traces',
+  ],
   isValid: fieldsOf<SubmitCommand>({
     id: isNewJobId,
     spec: isSpec,
@@ -105,7 +101,7 @@ export const submit: CommandDefinition<SubmitCommand> = {
     if (caller.kind !== 'job') return submitAs(changes, { ...command, spec: wanted }, caller, origin);
     const spec = isolateChild({ ...caller.job.spec, isolation: isolationOf(caller.job.spec) }, wanted);
     if ('code' in spec) return spec;
-    const isMarked = levelOf(changes.state) >= PROJECT_OF_SUBMITTER && isFromOtherProject(caller.job, spec);
+    const isMarked = clusterHas(changes.state, 'projectOfSubmitter') && isFromOtherProject(caller.job, spec);
     return submitAs(changes, { ...command, spec }, caller, { ...origin, ...(isMarked && { fromOtherProject: true }) });
   },
   repeat(state, command, by) {
@@ -275,7 +271,7 @@ function sharesSecrets({ plan, spec }: LiveJob, child: JobSpec): boolean {
 }
 
 function whyNoMachine(state: ClusterState, plan: JobPlan): Infeasible | null {
-  const marginMs = levelOf(state) < LIFETIME_MARGIN_LEVEL ? 0 : LIFETIME_MARGIN_MS;
+  const marginMs = clusterHas(state, 'lifetimeMargin') ? LIFETIME_MARGIN_MS : 0;
   const isInTime = marginMs === 0 || state.pools.values().every((pool) => outlasts(pool, plan));
   if (isInTime && someRunnerCouldHold(state, plan)) return null;
   return whyInfeasible(state.runners.values(), plan, state.pools.values(), marginMs);

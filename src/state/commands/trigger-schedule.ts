@@ -15,7 +15,7 @@ import {
   repeatedRequest,
 } from '../jobs/idempotency.ts';
 import type { Caller } from '../access/permissions.ts';
-import { levelOfName } from '../tables/project-table.ts';
+import { featuresOfName } from '../tables/project-table.ts';
 import { startFiring } from './schedule-firings.ts';
 import { findSchedule, ownerOf, scheduleName } from '../jobs/schedules.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
@@ -31,7 +31,7 @@ export interface TriggerScheduleCommand extends ScopedName {
 
 export const triggerSchedule: CommandDefinition<TriggerScheduleCommand> = {
   kind: 'triggerSchedule',
-  levelOfFields: levelOfName,
+  featuresOfFields: featuresOfName,
   isValid: fieldsOf<TriggerScheduleCommand>({
     ...scheduleName,
     job: isNewJobId,

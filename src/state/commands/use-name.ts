@@ -12,7 +12,7 @@ export interface UseNameCommand extends NameReference {
 
 export const useName: CommandDefinition<UseNameCommand> = {
   kind: 'useName',
-  level: 2,
+  feature: 'contentNames',
   isValid: fieldsOf<UseNameCommand>({
     space: isKeyPart,
     project: isKeyPart,

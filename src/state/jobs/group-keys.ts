@@ -4,9 +4,6 @@ import type { Idempotency, KeyOwner } from './idempotency.ts';
 import { type Caller, mayIn } from '../access/permissions.ts';
 import type { ClusterState } from '../tables/state.ts';
 
-/** The level from which an idempotency key can belong to a group, and so to all clients that submit to it. */
-export const KEYS_OF_GROUPS = 2;
-
 interface Submission {
   readonly spec: JobSpec;
   readonly idempotency: Idempotency | null;

@@ -4,7 +4,7 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import { chargedTo, refuseOverShare } from '../admission/shared-limits.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type ChecksOf, isId, shape, textOf } from '../checks/checks.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -24,16 +24,13 @@ export interface KeyOwner {
   readonly token?: TokenId | null;
 }
 
-/** At lower levels, tokens with the same name share their keys. */
-const KEYS_OF_TOKENS = 2;
-
 /**
  * Returns under what a client's key is stored. Each client has keys of its own: two of them may use the same one. A key
  * that a lower level stored under the name of a token stays there until it expires.
  */
 export function idempotencyKey(state: ClusterState, { id, token }: KeyOwner, key: string): string {
   const byName = `${id}\0${key}`;
-  const isByName = token === undefined || token === null || levelOf(state) < KEYS_OF_TOKENS;
+  const isByName = token === undefined || token === null || !clusterHas(state, 'idempotencyPerToken');
   if (isByName || state.idempotency.has(byName)) return byName;
   // A pipeline that is retried logs in again, and has another token.
   const login = state.exchanges.get(token);

@@ -4,7 +4,7 @@ import { isFinal, type LiveJob } from '../../jobs/job.ts';
 import { loseJob } from '../../jobs/lifecycle.ts';
 import { countRunnersLost } from '../../jobs/retry.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
 import { leasePermits } from './leased-permits.ts';
 import { storedText } from './stored-text.ts';
@@ -17,10 +17,6 @@ export const LOST_AT_ONCE = 500;
 /** The others follow at this rate, so that their starts do not slow down what runs on the remaining machines. */
 export const LOST_PER_SECOND = 500;
 const INTERVAL_MS = 1000 / LOST_PER_SECOND;
-/** From this level on, attempts say that they were lost with a removed runner. */
-const REMOVED_RUNNERS = 2;
-/** From this level on, the jobs of a removed runner wait for the end of its lease. */
-const LEASES_OF_REMOVED = 4;
 
 /** `afterLease`: the runner may not know yet that its attempts have ended, and run them as long as its lease lasts. */
 export type Requeue = 'afterLease' | 'atOnce';
@@ -45,7 +41,7 @@ export function loseAllAttempts(changes: ChangeSet, runner: NodeId, reason: stri
 /** The longest time for which a runner may still run attempts without another renewal. */
 function leaseMsOf(state: ClusterState, runner: NodeId): number {
   const record = state.runners.get(runner);
-  if (record === undefined || record.state === 'lost' || levelOf(state) < LEASES_OF_REMOVED) return 0;
+  if (record === undefined || record.state === 'lost' || !clusterHas(state, 'leasesOfRemovedRunners')) return 0;
   return record.hosted?.silenceMs ?? record.lostAfterMs ?? 0;
 }
 
@@ -113,7 +109,8 @@ function lose(
 ): void {
   const { state, now } = changes;
   const { waitMs, used } = nextAtPace(state.cluster?.lostPace, now.at);
-  const lostWith = runnersLost !== null ? 'runner' : levelOf(state) < REMOVED_RUNNERS ? undefined : 'removedRunner';
+  const lostWith =
+    runnersLost !== null ? 'runner' : clusterHas(state, 'lostWithRemovedRunner') ? 'removedRunner' : undefined;
   const lost = loseJob(job, { reason, runnersLost, lostWith, waitMs: leaseMs + waitMs }, now);
   const next = isFinal(lost) && lost.reason !== null ? { ...lost, reason: storedText(state, lost.reason) } : lost;
   if (state.cluster !== null && !isFinal(next)) state.cluster = { ...state.cluster, lostPace: used };

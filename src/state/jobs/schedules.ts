@@ -5,13 +5,13 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { keyOfScoped, type ScopedName } from '../../projects/scoped-name.ts';
 import { nameOfSchedule, OVERLAPS, type Schedule, type ScheduleSettings } from '../../schedules/schedule.ts';
-import { KEEPS_LIMITS, limitJob } from '../admission/limited-jobs.ts';
+import { limitJob } from '../admission/limited-jobs.ts';
 import { type ChecksOf, isId, isName, oneOf, optional, positiveUpTo, textOf } from '../checks/checks.ts';
 import { isSpec } from '../checks/field-checks.ts';
 import { type Caller, identify } from '../access/permissions.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
-import { levelOf } from '../tables/cluster-level.ts';
-import { nameAtLevel, NAMES_PER_PROJECT } from '../tables/project-table.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
+import { nameAtLevel } from '../tables/project-table.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /** What the commands about schedules share. */
@@ -44,7 +44,7 @@ export function countUnfinished(state: ClusterState, schedule: Schedule): number
 
 /** The edge has validated the spec. A malformed project in the log must not become part of a key. */
 export function refuseMalformedProject(state: ClusterState, { project }: JobSpec): Refusal | null {
-  const isValid = levelOf(state) < NAMES_PER_PROJECT || project === undefined || isName(project);
+  const isValid = !clusterHas(state, 'namesPerProject') || project === undefined || isName(project);
   return isValid ? null : refuse('invalidRequest', 'the spec is malformed');
 }
 
@@ -67,7 +67,7 @@ export function ownerOf(caller: Caller): Principal {
 /** The schedule with the limits of the token that has set its spec. */
 export function withLimits(state: ClusterState, schedule: Schedule, limits: JobLimits | undefined): Schedule {
   const { limits: _, ...rest } = schedule;
-  return limits === undefined || levelOf(state) < KEEPS_LIMITS ? rest : { ...rest, limits };
+  return limits === undefined || !clusterHas(state, 'keptJobLimits') ? rest : { ...rest, limits };
 }
 
 /**

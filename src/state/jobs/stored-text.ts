@@ -1,8 +1,5 @@
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
-
-/** The first level at which the texts below are stored in their current wording. */
-const REWORDED = 3;
 
 /**
  * Texts that `apply` stores, each with its wording below that level. The patterns are anchored, so that they never match
@@ -46,6 +43,6 @@ const EARLIER_WORDINGS: readonly (readonly [current: RegExp, earlier: string])[]
  * a text that `apply` stores, such as the reason of an attempt, can change only with a new level.
  */
 export function storedText(state: Pick<ClusterState, 'cluster'>, text: string): string {
-  if (levelOf(state) >= REWORDED) return text;
+  if (clusterHas(state, 'rewordedTexts')) return text;
   return EARLIER_WORDINGS.reduce((result, [current, earlier]) => result.replace(current, earlier), text);
 }

@@ -4,8 +4,6 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
 import type { Timestamp } from '../../base/time.ts';
 
-export const ROTATION_LEVEL = 3;
-
 const NO_KEYS: KeysRecord = { rotations: 0, phase: 'done', retired: [] };
 
 export function keysOf({ cluster }: Pick<ClusterState, 'cluster'>): KeysRecord {

@@ -8,7 +8,7 @@ import { accepts, boundsOf, hasRoom, maxAttemptsOf } from '../../matching/feasib
 import { isInProject } from '../../projects/project-settings.ts';
 import { type LimitInTheWay, limitInTheWay, NO_USE, subtractUse, type Use, useOfOne } from '../../queue/use.ts';
 import { type Resources, ZERO } from '../../resources/resources.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import { type Allocation, type ClusterState, isLive, settingsOf } from '../tables/state.ts';
 import { countingOf, findAbove, ownLimitInTheWay } from './project-limits.ts';
 
@@ -17,11 +17,8 @@ import { countingOf, findAbove, ownLimitInTheWay } from './project-limits.ts';
  * jobs, of lenders that are nested less deeply than itself. So the deepest jobs can always start, and the jobs of each
  * depth together stay within what there is (docs/internals/scheduling.md#lending).
  */
-export const LENDING_LEVEL = 3;
-const HOSTING_LEVEL = 4;
-
 export function lends(state: Pick<ClusterState, 'cluster'>): boolean {
-  return levelOf(state) >= LENDING_LEVEL;
+  return clusterHas(state, 'lending');
 }
 
 /** Those of these jobs that lend to a job of this depth. */
@@ -39,7 +36,7 @@ export function lendersAmong({ jobs, nested }: ClusterState, ids: Iterable<JobId
  * apart, so it does not apply to this job: all machines of a pool could otherwise be held by jobs that wait.
  */
 export function hostsOf(state: ClusterState, { parent, awaitedBy, project }: JobPlan): Allocation[] {
-  if (levelOf(state) < HOSTING_LEVEL) return [];
+  if (!clusterHas(state, 'nestedJobsOnFullWorkers')) return [];
   const waiters = [parent, awaitedBy].flatMap((id) => id ?? []);
   return lendersAmong(state, waiters, Infinity).flatMap(({ plan, current }) => {
     const allocation = state.allocations.get(current.runner);

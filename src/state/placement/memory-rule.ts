@@ -1,17 +1,14 @@
 import type { QueueSettings } from '../../jobs/queue-settings.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterRecord } from '../tables/records.ts';
 import { type ClusterState, settingsOf } from '../tables/state.ts';
-
-/** The level from which requested memory can be enforced. */
-const ENFORCED_MEMORY = 2;
 
 /** Whether the memory that the jobs of a queue request is also their limit. */
 export function memoryRuleOf(
   state: Pick<ClusterState, 'cluster' | 'queues'>,
   queue: string,
 ): NonNullable<QueueSettings['memory']> {
-  if (levelOf(state) < ENFORCED_MEMORY) return 'reserve';
+  if (!clusterHas(state, 'enforcedMemory')) return 'reserve';
   return settingsOf(state, queue).memory ?? state.cluster?.memory ?? 'enforce';
 }
 
@@ -20,5 +17,5 @@ export function memoryRuleOf(
  * because that had no effect, so it continues to reserve. A new cluster has the latest level before its first node.
  */
 export function memoryAfterRaise(state: Pick<ClusterState, 'cluster' | 'nodes'>): Pick<ClusterRecord, 'memory'> {
-  return levelOf(state) < ENFORCED_MEMORY && state.nodes.size > 0 ? { memory: 'reserve' } : {};
+  return !clusterHas(state, 'enforcedMemory') && state.nodes.size > 0 ? { memory: 'reserve' } : {};
 }

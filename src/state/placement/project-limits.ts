@@ -11,17 +11,14 @@ import {
   type Use,
 } from '../../queue/use.ts';
 import { type Refusal, refuseOver } from '../../base/refusal.ts';
-import { levelOf } from '../tables/cluster-level.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 type ProjectState = Pick<ClusterState, 'projects' | 'projectUse'>;
 type CountingState = Pick<ClusterState, 'cluster' | 'use'>;
 
-/** At lower levels, jobs that request nothing of a resource pass its limits. */
-const ROUNDED_UP = 3;
-
 export function countingOf(state: Pick<ClusterState, 'cluster'>): Counting {
-  return levelOf(state) < ROUNDED_UP ? 'requested' : 'roundedUp';
+  return clusterHas(state, 'roundedUpDemand') ? 'roundedUp' : 'requested';
 }
 
 /** The first limit of one project with settings that one more job would exceed; null: none. */

@@ -3,7 +3,6 @@ import { holderOf } from '../../access/holder.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { NO_PROJECT, Shares, withReserve } from '../../base/shares.ts';
-import { SHARES_LEVEL } from './holdings.ts';
 import type { TokenRecord } from './records.ts';
 import { Table } from './table.ts';
 
@@ -23,7 +22,7 @@ export class AuditReserve extends Table<'auditReserve', string, ReservedEntry> {
   readonly #chains = ofEachChain(() => new Map<string, ReservedEntry>());
 
   constructor() {
-    super('auditReserve', { level: SHARES_LEVEL });
+    super('auditReserve', { feature: 'sharedLimits' });
   }
 
   /** Oldest first. */

@@ -12,12 +12,8 @@ import { isLaterLine } from '../../base/ids.ts';
 import type { LiveJob } from '../../jobs/job.ts';
 import { holderOfAction, type ReservedEntry } from './audit-reserve.ts';
 import type { ChangeSet } from './change-set.ts';
-import { levelOf } from './cluster-level.ts';
-import { SHARES_LEVEL } from './holdings.ts';
+import { clusterHas } from './cluster-level.ts';
 import { secretsOf } from './secrets.ts';
-
-/** The level from which on there is an audit log. */
-export const AUDIT_LEVEL = 2;
 
 const NUMBER_DIGITS = 12;
 
@@ -76,7 +72,7 @@ export class AuditTrail {
   write(changes: ChangeSet): void {
     const { state, now } = changes;
     const { cluster } = state;
-    if (this.#drafts.length === 0 || cluster === null || levelOf(state) < AUDIT_LEVEL) return;
+    if (this.#drafts.length === 0 || cluster === null || !clusterHas(state, 'auditLog')) return;
     const ends = { ...(cluster.audit ?? NO_AUDIT) };
     for (const { chain, ...action } of this.#drafts) {
       const { number: last, hash: previous }: AuditEnd = ends[chain];
@@ -95,7 +91,7 @@ export class AuditTrail {
       const surplus = number - AUDIT_LIMITS[chain];
       const oldest = surplus > 0 ? auditKey(chain, surplus) : null;
       if (oldest !== null && !state.auditReserve.has(oldest)) changes.putAudit(oldest, null);
-      if (levelOf(state) >= SHARES_LEVEL)
+      if (clusterHas(state, 'sharedLimits'))
         reserve(changes, { chain, number, project: holderOfAction(state.tokens, action) });
     }
     state.cluster = { ...cluster, audit: ends };

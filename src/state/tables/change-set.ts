@@ -10,7 +10,7 @@ import {
   noteIdle,
 } from '../../jobs/group.ts';
 import { type Claim, isFinal, isUnmet, type Job, type LiveJob, type UnmetJob } from '../../jobs/job.ts';
-import { afterInterruption, INTERRUPTIONS_LEVEL } from '../../jobs/interruptions.ts';
+import { afterInterruption } from '../../jobs/interruptions.ts';
 import { cancelBeforeQueueing, giveUpClaim, waitForTurn, releaseJob, takeOverRoom } from '../../jobs/lifecycle.ts';
 import { takesJobs } from '../../matching/feasibility.ts';
 import { cancelledPipeline, type Pipeline, wokenPipeline } from '../../pipelines/pipeline.ts';
@@ -18,7 +18,7 @@ import { isInProject } from '../../projects/project-settings.ts';
 import type { StoredBytes } from '../../projects/stored-bytes.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
 import { AuditTrail } from './audit-trail.ts';
-import { levelOf } from './cluster-level.ts';
+import { clusterHas } from './cluster-level.ts';
 import { allocate, deallocate, enterJob, leaveJob, setScheduleDue } from './derived.ts';
 import { keyOfFollowUp } from './follow-up-key.ts';
 import { JobTally, NO_TOTALS } from './job-totals.ts';
@@ -28,9 +28,6 @@ import { type ClusterState, isLive } from './state.ts';
 import { StorageTally } from './storage-tally.ts';
 import { TableChanges } from './table-changes.ts';
 import type { StateRecord } from './tables.ts';
-
-/** The level of the cluster from which on groups that are never closed are removed. */
-const EXPIRY_OF_IDLE_GROUPS = 2;
 
 function hasClaim(job: Job | null): boolean {
   return job?.state === 'queued' && job.claim !== undefined;
@@ -105,7 +102,7 @@ export class ChangeSet extends TableChanges {
   }
 
   #afterAttempt({ past, current }: LiveJob, job: Job): Job {
-    if (job.past[past.length]?.outcome !== 'lost' || levelOf(this.state) < INTERRUPTIONS_LEVEL) return job;
+    if (job.past[past.length]?.outcome !== 'lost' || !clusterHas(this.state, 'interruptions')) return job;
     return afterInterruption(job, this.state.runners.get(current.runner)?.worker ?? {}, this.now);
   }
 
@@ -313,7 +310,7 @@ export class ChangeSet extends TableChanges {
   }
 
   putGroup(group: Group): void {
-    const noted = levelOf(this.state) < EXPIRY_OF_IDLE_GROUPS ? group : noteIdle(group, this.now);
+    const noted = clusterHas(this.state, 'idleGroupExpiry') ? noteIdle(group, this.now) : group;
     this.put(this.state.groups, group.id, noted);
   }
 

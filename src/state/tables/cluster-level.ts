@@ -1,4 +1,5 @@
 import { Rejection } from '../../base/errors.ts';
+import { type Feature, FIRST_LEVEL, levelHas } from '../../base/features.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { ClusterRecord, NodeRecord } from './records.ts';
@@ -8,8 +9,7 @@ import type { ClusterRecord, NodeRecord } from './records.ts';
  * The level of the cluster is part of the replicated state and says what may be written. The leader raises it once all
  * members support a higher one (docs/operations/upgrading.md).
  *
- * Whatever an earlier version would not understand or would compute differently belongs to a level: a command, a field,
- * a record, and a change to what `apply` computes. Each release that has any adds one line. Its meaning never changes.
+ * Each release that adds to `FEATURES` adds one line here.
  */
 const LEVELS: readonly ClusterLevel[] = [
   { level: 1, version: '0.1.0' },
@@ -27,18 +27,22 @@ interface ClusterLevel {
 /** The highest level that this program supports. New clusters have it from the start. */
 export const LATEST_LEVEL = Math.max(...LEVELS.map(({ level }) => level));
 
-interface ClusterPart {
+export interface ClusterPart {
   readonly cluster: ClusterRecord | null;
 }
 
 export function levelOf({ cluster }: ClusterPart): number {
-  return cluster?.level ?? 1;
+  return cluster?.level ?? FIRST_LEVEL;
+}
+
+export function clusterHas(state: ClusterPart, feature: Feature): boolean {
+  return levelHas(levelOf(state), feature);
 }
 
 /** The highest level known to this program that another version supports. */
 export function levelOfVersion(version: string): number {
   const supported = LEVELS.filter((known) => compareVersions(version, known.version) >= 0);
-  return Math.max(1, ...supported.map(({ level }) => level));
+  return Math.max(FIRST_LEVEL, ...supported.map(({ level }) => level));
 }
 
 /** Returns the refusal of something that needs a higher level than the cluster has; null when the cluster has it. */

@@ -1,9 +1,6 @@
 import type { LimitName } from '../../base/limits.ts';
 import { Shares } from '../../base/shares.ts';
 
-/** The level from which limits have a reserve, and those that remove records take them from who holds most. */
-export const SHARES_LEVEL = 3;
-
 const SHARED = [
   'liveJobs',
   'idempotencyKeys',

@@ -1,20 +1,18 @@
+import type { UsedFeatures } from '../../base/features.ts';
 import { keyOfScoped, type ScopedName } from '../../projects/scoped-name.ts';
-import { levelOf } from './cluster-level.ts';
+import { clusterHas, type ClusterPart } from './cluster-level.ts';
 import { Table, type TableOptions, type TableStorage } from './table.ts';
-
-/** At lower levels, names of schedules and ids of builds are unique in the whole cluster (ADR 67). */
-export const NAMES_PER_PROJECT = 3;
 
 export type FullName = ScopedName & { readonly project: string };
 
 /** The name as commands and keys have it at the level of the cluster. */
-export function nameAtLevel(state: Parameters<typeof levelOf>[0], { name, project }: FullName): ScopedName {
-  return levelOf(state) < NAMES_PER_PROJECT ? { name } : { name, project };
+export function nameAtLevel(state: ClusterPart, { name, project }: FullName): ScopedName {
+  return clusterHas(state, 'namesPerProject') ? { name, project } : { name };
 }
 
-/** For `levelOfFields` of a command that names a record. */
-export function levelOfName({ project }: ScopedName): number {
-  return project === undefined ? 1 : NAMES_PER_PROJECT;
+/** For `featuresOfFields` of a command that names a record. */
+export function featuresOfName({ project }: ScopedName): UsedFeatures {
+  return [project !== undefined && 'namesPerProject'];
 }
 
 /**
@@ -44,7 +42,7 @@ export class ProjectTable<Name extends string, Value> extends Table<Name, string
   }
 
   /** The key that the record has, or gets if it is new. */
-  keyOf(state: Parameters<typeof levelOf>[0], value: Value): string {
+  keyOf(state: ClusterPart, value: Value): string {
     const name = nameAtLevel(state, this.nameOf(value));
     return this.#storedKey(name) ?? keyOfScoped(name);
   }

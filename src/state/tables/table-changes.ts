@@ -5,12 +5,12 @@ import { LIMITS } from '../../base/limits.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { nameKey } from '../../content/names/content-name.ts';
 import type { Job, LiveJob } from '../../jobs/job.ts';
-import { INTERRUPTED_PER_MACHINE, INTERRUPTIONS_LEVEL, isInterrupted } from '../../jobs/interruptions.ts';
+import { INTERRUPTED_PER_MACHINE, isInterrupted } from '../../jobs/interruptions.ts';
 import { shareOf } from '../../pools/machine-hours.ts';
 import type { Resources } from '../../resources/resources.ts';
 import { asLost, nameOfResults, type TestRunRecord } from '../../test-runs/test-run.ts';
 import type { ChangeEvent } from './change-event.ts';
-import { levelOf } from './cluster-level.ts';
+import { clusterHas, levelOf } from './cluster-level.ts';
 import { setExpiry } from './derived.ts';
 import { countRecord } from './holdings.ts';
 import type { LogRecord } from './records.ts';
@@ -83,7 +83,7 @@ export class TableChanges {
     // A job that was handed back has no such attempt.
     if (machine === undefined || ended?.attempt !== before.current.attempt) return;
     const hasWorked = ended.exitCode !== null && ended.causedBy === undefined && ended.outcome !== 'lost';
-    const isNoted = isInterrupted(ended) && levelOf(this.state) >= INTERRUPTIONS_LEVEL;
+    const isNoted = isInterrupted(ended) && clusterHas(this.state, 'interruptions');
     this.put(machines, name, {
       ...machine,
       attempts: (machine.attempts ?? 0) + 1,

@@ -1,7 +1,7 @@
 import { assert } from '../../base/errors.ts';
+import { type Feature, FEATURES, FIRST_LEVEL, levelHas } from '../../base/features.ts';
 import type { Timestamp } from '../../base/time.ts';
 import type { ChangeEvent } from './change-event.ts';
-import { LATEST_LEVEL } from './cluster-level.ts';
 import type { Counting } from './holdings.ts';
 
 /** What follows from a record of a table. All of it is derived when a record is put and when it is loaded. */
@@ -22,13 +22,11 @@ export interface TableOptions<Key, Value> {
 
 /** How the keys of a table begin in the state database (ADR 60). */
 export type TableStorage =
-  /** With `{NAME}`. `level` is the level of the cluster that introduces the table. */
-  | { readonly level: number }
+  /** With `{NAME}`. `feature` introduces the table. */
+  | { readonly feature: Feature }
   /** With one letter. This is only for the tables of levels 1 and 2, which use all letters. */
   | { readonly letter: string };
 
-/** The level from which keys can begin with the name of their table. */
-const NAMED_TABLES = 3;
 const TABLE_NAME = /^[a-z][A-Za-z0-9]{0,31}$/;
 
 /** The records of one kind, by key. Only a `ChangeSet` and the loading of a state change them. */
@@ -49,10 +47,10 @@ export class Table<Name extends string, Key extends string, Value> extends Map<K
     if ('letter' in options) {
       assert(/^[a-z]$/.test(options.letter), `the table ${name} has one letter in lower case`);
       this.prefix = options.letter;
-      this.level = 1;
+      this.level = FIRST_LEVEL;
     } else {
-      const { level } = options;
-      assert(level >= NAMED_TABLES && level <= LATEST_LEVEL, `the table ${name} has a known level of 3 or higher`);
+      const level = FEATURES[options.feature];
+      assert(levelHas(level, 'namedTables'), `the table ${name} is not older than named tables`);
       this.prefix = `{${name}}`;
       this.level = level;
     }

@@ -1,6 +1,6 @@
 import type { AuditEntry } from '../../access/audit/entry.ts';
 import { holderOf } from '../../access/holder.ts';
-import { type BackupSchedule, BACKUPS_LEVEL, type LastBackups } from '../../backups/backups.ts';
+import type { BackupSchedule, LastBackups } from '../../backups/backups.ts';
 import { assert } from '../../base/errors.ts';
 import type { GroupId, NodeId, TokenId } from '../../base/ids.ts';
 import type { Exchange, IdentityProvider } from '../../access/identities/identity-provider.ts';
@@ -15,7 +15,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { type PipelineSettings, sizeOfSettings } from '../../pipelines/pipeline-settings.ts';
 import { expiryOfPipeline, type Pipeline } from '../../pipelines/pipeline.ts';
 import type { Machine } from '../../pools/machine.ts';
-import { type Pool, POOLS_LEVEL, type PoolUse } from '../../pools/pool.ts';
+import type { Pool, PoolUse } from '../../pools/pool.ts';
 import type { StoredBytes } from '../../projects/stored-bytes.ts';
 import { nameOfSchedule, type Schedule } from '../../schedules/schedule.ts';
 import type { Secret } from '../../access/secrets/secret.ts';
@@ -52,8 +52,8 @@ const LOST_RUNNER_KEPT_MS = 24 * 60 * 60 * 1000;
 
 /**
  * The records of the replicated state that are kept in memory whole, one line for each table. The state database has
- * the same records, each as one key and one value. A new table names its level instead of a letter, and neither a name
- * nor a letter is ever used again for another table.
+ * the same records, each as one key and one value. A new table names its feature instead of a letter, and neither a
+ * name nor a letter is ever used again for another table.
  */
 export class Tables {
   readonly runners = new Table<'runner', NodeId, RunnerRecord>('runner', {
@@ -66,19 +66,19 @@ export class Tables {
   });
   /** Key: the id of the worker. */
   readonly workerCredentials = new Table<'workerCredential', NodeId, WorkerCredentialRecord>('workerCredential', {
-    level: 3,
+    feature: 'workers',
     expiresAt: ({ expiresAt }) => expiresAt,
   });
   /** Key: the name. */
   readonly pools = new Table<'pool', string, Pool>('pool', {
-    level: POOLS_LEVEL,
+    feature: 'pools',
     event: (name, pool) => ({ kind: 'pool', name, pool }),
     eventPer: 'entry',
   });
   /** Key: the name. Its events come from `putMachine`, because the end of each attempt must not cause one. */
-  readonly machines = new Table<'machine', string, Machine>('machine', { level: POOLS_LEVEL });
+  readonly machines = new Table<'machine', string, Machine>('machine', { feature: 'pools' });
   /** Key: the pool, a blank and the project. */
-  readonly poolUse = new Table<'poolUse', string, PoolUse>('poolUse', { level: POOLS_LEVEL });
+  readonly poolUse = new Table<'poolUse', string, PoolUse>('poolUse', { feature: 'pools' });
   readonly nodes = new Table<'node', NodeId, NodeRecord>('node', {
     letter: 'n',
     event: (id, node) => ({ kind: 'node', id, node }),
@@ -118,7 +118,7 @@ export class Tables {
   });
   /** Key: the id of its group. */
   readonly pipelines = new Table<'pipeline', GroupId, Pipeline>('pipeline', {
-    level: 3,
+    feature: 'pipelines',
     counts: [
       { limit: 'pipelines', projectOf: ({ project }) => project },
       { limit: 'runningPipelines', projectOf: ({ project, status }) => (status === 'running' ? project : null) },
@@ -129,14 +129,14 @@ export class Tables {
   });
   /** Key: the name of the project. */
   readonly pipelineSettings = new Table<'pipelineSettings', string, PipelineSettings>('pipelineSettings', {
-    level: 3,
+    feature: 'pipelines',
     counts: [{ limit: 'allPipelineSettingsLength', projectOf: ({ project }) => project, amountOf: sizeOfSettings }],
   });
   /** Key: its kind, a blank and the id, or the name of the schedule. */
   readonly followUps = new Table<'followUp', string, FollowUpRecord>('followUp', { letter: 'u' });
   /** Key: the job id, a blank and the attempt. */
   readonly leasedPermits = new Table<'leasedPermits', string, LeasedPermitsRecord>('leasedPermits', {
-    level: 4,
+    feature: 'leasesOfRemovedRunners',
     expiresAt: ({ until }) => until,
   });
   /** Queues with settings of their own. Key: the name. */
@@ -187,9 +187,9 @@ export class Tables {
     expiresAt: ({ until }) => until,
   });
   /** Each has at most one record. */
-  readonly lastBackups = new Table<'lastBackups', string, LastBackups>('lastBackups', { level: BACKUPS_LEVEL });
+  readonly lastBackups = new Table<'lastBackups', string, LastBackups>('lastBackups', { feature: 'backups' });
   readonly backupSchedules = new Table<'backupSchedule', string, BackupSchedule>('backupSchedule', {
-    level: BACKUPS_LEVEL,
+    feature: 'backups',
   });
   readonly auditReserve = new AuditReserve();
   readonly gitlab = new GitlabTable();
@@ -197,14 +197,14 @@ export class Tables {
   readonly names = new NameTable();
   /** Key: the id. When a running one is due, `clock` marks it as lost instead of removing it. */
   readonly testRuns = new Table<'testRun', string, TestRunRecord>('testRun', {
-    level: 3,
+    feature: 'testRuns',
     counts: [{ limit: 'recordedTestRuns', projectOf: ({ project }) => project }],
     event: (id, run) => ({ kind: 'testRun', id, run }),
     expiresAt: dueTimeOf,
   });
   /** The ids of the open test runs of a job, which end with its attempt. Key: the job id. */
   readonly openTestRuns = new Table<'openTestRuns', string, { readonly ids: readonly string[] }>('openTestRuns', {
-    level: 3,
+    feature: 'testRuns',
   });
   readonly invocations = new ProjectTable<'invocation', Invocation>('invocation', {
     letter: 'b',

@@ -67,8 +67,8 @@ export const POOL_MISTAKES: readonly Mistake[] = [
   mistake(
     'nested jobs that need a fresh machine',
     'src/state/placement/lending.ts',
-    'HOSTING_LEVEL = 4',
-    'HOSTING_LEVEL = 99',
+    "!clusterHas(state, 'nestedJobsOnFullWorkers')",
+    'true',
   ),
   mistake(
     'any nested job on a fresh machine',

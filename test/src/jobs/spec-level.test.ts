@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { levelOfSpec } from '../../../src/jobs/spec-level.ts';
+import { levelNeededFor } from '../../../src/base/features.ts';
+import { featuresOfSpec } from '../../../src/jobs/spec-level.ts';
 
 it.each([
   [{ inputs: { folders: ['a'] } }, 1],
@@ -9,5 +10,5 @@ it.each([
   [{ image: 'app', services: [{ image: 'db', alias: 'a' }] }, 2],
   [{ image: 'app', services: [{ image: 'db' }, { image: 'db', aliases: ['a'] }] }, 3],
 ])('a spec with %j needs level %i', (fields, level) => {
-  expect(levelOfSpec({ command: ['true'], ...fields })).toBe(level);
+  expect(levelNeededFor(featuresOfSpec({ command: ['true'], ...fields }))).toBe(level);
 });

@@ -52,12 +52,16 @@ const NEXT_CHANGES: readonly Mutation[] = [
     `{ level: ${NEXT_LEVEL}, version: '${NEXT_VERSION}' },`,
   ),
   { file: 'src/jobs/spec.ts', find: '  baseEnv: z', replace: '  greeting: z.string().optional(),\n  baseEnv: z' },
-  addAfter('src/jobs/spec-level.ts', '  network: 2,', `greeting: ${NEXT_LEVEL},`),
+  addAfter(
+    'src/base/features.ts',
+    'export const FEATURES = {',
+    `'spec.greeting': ${NEXT_LEVEL}, notes: ${NEXT_LEVEL},`,
+  ),
   addAfter('node/runner/launch/job-environment.ts', 'QUORATE_JOB_ID: job,', "GREETING: spec.greeting ?? 'none',"),
   addAfter(
     'src/state/tables/tables.ts',
     'export class Tables {',
-    `readonly notes = new Table<'note', string, { readonly text: string }>('note', { level: ${NEXT_LEVEL} });`,
+    `readonly notes = new Table<'note', string, { readonly text: string }>('note', { feature: 'notes' });`,
   ),
   addAfter(
     'src/state/commands/table.ts',
@@ -79,7 +83,7 @@ import { DONE } from '../checks/command-result.ts';
 import { fieldsOf } from './definition.ts';
 export const setNote = {
   kind: 'setNote',
-  level: ${NEXT_LEVEL},
+  feature: 'notes',
   isValid: fieldsOf({ name: isName, text: isName }),
   scope: 'jobs:write',
   system: 'mayNot',

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import { z } from 'zod';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { levelHas } from '../../../../src/base/features.ts';
 import { shortText } from '../../../../src/base/fields.ts';
 import type { Incarnation, NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { shorten } from '../../../../src/base/shorten.ts';
@@ -46,8 +47,6 @@ const LAST_UPDATE = '1';
 /** Runners that belong together may have the same names, so the token is part of the id. */
 const PLAIN_ID = /^[A-Za-z0-9_.-]{1,64}$/;
 const EXECUTOR_ID_LENGTH = 24;
-/** From this level on, every member that a runner may turn to reads frames. */
-const FRAMES_LEVEL = 3;
 
 /** The beginning of the ids of all runners that one system has with a token: one for each executor. */
 function systemIdOf(token: TokenId, { system_id: system = 'unnamed' }: RunnerBody): string {
@@ -128,7 +127,7 @@ export async function requestJob(
 
 async function logFormatFor(core: Core, { info }: RunnerBody): Promise<LogFormat> {
   if (info?.shell !== 'bash' && info?.shell !== 'sh') return 'plain';
-  return (await core.state.read('stale', levelOf)) >= FRAMES_LEVEL ? 'framed' : 'plain';
+  return levelHas(await core.state.read('stale', levelOf), 'framedGitlabLogs') ? 'framed' : 'plain';
 }
 
 /**

@@ -1,10 +1,9 @@
 import { toBackupsView } from '../../../../src/api/backups/backup-view.ts';
 import type { AdviceView, ClusterView, MemberView, NodeWarningView } from '../../../../src/api/views/views.ts';
-import { BACKUPS_LEVEL } from '../../../../src/backups/backups.ts';
 import { valuesByKey } from '../../../../src/base/by-key.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { isAllHeldByParents } from '../../../../src/scheduling/parents.ts';
-import { LATEST_LEVEL, levelOf, levelOfVersion } from '../../../../src/state/tables/cluster-level.ts';
+import { clusterHas, LATEST_LEVEL, levelOf, levelOfVersion } from '../../../../src/state/tables/cluster-level.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import { upgradePolicyOf } from '../../../../src/state/cluster/upgrade-policy.ts';
 import { voterPolicyOf } from '../../../../src/state/cluster/voter-policy.ts';
@@ -59,7 +58,7 @@ export function describeCluster(sources: ClusterSources): ClusterView {
     warnings: [...clusterWarnings(picture), ...clockWarnings(clocksOf(sources), state.cluster?.clock ?? 0)],
     advice: rootJobsAdvice(sources),
     nodeWarnings: nodeWarningsOf(sources),
-    ...(levelOf(state) >= BACKUPS_LEVEL && { backups: toBackupsView(state) }),
+    ...(clusterHas(state, 'backups') && { backups: toBackupsView(state) }),
     settings: {
       voters: policy.voters,
       replaceDeadAfter: durationText(policy.replaceDead),

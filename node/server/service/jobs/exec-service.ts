@@ -1,5 +1,6 @@
 import { type Identity, jobPrincipalId } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { FEATURES } from '../../../../src/base/features.ts';
 import { ACCESS_SCOPES } from '../../../../src/access/job-access.ts';
 import { allowsIn, areWithin, submissionGrants } from '../../../../src/access/grants.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
@@ -7,7 +8,7 @@ import { toRejection } from '../../../../src/base/refusal.ts';
 import { refuseBelow } from '../../../../src/state/tables/cluster-level.ts';
 import { isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
 import type { ExecRole, Terminal } from '../../../runner/protocol/exec-messages.ts';
-import { encodeExec, type ExecHere, RESUMABLE_LEVEL } from '../../../worker/exec/exec-here.ts';
+import { encodeExec, type ExecHere } from '../../../worker/exec/exec-here.ts';
 import { type ProcessChannel, processChannel } from '../../../worker/exec/process-channel.ts';
 import type { PeerNetwork } from '../../p2p/network.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -54,7 +55,7 @@ export class ExecService {
     if (own === undefined) expectWithinLimits(identity, job);
     else await expectDescendant(jobs, own.id, job);
     const resumable = wanted.resumable && { ...wanted.resumable, project: job.plan.project };
-    const tooOld = resumable && refuseBelow(RESUMABLE_LEVEL, replica.state);
+    const tooOld = resumable && refuseBelow(FEATURES.resumableExec, replica.state);
     if (tooOld) throw toRejection(tooOld);
     const isNew = resumable?.id === undefined;
     const { attempt, runner } = isNew ? currentAttempt(job) : this.#resumedAttempt(job);

@@ -1,12 +1,12 @@
 import type { Principal } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { levelHas } from '../../../../src/base/features.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { type FinalJob, isFinal } from '../../../../src/jobs/job.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { DELETES_JOBS } from '../../../../src/state/commands/delete-job.ts';
 import { purgedJob } from '../../../../src/state/commands/purge.ts';
-import { type DependencyOutcome, RETRY_WITH_DEPENDENCIES } from '../../../../src/state/commands/retry.ts';
+import type { DependencyOutcome } from '../../../../src/state/commands/retry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { JobStore } from './job-store.ts';
 import { throwIfRefused } from '../../replica/throw-if-refused.ts';
@@ -27,8 +27,8 @@ const PURGE_CONFLICTS = 10;
 export function retryJob(parts: FinalJobDependencies, by: Principal, id: JobId): Promise<void> {
   return proposeAbout(parts, by, id, 'retried', async (record, readAt) => {
     const level = levelOf(parts.replica.state);
-    const outcomes = level >= RETRY_WITH_DEPENDENCIES && { outcomes: await outcomesFor(record, parts) };
-    return { kind: 'retry', job: id, record, ...outcomes, ...(level >= DELETES_JOBS && { readAt }) };
+    const outcomes = levelHas(level, 'retryWithDependencies') && { outcomes: await outcomesFor(record, parts) };
+    return { kind: 'retry', job: id, record, ...outcomes, ...(levelHas(level, 'jobDeletion') && { readAt }) };
   });
 }
 

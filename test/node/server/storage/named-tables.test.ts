@@ -24,7 +24,9 @@ const current: Storage = { ...store, ...inbox };
 let extended: Storage;
 
 beforeAll(async () => {
-  const tables = ['note', 'noteLink'].map((name) => `readonly ${name}s = new Table('${name}', { level: 3 });`);
+  const tables = ['note', 'noteLink'].map(
+    (name) => `readonly ${name}s = new Table('${name}', { feature: 'namedTables' });`,
+  );
   const find = 'export class Tables {';
   const mutation = { file: 'src/state/tables/tables.ts', find, replace: find + tables.join('\n') };
   const mutant = await makeMutant([mutation], ['raft', 'src', 'node/platform', 'node/server/storage', 'package.json']);

@@ -1,9 +1,7 @@
 import type { FinalJob } from '../../../../src/jobs/job.ts';
-import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
+import { clusterHas } from '../../../../src/state/tables/cluster-level.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { STORED_BYTES } from '../../../../src/state/commands/ended.ts';
 import { purgedJob } from '../../../../src/state/commands/purge.ts';
-import { RETRY_WITH_DEPENDENCIES } from '../../../../src/state/commands/retry.ts';
 import { archiveLogs, cancel, createGroup, jobId } from '../../builders.ts';
 import { type Draw, numberOf, pick, type StepKind, type World } from './world.ts';
 
@@ -79,7 +77,7 @@ export const JOB_STEPS = {
 
 /** A job is often retried after those that it depends on, which have failed too. */
 function retryAll(world: World, record: FinalJob, which: 'alone' | 'withDependencies'): Command[] {
-  const isLevelOne = levelOf(world.replica.state) < RETRY_WITH_DEPENDENCIES;
+  const isLevelOne = !clusterHas(world.replica.state, 'retryWithDependencies');
   const final = new Map(world.finalJobs().map((job) => [job.id, job]));
   const needed = record.plan.dependsOn.flatMap(({ job }) => final.get(job) ?? []);
   const first = which === 'alone' ? [] : needed.filter(({ state }) => state !== 'succeeded');
@@ -113,7 +111,7 @@ function purge(world: World, { n, m }: Draw): Command[] {
 /** Before the cluster counts what jobs store, the command does not say it. */
 export function purgeAs({ replica }: World, read: World['read']): Command {
   const jobs = read.map(({ job }) => job);
-  if (levelOf(replica.state) < STORED_BYTES) {
+  if (!clusterHas(replica.state, 'storedBytes')) {
     return { kind: 'purge', jobs: jobs.map(({ job, index }) => ({ job, index })) };
   }
   return { kind: 'purge', jobs, readAt: Math.min(replica.index, ...read.map(({ at }) => at)) };

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { AssertionError } from '../../../../src/base/errors.ts';
 import { ChangeSet } from '../../../../src/state/tables/change-set.ts';
-import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
 import { Table } from '../../../../src/state/tables/table.ts';
 import { prefixesOf, type StateTable, TABLE_PREFIXES } from '../../../../src/state/tables/tables.ts';
 import { TestReplica } from '../../builders.ts';
@@ -38,21 +37,23 @@ it('keeps the prefixes that are stored in the databases of clusters', () => {
 
 describe('a new table', () => {
   it('has its name as its prefix', () => {
-    expect(prefixesOf([new Table('note', { level: 3 }), new Table('noteLink2', { level: 3 })])).toEqual({
-      note: '{note}',
-      noteLink2: '{noteLink2}',
-    });
+    expect(prefixesOf([new Table('note', { feature: 'pools' }), new Table('noteLink2', { feature: 'pools' })])).toEqual(
+      {
+        note: '{note}',
+        noteLink2: '{noteLink2}',
+      },
+    );
   });
 
   it.each(['', 'Note', '2note', 'my-note', 'my note', 'note}', 'größe', 'n'.repeat(33)])(
     'cannot be named %j',
     (name) => {
-      expect(() => new Table(name, { level: 3 })).toThrow(/camel case/);
+      expect(() => new Table(name, { feature: 'pools' })).toThrow(/camel case/);
     },
   );
 
-  it.each([1, 2, LATEST_LEVEL + 1])('cannot have level %i', (level) => {
-    expect(() => new Table('note', { level })).toThrow(/known level/);
+  it('cannot be older than named tables', () => {
+    expect(() => new Table('note', { feature: 'auditLog' })).toThrow(/not older/);
   });
 
   it.each(['', 'A', '{', 'ab'])('cannot have the letter %j', (letter) => {
@@ -60,8 +61,8 @@ describe('a new table', () => {
   });
 
   it.each([
-    ['the name of another', new Table('secret', { level: 3 }), /name secret/],
-    ['a reserved name', new Table('claim', { level: 3 }), /name claim/],
+    ['the name of another', new Table('secret', { feature: 'pools' }), /name secret/],
+    ['a reserved name', new Table('claim', { feature: 'pools' }), /name claim/],
     ['the letter of another', new Table('note', { letter: 'k' }), /prefix k/],
     ['the letter of final jobs', new Table('note', { letter: 'f' }), /prefix f/],
   ])('cannot have %s', (_, table, message) => {
@@ -69,7 +70,7 @@ describe('a new table', () => {
   });
 
   it('is written only from its level on', () => {
-    const notes = new Table<StateTable, string, string>('note' as StateTable, { level: 3 });
+    const notes = new Table<StateTable, string, string>('note' as StateTable, { feature: 'pools' });
     const replica = TestReplica.founded();
     const put = (value: string | null) => new ChangeSet(replica.state, { at: 0, index: 9 }).put(notes, 'a', value);
 

@@ -1,0 +1,228 @@
+/** The level of version 0.1, which has none of the features. */
+export const FIRST_LEVEL = 1;
+
+/**
+ * Everything that an earlier version would not understand or would compute differently, with the level that introduces
+ * it (`cluster-level.ts`): commands, fields, tables, formats, and changes to what `apply` computes.
+ *
+ * Old logs must replay alike, so the level and the meaning of a released feature never change. Its name is not stored.
+ */
+export const FEATURES = {
+  // Jobs
+
+  /** A signal counts as an exit code for `retry.exitCodes`, and a backoff can follow a lost attempt. */
+  retryRules: 2,
+  /** A job that is retried by hand waits for the jobs that it depends on. */
+  retryWithDependencies: 2,
+  /** The usage of an attempt includes what was counted for all its processes together. */
+  usageOfAllProcesses: 2,
+  /** A job shows that a job of another project submitted it. */
+  projectOfSubmitter: 2,
+  /** An idempotency key can belong to a group, and so to all clients that submit to it. */
+  idempotencyPerGroup: 2,
+  /** Tokens with the same name have separate idempotency keys. */
+  idempotencyPerToken: 2,
+  /** Groups that are never closed are removed. */
+  idleGroupExpiry: 2,
+  /** A final job can be deleted, and a retry says when its record was read. */
+  jobDeletion: 3,
+  /** A job keeps the span that it was submitted in. */
+  traces: 3,
+  /** The texts of `stored-text.ts` are stored in their current wording. */
+  rewordedTexts: 3,
+  /** The state can hold short logs. */
+  keptLogs: 4,
+  /** Members and workers resume a command in a running job instead of starting it again. */
+  resumableExec: 4,
+
+  // Fields of the job spec, by their path. Older members and runner processes would ignore them.
+
+  /** A job chooses how it is isolated. */
+  'spec.isolation': 2,
+  /** An attempt has hard limits. */
+  'spec.limits': 2,
+  /** A job runs in an image. */
+  'spec.image': 2,
+  /** Containers run beside a job. */
+  'spec.services': 2,
+  /** A job chooses its network. */
+  'spec.network': 2,
+  /** Folders are kept between jobs. */
+  'spec.caches': 2,
+  /** A job can run the command `quorate`. */
+  'spec.commandLine': 2,
+  /** A job can change its input files. */
+  'spec.inputs.writable': 2,
+  /** A service has several host names. */
+  'spec.services.aliases': 3,
+  /** A cancelled job can get more time than a few seconds. */
+  'spec.cancelGracePeriod': 3,
+  /** A job can ask for access to its project, and a token can forbid that. */
+  'spec.access': 3,
+  /** A job names the job that waits for it. */
+  'spec.awaitedBy': 3,
+  /** A job names runners to avoid. */
+  'spec.avoidRunners': 3,
+
+  // Queues, projects and scheduling
+
+  /** Projects have settings. */
+  projectSettings: 2,
+  /** A queue has a setting for the isolation of its jobs. */
+  queueIsolation: 2,
+  /** Requested memory can be enforced. */
+  enforcedMemory: 2,
+  /** A job is refused if it alone exceeds a limit of its queue or project. */
+  demandWithinLimits: 2,
+  /** The cluster counts what the jobs of a project store, and subtracts it when they are purged. */
+  storedBytes: 2,
+  /** A job that requests nothing of a resource still counts towards its limits. */
+  roundedUpDemand: 3,
+  /** A priority can be confined, so that it does not count against all projects. */
+  priorityScopes: 3,
+  /** Limits have a reserve, and those that remove records begin with the project that has most. */
+  sharedLimits: 3,
+  /** Names of schedules and ids of builds are unique in a project, not in the cluster (ADR 67). */
+  namesPerProject: 3,
+  /** A job lends its processors and permits to the nested jobs that it waits for. */
+  lending: 3,
+  /** A worker's limit of jobs does not apply to a job that one of its jobs waits for. */
+  nestedJobsOnFullWorkers: 4,
+
+  // Runners
+
+  /** Runners that are not members pull jobs. */
+  hostedRunners: 2,
+  /** A runner is paused when its machine cannot start attempts. */
+  pausedRunners: 2,
+  /** An attempt says that it was lost with a removed runner. */
+  lostWithRemovedRunner: 2,
+  /** Only one request of a hosted runner gets an attempt. */
+  singleDelivery: 3,
+  /** A member reports that its runner process ends as planned. */
+  stoppedRunners: 3,
+  /** A member registers with its own `lostAfterMs`. */
+  leasePerMember: 3,
+  /** The loss of a runner names the registration whose lease is over. */
+  lossOfRegistration: 3,
+  /** Every leader accepts a list of lease renewals. */
+  batchedRenewals: 3,
+  /** The outcome of an attempt that leaves no files can be kept outside its folder. */
+  outcomeSlots: 3,
+  /** The jobs of a removed runner wait for the end of its lease. */
+  leasesOfRemovedRunners: 4,
+
+  // Abilities of a runner process. It outlives an upgrade of its node, so it has a level of its own.
+
+  /** It can run jobs in other ways than as plain processes of its own user. */
+  runnerIsolation: 2,
+  /** It gives devices to attempts. */
+  runnerDevices: 2,
+  /** It starts further processes in attempts. */
+  runnerExec: 2,
+  /** It lets attempts wait for others. */
+  runnerSuccessors: 3,
+
+  // Workers and pools
+
+  /** Machines run jobs without being members. */
+  workers: 3,
+  /** Pools start and stop machines, and members announce their engines. */
+  pools: 3,
+  /** The rules of `interruptions.ts` apply to attempts that are lost with a machine. */
+  interruptions: 4,
+  /** A submitted job must fit into the lifetime of a machine with a margin. */
+  lifetimeMargin: 4,
+  /** A machine that lacks what its pool declares gets no job. */
+  drainingOfLackingMachines: 4,
+  /** A pool is refused if it has the address of a member with the wrong scheme. */
+  memberSchemeCheck: 4,
+  /** Outdated machines are current again when their settings return. */
+  revertedPoolSettings: 4,
+
+  // Access
+
+  /** A token can be limited to projects. */
+  grants: 2,
+  /** There is an audit log. */
+  auditLog: 2,
+  /** Identities of other systems are exchanged for tokens, and jobs have identities for other systems. */
+  identities: 2,
+  /** Only logins have names that begin with an identity provider. */
+  reservedLoginNames: 2,
+  /** A schedule needs a token that does not come from a login. */
+  schedulesRefuseLogins: 2,
+  /** A token records the token that created it, and can be revoked with it. */
+  tokenCreators: 2,
+  /** A join token ends with the token that created it, because new members receive the cluster key. */
+  joinTokenEndsWithCreator: 2,
+  /** Every token may revoke itself. */
+  selfRevocation: 2,
+  /** The last token of an administrator cannot be revoked. */
+  lastAdminProtection: 2,
+  /** An administrator who has lost all tokens can get a new one. */
+  tokenRecovery: 2,
+  /** All members forward the secrets of tokens with their proposals. */
+  forwardedTokenSecrets: 2,
+  /** A token can revoke only tokens whose rights it has. */
+  strongerTokenProtection: 3,
+  /** The secret of a token can be replaced. */
+  tokenRotation: 3,
+  /** The login of an identity provider can have a client secret, a flow and a redirect address. */
+  loginOptions: 3,
+  /** A job keeps the limits of the token that wrote it, even if another token resubmits it. */
+  keptJobLimits: 3,
+
+  // Content and layers
+
+  /** Content has names, such as the tags of images. */
+  contentNames: 2,
+  /** The cluster runs the jobs of GitLab servers. */
+  gitlabConnections: 2,
+  /** Every member reads the frames in the output of a job on a gitlab-runner. */
+  framedGitlabLogs: 3,
+  /** Small blobs are stored in packs, and copied in batches. */
+  packs: 3,
+  /** No member stores more than the harmless part of a build event. */
+  filteredBuildEvents: 3,
+  /** The cluster keeps and advances pipelines. */
+  pipelines: 3,
+  /** The cluster records test runs. */
+  testRuns: 3,
+
+  // The cluster
+
+  /** A member stops at a command that it does not know, instead of refusing it as malformed. */
+  stopAtUnknownCommand: 2,
+  /** The time after which the leader raises the level can be set. */
+  upgradePolicy: 2,
+  /** Members compare their states. */
+  stateComparison: 2,
+  /** The time of the log can go back. */
+  clockCorrection: 2,
+  /** Keys in the state database can begin with the name of their table (ADR 60). */
+  namedTables: 3,
+  /** The cluster key can be replaced. */
+  keyRotation: 3,
+  /** The cluster records backups, and makes them on a schedule. */
+  backups: 3,
+  /** Members understand what a restore writes. */
+  restoredState: 3,
+  /** The S3 address of scheduled backups can have options. */
+  s3Options: 4,
+} as const;
+
+export type Feature = keyof typeof FEATURES;
+
+/** The features that a value uses. An entry is written as `condition && 'feature'`. */
+export type UsedFeatures = readonly (Feature | false)[];
+
+export function levelHas(level: number, feature: Feature): boolean {
+  return level >= FEATURES[feature];
+}
+
+export function levelNeededFor(features: UsedFeatures): number {
+  let level = FIRST_LEVEL;
+  for (const feature of features) if (feature !== false) level = Math.max(level, FEATURES[feature]);
+  return level;
+}
