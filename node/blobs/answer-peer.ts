@@ -20,13 +20,10 @@ import type { CopyCount } from './cluster/copy-count.ts';
 import type { Holders } from './peers/holders.ts';
 import type { PartUploads } from './part-uploads.ts';
 import type { Peers } from './peers/peers.ts';
-import type { Distributions } from './pieces/distributions.ts';
-import type { PieceFetches } from './pieces/piece-fetches.ts';
 import type { ResultTable } from './results/result-table.ts';
 import {
   decodeShort,
   encodeAppended,
-  encodeAssignment,
   encodeResult,
   encodeShortBlob,
   encodeShortBlobs,
@@ -42,8 +39,6 @@ export interface PeerAnswersDependencies {
   readonly peers: Pick<Peers, 'read'>;
   readonly holders: Pick<Holders, 'selfLeaves' | 'promisedCopies' | 'agreesWith'>;
   readonly count: Pick<CopyCount, 'least'>;
-  readonly pieces: Pick<PieceFetches, 'openRange'>;
-  readonly distributions: Pick<Distributions, 'assign'>;
   /** Opens the table for the first request for a result. */
   readonly results: () => Promise<ResultTable>;
   readonly partUploads: Pick<PartUploads, 'append'>;
@@ -78,9 +73,7 @@ export class PeerAnswers {
     switch (request.kind) {
       case 'read': {
         const { name, start, end } = request;
-        // In this order, because a fetched blob is in the store before its pieces are gone.
-        const piece = await this.#parts.pieces.openRange(name, { start, end });
-        const { size, stream } = piece ?? (await this.#local.open(name, { start, end }));
+        const { size, stream } = await this.#local.open(name, { start, end });
         yield encodeHead(size);
         yield* stream;
         return;
@@ -110,7 +103,7 @@ export class PeerAnswers {
   }
 
   /** @throws as `answer` */
-  async answerShort(from: NodeId, body: Uint8Array): Promise<Uint8Array> {
+  async answerShort(body: Uint8Array): Promise<Uint8Array> {
     const request = decodeShort(body);
     switch (request.kind) {
       case 'read':
@@ -134,8 +127,6 @@ export class PeerAnswers {
       case 'giveResult':
         await (await this.#parts.results()).put(request.key, request.bytes);
         return NOTHING;
-      case 'assignPieces':
-        return encodeAssignment(await this.#parts.distributions.assign(from, request));
       default:
         return unreachable(request);
     }

@@ -101,7 +101,7 @@ export class BlobHost {
     };
     this.#replication = new Replication(
       { self, local, network: opener, results: () => this.#openResults(), logger, clock, now: Date.now },
-      { copies, capacityBytes: data.capacityBytes, mirrors: data.mirrors ?? [], limits },
+      { copies, mirrors: data.mirrors ?? [], limits },
     );
     const { cluster, holders, peers, repair } = this.#replication;
     this.uploads = this.#replication.uploads;
@@ -205,9 +205,6 @@ export class BlobHost {
         const missing = new Set(await this.#cluster.missing(names, 'durable'));
         return names.flatMap((name, at) => (missing.has(name) ? [at] : []));
       }
-      case 'fetch':
-        await this.#cluster.fetchAll(call.names);
-        return null;
       case 'need':
         this.#needed.change(call.change);
         return null;
@@ -253,7 +250,6 @@ export class BlobHost {
     this.#replication.stop();
     // The network is closed first, so that nothing below waits for an answer from another member.
     await (await this.#network?.catch(() => null))?.close();
-    await this.#replication.pieces.close();
     await this.#running;
     await this.uploads.close();
     await (await this.#results?.catch(() => null))?.close();
@@ -313,7 +309,7 @@ export class BlobHost {
     const { answers } = this.#replication;
     const handlers: BulkHandlers = {
       open: (from, body) => answers.answer(from, body),
-      request: (from, body) => answers.answerShort(from, body),
+      request: (_from, body) => answers.answerShort(body),
     };
     const settings = { ...this.#data.network, clusterKey: () => this.#keys };
     this.#network ??= this.#startNetwork(settings, this.#logger, handlers).catch((error: unknown) => {

@@ -14,10 +14,6 @@ import { PartUploads } from './part-uploads.ts';
 import type { HolderReport } from './peers/bulk-messages.ts';
 import { type BlobMembers, Holders } from './peers/holders.ts';
 import { type BulkOpener, Peers } from './peers/peers.ts';
-import { Assigners } from './pieces/assigners.ts';
-import { Distributions } from './pieces/distributions.ts';
-import { OtherReaders } from './pieces/other-readers.ts';
-import { PieceFetches } from './pieces/piece-fetches.ts';
 import type { ResultTable } from './results/result-table.ts';
 import { Uploads } from './uploads.ts';
 
@@ -35,7 +31,6 @@ export interface ReplicationDependencies {
 
 export interface ReplicationOptions {
   readonly copies: number;
-  readonly capacityBytes: number;
   readonly mirrors: readonly MirroredRegistry[];
   readonly limits: BlobLimits;
 }
@@ -48,7 +43,6 @@ export class Replication {
   readonly peers: Peers;
   readonly holders: Holders;
   readonly durability: Durability;
-  readonly pieces: PieceFetches;
   readonly cluster: ClusterStore;
   readonly mirror: Mirror;
   readonly uploads: Uploads;
@@ -71,24 +65,16 @@ export class Replication {
     const holders = new Holders(clock, { self, store: local.index.storeId, copies, goneAfterMs: limits.goneAfterMs });
     const onLeaving = (id: NodeId): void => this.#setReport(id, { leaving: true, leastCopies: 1 });
     const shared = { ...dependencies, peers, holders, count: this.#count, sleep, onLeaving };
-    const distributions = new Distributions(shared, limits);
-    const assigners = new Assigners({ ...shared, distributions }, limits);
-    const pieces = new PieceFetches({ ...shared, assigners }, options);
-    const readers = new OtherReaders({ assigners, isFetching: (name) => pieces.isFetching(name) }, limits);
     const durability = new Durability({ ...shared, onMisplaced: (name) => this.repair.note(name) }, options);
-    const cluster = new ClusterStore({ ...shared, pieces, readers, durability }, options);
+    const cluster = new ClusterStore({ ...shared, durability }, options);
     this.peers = peers;
     this.holders = holders;
     this.durability = durability;
-    this.pieces = pieces;
     this.cluster = cluster;
     this.mirror = new Mirror({ ...shared, cluster }, { registries: options.mirrors, limits });
     this.uploads = new Uploads({ local, cluster }, limits);
     this.partUploads = new PartUploads({ ...shared, durability, uploads: this.uploads }, limits);
-    this.answers = new PeerAnswers(
-      { ...shared, pieces, distributions, mirror: this.mirror, partUploads: this.partUploads },
-      limits,
-    );
+    this.answers = new PeerAnswers({ ...shared, mirror: this.mirror, partUploads: this.partUploads }, limits);
     this.repair = new Repair(
       { ...shared, active: () => cluster.active, fetch: (name) => cluster.fetch(name) },
       options,

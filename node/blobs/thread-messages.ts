@@ -62,7 +62,6 @@ export type BlobCall =
       readonly hashes: readonly string[];
       readonly sizes: readonly (number | null)[];
     }
-  | { readonly method: 'fetch'; readonly names: readonly BlobName[] }
   | { readonly method: 'need'; readonly change: NeededChange }
   | { readonly method: 'measure'; readonly project: string; readonly precision: Precision }
   /** The other members. */
@@ -107,7 +106,6 @@ export interface BlobResults extends TreeResults {
   readonly stat: { readonly size: number } | null;
   readonly missing: readonly BlobName[];
   readonly missingAt: readonly number[];
-  readonly fetch: null;
   readonly exportAll: null;
   readonly beginUpload: string;
   readonly appendUpload: number;

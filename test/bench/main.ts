@@ -3,7 +3,6 @@ import { blobs } from './blobs.ts';
 import { consensus } from './consensus.ts';
 import { consolePages } from './browser/console.ts';
 import { costs } from './costs.ts';
-import { distribute } from './distribute.ts';
 import { failover } from './failover.ts';
 import { followers } from './followers.ts';
 import { graphs } from './graphs.ts';
@@ -53,7 +52,6 @@ const TABLES: readonly Table[] = [
   memory,
   million,
   blobs,
-  distribute,
   followers,
   pipelines,
   consolePages,

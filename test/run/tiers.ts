@@ -19,7 +19,7 @@ const SLOW_UNIT = [
   'test/{differential,releases}/**',
   'test/**/{chaos,histories,mutant,mutants,promises}.test.ts',
   'test/node/backups/engine/make-backup.test.ts',
-  'test/node/blobs/{cluster.test.ts,pieces/**,trees/input-files.test.ts}',
+  'test/node/blobs/{cluster.test.ts,trees/input-files.test.ts}',
   'test/node/cli/{json,nodes,commands/doctor/doctor,commands/pipelines/pipeline}.test.ts',
   'test/node/pipelines/project/job-trees.test.ts',
   'test/node/runner/{jobs,survival,exec/exec,folders/spare-folders,output/job-output}.test.ts',

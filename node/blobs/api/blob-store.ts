@@ -37,12 +37,6 @@ export interface BlobStore {
   stat(name: BlobName): Promise<{ readonly size: number } | null>;
   /** The blobs that no member has, in the given order. */
   missing(names: readonly WantedBlob[]): Promise<readonly BlobName[]>;
-  /**
-   * Copies the blobs that are not on this node to it, where they stay for at least a minute. Large ones arrive from
-   * several members at once.
-   * @throws Rejection `notFound`; Fault `blobUnavailable`, `peerUnreachable`, `diskFull`, `diskFailed`, `corrupt`
-   */
-  fetch(names: readonly BlobName[]): Promise<void>;
   /** The blobs in the format of `export/export-format.ts`, for a backup. */
   exportAll(names: readonly WantedBlob[]): Promise<AsyncIterable<Uint8Array>>;
   readonly uploads: BlobUploads;

@@ -138,61 +138,9 @@ export const BLOB_LIMITS = {
    */
   keepMs: 15 * 60_000,
 
-  /**
-   * Blobs of at least this size are fetched in pieces, from all members that have some (docs/adr/0042-large-blobs-in-pieces.md).
-   */
-  piecedBytes: 16 * MIB,
-  pieceBytes: MIB,
-  /** Blobs that would have more pieces have larger ones. */
-  pieces: 256,
-  /**
-   * Pieces of one blob that a member receives at a time, and that it sends at a time. While members can send more than
-   * others can receive, new pieces spread faster.
-   */
-  piecesReceived: 3,
-  piecesSent: 4,
-  /**
-   * A member gets the first pieces that it lacks before all others, because readers need them in their order. With fewer,
-   * the members that fetch a blob would have less for each other.
-   */
-  piecesAhead: 16,
-  /**
-   * A piece that takes this many times as long as others, and at least `pieceOverdueMs`, is requested from another member
-   * that has it.
-   */
-  pieceOverdue: 4,
-  pieceOverdueMs: 1000,
-  /** A member that lacks a source for its next piece asks again after this time. */
-  pieceRetryMs: 100,
-  /** While it receives pieces, a member reports at least this often which ones it has. */
-  pieceReportMs: 2000,
-  /** A member that has not reported for this long is no longer receiving. */
-  receiverGoneMs: 10_000,
-  /**
-   * A node that reads a large blob asks at this interval whether others need it too, and waits at most `readerAskMs` for
-   * the first answer.
-   */
-  readerReportMs: 500,
-  readerAskMs: 100,
-  /** The member that assigns the pieces must answer within this time, or another one is asked. */
-  assignMs: 3000,
-  /** Members that are asked to assign pieces before a node does it for itself. */
-  assigners: 3,
-  /** A member that failed to send or to assign a piece is not asked again for this long. */
-  avoidMs: 10_000,
-  /** A fetch in pieces fails when no member sends anything for this long. */
-  pieceStallMs: 20_000,
-  /** How often the members are asked which of them have a complete copy of a blob that is being distributed. */
-  copiesCheckMs: 10_000,
-  /** Blobs whose distribution one member remembers. */
-  distributions: 1000,
-  /** After its pieces did not make up the blob, it is read from single members for this long. */
-  mismatchMs: 10 * 60_000,
-  /** A read keeps a copy on this node only if the blob takes at most this part of the capacity. */
-  keptPart: 1 / 4,
-  /** Blobs that are fetched at a time for a caller that needs several. */
+  /** Large blobs that get their missing copies at a time, before they are reported as present. */
   fetchesAtOnce: 3,
-  /** Small blobs that get their missing copies at a time, before they are reported as present. */
+  /** The same for small blobs. */
   smallCopiesAtOnce: 64,
 
   /** Concurrent repair copies of large blobs and of batches of small ones, and their total rate. */

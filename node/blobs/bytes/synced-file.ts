@@ -2,7 +2,7 @@ import type { OpenFile } from './disk.ts';
 
 /**
  * A file that is synced in steps while the next bytes arrive, so that at most twice `everyBytes` are not durable. A
- * failed sync is reported by all later calls. Several writes with a position may run at the same time.
+ * failed sync is reported by all later calls.
  */
 export class SyncedFile {
   readonly #file: OpenFile;
@@ -15,9 +15,8 @@ export class SyncedFile {
     this.#everyBytes = everyBytes;
   }
 
-  /** @param position by default after the bytes that were written last */
-  async write(bytes: Uint8Array, position?: number): Promise<void> {
-    await this.#file.write(bytes, position);
+  async write(bytes: Uint8Array): Promise<void> {
+    await this.#file.write(bytes);
     this.#unsynced += bytes.length;
     if (this.#unsynced < this.#everyBytes) return;
     this.#unsynced = 0;

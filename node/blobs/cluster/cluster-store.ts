@@ -14,9 +14,8 @@ import type {
   Stored,
 } from '../local/local-store.ts';
 import type { Held, Peers } from '../peers/peers.ts';
-import { noSuchBlob, RemoteBlobs, type RemoteBlobsDependencies, type RemoteBlobsOptions } from './remote-blobs.ts';
+import { RemoteBlobs, type RemoteBlobsDependencies, type RemoteBlobsOptions } from './remote-blobs.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
-import { Semaphore } from '../../../src/async/semaphore.ts';
 
 export interface ClusterStoreDependencies extends RemoteBlobsDependencies {
   readonly local: LocalStore;
@@ -47,7 +46,6 @@ export class ClusterStore {
   readonly #parts: ClusterStoreDependencies;
   readonly #options: RemoteBlobsOptions;
   readonly #remote: RemoteBlobs;
-  readonly #fetches: Semaphore;
   #active = 0;
   #readElsewhere = 0;
 
@@ -55,7 +53,6 @@ export class ClusterStore {
     this.#parts = dependencies;
     this.#options = options;
     this.#remote = new RemoteBlobs(dependencies, options);
-    this.#fetches = new Semaphore(options.limits.fetchesAtOnce);
   }
 
   /** The number of client puts and reads in progress. */
@@ -209,24 +206,6 @@ export class ClusterStore {
     return { size: here.size, existed: true };
   }
 
-  /**
-   * Copies the blobs that are not on this node to it, where they stay for at least a minute.
-   * @throws as `read`; Fault `diskFull`, `diskFailed`, `corrupt`
-   */
-  async fetchAll(names: readonly BlobName[]): Promise<void> {
-    const { local } = this.#parts;
-    const keep = async (name: BlobName): Promise<boolean> =>
-      (await local.openIfHere(name, NOTHING)) !== null && (await local.pin(name, this.#options.limits.foundMs));
-    const fetching = names.map((name) =>
-      this.#fetches.run(async () => {
-        if (isEmptyBlob(name) || (await keep(name))) return;
-        if (!(await this.#remote.fetch(name))) throw noSuchBlob(name);
-        await keep(name);
-      }),
-    );
-    await Promise.all(fetching);
-  }
-
   async #write<Result>(write: () => Promise<Result>): Promise<Result> {
     const { durability } = this.#parts;
     if (!durability.isWritable) await durability.expectWritable();
@@ -251,4 +230,3 @@ export class ClusterStore {
 async function* nothing(): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {}
 
 const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
-const NOTHING: ByteRange = { start: 0, end: 0 };

@@ -8,16 +8,12 @@ import type { Holders } from '../peers/holders.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { LocalStore, OpenBlob } from '../local/local-store.ts';
 import type { Peers, RemoteBlob } from '../peers/peers.ts';
-import type { OtherReaders } from '../pieces/other-readers.ts';
-import type { PieceFetches } from '../pieces/piece-fetches.ts';
 import { isDamage } from '../local/stored-blobs.ts';
 
 export interface RemoteBlobsDependencies {
   readonly local: Pick<LocalStore, 'openIfHere' | 'put'>;
   readonly peers: Pick<Peers, 'read' | 'report'>;
   readonly holders: Pick<Holders, 'reachable' | 'mayBeElsewhere' | 'view' | 'hasView'>;
-  readonly pieces: Pick<PieceFetches, 'fetch' | 'isFetchable' | 'isReadable' | 'read'>;
-  readonly readers: Pick<OtherReaders, 'watch'>;
   readonly logger: Logger;
   /** Called for a member that says that it is leaving. Others may already acknowledge fewer copies because of that. */
   readonly onLeaving: (id: NodeId) => void;
@@ -50,14 +46,12 @@ export class RemoteBlobs {
   /** @throws as `ClusterStore.read` */
   async read(name: BlobName, range: ByteRange): Promise<OpenBlob> {
     const found = await this.#search(name, range);
-    if (found === null) throw noSuchBlob(name);
+    if (found === null) throw new Rejection('notFound', `no member has the blob ${formatName(name)}`);
     const { size } = found.blob;
     const part = clampRange(range, size);
     const isWhole = part.start === 0 && part.end === size;
-    if (!isWhole) return { size, stream: this.#follow(name, part, found) };
-    const isLarge = this.#parts.pieces.isReadable(name, size);
-    const stream = isLarge ? this.#readLarge(name, size, found) : this.#follow(name, part, found);
-    return { size, stream: verified(stream, name, async () => {}) };
+    const stream = this.#follow(name, part, found);
+    return { size, stream: isWhole ? verified(stream, name, async () => {}) : stream };
   }
 
   /** Null when no member has the blob. @throws Fault as `ClusterStore.read` */
@@ -75,7 +69,6 @@ export class RemoteBlobs {
       const found = await this.#search(name, WHOLE);
       if (found === null) return false;
       const { size } = found.blob;
-      if (await this.#fetchPieces(name, found.blob)) return true;
       try {
         await local.put(name, this.#follow(name, { start: 0, end: size }, found), { size, keepUntil: null });
         return true;
@@ -84,20 +77,6 @@ export class RemoteBlobs {
         if (!isDamage(error) || (damaged += 1) > this.#options.copies) throw error;
         logger.warn({ blob: formatName(name), err: error }, 'a blob was damaged when it arrived and is fetched again');
       }
-    }
-  }
-
-  /** @returns false when the blob must be read from a single member */
-  async #fetchPieces(name: BlobName, { size, close }: RemoteBlob): Promise<boolean> {
-    const { pieces, logger } = this.#parts;
-    if (!pieces.isFetchable(name, size)) return false;
-    close();
-    try {
-      await pieces.fetch(name, size);
-      return true;
-    } catch (error) {
-      logger.info({ blob: formatName(name), err: error }, 'a blob could not be fetched in pieces');
-      return false;
     }
   }
 
@@ -184,59 +163,9 @@ export class RemoteBlobs {
       }
     }
   }
-
-  /**
-   * A single reader gets the blob from one member, without a copy on this node. Several readers, on whichever nodes, get
-   * it in pieces.
-   */
-  async *#readLarge(name: BlobName, size: number, found: Found): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
-    const watch = await this.#parts.readers.watch(name, size);
-    let at = 0;
-    try {
-      if (watch.hasOthers) found.blob.close();
-      else {
-        for await (const chunk of this.#follow(name, { start: 0, end: size }, found)) {
-          at += chunk.length;
-          yield chunk;
-          // Fetching starts from the beginning, which no longer pays off in the second half.
-          if (watch.hasOthers && at < size / 2) break;
-        }
-      }
-    } finally {
-      watch.stop();
-    }
-    if (at < size) yield* this.#inPieces(name, size, at);
-  }
-
-  /** Reads a blob while this node fetches it, and continues at a single member if that fails. */
-  async *#inPieces(name: BlobName, size: number, start: number): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
-    const { local, pieces, logger } = this.#parts;
-    let at = start;
-    try {
-      for await (const chunk of pieces.read(name, size, start)) {
-        at += chunk.length;
-        yield chunk;
-      }
-      return;
-    } catch (error) {
-      // The file of a fetch that fails may be gone before it is opened here, while members still have the blob.
-      if (!(error instanceof Fault || isNotFound(error))) throw error;
-      logger.info({ blob: formatName(name), at, err: error }, 'a blob is no longer read in pieces');
-    }
-    const rest = { start: at, end: size };
-    const here = await local.openIfHere(name, rest);
-    if (here !== null) return yield* here.stream;
-    const found = await this.#search(name, rest);
-    if (found === null) throw noSuchBlob(name);
-    yield* this.#follow(name, rest, found);
-  }
 }
 
 const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
-
-export function noSuchBlob(name: BlobName): Rejection {
-  return new Rejection('notFound', `no member has the blob ${formatName(name)}`);
-}
 
 function isNotFound(error: unknown): boolean {
   return error instanceof Rejection && error.code === 'notFound';

@@ -18,14 +18,11 @@ import type { MirroredContent } from '../api/registry-mirror.ts';
 import {
   type Append,
   type Appended,
-  type Assignment,
   decodeAppended,
-  decodeAssignment,
   decodeResult,
   decodeShortBlob,
   decodeShortBlobs,
   encodeShort,
-  type PiecesRequest,
 } from './short-messages.ts';
 
 /** Sends requests to members on the bulk network; implemented by `BulkNetwork`. */
@@ -66,9 +63,9 @@ export class Peers {
   async read(from: NodeId, name: BlobName, range: ByteRange): Promise<RemoteBlob> {
     const request = encodeShort({ kind: 'read', name, ...range });
     const answer = await this.#network.request(from, request, this.#stallMs).catch(nullIfTooShort);
-    if (answer === null) return await this.#readLong(from, name, range, NEVER);
+    if (answer === null) return await this.#readLong(from, name, range);
     const { size, bytes } = decodeShortBlob(answer);
-    return { size, stream: bytes === null ? this.readPiece(from, name, range, NEVER) : once(bytes), close: () => {} };
+    return { size, stream: bytes === null ? this.#readLazily(from, name, range) : once(bytes), close: () => {} };
   }
 
   /** The unverified bytes of a batch of small blobs; null for those that the member lacks. */
@@ -81,18 +78,12 @@ export class Peers {
     return decodeShortBlobs(await this.#network.request(from, request, this.#stallMs));
   }
 
-  /** Unlike with `read`, the member may still be fetching the rest of the blob. */
-  async *readPiece(
-    from: NodeId,
-    name: BlobName,
-    range: ByteRange,
-    signal: AbortSignal,
-  ): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
-    yield* (await this.#readLong(from, name, range, signal)).stream;
+  async *#readLazily(from: NodeId, name: BlobName, range: ByteRange): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+    yield* (await this.#readLong(from, name, range)).stream;
   }
 
-  async #readLong(from: NodeId, name: BlobName, { start, end }: ByteRange, signal: AbortSignal): Promise<RemoteBlob> {
-    return await this.#openBytes(from, encodeBulk({ kind: 'read', name, start, end }), signal, this.#stallMs);
+  async #readLong(from: NodeId, name: BlobName, { start, end }: ByteRange): Promise<RemoteBlob> {
+    return await this.#openBytes(from, encodeBulk({ kind: 'read', name, start, end }), this.#stallMs);
   }
 
   /**
@@ -106,24 +97,16 @@ export class Peers {
     stallMs = this.#stallMs,
   ): Promise<RemoteBlob> {
     const request = encodeBulk({ kind: 'readArriving', repository, content: kind, name, start, end });
-    return await this.#openBytes(from, request, NEVER, stallMs);
+    return await this.#openBytes(from, request, stallMs);
   }
 
-  async #openBytes(from: NodeId, request: Uint8Array, signal: AbortSignal, stallMs: number): Promise<RemoteBlob> {
+  async #openBytes(from: NodeId, request: Uint8Array, stallMs: number): Promise<RemoteBlob> {
     const leave = new AbortController();
-    const both = AbortSignal.any([leave.signal, signal]);
-    const chunks = this.#network.open(from, request, both, stallMs)[Symbol.asyncIterator]();
+    const chunks = this.#network.open(from, request, leave.signal, stallMs)[Symbol.asyncIterator]();
     const first = await chunks.next();
     if (first.done === true) throw truncatedError();
     const close = (): void => leave.abort(new Fault('peerUnreachable', 'the reader closed the stream'));
     return { size: decodeHead(first.value).size, stream: rest(chunks, close), close };
-  }
-
-  /** Which pieces of a blob this node should fetch from whom. */
-  async assignPieces(at: NodeId, request: PiecesRequest, timeoutMs: number): Promise<Assignment> {
-    return decodeAssignment(
-      await this.#network.request(at, encodeShort({ kind: 'assignPieces', ...request }), timeoutMs),
-    );
   }
 
   /** In the order of the names. @param keepMs how long the member must keep the blobs that it has */

@@ -1,48 +1,10 @@
 import { z } from 'zod';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
-import type { NodeId } from '../../../src/base/ids.ts';
-import { count, nodeId } from '../../platform/messages/message-shapes.ts';
+import { count } from '../../platform/messages/message-shapes.ts';
 import { BLOB_LIMITS } from '../bytes/limits.ts';
 import type { Acknowledge } from '../local/local-store.ts';
 import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
 import { blobNameText, haveRequest } from './bulk-messages.ts';
-
-/** A piece that a member receives, and the member that sends it. */
-export interface Transfer {
-  readonly piece: number;
-  readonly from: NodeId;
-}
-
-/** What a member that fetches a blob reports about itself. */
-export interface Receiver {
-  /** For each piece, 1 if the member has it and 0 otherwise. */
-  readonly have: Uint8Array;
-  readonly underWay: readonly Transfer[];
-  /** Members that recently failed to send it a piece. */
-  readonly avoid: readonly NodeId[];
-}
-
-export interface PiecesRequest extends Receiver {
-  readonly name: BlobName;
-  readonly pieceBytes: number;
-  /** The number of further pieces that the member can receive now. */
-  readonly wanted: number;
-}
-
-export interface Assignment {
-  readonly assigned: readonly Transfer[];
-  /** The number of other members that want the blob and do not have it yet. */
-  readonly receivers: number;
-}
-
-/** Well above the pieces of one blob, and the members of a cluster. */
-const PIECES_MAX = 4096;
-
-/** Pairs of a piece and the member that sends it. */
-const transfers = z
-  .array(z.tuple([count, nodeId]).transform(([piece, from]): Transfer => ({ piece, from })))
-  .max(PIECES_MAX)
-  .readonly();
 
 const resultKey = z.string().regex(/^[0-9a-f]{64}$/);
 
@@ -97,19 +59,7 @@ const request = z.discriminatedUnion('kind', [
   /** The cached result of an action (docs/adr/0032-actions.md). The answer is a `Result`. */
   z.object({ kind: z.literal('readResult'), key: resultKey }),
   z.object({ kind: z.literal('giveResult'), key: resultKey, bytes: z.instanceof(Uint8Array) }),
-  /**
-   * From a member that fetches a blob in pieces (docs/adr/0042-large-blobs-in-pieces.md): what it has, and how many further pieces it
-   * wants. The answer is an `Assignment`. Earlier versions answer `invalidRequest`.
-   */
-  z.object({
-    kind: z.literal('assignPieces'),
-    name: blobNameText,
-    pieceBytes: count,
-    have: z.instanceof(Uint8Array).refine(({ length }) => length > 0 && length <= PIECES_MAX),
-    underWay: transfers,
-    avoid: z.array(nodeId).max(PIECES_MAX).readonly(),
-    wanted: count.max(PIECES_MAX),
-  }),
+  // Versions 0.2 and 0.3 also send `assignPieces`, and accept `invalidRequest` (docs/adr/0042-large-blobs-in-pieces.md).
 ]);
 
 export type ShortRequest = z.output<typeof request>;
@@ -141,28 +91,10 @@ type Sent =
   | { readonly kind: 'readMany'; readonly names: readonly string[]; readonly sizes: readonly number[] }
   | { readonly kind: 'readResult'; readonly key: string }
   | { readonly kind: 'giveResult'; readonly key: string; readonly bytes: Uint8Array }
-  | ({ readonly kind: 'append' } & Append)
-  | ({ readonly kind: 'assignPieces' } & PiecesRequest);
+  | ({ readonly kind: 'append' } & Append);
 
 export function encodeShort(message: Sent): Uint8Array {
-  if (!('name' in message)) return encodeVersioned(message);
-  const named = { ...message, name: formatName(message.name) };
-  return encodeVersioned(named.kind === 'assignPieces' ? { ...named, underWay: named.underWay.map(pairOf) } : named);
-}
-
-function pairOf({ piece, from }: Transfer): readonly [number, NodeId] {
-  return [piece, from];
-}
-
-const assignment = z.object({ assigned: transfers, receivers: count });
-
-export function encodeAssignment({ assigned, receivers }: Assignment): Uint8Array {
-  return encodeVersioned({ assigned: assigned.map(pairOf), receivers });
-}
-
-/** @throws as `decodeAnswer` */
-export function decodeAssignment(bytes: Uint8Array): Assignment {
-  return decodeAnswer(assignment, bytes);
+  return encodeVersioned('name' in message ? { ...message, name: formatName(message.name) } : message);
 }
 
 /** @throws as `decodeRequest` */

@@ -161,10 +161,6 @@ export class BlobClient implements BlobStore, JobTrees, LogPacks, RegistryMirror
     return names.filter((_, at) => positions.has(at));
   }
 
-  async fetch(names: readonly BlobName[]): Promise<void> {
-    await this.#call({ method: 'fetch', names });
-  }
-
   async exportAll(names: readonly WantedBlob[]): Promise<Blob['stream']> {
     return (await this.#receiveStream({ method: 'exportAll', names })).stream;
   }

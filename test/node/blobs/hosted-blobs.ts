@@ -70,10 +70,6 @@ export class HostedBlobs implements RegistryMirror {
     return (await this.#host.call({ method: 'missing', names })) as readonly BlobName[];
   }
 
-  async fetch(names: readonly BlobName[]): Promise<void> {
-    await this.#host.call({ method: 'fetch', names });
-  }
-
   async need(change: NeededChange): Promise<void> {
     await this.#host.call({ method: 'need', change });
   }

@@ -17,6 +17,6 @@ test.each([1, 2, 3])('the failure of sync %i is not lost when several writes run
     },
     1,
   );
-  await Promise.allSettled([0, 1, 2].map((position) => file.write(new Uint8Array(1), position)));
+  await Promise.allSettled([0, 1, 2].map(() => file.write(new Uint8Array(1))));
   await expect(file.sync()).rejects.toThrow('the disk has failed');
 });

@@ -8,7 +8,7 @@ import { Peers } from '../../../../node/blobs/peers/peers.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { heldBlobs } from '../support.ts';
-import type { MemoryNetwork } from '../pieces/memory-network.ts';
+import type { MemoryNetwork } from './memory-network.ts';
 import { IDS, startMembers } from './start-members.ts';
 
 const [A, B] = IDS as [NodeId, NodeId];

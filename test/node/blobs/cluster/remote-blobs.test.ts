@@ -6,50 +6,11 @@ import type { Holdings } from '../../../../node/blobs/peers/bulk-messages.ts';
 import { Holders } from '../../../../node/blobs/peers/holders.ts';
 import type { RemoteBlob } from '../../../../node/blobs/peers/peers.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
-import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { bytesOf, nameOf, sample } from '../support.ts';
 
 const BYTES = sample(1, 1000);
-
-test.each([
-  new Fault('timedOut', 'no member sends the missing pieces'),
-  new Rejection('notFound', 'the file of the fetch was removed'),
-])('a blob that cannot be read in pieces because of $code is read from a single member', async (error) => {
-  const blobs = new RemoteBlobs(
-    {
-      local: { openIfHere: async () => null, put: async () => await Promise.reject(new Error('not expected')) },
-      peers: {
-        report: async () => await Promise.reject(new Error('not expected')),
-        read: async (_from, _name, { start, end }) => {
-          const stream = singleChunk(new Uint8Array(BYTES.subarray(start, end)));
-          return { size: BYTES.length, stream, close: () => {} };
-        },
-      },
-      holders: {
-        reachable: () => ['holder' as NodeId],
-        mayBeElsewhere: () => false,
-        view: () => ({}),
-        hasView: () => true,
-      },
-      pieces: {
-        fetch: async () => {},
-        isFetchable: () => true,
-        isReadable: () => true,
-        async *read(_name, _size, start) {
-          yield new Uint8Array(BYTES.subarray(start, 300));
-          throw error;
-        },
-      },
-      readers: { watch: async () => ({ hasOthers: true, stop: () => {} }) },
-      onLeaving: () => {},
-      logger: pino({ level: 'silent' }),
-    },
-    { copies: 1, limits: BLOB_LIMITS },
-  );
-  const { stream } = await blobs.read(nameOf(BYTES), { start: 0, end: BYTES.length });
-  expect((await bytesOf(stream)).equals(BYTES)).toBe(true);
-});
 
 describe('a blob that the first search misses', () => {
   const [SELF, LEARNER, ...VOTERS] = ['self', 'learner', 'a', 'b'] as NodeId[] as [NodeId, NodeId, ...NodeId[]];
@@ -89,8 +50,6 @@ describe('a blob that the first search misses', () => {
           report: async () => ({ found: ['none'], leaving: false, leastCopies: 2, ...report }),
         },
         holders,
-        pieces: { fetch: unused, isFetchable: unused, isReadable: () => false, read: unused },
-        readers: { watch: unused },
         onLeaving: (id) => holders.setReport(id, { leaving: true, leastCopies: 1 }),
         logger: pino({ level: 'silent' }),
       },

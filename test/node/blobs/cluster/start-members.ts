@@ -6,7 +6,7 @@ import type { BulkHandlers } from '../../../../node/blobs/network/bulk-network.t
 import { decodeVersioned } from '../../../../node/platform/messages/versioned.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
-import { MemoryNetwork } from '../pieces/memory-network.ts';
+import { MemoryNetwork } from './memory-network.ts';
 
 export const IDS = ['a', 'b', 'c'] as NodeId[];
 

@@ -6,26 +6,12 @@ import type { NodeId } from '../../../../src/base/ids.ts';
 /** Called with the sender and the receiver of a request before it is handled; may throw what the receiver would. */
 export type Intercept = (from: NodeId, to: NodeId, body: Uint8Array) => void | Promise<void>;
 
-/** The bulk network of several blob stores in one process, which counts the bytes of blobs that each member sends. */
+/** The bulk network of several blob stores in one process. */
 export class MemoryNetwork {
-  readonly #sent = new Map<NodeId, number>();
   intercept: Intercept = () => {};
   /** Called before a member sends a chunk. */
   onChunk: (sender: NodeId, receiver: NodeId) => void | Promise<void> = () => {};
   readonly #handlers = new Map<NodeId, BulkHandlers>();
-
-  sentBy(id: NodeId): number {
-    return this.#sent.get(id) ?? 0;
-  }
-
-  totalSent(): number {
-    return this.#sent.values().reduce((sum, bytes) => sum + bytes, 0);
-  }
-
-  /** Counts from 0 again. */
-  resetSent(): void {
-    this.#sent.clear();
-  }
 
   /** Fails all requests to and from the member. */
   disconnect(id: NodeId): void {
@@ -60,7 +46,6 @@ export class MemoryNetwork {
       await this.onChunk(to, from);
       signal.throwIfAborted();
       this.#handlersOf(from, to);
-      this.#sent.set(to, (this.#sent.get(to) ?? 0) + chunk.length);
       yield new Uint8Array(chunk);
     }
   }
