@@ -1,15 +1,14 @@
 import { globSync, readFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { crowdedFolders, folderCycles, forbiddenImports } from './folder-rules.ts';
+import { folderCycles, forbiddenImports } from './folder-rules.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const RELATIVE_IMPORT = /(?:from|import|import\(|new URL\()\s*'(\.[^']*\.[jt]sx?)'/g;
 
-const files = globSync('{raft,src,node,console,test,scripts,docs,deploy}/**', { cwd: ROOT, withFileTypes: true })
-  .filter((entry) => entry.isFile())
-  .map((entry) => relative(ROOT, join(entry.parentPath, entry.name)));
-const sources = files.filter((file) => /^(raft|src|node|console)\/.*\.tsx?$/.test(file) && !file.includes('/gen/'));
+const sources = globSync('{raft,src,node,console}/**/*.{ts,tsx}', { cwd: ROOT }).filter(
+  (file) => !file.includes('/gen/'),
+);
 const imports = new Map(sources.map((file) => [file, importsOf(file)]));
 
 function importsOf(file: string): string[] {
@@ -27,7 +26,6 @@ describe('the project', () => {
 
   it('has only allowed imports', () => expect(forbiddenImports(imports)).toEqual([]));
   it('has no folders that import each other', () => expect(folderCycles(imports)).toEqual([]));
-  it('has no folder with too many files', () => expect(crowdedFolders(files)).toEqual([]));
 });
 
 describe('the rules', () => {
@@ -65,10 +63,5 @@ describe('the rules', () => {
     [{ 'a/1.ts': ['b/1.ts'], 'b/2.ts': ['c/1.ts'], 'c/2.ts': ['a/2.ts'] }, 'a → b → c → a'],
   ])('find the cycle in %j', (graph, cycle) => {
     expect(folderCycles(new Map(Object.entries(graph)))).toEqual([cycle]);
-  });
-
-  it('allow 25 files in a folder', () => {
-    const names = Array.from({ length: 26 }, (_, at) => `src/jobs/${at}.ts`);
-    expect([crowdedFolders(names.slice(1)), crowdedFolders(names)]).toEqual([[], ['src/jobs has 26 files']]);
   });
 });

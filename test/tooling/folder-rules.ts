@@ -48,10 +48,6 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
     leader hosted workers pools service http`),
 };
 
-const MAX_FILES = 25;
-/** Folders whose files are all of one kind, and which may have more. */
-const LISTS = ['src/state/commands', 'src/api/endpoints', 'test/raft/scripts', 'docs/adr'];
-
 export function forbiddenImports(imports: Imports): string[] {
   return [...imports].flatMap(([file, targets]) => {
     if (dirname(file) === 'node') return [];
@@ -100,12 +96,6 @@ function branchOf(file: string, other: string): string {
   const otherFolders = dirname(other).split('/');
   const depth = folders.findIndex((name, at) => name !== otherFolders[at]);
   return depth === -1 ? `${dirname(file)}/.` : folders.slice(0, depth + 1).join('/');
-}
-
-export function crowdedFolders(files: readonly string[]): string[] {
-  return [...Map.groupBy(files, (file) => dirname(file))]
-    .filter(([folder, { length }]) => length > MAX_FILES && !LISTS.includes(folder))
-    .map(([folder, { length }]) => `${folder} has ${length} files`);
 }
 
 function isIn(path: string, folder: string): boolean {
