@@ -6,7 +6,7 @@ import type { LiveJob, QueuedJob, UnfinishedJob } from '../../../src/jobs/job.ts
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
-import { placeOne, schedule, scheduleWithPreemption } from '../../../src/scheduling/place.ts';
+import { placeOne, schedule, scheduleRound } from '../../../src/scheduling/place.ts';
 import { MOST_LOOKED_AT } from '../../../src/scheduling/preemption.ts';
 import { MAX_VICTIMS } from '../../../src/state/placement/victims.ts';
 import type { Command } from '../../../src/state/proposal.ts';
@@ -53,7 +53,7 @@ function run(replica: TestReplica, specs: readonly Partial<JobSpec>[], runner = 
 }
 
 function decide(replica: TestReplica): readonly Command[] {
-  return scheduleWithPreemption(replica.state, { limit: 100, random: () => 0.5 });
+  return scheduleRound(replica.state, { limit: 100, random: () => 0.5 }).commands;
 }
 
 function victimsOf(commands: readonly Command[]): number[] {
@@ -270,7 +270,7 @@ describe('preemption stops', () => {
     }
     const jobs = new Counting(replica.state.jobs);
     const seen = Object.assign(replica.state, { jobs });
-    expect(scheduleWithPreemption(seen, { limit: 100, random: () => 0.5 })).toEqual([]);
+    expect(scheduleRound(seen, { limit: 100, random: () => 0.5 }).commands).toEqual([]);
     expect(looks).toBeGreaterThan(MOST_LOOKED_AT / 2);
     expect(looks).toBeLessThan(MOST_LOOKED_AT + 3 * PER_RUNNER);
   });
@@ -523,7 +523,7 @@ describe('in any cluster', () => {
           }
           expect(picture(twin.state).jobs).toEqual(picture(replica.state).jobs);
           // No queued job has anything left to preempt: the scheduler would have returned it.
-          expect(scheduleWithPreemption(replica.state, { limit: 100, random })).toEqual([]);
+          expect(scheduleRound(replica.state, { limit: 100, random }).commands).toEqual([]);
         },
       ),
       { numRuns: 60 },
@@ -544,7 +544,7 @@ function playRounds(
   let preemptions = 0;
   for (let round = 0; ; round += 1) {
     expect(round).toBeLessThan(200);
-    const commands = scheduleWithPreemption(replica.state, { limit: 100, random });
+    const commands = scheduleRound(replica.state, { limit: 100, random }).commands;
     for (const command of commands) {
       if (command.kind !== 'preempt') continue;
       preemptions += 1;

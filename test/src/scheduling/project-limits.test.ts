@@ -5,7 +5,7 @@ import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { explain } from '../../../src/scheduling/explain.ts';
 import { FairShareOrder } from '../../../src/scheduling/fair-share-order.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
-import { placeOne, schedule, scheduleWithPreemption } from '../../../src/scheduling/place.ts';
+import { placeOne, schedule, scheduleRound } from '../../../src/scheduling/place.ts';
 import {
   amounts,
   assign,
@@ -90,11 +90,11 @@ describe('the limits of a project', () => {
     replica.local(setQueue('batch', { preemption: 'requeue' }));
     const low = submit(1, { spec: { queue: 'batch', priority: 1, resources: { cpu: 8 } }, placement: AT_R1 });
     replica.local(low, inTeam(2, 'urgent', { priority: 90, resources: { cpu: 1 } }));
-    expect(scheduleWithPreemption(replica.state, { limit: 10, random })).toEqual([]);
+    expect(scheduleRound(replica.state, { limit: 10, random }).commands).toEqual([]);
     const preempt = { job: jobId(2), attempt: 1, placement: AT_R1, victims: [{ job: jobId(1), attempt: 1 }] };
     expect(replica.system({ kind: 'preempt', ...preempt })).toEqual([conflict]);
     replica.local(setProject('team-a', { limits: { running: 1 } }));
-    expect(scheduleWithPreemption(replica.state, { limit: 10, random })).toEqual([{ kind: 'preempt', ...preempt }]);
+    expect(scheduleRound(replica.state, { limit: 10, random }).commands).toEqual([{ kind: 'preempt', ...preempt }]);
   });
 
   it('are explained with what is in use, and the project that has them', () => {

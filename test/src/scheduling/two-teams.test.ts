@@ -5,7 +5,7 @@ import { type Grant, ROLES } from '../../../src/access/grants.ts';
 import type { FinalJob, LiveJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { explain } from '../../../src/scheduling/explain.ts';
-import { schedule, scheduleWithPreemption } from '../../../src/scheduling/place.ts';
+import { schedule, scheduleRound } from '../../../src/scheduling/place.ts';
 import { decodeRecord, encodeRecord } from '../../../src/state/codec.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
@@ -227,7 +227,7 @@ describe('the two teams of the manual', () => {
     const stop = (n: number) =>
       ({ kind: 'preempt', job: jobId(9), attempt: 1, placement, victims: [{ job: jobId(n), attempt: 1 }] }) as const;
     expect(explain(cluster.state, jobId(9))).toMatchObject({ lower: { preemptible: 1 } });
-    expect(scheduleWithPreemption(cluster.state, { limit: 10, random })).toEqual([stop(1)]);
+    expect(scheduleRound(cluster.state, { limit: 10, random }).commands).toEqual([stop(1)]);
     expect(cluster.system(stop(2), stop(1)).map(({ ok }) => ok)).toEqual([false, true]);
   });
 

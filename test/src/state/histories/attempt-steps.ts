@@ -2,7 +2,7 @@ import type { Incarnation } from '../../../../src/base/ids.ts';
 import { attemptOf } from '../../../../src/jobs/lifecycle.ts';
 import { followOn } from '../../../../src/scheduling/follow-on.ts';
 import { jobsForHosted } from '../../../../src/scheduling/jobs-for-hosted.ts';
-import { scheduleWithPreemption } from '../../../../src/scheduling/place.ts';
+import { scheduleRound } from '../../../../src/scheduling/place.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { ended, ending, started } from '../../builders.ts';
 import { type Draw, numberOf, pick, type StepKind, type World } from './world.ts';
@@ -22,7 +22,7 @@ export const ATTEMPT_STEPS = {
     by: 'cluster',
     weight: 4,
     commands: ({ replica }, { n, m }) =>
-      scheduleWithPreemption(replica.state, { limit: 1 + (n % 5), random: () => (m % 97) / 97 }),
+      scheduleRound(replica.state, { limit: 1 + (n % 5), random: () => (m % 97) / 97 }).commands,
   },
   ahead: { by: 'cluster', weight: 2, commands: assignAhead },
   ask: {

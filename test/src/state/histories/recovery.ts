@@ -2,7 +2,7 @@ import { assert } from '../../../../src/base/errors.ts';
 import type { Incarnation, NodeId } from '../../../../src/base/ids.ts';
 import { attemptOf } from '../../../../src/jobs/lifecycle.ts';
 import { dueOf, nameOfSchedule } from '../../../../src/schedules/schedule.ts';
-import { scheduleWithPreemption } from '../../../../src/scheduling/place.ts';
+import { scheduleRound } from '../../../../src/scheduling/place.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { nameAtLevel } from '../../../../src/state/tables/project-table.ts';
 import { nextDue } from '../../../../src/state/tables/queries.ts';
@@ -51,7 +51,7 @@ export function finishAllJobs(world: World, propose: Propose): void {
 
 /** Starts what can start, and otherwise ends what runs. None: jobs wait for their time. */
 function nextCommands({ replica: { state, at } }: World): readonly Command[] {
-  const placed = scheduleWithPreemption(state, { limit: 100, random: () => 0.5 });
+  const placed = scheduleRound(state, { limit: 100, random: () => 0.5 }).commands;
   if (placed.length > 0) return placed;
   const live = [...state.jobs.values()].filter((job) => isLive(job));
   return live.map((job) => ended(numberOf(job), attemptOf(job), ending(), job.current.incarnation, at));
