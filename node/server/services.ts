@@ -50,6 +50,7 @@ import { JobTokenAccess } from './service/access/job-token-access.ts';
 import { RequestRates } from './service/access/request-rates.ts';
 import { ProjectAccess } from './service/access/project-access.ts';
 import { HeapRoom } from './service/cluster/heap-room.ts';
+import { Submitter } from './service/jobs/submitter.ts';
 import { JobService } from './service/jobs/job-service.ts';
 import { JobStore } from './service/jobs/job-store.ts';
 import { JobWatch } from './service/jobs/job-watch.ts';
@@ -219,7 +220,8 @@ export async function createServices(
     rates: new RequestRates(() => replica.state),
     storage,
     state: new StateService({ replica, capacity }),
-    jobs: new JobService({ replica, jobs, watch, loadOf, room, inquiry: { attemptWait }, tracer }),
+    submitter: new Submitter({ replica, jobs, room, loadOf, tracer }),
+    jobs: new JobService({ replica, jobs, watch, inquiry: { attemptWait } }),
     groups: new GroupService({ replica, watch }),
     schedules: new ScheduleService({ replica, lines: new CronLines(), room, now: Date.now }),
     logs: new LogService({ self, replica, jobs, watch, network, reader, blobs }),

@@ -28,7 +28,7 @@ export function answerCoreCalls(core: Core): CoreCalls {
     noteRefusal: async (request) => core.accessNotes.refused(request),
     async share(identity, spec, key, signal) {
       const shareKey = keyFor(identity, key);
-      const [result] = await core.jobs.submit(identity, [{ spec, idempotency: null, shareKey }]);
+      const [result] = await core.submitter.submit(identity, [{ spec, idempotency: null, shareKey }]);
       // Return the id even if following the job fails: the caller must be able to remove itself from the waiters.
       if (result?.ok === true) return { id: result.id, job: await changed(result.id, null, signal).catch(() => null) };
       if (result === undefined) throw new Rejection('conflict', 'the submission was not answered');

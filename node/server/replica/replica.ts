@@ -102,7 +102,6 @@ export class Replica {
   readonly #compactor: Compactor;
   readonly #snapshots: SnapshotTransfer;
   readonly #changes = new Map<RequestId, PromiseWithResolvers<void>>();
-  #nextProposal: PromiseWithResolvers<void> | null = null;
   #gate: ProposalGate | null = null;
   #stopped = false;
 
@@ -232,16 +231,9 @@ export class Replica {
       const tooNew = refuseBelow(neededLevel(command), this.state);
       if (tooNew !== null) return Promise.reject(new Rejection(tooNew.code, tooNew.message));
     }
-    this.#nextProposal?.resolve();
-    this.#nextProposal = null;
     const propose = (admitted: readonly Command[]): Promise<readonly CommandResult[]> =>
       this.#proposer.propose(proposedPrincipal(this.state, principal), admitted, validity);
     return this.#gate === null ? propose(commands) : this.#gate.pass(principal, commands, propose);
-  }
-
-  /** Resolves when something is proposed at this node. What is proposed in response shares its entry of the log. */
-  nextProposal(): Promise<void> {
-    return (this.#nextProposal ??= Promise.withResolvers()).promise;
   }
 
   /** Makes all further proposals of this node pass the gate. */

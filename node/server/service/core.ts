@@ -22,6 +22,7 @@ import type { GroupService } from './jobs/group-service.ts';
 import type { JobService } from './jobs/job-service.ts';
 import type { PipelineEvaluation } from './jobs/pipeline-evaluation.ts';
 import type { ScheduleService } from './jobs/schedule-service.ts';
+import type { Submitter } from './jobs/submitter.ts';
 import type { LoadHistory } from './load/load-history.ts';
 import type { LogService } from './logs/log-service.ts';
 
@@ -34,6 +35,7 @@ type Methods<Service> = Pick<Service, keyof Service>;
  */
 export interface Core {
   readonly state: StateAccess;
+  readonly submitter: Methods<Submitter>;
   readonly jobs: Methods<JobService>;
   readonly groups: Methods<GroupService>;
   readonly schedules: Methods<ScheduleService>;

@@ -7,9 +7,8 @@ import { Reactions } from '../../../node/server/reactions.ts';
 import { raftOptions, REPLICA_LIMITS, REPLICA_TIMES } from '../../../node/server/replica/limits.ts';
 import { Replica } from '../../../node/server/replica/replica.ts';
 import { SYSTEM_RUNTIME } from '../../../node/server/replica/runtime.ts';
-import { JobService } from '../../../node/server/service/jobs/job-service.ts';
+import { Submitter } from '../../../node/server/service/jobs/submitter.ts';
 import { JobStore } from '../../../node/server/service/jobs/job-store.ts';
-import { JobWatch } from '../../../node/server/service/jobs/job-watch.ts';
 import { openLogStore } from '../../../node/server/storage/log-store.ts';
 import { createSnapshotInbox } from '../../../node/server/storage/snapshot-inbox.ts';
 import { openStateStore } from '../../../node/server/storage/state-store.ts';
@@ -74,14 +73,8 @@ async function openCluster() {
     register(SELF, I1),
   ]);
   expect(founded.filter(({ ok }) => !ok)).toEqual([]);
-  const jobs = new JobService({
-    replica,
-    jobs: new JobStore(replica),
-    watch: new JobWatch(),
-    room: { expectRoom: () => undefined },
-    loadOf: () => 0,
-    inquiry: { attemptWait: async () => null },
-  });
+  const jobs = new JobStore(replica);
+  const submitter = new Submitter({ replica, jobs, room: { expectRoom: () => undefined }, loadOf: () => 0 });
   const written = { entries: 0, syncs: 0, logBytes: 0 };
   log.onSync(({ entries, bytes }) => {
     written.entries += entries;
@@ -105,7 +98,7 @@ async function openCluster() {
 
   async function submit(count = 1): Promise<JobId> {
     const items = Array.from({ length: count }, () => ({ spec: { command: ['true'] }, idempotency: null }));
-    const results = await jobs.submit(CLIENT, items);
+    const results = await submitter.submit(CLIENT, items);
     expect(results.every(({ ok }) => ok)).toBe(true);
     return (results[0] as { readonly id: JobId }).id;
   }
@@ -114,7 +107,7 @@ async function openCluster() {
     const attempt = { job: await submit(), attempt: 1, incarnation: I1 };
     const times = { startedAt: Date.now(), endedAt: Date.now() };
     await replica.propose(SYSTEM, [{ kind: 'ended', ...attempt, ...times, end: ending() }]);
-    expect(await jobs.get(attempt.job, 'stale')).toMatchObject({ state: 'succeeded' });
+    expect(await jobs.get(attempt.job)).toMatchObject({ state: 'succeeded' });
   }
 
   // The first job also creates records that later ones only change.

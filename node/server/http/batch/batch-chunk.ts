@@ -4,7 +4,7 @@ import type { JobId } from '../../../../src/base/ids.ts';
 import type { BatchLineSpec } from '../../../../src/jobs/batch-line.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
 import type { BatchKey } from '../../../../src/state/proposal.ts';
-import type { SubmitItem, SubmitResult } from '../../service/jobs/job-service.ts';
+import type { SubmitItem, SubmitResult } from '../../service/jobs/submitter.ts';
 import type { LineNames, NamedLine } from './line-names.ts';
 import { problem } from '../requests/problem.ts';
 

@@ -8,7 +8,7 @@ import { checkBatchLine } from '../../../../src/jobs/check-spec.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
 import type { BatchKey } from '../../../../src/state/proposal.ts';
-import type { SubmitItem, SubmitResult } from '../../service/jobs/job-service.ts';
+import type { SubmitItem, SubmitResult } from '../../service/jobs/submitter.ts';
 import { type ChunkLine, settleLine, submitChunk } from './batch-chunk.ts';
 import { splitBatch } from './batch-splitter.ts';
 import type { BatchText, LineError } from './batch-splitter.ts';

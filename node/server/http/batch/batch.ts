@@ -67,7 +67,7 @@ async function identifierOf(
 ): Promise<BatchDependencies['identify']> {
   const key = keyOf(headers);
   if (key === null) return countIds();
-  const base = await core.jobs.batchBase(identity, key);
+  const base = await core.submitter.batchBase(identity, key);
   return (line) => ({ id: lineId(base, line), batch: { key, line, base } });
 }
 
@@ -100,7 +100,7 @@ function answerBatch(
       answerMemory,
       async submit(items) {
         const results = await window.run(items.length, () =>
-          core.jobs.submit(input.identity, items, input.headers['traceparent']),
+          core.submitter.submit(input.identity, items, input.headers['traceparent']),
         );
         for (const result of results) {
           if (result.ok) continue;

@@ -74,7 +74,7 @@ export async function submitOne(
   keyScope: 'token' | 'group' = 'token',
 ): Promise<Answer<JobView>> {
   const item = { spec, idempotency: idempotencyOf(headers, spec), ...(keyScope === 'group' && { keyScope }) };
-  const [result] = await core.jobs.submit(identity, [item], headers['traceparent']);
+  const [result] = await core.submitter.submit(identity, [item], headers['traceparent']);
   if (result === undefined) throw new Error('the core returned no result for a submission');
   if (!result.ok) throw toRejection(result);
   const job = result.existed ? await readKept(core, result.id) : await readBack(core, result.id);

@@ -7,7 +7,7 @@ import type { InProject } from '../../../../node/server/service/access/project-a
 import { toLoadSeries } from '../../../../node/server/service/load/load-series.ts';
 import type { Core } from '../../../../node/server/service/core.ts';
 import type { AuditQuery } from '../../../../node/server/service/access/audit-log.ts';
-import type { SubmitItem, SubmitResult } from '../../../../node/server/service/jobs/job-service.ts';
+import type { SubmitItem, SubmitResult } from '../../../../node/server/service/jobs/submitter.ts';
 import type { ListQuery } from '../../../../node/server/service/jobs/job-store.ts';
 import type { ScheduleQuery } from '../../../../node/server/service/jobs/schedule-service.ts';
 import type { LogQuery } from '../../../../node/server/service/logs/log-service.ts';
@@ -145,15 +145,18 @@ export class FakeCore implements Core {
     },
   };
 
-  readonly jobs: Mutable<Core['jobs']> = {
+  readonly submitter: Mutable<Core['submitter']> = {
     batchBase: async (who: Identity, key: string): Promise<JobId> => {
-      this.calls.push({ method: 'jobs.batchBase', arguments: [who, key] });
+      this.calls.push({ method: 'submitter.batchBase', arguments: [who, key] });
       return BASE;
     },
     submit: async (who: Identity, items: readonly SubmitItem[]): Promise<readonly SubmitResult[]> => {
-      this.calls.push({ method: 'jobs.submit', arguments: [who, items] });
+      this.calls.push({ method: 'submitter.submit', arguments: [who, items] });
       return items.map((item) => this.#submitOne(item));
     },
+  };
+
+  readonly jobs: Mutable<Core['jobs']> = {
     get: async (id: JobId, consistency: string): Promise<JobView> => {
       this.calls.push({ method: 'jobs.get', arguments: [id, consistency] });
       const found = this.stored.get(id);

@@ -3,7 +3,7 @@ import type { Named } from '../../../../node/server/service/access/job-token-acc
 import { ProjectAccess } from '../../../../node/server/service/access/project-access.ts';
 import { jobIdentity } from '../../../../node/server/identity/token-service.ts';
 import type { InProject } from '../../../../node/server/service/access/project-access.ts';
-import type { SubmitItem, SubmitResult } from '../../../../node/server/service/jobs/job-service.ts';
+import type { SubmitItem, SubmitResult } from '../../../../node/server/service/jobs/submitter.ts';
 import { type Identity, jobPrincipal, type Scope } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
@@ -44,7 +44,7 @@ export class RoleCore extends FakeCore {
     for (const role of Object.keys(TOKENS)) this.tokensByText.set(role, tokenIdentity(role));
     this.jobTokenAccess.check = (...request) => this.#checkOwn(...request);
     this.projectAccess.check = (...request) => this.#checkProject(...request);
-    this.jobs.submit = (identity, items) => this.#submit(identity, items);
+    this.submitter.submit = (identity, items) => this.#submit(identity, items);
     this.reset();
   }
 

@@ -261,7 +261,7 @@ describe('the guard against other sites', async () => {
     }
     const named = await ask('POST', '/v1/jobs', { body, headers: { ...form, origin: 'https://evil.example' } });
     expect(named.status).toBe(403);
-    expect(core.called('jobs.submit')).toEqual([]);
+    expect(core.called('submitter.submit')).toEqual([]);
   });
 
   it('allows preflights, writes and reads only from configured origins', async () => {
@@ -287,7 +287,7 @@ describe('the guard against other sites', async () => {
       expect(answers.map(({ headers }) => headers['access-control-allow-origin'])).toEqual(Array(3).fill(undefined));
       expect(answers[1]?.status).toBe(403);
     }
-    expect(core.called('jobs.submit')).toHaveLength(1);
+    expect(core.called('submitter.submit')).toHaveLength(1);
   });
 
   it('accepts writes from a page of its own origin', async () => {

@@ -4,7 +4,7 @@ import { SharedLimit } from '../../../../../node/platform/shared-limit.ts';
 import { runBatch } from '../../../../../node/server/http/batch/batch-run.ts';
 import { LineNames } from '../../../../../node/server/http/batch/line-names.ts';
 import { AnswerMemory } from '../../../../../node/server/http/batch/unread-answers.ts';
-import type { SubmitItem, SubmitResult } from '../../../../../node/server/service/jobs/job-service.ts';
+import type { SubmitItem, SubmitResult } from '../../../../../node/server/service/jobs/submitter.ts';
 import type { BatchLine } from '../../../../../src/api/views/views.ts';
 import { Fault } from '../../../../../src/base/errors.ts';
 import { type JobId, lineId } from '../../../../../src/base/ids.ts';
@@ -43,9 +43,9 @@ function outcomes(core: FakeCore, lines: readonly BatchLine[]): readonly (string
 describe('a batch of lines', () => {
   it('is answered in order, across many chunks that are answered out of order', async () => {
     const core = new FakeCore();
-    const submit = core.jobs.submit.bind(core);
+    const submit = core.submitter.submit.bind(core);
     let chunks = 0;
-    core.jobs.submit = async (who, items) => {
+    core.submitter.submit = async (who, items) => {
       const results = await submit(who, items);
       chunks += 1;
       await new Promise((resolve) => setTimeout(resolve, chunks % 2 === 0 ? 1 : 10));
@@ -55,15 +55,15 @@ describe('a batch of lines', () => {
     const names = Array.from({ length: 5_000 }, (_, index) => `job-${index}`);
     const lines = await post(served, specs(5_000).join('\n'));
     expect(outcomes(core, lines)).toEqual(names);
-    const sizes = core.called('jobs.submit').map((call) => (call[1] as SubmitItem[]).length);
+    const sizes = core.called('submitter.submit').map((call) => (call[1] as SubmitItem[]).length);
     expect(Math.max(...sizes)).toBe(LIMITS.batchChunkJobs);
   });
 
   it('shares a limited number of jobs in flight with other batches, so that single submissions wait less', async () => {
     const core = new FakeCore();
-    const submit = core.jobs.submit.bind(core);
+    const submit = core.submitter.submit.bind(core);
     let [inFlight, most] = [0, 0];
-    core.jobs.submit = async (who, items) => {
+    core.submitter.submit = async (who, items) => {
       most = Math.max(most, (inFlight += items.length));
       await new Promise((resolve) => setTimeout(resolve, 5));
       inFlight -= items.length;
@@ -131,7 +131,7 @@ describe('a batch of lines', () => {
 
   it('reports a refusal of the core in its line', async () => {
     const core = new FakeCore();
-    core.jobs.submit = async (_who, items) =>
+    core.submitter.submit = async (_who, items) =>
       items.map((item): SubmitResult =>
         item.spec.name === 'refused'
           ? { ok: false, code: 'queueFull', message: 'no room', field: 'queue' }
@@ -145,7 +145,7 @@ describe('a batch of lines', () => {
 
   it('records forbidden submissions in the audit log', async () => {
     const core = new FakeCore();
-    core.jobs.submit = async (_who, items) =>
+    core.submitter.submit = async (_who, items) =>
       items.map(({ spec: { name } }) => ({
         ok: false,
         code: name === 'job-0' ? 'queueFull' : 'forbidden',
@@ -158,9 +158,9 @@ describe('a batch of lines', () => {
 
   it('reports a failed chunk in each of its lines, and continues with the next', async () => {
     const core = new FakeCore();
-    const submit = core.jobs.submit.bind(core);
+    const submit = core.submitter.submit.bind(core);
     let calls = 0;
-    core.jobs.submit = async (who, items) => {
+    core.submitter.submit = async (who, items) => {
       calls += 1;
       if (calls === 2) throw new Fault('noLeader', 'no leader is known');
       return await submit(who, items);
@@ -178,7 +178,7 @@ describe('a batch of lines', () => {
 
   it('hides the details of an internal error and logs it', async () => {
     const core = new FakeCore();
-    core.jobs.submit = async () => {
+    core.submitter.submit = async () => {
       throw new TypeError('SECRET internals');
     };
     const served = await serve(core);
@@ -385,7 +385,7 @@ class OrderlyCore extends FakeCore {
   constructor() {
     super();
     const { submit } = this.jobs;
-    this.jobs.submit = async (who, items) => {
+    this.submitter.submit = async (who, items) => {
       const results: SubmitResult[] = [];
       for (const item of items) results.push(this.#refusalOf(item) ?? (await submit(who, [item]))[0]!);
       return results;
@@ -428,9 +428,9 @@ describe('lines that refer to others', () => {
 
   it('are accepted across chunks that are decided out of order', async () => {
     const core = new OrderlyCore();
-    const submit = core.jobs.submit.bind(core);
+    const submit = core.submitter.submit.bind(core);
     let chunks = 0;
-    core.jobs.submit = async (who, items) => {
+    core.submitter.submit = async (who, items) => {
       chunks += 1;
       // The first chunks come last.
       if (chunks <= 3) await new Promise((resolve) => setTimeout(resolve, 40 - 10 * chunks));
@@ -447,8 +447,8 @@ describe('lines that refer to others', () => {
   it('use the job that an earlier submission created from the line', async () => {
     const core = new OrderlyCore();
     const known = core.addJob().id as JobId;
-    const submit = core.jobs.submit.bind(core);
-    core.jobs.submit = async (who, items) => {
+    const submit = core.submitter.submit.bind(core);
+    core.submitter.submit = async (who, items) => {
       const results = await submit(
         who,
         items.filter(({ spec }) => spec.name !== 'a'),
@@ -485,8 +485,8 @@ describe('lines that refer to others', () => {
 
   it('are refused with a line whose outcome is unknown', async () => {
     const core = new OrderlyCore();
-    const submit = core.jobs.submit.bind(core);
-    core.jobs.submit = async (who, items) => {
+    const submit = core.submitter.submit.bind(core);
+    core.submitter.submit = async (who, items) => {
       if (items.some(({ spec }) => spec.name === 'lost')) throw new Fault('timedOut', 'no result came in time');
       return await submit(who, items);
     };
@@ -541,7 +541,7 @@ describe('a batch with an idempotency key', () => {
     const body = [spec('a'), 'bad', '', spec('b')].join('\n');
     const headers = { ...NDJSON, 'idempotency-key': 'k' };
     await ask('POST', `${PATH}?from=100`, { body, headers });
-    const items = core.called('jobs.submit').flatMap((call) => call[1] as SubmitItem[]);
+    const items = core.called('submitter.submit').flatMap((call) => call[1] as SubmitItem[]);
     expect(items.map(({ id, batch }) => [id, batch])).toEqual([
       [lineId(BASE, 100), { key: 'k', line: 100, base: BASE }],
       [lineId(BASE, 102), { key: 'k', line: 102, base: BASE }],
@@ -573,7 +573,7 @@ describe('a batch is refused', () => {
     const { ask, core } = await serve();
     const answer = await ask('POST', path, { body: spec('a'), headers: { ...NDJSON, 'idempotency-key': key } });
     expect(answer.problem()).toMatchObject({ status: 400, code: 'invalidRequest', field });
-    expect(core.called('jobs.submit')).toEqual([]);
+    expect(core.called('submitter.submit')).toEqual([]);
   });
 });
 
@@ -595,10 +595,10 @@ async function letServerRead(): Promise<void> {
 /** A core whose submissions wait until they are released. */
 function heldCore() {
   const core = new FakeCore();
-  const submit = core.jobs.submit.bind(core);
+  const submit = core.submitter.submit.bind(core);
   const gate = Promise.withResolvers<void>();
   let count = 0;
-  core.jobs.submit = async (who, items) => {
+  core.submitter.submit = async (who, items) => {
     count += 1;
     await gate.promise;
     return await submit(who, items);

@@ -82,7 +82,7 @@ describe('groups', () => {
     const answer = await ask('POST', `/v1/groups/${GROUP}/jobs`, { json: { command: ['true'] } });
     expect(answer.status).toBe(201);
     expect(jobView.parse(answer.json())).toEqual(answer.json());
-    expect(core.called('jobs.submit')[0]?.[1]).toMatchObject([{ spec: { command: ['true'], group: GROUP } }]);
+    expect(core.called('submitter.submit')[0]?.[1]).toMatchObject([{ spec: { command: ['true'], group: GROUP } }]);
     const another = await ask('POST', `/v1/groups/${GROUP}/jobs`, { json: { command: ['true'], group: OTHER } });
     expect(another.problem()).toMatchObject({ status: 400, field: 'group' });
   });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { SubmitItem } from '../../../../../node/server/service/jobs/job-service.ts';
+import type { SubmitItem } from '../../../../../node/server/service/jobs/submitter.ts';
 import type { JobView, Page } from '../../../../../src/api/views/views.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import type { FaultCode } from '../../../../../src/base/errors.ts';
@@ -36,7 +36,7 @@ describe('POST /v1/jobs', () => {
       expect(answer.status).toBe(415);
       expect(answer.headers['content-type']).toBe('application/problem+json');
       expect(answer.problem().code).toBe('unsupportedMediaType');
-      expect(core.called('jobs.submit')).toEqual([]);
+      expect(core.called('submitter.submit')).toEqual([]);
     },
   );
 
@@ -105,13 +105,13 @@ describe('POST /v1/jobs', () => {
     const { ask, core } = await serve();
     core.addToken('writer', ['jobs:write']);
     await ask('POST', '/v1/jobs', { json: { command: ['a'] }, headers: { authorization: 'Bearer writer' } });
-    expect(core.called('jobs.submit')[0]?.[0]).toMatchObject({ principal: { id: 'token:writer' } });
+    expect(core.called('submitter.submit')[0]?.[0]).toMatchObject({ principal: { id: 'token:writer' } });
   });
 
   it('returns a refusal of the core with its code', async () => {
     const core = new FakeCore();
     const limit = { name: 'queued', value: 3 };
-    core.jobs.submit = async () => [{ ok: false, code: 'queueFull', message: 'full', field: 'queue', limit }];
+    core.submitter.submit = async () => [{ ok: false, code: 'queueFull', message: 'full', field: 'queue', limit }];
     const { ask } = await serve(core);
     const answer = await ask('POST', '/v1/jobs', { json: { command: ['a'] } });
     expect(answer.problem()).toMatchObject({ status: 429, code: 'queueFull', detail: 'full', field: 'queue', limit });
@@ -164,7 +164,7 @@ describe('Idempotency-Key', () => {
     const { ask, core } = await serve();
     await ask('POST', '/v1/jobs', { json: { command: ['a'] }, headers });
     await ask('POST', '/v1/jobs', { json: { command: ['a'] } });
-    const [keyed, plain] = core.called('jobs.submit').map((call) => (call[1] as SubmitItem[])[0]);
+    const [keyed, plain] = core.called('submitter.submit').map((call) => (call[1] as SubmitItem[])[0]);
     expect(keyed?.idempotency?.key).toBe('deploy-17');
     expect(keyed?.idempotency?.bodyHash).toMatch(/^[0-9a-f]{64}$/);
     expect(plain?.idempotency).toBeNull();
@@ -174,7 +174,7 @@ describe('Idempotency-Key', () => {
     const { ask, core } = await serve();
     const answer = await ask('POST', '/v1/jobs', { json: { command: ['a'] }, headers: { 'idempotency-key': key } });
     expect(answer.problem()).toMatchObject({ status: 400, field: 'Idempotency-Key' });
-    expect(core.called('jobs.submit')).toEqual([]);
+    expect(core.called('submitter.submit')).toEqual([]);
   });
 });
 

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { HeapRoom, heapShare, type HeapUse } from '../../../../../node/server/service/cluster/heap-room.ts';
-import { JobService } from '../../../../../node/server/service/jobs/job-service.ts';
+import { Submitter } from '../../../../../node/server/service/jobs/submitter.ts';
 import type { JobStore } from '../../../../../node/server/service/jobs/job-store.ts';
-import { JobWatch } from '../../../../../node/server/service/jobs/job-watch.ts';
 import type { Replica } from '../../../../../node/server/replica/replica.ts';
 import type { NodeId } from '../../../../../src/base/ids.ts';
 import { Shares } from '../../../../../src/base/shares.ts';
@@ -47,14 +46,7 @@ describe('room for further jobs', () => {
       () => [FULL],
       () => new Shares(),
     );
-    const jobs = new JobService({
-      replica,
-      jobs: {} as JobStore,
-      watch: new JobWatch(),
-      room,
-      loadOf: () => 0,
-      inquiry: { attemptWait: async () => null },
-    });
+    const jobs = new Submitter({ replica, jobs: {} as JobStore, room, loadOf: () => 0 });
     const identity = { principal: { id: 'local', token: null, kind: 'local' as const }, scopes: ['admin' as const] };
     const submission = jobs.submit(identity, [{ spec: { command: ['true'] }, idempotency: null }]);
     await expect(submission).rejects.toMatchObject({ code: 'overloaded' });

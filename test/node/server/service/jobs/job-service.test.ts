@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Replica } from '../../../../../node/server/replica/replica.ts';
 import { JobService } from '../../../../../node/server/service/jobs/job-service.ts';
 import type { JobStore } from '../../../../../node/server/service/jobs/job-store.ts';
+import { Submitter } from '../../../../../node/server/service/jobs/submitter.ts';
 import { JobWatch } from '../../../../../node/server/service/jobs/job-watch.ts';
 import type { Identity, Principal } from '../../../../../src/access/auth.ts';
 import { type JobId, lineId } from '../../../../../src/base/ids.ts';
@@ -38,23 +39,16 @@ function setUp() {
       return commands.map(() => ({ ok: true as const }));
     },
   } as unknown as Replica;
-  const jobs = new JobService({
-    replica,
-    jobs: {} as JobStore,
-    watch: new JobWatch(),
-    room: ROOM,
-    loadOf: () => 0,
-    inquiry: NO_INQUIRY,
-  });
+  const submitter = new Submitter({ replica, jobs: {} as JobStore, room: ROOM, loadOf: () => 0 });
   const submit = (count: number, stdin: string) =>
-    jobs.submit(
+    submitter.submit(
       IDENTITY,
       Array.from({ length: count }, () => ({ spec: { command: ['cat'], stdin }, idempotency: null })),
     );
   return { proposed, submit };
 }
 
-describe('JobService', () => {
+describe('Submitter', () => {
   it('proposes small jobs that arrive together in one proposal', async () => {
     const { proposed, submit } = setUp();
     await submit(512, 'x');
@@ -78,7 +72,7 @@ function setUpState() {
   const proposed: (readonly Command[])[] = [];
   /** Called before each proposal is applied. */
   const before: (() => void)[] = [];
-  const jobs = new JobService({
+  const dependencies = {
     replica: {
       state: replica.state,
       applier: { applied: 0 },
@@ -101,41 +95,42 @@ function setUpState() {
     room: ROOM,
     loadOf: () => 0,
     inquiry: NO_INQUIRY,
-  });
+  };
+  const [jobs, submitter] = [new JobService(dependencies), new Submitter(dependencies)];
   const item = (n: number, ...on: readonly number[]) => ({
     id: jobId(n),
     spec: { command: ['true'], dependsOn: on.map((job) => ({ job: jobId(job) })) },
     idempotency: null,
   });
   const end = (n: number) => void replica.system(assign(n, 1), ended(n, 1));
-  return { replica, jobs, item, end, before, proposed, looked, barriers: () => barriers };
+  return { replica, jobs, submitter, item, end, before, proposed, looked, barriers: () => barriers };
 }
 
 describe('a job that depends on others', () => {
   it('is accepted without reading those that are not final or are submitted with it', async () => {
-    const { jobs, item, replica, barriers, looked } = setUpState();
-    await jobs.submit(IDENTITY, [item(1)]);
-    const first = jobs.submit(IDENTITY, [item(2, 1), item(3, 2)]);
-    const second = jobs.submit(IDENTITY, [item(4, 3, 1)]);
+    const { submitter, item, replica, barriers, looked } = setUpState();
+    await submitter.submit(IDENTITY, [item(1)]);
+    const first = submitter.submit(IDENTITY, [item(2, 1), item(3, 2)]);
+    const second = submitter.submit(IDENTITY, [item(4, 3, 1)]);
     expect([...(await first), ...(await second)].every(({ ok }) => ok)).toBe(true);
     expect([barriers(), looked]).toEqual([0, []]);
     expect(replica.job(4)).toMatchObject({ state: 'waiting', missing: [jobId(3), jobId(1)] });
   });
 
   it('uses the outcome of one that is already final', async () => {
-    const { jobs, item, end, replica, barriers, proposed } = setUpState();
-    await jobs.submit(IDENTITY, [item(1)]);
+    const { submitter, item, end, replica, barriers, proposed } = setUpState();
+    await submitter.submit(IDENTITY, [item(1)]);
     end(1);
-    expect(await jobs.submit(IDENTITY, [item(2, 1)])).toEqual([{ ok: true, id: jobId(2), existed: false }]);
+    expect(await submitter.submit(IDENTITY, [item(2, 1)])).toEqual([{ ok: true, id: jobId(2), existed: false }]);
     expect([barriers(), proposed.length]).toEqual([1, 2]);
     expect(replica.job(2).state).toBe('assigned');
   });
 
   it('is proposed again, with its dependents, when one ends during its submission', async () => {
-    const { jobs, item, end, before, proposed } = setUpState();
-    await jobs.submit(IDENTITY, [item(1)]);
+    const { submitter, item, end, before, proposed } = setUpState();
+    await submitter.submit(IDENTITY, [item(1)]);
     before.push(() => end(1));
-    const results = await jobs.submit(IDENTITY, [item(2, 1), item(3), item(4, 2), item(5, 9)]);
+    const results = await submitter.submit(IDENTITY, [item(2, 1), item(3), item(4, 2), item(5, 9)]);
     expect(results).toMatchObject([
       { ok: true, id: jobId(2) },
       { ok: true, id: jobId(3) },
@@ -146,44 +141,44 @@ describe('a job that depends on others', () => {
   });
 
   it('is accepted though the jobs that it depends on end one after another while it is submitted', async () => {
-    const { jobs, item, end, before, proposed } = setUpState();
-    await jobs.submit(IDENTITY, [item(1), item(2), item(3)]);
+    const { submitter, item, end, before, proposed } = setUpState();
+    await submitter.submit(IDENTITY, [item(1), item(2), item(3)]);
     before.push(
       () => end(1),
       () => end(2),
       () => end(3),
     );
-    const results = await jobs.submit(IDENTITY, [item(4, 1), item(5, 1, 2, 3)]);
+    const results = await submitter.submit(IDENTITY, [item(4, 1), item(5, 1, 2, 3)]);
     expect(results).toMatchObject([{ ok: true }, { ok: true }]);
     expect(proposed.slice(1).map((commands) => commands.length)).toEqual([2, 2, 1, 1]);
   });
 
   it('is not proposed again when a dependency does not exist', async () => {
-    const { jobs, item, proposed } = setUpState();
-    const results = await jobs.submit(IDENTITY, [item(1, 9), item(2, 1)]);
+    const { submitter, item, proposed } = setUpState();
+    const results = await submitter.submit(IDENTITY, [item(1, 9), item(2, 1)]);
     expect(results.map((result) => result.ok || result.code)).toEqual(['unknownDependency', 'unknownDependency']);
     expect(proposed).toHaveLength(1);
   });
 
   it('does not reveal the outcomes of other jobs when a job submits a child', async () => {
-    const { jobs, item, end, replica } = setUpState();
-    await jobs.submit(IDENTITY, [item(1), item(2)]);
+    const { submitter, item, end, replica } = setUpState();
+    await submitter.submit(IDENTITY, [item(1), item(2)]);
     end(1);
     replica.local(submit(3, { spec: { parent: jobId(2) } }), cancel(3));
     const asJob: Identity = {
       principal: { id: 'job', token: null, kind: 'job', job: { id: jobId(2), attempt: 1 } },
       scopes: [],
     };
-    const results = await jobs.submit(asJob, [item(4, 1), item(5, 3)]);
+    const results = await submitter.submit(asJob, [item(4, 1), item(5, 3)]);
     expect(results).toMatchObject([{ ok: false, code: 'unknownDependency' }, { ok: true }]);
   });
 });
 
 describe('the retry of a job that depends on others', () => {
   it('is proposed again when they end one after another in the same moment', async () => {
-    const { jobs, item, end, before, replica } = setUpState();
+    const { jobs, submitter, item, end, before, replica } = setUpState();
     replica.system({ kind: 'raiseLevel', level: 2 });
-    await jobs.submit(IDENTITY, [item(1), item(2), item(3, 1, 2)]);
+    await submitter.submit(IDENTITY, [item(1), item(2), item(3, 1, 2)]);
     replica.local(cancel(3));
     before.push(
       () => end(1),
@@ -202,50 +197,50 @@ describe('a batch that is sent again under its key', () => {
   });
 
   it('uses the same base id as the first time', async () => {
-    const { jobs } = setUpState();
-    const base = await jobs.batchBase(IDENTITY, 'k');
-    await jobs.submit(IDENTITY, [itemOf(base, 1, 'a')]);
-    expect(await jobs.batchBase(IDENTITY, 'k')).toBe(base);
-    expect(await jobs.batchBase(IDENTITY, 'other')).not.toBe(base);
+    const { submitter } = setUpState();
+    const base = await submitter.batchBase(IDENTITY, 'k');
+    await submitter.submit(IDENTITY, [itemOf(base, 1, 'a')]);
+    expect(await submitter.batchBase(IDENTITY, 'k')).toBe(base);
+    expect(await submitter.batchBase(IDENTITY, 'other')).not.toBe(base);
   });
 
   it('is answered with its jobs, although their queue has set how they are isolated', async () => {
-    const { jobs, replica } = setUpState();
+    const { submitter, replica } = setUpState();
     replica.system({ kind: 'raiseLevel', level: 2 });
     replica.local(setQueue('default', { isolation: ['sandbox'] }));
     const item = itemOf(jobId(0), 1, 'a');
-    await jobs.submit(IDENTITY, [item]);
+    await submitter.submit(IDENTITY, [item]);
     expect(replica.job(1).spec.isolation).toBe('sandbox');
-    expect(await jobs.submit(IDENTITY, [item])).toMatchObject([{ ok: true, id: jobId(1), existed: true }]);
+    expect(await submitter.submit(IDENTITY, [item])).toMatchObject([{ ok: true, id: jobId(1), existed: true }]);
     const other = { ...item, spec: { ...item.spec, isolation: 'process' as const } };
-    expect(await jobs.submit(IDENTITY, [other])).toMatchObject([{ ok: false, code: 'idempotencyConflict' }]);
+    expect(await submitter.submit(IDENTITY, [other])).toMatchObject([{ ok: false, code: 'idempotencyConflict' }]);
   });
 
   it.each([undefined, ['os == linux'], ['pool == gpu']])(
     'is answered with its jobs, although the token limits them to its pools, with the constraints %j',
     async (constraints) => {
-      const { jobs, replica } = setUpState();
+      const { submitter, replica } = setUpState();
       const grants: readonly Grant[] = [{ projects: ['a'], scopes: ['jobs:write'], pools: ['gpu'] }];
       replica.system({ kind: 'raiseLevel', level: 2 });
       replica.local({ ...createToken('t', []), grants } as Command);
       const item = itemOf(jobId(0), 1, 'a');
       const given = { ...item, spec: { ...item.spec, project: 'a', ...(constraints && { constraints }) } };
       const identity: Identity = { principal: bearer('t'), scopes: [], grants };
-      await jobs.submit(identity, [given]);
+      await submitter.submit(identity, [given]);
       expect(replica.job(1).spec.constraints).toContain('pool == gpu');
-      expect(await jobs.submit(identity, [given])).toMatchObject([{ ok: true, existed: true }]);
+      expect(await submitter.submit(identity, [given])).toMatchObject([{ ok: true, existed: true }]);
       const other = { ...given, spec: { ...given.spec, constraints: ['os == other'] } };
-      expect(await jobs.submit(identity, [other])).toMatchObject([{ ok: false, code: 'idempotencyConflict' }]);
+      expect(await submitter.submit(identity, [other])).toMatchObject([{ ok: false, code: 'idempotencyConflict' }]);
     },
   );
 
   it('is answered with its jobs, except for lines that have changed and jobs that are gone', async () => {
-    const { jobs, replica } = setUpState();
+    const { submitter, replica } = setUpState();
     const base = jobId(0);
-    await jobs.submit(IDENTITY, [itemOf(base, 1, 'a'), itemOf(base, 2, 'b'), itemOf(base, 3, 'c')]);
+    await submitter.submit(IDENTITY, [itemOf(base, 1, 'a'), itemOf(base, 2, 'b'), itemOf(base, 3, 'c')]);
     replica.local(cancel(3));
     replica.disk.delete(`job ${jobId(3)}`);
-    const again = await jobs.submit(IDENTITY, [
+    const again = await submitter.submit(IDENTITY, [
       itemOf(base, 1, 'a'),
       itemOf(base, 2, 'x'),
       itemOf(base, 3, 'c'),
@@ -268,7 +263,7 @@ describe('a followed job', () => {
     const replica = TestReplica.withRunner();
     const watch = new JobWatch();
     const store = { get: async () => replica.job(1) } as unknown as JobStore;
-    const parts = { replica: {} as Replica, jobs: store, watch, room: ROOM, loadOf: () => 0, inquiry: NO_INQUIRY };
+    const parts = { replica: {} as Replica, jobs: store, watch, inquiry: NO_INQUIRY };
     const jobs = new JobService(parts);
     const happen = (...commands: readonly Command[]): void => {
       replica.system(...commands);
@@ -325,53 +320,7 @@ it('explains what an assigned job waits for, as its member reports it', async ()
     replica: { state: replica.state } as Replica,
     jobs: store,
     watch: new JobWatch(),
-    room: ROOM,
-    loadOf: () => 0,
     inquiry: { attemptWait: async (_runner, { job }) => (job === jobId(1) ? reason : null) },
   });
   expect(await jobs.explain(jobId(1), 'stale')).toMatchObject({ state: 'assigned', waitsFor: reason });
-});
-
-describe('costs', () => {
-  beforeEach(() => void vi.useFakeTimers());
-  afterEach(() => void vi.useRealTimers());
-
-  /** The jobs of each submission that was proposed, at a node without room and with this many queued jobs. */
-  function withQueue(queued: number) {
-    const cluster = TestReplica.founded();
-    for (let n = 1; n <= queued; n += 1) cluster.local(submit(n));
-    const proposed: string[] = [];
-    const next = Promise.withResolvers<void>();
-    const replica = {
-      state: cluster.state,
-      nextProposal: () => next.promise,
-      async propose(_by: unknown, [command]: readonly Command[]) {
-        proposed.push(command?.kind === 'submit' ? command.spec.command.join() : '');
-        next.resolve();
-        return [{ ok: true }];
-      },
-    } as unknown as Replica;
-    const parts = { jobs: {} as JobStore, watch: new JobWatch(), room: ROOM, loadOf: () => 0, inquiry: NO_INQUIRY };
-    const jobs = new JobService({ replica, ...parts });
-    const send = async (name: string, shareKey?: string): Promise<readonly string[]> => {
-      void jobs.submit(IDENTITY, [{ spec: { command: [name] }, idempotency: null, ...(shareKey && { shareKey }) }]);
-      await vi.advanceTimersByTimeAsync(0);
-      return proposed;
-    };
-    return { send, proposed };
-  }
-
-  it('shared jobs that join a backlog are proposed together with the next proposal', async () => {
-    const { send } = withQueue(4);
-    for (const name of ['a', 'b', 'c']) expect(await send(name, name)).toEqual([]);
-    expect(await send('plain')).toEqual(['plain', 'a', 'b', 'c']);
-  });
-
-  it('a shared job waits only briefly for another proposal, and not at all without a backlog', async () => {
-    const { send, proposed } = withQueue(4);
-    await send('a', 'a');
-    await vi.advanceTimersByTimeAsync(100);
-    expect(proposed).toEqual(['a']);
-    expect(await withQueue(3).send('a', 'a')).toEqual(['a']);
-  });
 });

@@ -1,0 +1,181 @@
+import { isDeepStrictEqual } from 'node:util';
+import { newId } from '../../../platform/new-id.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+import { batchBase, type JobId } from '../../../../src/base/ids.ts';
+import type { Refusal } from '../../../../src/base/refusal.ts';
+import type { Job, Placement } from '../../../../src/jobs/job.ts';
+import { planOf } from '../../../../src/jobs/plan.ts';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { withDefaultProject } from '../../../../src/projects/default-project.ts';
+import type { LoadOf } from '../../../../src/scheduling/measured-load.ts';
+import { placeOne } from '../../../../src/scheduling/place.ts';
+import type { Command, CommandResult, BatchKey, Idempotency } from '../../../../src/state/proposal.ts';
+import { idempotencyKey } from '../../../../src/state/jobs/idempotency.ts';
+import { withoutPools } from '../../../../src/state/admission/limited-jobs.ts';
+import { identify } from '../../../../src/state/access/permissions.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { Tracer } from '../../traces/tracer.ts';
+import type { HeapRoom } from '../cluster/heap-room.ts';
+import type { JobStore } from './job-store.ts';
+import { SubmissionRounds } from './submission-rounds.ts';
+import { EndedDependencies, type KnownEnds } from './ended-dependencies.ts';
+
+export type SubmitResult =
+  | {
+      readonly ok: true;
+      readonly id: JobId;
+      /** An earlier submission under the same key. */ readonly existed: boolean;
+    }
+  | Refusal;
+
+export interface SubmitItem {
+  /** Set by callers that refer to the job before it exists. It must never have been used for another job. */
+  readonly id?: JobId;
+  readonly spec: JobSpec;
+  readonly idempotency: Idempotency | null;
+  /** The key of `idempotency` belongs to the group of the job. Absent: to the caller. */
+  readonly keyScope?: 'group';
+  /** Replaces `idempotency` for a line of a batch that is sent under a key. */
+  readonly batch?: BatchKey;
+  /** Identifies equal work: if a job with the same key is not final, it is used instead and gets one more holder. */
+  readonly shareKey?: string;
+}
+
+/** Characters of JSON in the submissions that are proposed together. */
+const PROPOSAL_CHARACTERS = 1024 * 1024;
+
+export interface SubmitterDependencies {
+  readonly replica: Replica;
+  readonly jobs: JobStore;
+  readonly room: Pick<HeapRoom, 'expectRoom'>;
+  /** Returns how much busier a machine is than the state says. */
+  readonly loadOf: LoadOf;
+  readonly tracer?: Pick<Tracer, 'originOf'> | null;
+}
+
+type NewJob = SubmitItem & { readonly id: JobId };
+
+/** Turns submissions into commands of the log. */
+export class Submitter {
+  readonly #dependencies: SubmitterDependencies;
+  readonly #rounds = new SubmissionRounds();
+  readonly #endedDependencies: EndedDependencies;
+
+  constructor(dependencies: SubmitterDependencies) {
+    this.#dependencies = dependencies;
+    this.#endedDependencies = new EndedDependencies(dependencies);
+  }
+
+  /**
+   * Resolves with the results in order, once a quorum has all items.
+   * @param traceparent that header of the request
+   */
+  submit(identity: Identity, items: readonly SubmitItem[], traceparent?: unknown): Promise<readonly SubmitResult[]> {
+    return this.#rounds.run(items.length, async () => {
+      const jobs = items.map((item) => this.#complete(identity, item, traceparent));
+      this.#dependencies.room.expectRoom(jobs.map(({ spec }) => spec));
+      const propose = (some: readonly NewJob[], ends: KnownEnds) => this.#propose(identity, some, ends);
+      const results = await this.#endedDependencies.proposeWithEnds(identity, jobs, propose);
+      return this.#checkRepeatedBatch(jobs, results);
+    });
+  }
+
+  /** Adds the id, the project and the trace. A job that another job submits becomes its child. */
+  #complete(identity: Identity, item: SubmitItem, traceparent: unknown): NewJob {
+    const parent = identity.principal.job?.id;
+    const spec = withDefaultProject(identity, parent === undefined ? item.spec : { parent, ...item.spec });
+    const origin = this.#dependencies.tracer?.originOf(spec, traceparent);
+    return { ...item, id: item.id ?? (newId() as JobId), spec, ...origin };
+  }
+
+  async #propose({ principal }: Identity, jobs: readonly NewJob[], ends: KnownEnds): Promise<readonly SubmitResult[]> {
+    const commands = jobs.map((job): Command => {
+      const placement = jobs.length === 1 ? this.#suggestPlacement(job.spec) : null;
+      const outcomes = job.spec.dependsOn?.flatMap((dependency) => ends.get(dependency.job) ?? []) ?? [];
+      return { kind: 'submit', ...job, placement, ...(outcomes.length > 0 && { outcomes }) };
+    });
+    const proposals = splitBySize(commands).map((part) => this.#dependencies.replica.propose(principal, part));
+    return (await Promise.all(proposals)).flat().map((result, i) => toSubmitResult(result, jobs[i] as NewJob));
+  }
+
+  /** Chooses a runner by the state of this node. If it has no room when the command is applied, the job is queued. */
+  #suggestPlacement(spec: JobSpec): Placement | null {
+    const { replica, loadOf } = this.#dependencies;
+    const plan = planOf(spec);
+    if (plan.notBefore !== null && plan.notBefore > Date.now()) return null;
+    return placeOne(replica.state, plan, Math.random, loadOf, spec);
+  }
+
+  /** The id from which the ids of the lines of a batch with this idempotency key are derived. */
+  async batchBase({ principal }: Identity, key: string): Promise<JobId> {
+    await this.#dependencies.replica.barrier();
+    const { state } = this.#dependencies.replica;
+    const caller = identify(state, principal, state.cluster?.clock ?? 0);
+    const known = 'code' in caller ? undefined : state.idempotency.get(idempotencyKey(state, caller, key));
+    return known !== undefined && 'batch' in known ? known.batch : batchBase(newId() as JobId);
+  }
+
+  async #checkRepeatedBatch(
+    jobs: readonly NewJob[],
+    results: readonly SubmitResult[],
+  ): Promise<readonly SubmitResult[]> {
+    if (jobs.every(({ batch }) => batch === undefined)) return results;
+    return Promise.all(results.map((result, i) => this.#checkRepeatedLine(jobs[i] as NewJob, result)));
+  }
+
+  /** A line that was already accepted under the key of its batch must be the same job. */
+  async #checkRepeatedLine(item: NewJob, result: SubmitResult): Promise<SubmitResult> {
+    if (item.batch === undefined || !result.ok || !result.existed) return result;
+    const job = await this.#dependencies.jobs.find(result.id);
+    const field = 'Idempotency-Key';
+    if (job === null) {
+      const message = `the job ${result.id}, which was created from this line with the same key, has ended and was purged`;
+      return { ok: false, code: 'gone', message, field };
+    }
+    // If the job has another id than planned, the ids that it depends on differ as well, so the specs cannot be
+    // compared.
+    if (result.id !== item.id || isSameSubmission(job, item.spec)) return result;
+    const message = `line ${item.batch.line} differs from the earlier batch with the same key`;
+    return { ok: false, code: 'idempotencyConflict', message, field };
+  }
+}
+
+/** Splits large jobs into several proposals, because an entry of the log is sent as a whole. */
+function splitBySize(commands: readonly Command[]): readonly (readonly Command[])[] {
+  if (commands.length === 1) return [commands];
+  const parts: Command[][] = [];
+  let room = 0;
+  for (const command of commands) {
+    const characters = JSON.stringify(command).length;
+    const last = parts.at(-1);
+    if (last === undefined || characters > room) {
+      parts.push([command]);
+      room = PROPOSAL_CHARACTERS - characters;
+    } else {
+      last.push(command);
+      room -= characters;
+    }
+  }
+  return parts;
+}
+
+function toSubmitResult(result: CommandResult, { id }: NewJob): SubmitResult {
+  return result.ok ? { ok: true, id: result.job ?? id, existed: result.existed ?? false } : result;
+}
+
+/**
+ * Whether a job was created from the spec that was sent. The cluster adds the isolation if the spec has none, and for a
+ * token that is limited to projects also the project, the priority and the pools.
+ */
+function isSameSubmission(job: Job, sent: JobSpec): boolean {
+  const { limits } = job;
+  const { isolation, network, project, priority, ...stored } = withoutPools(job);
+  const isLimited = limits !== undefined;
+  const chosen = {
+    ...(sent.isolation !== undefined && { isolation }),
+    ...(sent.network !== undefined && { network }),
+    ...((isLimited ? sent.project : project) !== undefined && { project }),
+    ...((isLimited ? sent.priority : priority) !== undefined && { priority }),
+  };
+  return isDeepStrictEqual({ ...stored, ...chosen }, withoutPools({ ...job, spec: sent }));
+}
