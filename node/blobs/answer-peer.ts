@@ -1,3 +1,4 @@
+import { SharedTasks } from '../../src/async/shared-tasks.ts';
 import { TIMED_OUT, withTimeout } from '../../src/async/with-timeout.ts';
 import { type BlobName, formatName, isWanted, type WantedBlob } from '../../src/content/cas/digest.ts';
 import { Fault, Rejection, unreachable } from '../../src/base/errors.ts';
@@ -53,7 +54,8 @@ export class PeerAnswers {
   readonly #parts: PeerAnswersDependencies;
   readonly #local: LocalStore;
   readonly #limits: BlobLimits;
-  readonly #fetches = new Map<string, Promise<void>>();
+  /** Several members may offer the same blob at the same time; it is fetched once. */
+  readonly #fetches = new SharedTasks();
   #accepted = 0;
 
   constructor(dependencies: PeerAnswersDependencies, limits: BlobLimits) {
@@ -210,7 +212,8 @@ export class PeerAnswers {
 
   async *#take(from: NodeId, request: Extract<BulkRequest, { kind: 'take' }>): AsyncGenerator<Uint8Array, void> {
     const { name, size, keepUntil = null, project } = request;
-    yield* this.#progressOf(this.#accept(() => this.#shared(from, name, { size, keepUntil, project })));
+    const fetch = () => this.#fetch(from, name, { size, keepUntil, project });
+    yield* this.#progressOf(this.#accept(() => this.#fetches.run(formatName(name), fetch)));
     await this.#local.use(name, keepUntil, project);
     yield encodeProgress('durable');
   }
@@ -218,16 +221,6 @@ export class PeerAnswers {
   /** Reports that the work continues, until it is done. */
   async *#progressOf(work: Promise<void>): AsyncGenerator<Uint8Array, void> {
     while ((await withTimeout(work, this.#limits.progressMs)) === TIMED_OUT) yield encodeProgress('underWay');
-  }
-
-  /** Several members may offer the same blob at the same time; it is fetched once. */
-  #shared(from: NodeId, name: BlobName, options: SizedPut): Promise<void> {
-    const key = formatName(name);
-    const under = this.#fetches.get(key);
-    if (under !== undefined) return under;
-    const taking = this.#fetch(from, name, options).finally(() => this.#fetches.delete(key));
-    this.#fetches.set(key, taking);
-    return taking;
   }
 
   /** The answer that a copy is durable must be true, so a damaged one is set aside and fetched again. */

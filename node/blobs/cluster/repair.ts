@@ -5,6 +5,7 @@ import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { wantedHolders } from '../../../src/content/cas/placement.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
+import { RateLimiter } from '../../platform/rate-limiter.ts';
 import type { IndexedBlob } from '../local/blob-index.ts';
 import type { Holding } from '../peers/bulk-messages.ts';
 import type { Holders } from '../peers/holders.ts';
@@ -13,7 +14,6 @@ import type { BlobLimits } from '../bytes/limits.ts';
 import type { BatchOptions, LocalStore } from '../local/local-store.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { CopyCount } from './copy-count.ts';
-import { RateLimiter } from './rate-limiter.ts';
 import type { Peers } from '../peers/peers.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 
@@ -90,7 +90,7 @@ export class Repair {
   constructor(dependencies: RepairDependencies, options: RepairOptions) {
     this.#parts = dependencies;
     this.#options = options;
-    this.#rate = new RateLimiter(options.limits.repairBytesPerSecond, dependencies.clock, sleep);
+    this.#rate = new RateLimiter(dependencies.clock, { everyMs: 1000 / options.limits.repairBytesPerSecond, burst: 1 });
     this.#semaphore = new Semaphore(options.limits.repairsAtOnce);
   }
 
@@ -345,7 +345,8 @@ export class Repair {
     const { blob, to } = first;
     const keepUntil = first.keeping.keepUntil && Math.max(...copies.map((copy) => copy.keeping.keepUntil ?? 0));
     const keeping = { ...first.keeping, keepUntil };
-    await this.#rate.take(copies.reduce((sum, copy) => sum + copy.blob.size, 0));
+    const delayMs = this.#rate.reserve(copies.reduce((sum, copy) => sum + copy.blob.size, 0));
+    if (delayMs > 0) await sleep(delayMs);
     try {
       let made = 1;
       if (this.#isSmall(first)) {

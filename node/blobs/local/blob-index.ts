@@ -1,5 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Batcher } from '../../../src/async/batcher.ts';
 import type { BlobName, DigestFunction } from '../../../src/content/cas/digest.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { type Database, openDatabase, repairDatabase } from '../../platform/fs/database.ts';
@@ -18,7 +20,6 @@ import {
 } from './blob-keys.ts';
 import { type BlobRow, readRow, rowBytes } from './blob-row.ts';
 import { type Operation, PACK_RECORDS, type PackChange, type PackRecord, PackRecords } from './pack-records.ts';
-import { WriteGroups } from './write-groups.ts';
 
 export interface IndexedBlob extends BlobRow {
   readonly name: BlobName;
@@ -83,7 +84,8 @@ export class BlobIndex {
   #database: Database<Uint8Array>;
   #totals: Totals;
   #packs: PackRecords;
-  readonly #writes = new WriteGroups<Change>((changes) => this.#write(changes));
+  /** One write at a time, because each stores the totals. The changes in it share a sync. */
+  readonly #writes = new Batcher<Change>((changes) => this.#write(changes), { gather: nextTurn });
   #broken = false;
   #isClosed = false;
   #reopening: Promise<void> | null = null;

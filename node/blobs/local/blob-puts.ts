@@ -1,4 +1,6 @@
 import type { KeyedLock } from '../../../src/async/keyed-lock.ts';
+import { SharedTasks } from '../../../src/async/shared-tasks.ts';
+import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { consume, gather, readFile, tooLarge } from '../bytes/blob-bytes.ts';
@@ -9,7 +11,6 @@ import { compareUpload } from './compare-upload.ts';
 import type { Disk } from '../bytes/disk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { PutOptions, Stored } from './local-store.ts';
-import { SharedPuts } from './shared-puts.ts';
 import type { Reservation, Space } from '../bytes/space.ts';
 import type { StoredBlobs } from './stored-blobs.ts';
 import type { Unsynced } from './unsynced.ts';
@@ -39,7 +40,7 @@ export class BlobPuts {
   readonly #space: Space;
   readonly #now: () => number;
   readonly #limits: BlobLimits;
-  readonly #putting: SharedPuts;
+  readonly #putting = new SharedTasks<Stored>();
   readonly #unsynced: Unsynced;
 
   constructor(dependencies: BlobPutsDependencies, limits: BlobLimits) {
@@ -52,7 +53,6 @@ export class BlobPuts {
     this.#space = space;
     this.#now = now;
     this.#limits = limits;
-    this.#putting = new SharedPuts(limits.sharedPutMs);
     this.#unsynced = dependencies.unsynced;
   }
 
@@ -65,11 +65,16 @@ export class BlobPuts {
     const { size } = options;
     if (size !== null && size > this.#limits.blobBytes) throw tooLarge(this.#limits);
     if (this.#isHeld(options)) return await this.#putHeld(name, await gather(name, source, size ?? 0), options);
-    await this.#putting.waitForAnother(name);
+    // Concurrent puts of a blob wait a while for the first, instead of all writing the same file.
+    const key = formatName(name);
+    const first = this.#putting.running(key);
+    if (first !== undefined) await withTimeout(Promise.allSettled([first]), this.#limits.sharedPutMs);
     const row = await this.#stored.findIntact(name);
     const bytes = row === null ? source : await compareUpload(name, source, this.#stored.storedBytes(name, row));
     if (bytes === null) return (await this.#useExisting(name, options)) ?? throwRemoved(name);
-    return await this.#putting.run(name, () => this.#stream(name, bytes, options, row));
+    // A put never shares the result of another: its own bytes must be verified, and its options may differ.
+    const write = () => this.#stream(name, bytes, options, row);
+    return await (this.#putting.running(key) === undefined ? this.#putting.run(key, write) : write());
   }
 
   /**

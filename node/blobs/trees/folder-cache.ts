@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { LRUCache } from 'lru-cache';
+import { SharedTasks } from '../../../src/async/shared-tasks.ts';
 import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
 
 export interface FolderCacheOptions {
@@ -15,7 +16,7 @@ export class FolderCache {
   readonly #read: (name: BlobName) => Promise<Uint8Array>;
   /** By hash. */
   readonly #known: LRUCache<string, Uint8Array>;
-  readonly #reading = new Map<string, Promise<Uint8Array>>();
+  readonly #reading = new SharedTasks<Uint8Array>();
   #reads = 0;
 
   /** @param read returns the verified bytes of a folder */
@@ -31,9 +32,7 @@ export class FolderCache {
     const { hash } = name;
     const known = this.#known.get(hash);
     if (known !== undefined) return known;
-    const reading = this.#reading.get(hash) ?? this.#read(name).finally(() => this.#reading.delete(hash));
-    this.#reading.set(hash, reading);
-    const bytes = await reading;
+    const bytes = await this.#reading.run(hash, () => this.#read(name));
     this.remember(name, bytes);
     return bytes;
   }
@@ -43,7 +42,7 @@ export class FolderCache {
     folders: readonly Digest[],
     readMany: (digests: readonly Digest[]) => Promise<readonly Uint8Array[]>,
   ): Promise<void> {
-    const missing = folders.filter(({ hash }) => !this.#known.has(hash) && !this.#reading.has(hash));
+    const missing = folders.filter(({ hash }) => !this.#known.has(hash) && this.#reading.running(hash) === undefined);
     if (missing.length === 0) return;
     const contents = await readMany(missing);
     // Copies, because one folder would keep the buffer of all in memory.

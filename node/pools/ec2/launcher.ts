@@ -1,6 +1,7 @@
 import { LRUCache } from 'lru-cache';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Ec2Options } from '../../../src/pools/drivers/ec2.ts';
+import { RateLimiter } from '../../platform/rate-limiter.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
 import type { Clock } from './ec2-api.ts';
 import { Ec2Error } from './errors.ts';
@@ -10,8 +11,7 @@ import { type Inventory, LISTED_WITHIN_MS } from './inventory.ts';
 const AVOIDED_MS = 3 * 60_000;
 const PLACEMENTS_PER_START = 5;
 /** By default, EC2 admits five requests for instances at once, and then two a second. One is left for uneven delays. */
-const BURST = 4;
-const PACE_MS = 500;
+const LAUNCH_RATE = { everyMs: 500, burst: 4 } as const;
 
 /** An earlier request for a machine, which may have started an instance. */
 type Earlier =
@@ -31,19 +31,19 @@ interface LauncherDependencies extends Clock {
 export class Launcher {
   /** In the order of preference. */
   readonly placements: readonly Placement[];
-  readonly #parts: LauncherDependencies;
+  readonly #dependencies: LauncherDependencies;
   readonly #failedAt = new Map<Placement, number>();
   readonly #earlier = new LRUCache<string, Earlier>({ max: LIMITS.machines });
-  #lastTurnAt = -Infinity;
+  readonly #rate = new RateLimiter(() => this.#dependencies.now(), LAUNCH_RATE);
 
   constructor(dependencies: LauncherDependencies, options: Ec2Options) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     const { instanceTypes = [undefined], subnets = [undefined] } = options;
     this.placements = instanceTypes.flatMap((type) => subnets.map((subnet) => ({ type, subnet })));
   }
 
   async start(request: MachineRequest, signal: AbortSignal): Promise<string> {
-    const { inventory } = this.#parts;
+    const { inventory } = this.#dependencies;
     try {
       const instance = await (request.isRepeated ? this.#repeat(request, signal) : this.#search(request, signal));
       inventory.noteRequest(request.name, instance);
@@ -56,9 +56,8 @@ export class Launcher {
 
   /** Waits until EC2 admits another request for an instance. */
   async awaitTurn(signal: AbortSignal): Promise<void> {
-    const now = this.#parts.now();
-    this.#lastTurnAt = Math.max(this.#lastTurnAt, now - BURST * PACE_MS) + PACE_MS;
-    if (this.#lastTurnAt > now) await this.#parts.sleep(this.#lastTurnAt - now, { signal });
+    const delayMs = this.#rate.reserve();
+    if (delayMs > 0) await this.#dependencies.sleep(delayMs, { signal });
   }
 
   async #search(request: MachineRequest, signal: AbortSignal): Promise<Instance> {
@@ -70,10 +69,10 @@ export class Launcher {
       untried.delete(placement);
       this.#earlier.set(request.name, { kind: 'sent', placement, serial });
       try {
-        return await this.#parts.instances.run(request, placement, serial, signal);
+        return await this.#dependencies.instances.run(request, placement, serial, signal);
       } catch (cause) {
         if (!(cause instanceof Ec2Error) || cause.isThrottled || cause.kind === 'refused') throw cause;
-        this.#failedAt.set(placement, this.#parts.now());
+        this.#failedAt.set(placement, this.#dependencies.now());
         if (cause.kind === 'shortage' && untried.size > 0 && serial + 1 < PLACEMENTS_PER_START) continue;
         throw new EngineError(cause.kind, `${describePlacement(placement)}: ${cause.message}`, { cause });
       }
@@ -82,13 +81,13 @@ export class Launcher {
 
   /** Placements that have failed recently come last, the oldest first, so that the pool notices when one recovers. */
   #rank(placement: Placement): number {
-    if (this.#parts.inventory.isDisrupted(placement.subnet)) return Infinity;
+    if (this.#dependencies.inventory.isDisrupted(placement.subnet)) return Infinity;
     const failedAt = this.#failedAt.get(placement) ?? -Infinity;
-    return this.#parts.now() - failedAt < AVOIDED_MS ? failedAt : -Infinity;
+    return this.#dependencies.now() - failedAt < AVOIDED_MS ? failedAt : -Infinity;
   }
 
   async #repeat(request: MachineRequest, signal: AbortSignal): Promise<Instance> {
-    const { instances, now } = this.#parts;
+    const { instances, now } = this.#dependencies;
     const { name } = request;
     const earlier = this.#earlier.get(name);
     if (earlier === undefined && this.placements.length === 1) return this.#search(request, signal);

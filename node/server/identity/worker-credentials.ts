@@ -1,6 +1,7 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { parseWorkerCredential, workerIdOf } from '../../../src/access/worker-credential.ts';
 import type { AdmittedWorker } from '../../../src/api/endpoints/workers.ts';
+import { Batcher } from '../../../src/async/batcher.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { MACHINE_TOKEN_PREFIX } from '../../../src/pools/machine.ts';
@@ -49,8 +50,7 @@ type Reader = Pick<Replica, 'state' | 'barrier' | 'propose'>;
 export class WorkerCredentials {
   readonly #replica: Reader;
   readonly #machineTokens: Pick<MachineTokens, 'parse'>;
-  #running: Promise<unknown> = Promise.resolve();
-  #next: Promise<unknown> | null = null;
+  readonly #barriers = new Batcher<void, unknown>(() => this.#replica.barrier());
 
   constructor(replica: Reader, machineTokens: Pick<MachineTokens, 'parse'>) {
     this.#machineTokens = machineTokens;
@@ -122,12 +122,6 @@ export class WorkerCredentials {
 
   /** Callers share one barrier that starts after their call, so unknown tokens cannot displace other reads. */
   catchUp(): Promise<unknown> {
-    this.#next ??= this.#running.then(() => {
-      this.#next = null;
-      const barrier = this.#replica.barrier();
-      this.#running = barrier.catch(() => undefined);
-      return barrier;
-    });
-    return this.#next;
+    return this.#barriers.add();
   }
 }

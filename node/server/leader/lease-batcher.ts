@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import { Batcher, oldestWithin } from '../../../src/async/batcher.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { dispatch, type Renewal } from '../p2p/dispatch-messages.ts';
@@ -19,21 +20,21 @@ export interface LeaseBatcherDependencies {
 
 export type BatchedRenewal = Omit<RenewalRequest, 'lostAfterMs'>;
 
-interface Waiting {
-  readonly renewal: BatchedRenewal;
-  readonly resolve: (answer: Renewal | undefined) => void;
-}
-
 /** Renews the leases of the workers and hosted runners of this member, with one request to the leader per interval. */
 export class LeaseBatcher {
-  readonly #parts: LeaseBatcherDependencies;
+  readonly #dependencies: LeaseBatcherDependencies;
   readonly #timers: Pick<Runtime, 'after'>;
-  #waiting: Waiting[] = [];
-  #isPausing = false;
+  readonly #batcher = new Batcher((renewals: readonly BatchedRenewal[]) => this.#renewBatch(renewals), {
+    gather: () => this.#pause,
+    select: oldestWithin({ items: LEADER_LIMITS.renewalsPerRequest }),
+    // A request to a leader that does not answer must not delay those to the next one.
+    atOnce: Infinity,
+  });
+  #pause = Promise.resolve();
 
   constructor(dependencies: LeaseBatcherDependencies, timers: Pick<Runtime, 'after'> = SYSTEM_RUNTIME) {
     this.#timers = timers;
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /**
@@ -44,27 +45,20 @@ export class LeaseBatcher {
    * @returns `unknown`: the cluster does not consider this incarnation alive
    */
   async renew(renewal: BatchedRenewal): Promise<'renewed' | 'unknown' | 'unreachable'> {
-    const { promise, resolve } = Promise.withResolvers<Renewal | undefined>();
-    this.#waiting.push({ renewal, resolve });
-    if (!this.#isPausing) this.#flush();
-    const answer = await promise;
+    const answer = (await this.#batcher.add(renewal)).get(renewal);
     return answer === 'renewed' || answer === 'unknown' ? answer : 'unreachable';
   }
 
-  #flush(): void {
-    this.#isPausing = this.#waiting.length > 0;
-    if (!this.#isPausing) return;
-    this.#timers.after(LEADER_TIMES.renewalBatchMs, () => this.#flush());
-    while (this.#waiting.length > 0) void this.#answer(this.#waiting.splice(0, LEADER_LIMITS.renewalsPerRequest));
-  }
-
-  async #answer(batch: readonly Waiting[]): Promise<void> {
-    const answers = await this.#ask(batch.map(({ renewal }) => renewal));
-    for (const [index, { resolve }] of batch.entries()) resolve(answers[index]);
+  async #renewBatch(renewals: readonly BatchedRenewal[]): Promise<ReadonlyMap<BatchedRenewal, Renewal | undefined>> {
+    // Renewals that did not fit into this request follow without a pause.
+    if (this.#batcher.waiting === 0)
+      this.#pause = new Promise((resolve) => this.#timers.after(LEADER_TIMES.renewalBatchMs, resolve));
+    const answers = await this.#ask(renewals);
+    return new Map(renewals.map((renewal, index) => [renewal, answers[index]]));
   }
 
   async #ask(renewals: readonly BatchedRenewal[]): Promise<readonly Renewal[]> {
-    const { self, replica, network, leases, logger } = this.#parts;
+    const { self, replica, network, leases, logger } = this.#dependencies;
     const { leader } = replica;
     const timeoutMs = LEADER_TIMES.renewalTimeoutMs;
     if (leader === null) return [];

@@ -1,4 +1,5 @@
 import type { Identity } from '../../../src/access/auth.ts';
+import { SharedTasks } from '../../../src/async/shared-tasks.ts';
 import { type ContentName, nameKey, needsRenewal } from '../../../src/content/names/content-name.ts';
 import type { StateAccess } from './state-access.ts';
 
@@ -9,7 +10,7 @@ export class NameUses {
   readonly #state: Pick<StateAccess, 'propose'>;
   readonly #logger: DebugLogger;
   /** Many jobs may begin with the same cache at once. */
-  readonly #recording = new Set<string>();
+  readonly #recording = new SharedTasks<unknown>();
 
   constructor(state: Pick<StateAccess, 'propose'>, logger: DebugLogger) {
     this.#state = state;
@@ -18,13 +19,13 @@ export class NameUses {
 
   /** Returns at once. A use that cannot be recorded changes nothing for the user: a later one will be. */
   record(identity: Identity, name: ContentName): void {
+    if (!needsRenewal(name, Date.now())) return;
     const key = nameKey(name);
-    if (this.#recording.has(key) || !needsRenewal(name, Date.now())) return;
-    this.#recording.add(key);
     const { space, project } = name;
-    this.#state
-      .propose(identity, { kind: 'useName', space, project, name: name.name }, () => undefined)
-      .catch((err: unknown) => this.#logger.debug({ err, name: key }, 'the use of a name could not be recorded'))
-      .finally(() => this.#recording.delete(key));
+    void this.#recording.run(key, () =>
+      this.#state
+        .propose(identity, { kind: 'useName', space, project, name: name.name }, () => undefined)
+        .catch((err: unknown) => this.#logger.debug({ err, name: key }, 'the use of a name could not be recorded')),
+    );
   }
 }

@@ -1,6 +1,7 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
+import { Batcher, oldestWithin } from '../../../src/async/batcher.ts';
 import { AssertionError, Fault } from '../../../src/base/errors.ts';
 import type { PersistRequest } from '../../../raft/effects.ts';
 import type { SnapshotMeta } from '../../../raft/types.ts';
@@ -80,12 +81,6 @@ export interface LogStoreDependencies {
   readonly log: LoadedLog;
 }
 
-interface Waiting {
-  readonly write: LogWrite;
-  resolve(): void;
-  reject(error: Error): void;
-}
-
 type SyncListener = Parameters<LogStore['onSync']>[0];
 
 /** A store over an open database; `openLogStore` is what a node uses. */
@@ -100,41 +95,20 @@ export function createLogStore(
   let log: Log = { head, snapshot, blocks, configurations };
   let { entries } = loaded;
   purge.remove(loaded.unpurged);
-  let waiting: Waiting[] = [];
-  let writing: Promise<void> | null = null;
+  const batcher = new Batcher(writeGroup, { select: oldestWithin({ bytes: options.groupBytes }, writeBytes) });
   /** Why the store accepts no more writes, or null while it does. */
   let ended: Error | null = null;
 
   function ask(write: LogWrite): Promise<void> {
-    if (ended !== null) return Promise.reject(ended);
-    return new Promise((resolve, reject) => {
-      waiting.push({ write, resolve, reject });
-      writing ??= writeAll();
-    });
+    return ended === null ? batcher.add(write) : Promise.reject(ended);
   }
 
-  async function writeAll(): Promise<void> {
-    // Waits for one microtask, so that calls made together also share the first sync.
-    await Promise.resolve();
-    while (waiting.length > 0) await writeGroup(takeGroup());
-    writing = null;
-  }
-
-  function takeGroup(): readonly Waiting[] {
-    let bytes = 0;
-    const more = waiting.findIndex(({ write }) => (bytes += writeBytes(write)) > options.groupBytes);
-    return waiting.splice(0, more === -1 ? waiting.length : Math.max(more, 1));
-  }
-
-  async function writeGroup(group: readonly Waiting[]): Promise<void> {
+  async function writeGroup(writes: readonly LogWrite[]): Promise<void> {
     try {
-      await apply(group.map(({ write }) => write));
+      await apply(writes);
     } catch (error) {
-      const failure = fail(error);
-      for (const { reject } of group) reject(failure);
-      return;
+      throw fail(error);
     }
-    for (const { resolve } of group) resolve();
   }
 
   async function apply(writes: readonly LogWrite[]): Promise<void> {
@@ -165,9 +139,7 @@ export function createLogStore(
   function fail(error: unknown): Error {
     const failure = error instanceof AssertionError ? error : storageError(error, 'writing the log');
     ended ??= failure;
-    const rejected = waiting;
-    waiting = [];
-    for (const { reject } of rejected) reject(failure);
+    batcher.rejectWaiting(failure);
     return failure;
   }
 
@@ -185,7 +157,7 @@ export function createLogStore(
     },
     async close() {
       ended ??= new Fault('stopping', 'the log is closed');
-      await writing;
+      await batcher.settled();
       await purge.stop();
       await database.close();
     },

@@ -4,12 +4,12 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { shorten } from '../../../src/base/shorten.ts';
+import { RateLimiter } from '../../platform/rate-limiter.ts';
 import { collectedMetrics } from '../observability/collected-metrics.ts';
-import { Allowance } from './allowance.ts';
 
 /** Workers decide how often they are refused, so the lines about each, and about all, are limited. */
 const LINES_OF_EACH = { everyMs: 10_000, burst: 10, keys: LIMITS.workers } as const;
-const LINES_OF_ALL = { everyMs: 100, burst: 200, keys: 1 } as const;
+const LINES_OF_ALL = { everyMs: 100, burst: 200 } as const;
 
 /** Counts and logs what happens to the sessions of workers. */
 export class GatewayMetrics {
@@ -17,8 +17,8 @@ export class GatewayMetrics {
   readonly #refusals: Counter<'call' | 'code'>;
   readonly #ends: Counter<'code'>;
   readonly #pauses: Counter;
-  readonly #each = new Allowance(() => performance.now(), LINES_OF_EACH);
-  readonly #all = new Allowance(() => performance.now(), LINES_OF_ALL);
+  readonly #each = new RateLimiter(() => performance.now(), LINES_OF_EACH);
+  readonly #all = new RateLimiter(() => performance.now(), LINES_OF_ALL);
 
   constructor({ registry, logger }: { readonly registry: Registry; readonly logger: Logger }, sessions: () => number) {
     const registers = [registry];
@@ -69,7 +69,7 @@ export class GatewayMetrics {
   }
 
   #mayLog(worker: NodeId | null): boolean {
-    return this.#each.take(worker ?? '') === 0 && this.#all.take('') === 0;
+    return this.#each.take(worker ?? '') === 0 && this.#all.take() === 0;
   }
 }
 

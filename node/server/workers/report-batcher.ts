@@ -1,4 +1,5 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
+import { Batcher, type Waiting } from '../../../src/async/batcher.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { Command, CommandResult } from '../../../src/state/proposal.ts';
@@ -10,7 +11,7 @@ const PROPOSAL_COMMANDS = 512;
 /** The commands of one worker that wait for their result. */
 const WORKER_COMMANDS_MAX = 2048;
 
-interface Report extends PromiseWithResolvers<readonly CommandResult[]> {
+interface Report {
   readonly worker: NodeId;
   readonly commands: readonly Command[];
   readonly followOn: (() => readonly Command[]) | undefined;
@@ -22,14 +23,16 @@ interface Report extends PromiseWithResolvers<readonly CommandResult[]> {
  */
 export class ReportBatcher {
   readonly #replica: Pick<Replica, 'propose'>;
-  readonly #runtime: Pick<Runtime, 'soon'>;
-  readonly #waiting = new Map<NodeId, Report[]>();
+  readonly #batcher: Batcher<Report, ReadonlyMap<Report, readonly CommandResult[]>>;
+  /** How many commands of each worker wait for their result. Workers take turns in the order of this map. */
   readonly #counts = new Map<NodeId, number>();
-  #isBusy = false;
 
   constructor(replica: Pick<Replica, 'propose'>, runtime: Pick<Runtime, 'soon'> = SYSTEM_RUNTIME) {
-    this.#runtime = runtime;
     this.#replica = replica;
+    this.#batcher = new Batcher((reports) => this.#proposeBatch(reports), {
+      gather: () => new Promise<void>((resolve) => runtime.soon(resolve)),
+      select: (waiting) => this.#selectInTurns(waiting),
+    });
   }
 
   /**
@@ -45,12 +48,10 @@ export class ReportBatcher {
     if (commands.length === 0) return [];
     if ((this.#counts.get(worker) ?? 0) + commands.length > WORKER_COMMANDS_MAX)
       throw new Fault('overloaded', `more than ${WORKER_COMMANDS_MAX} reports of this worker wait for the leader`);
-    const report = { worker, commands, followOn, ...Promise.withResolvers<readonly CommandResult[]>() };
-    this.#waiting.set(worker, [...(this.#waiting.get(worker) ?? []), report]);
+    const report = { worker, commands, followOn };
     this.#count(worker, commands.length);
-    this.#proposeSoon();
     try {
-      return await report.promise;
+      return (await this.#batcher.add(report)).get(report) ?? [];
     } finally {
       this.#count(worker, -commands.length);
     }
@@ -62,39 +63,27 @@ export class ReportBatcher {
     else this.#counts.set(worker, count);
   }
 
-  #proposeSoon(): void {
-    if (this.#isBusy || this.#waiting.size === 0) return;
-    this.#isBusy = true;
-    this.#runtime.soon(() => void this.#proposeNext());
+  async #proposeBatch(reports: readonly Report[]): Promise<ReadonlyMap<Report, readonly CommandResult[]>> {
+    const placements = reports.find(({ followOn }) => followOn !== undefined)?.followOn?.() ?? [];
+    const all = [...reports.flatMap(({ commands }) => commands), ...placements];
+    const results = [...(await this.#replica.propose(SYSTEM, all))];
+    return new Map(reports.map((report) => [report, results.splice(0, report.commands.length)]));
   }
 
-  async #proposeNext(): Promise<void> {
-    const reports = this.#take();
-    try {
-      const placements = reports.find(({ followOn }) => followOn !== undefined)?.followOn?.() ?? [];
-      const all = [...reports.flatMap(({ commands }) => commands), ...placements];
-      const results = [...(await this.#replica.propose(SYSTEM, all))];
-      for (const { commands, resolve } of reports) resolve(results.splice(0, commands.length));
-    } catch (error) {
-      for (const { reject } of reports) reject(error);
-    } finally {
-      this.#isBusy = false;
-      this.#proposeSoon();
+  #selectInTurns(waiting: Iterable<Waiting<Report>>): readonly Waiting<Report>[] {
+    const byWorker = Map.groupBy(waiting, ({ item }) => item.worker);
+    const batch: Waiting<Report>[] = [];
+    let commands = 0;
+    for (const [worker, count] of this.#counts) {
+      const next = byWorker.get(worker)?.shift();
+      if (next === undefined) continue;
+      batch.push(next);
+      // The worker moves to the end, where this loop reaches it again.
+      this.#counts.delete(worker);
+      this.#counts.set(worker, count);
+      commands += next.item.commands.length;
+      if (commands >= PROPOSAL_COMMANDS) break;
     }
-  }
-
-  #take(): readonly Report[] {
-    const taken: Report[] = [];
-    let count = 0;
-    // A worker with further reports is added again at the end, where this loop reaches it again.
-    for (const [worker, [first, ...rest]] of this.#waiting) {
-      if (count >= PROPOSAL_COMMANDS) break;
-      this.#waiting.delete(worker);
-      if (rest.length > 0) this.#waiting.set(worker, rest);
-      if (first === undefined) continue;
-      taken.push(first);
-      count += first.commands.length;
-    }
-    return taken;
+    return batch;
   }
 }

@@ -1,10 +1,10 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { Allowance } from './allowance.ts';
+import { RateLimiter } from '../../platform/rate-limiter.ts';
 
 /** The sessions that begin at one member, and those of one worker. */
-const OF_ALL = { everyMs: 5, burst: 100, keys: 1 } as const;
+const OF_ALL = { everyMs: 5, burst: 100 } as const;
 const OF_EACH = { everyMs: 500, burst: 10, keys: LIMITS.workers } as const;
 /** A refused worker is asked to return within this time, so that it has another try before its lease ends. */
 const RETURN_MS_MAX = 4_000;
@@ -21,22 +21,22 @@ export class NotAdmitted extends Rejection {
 /** Spreads the beginnings of sessions over time, because they share an event loop with consensus. */
 export class SessionAdmission {
   readonly #now: () => number;
-  readonly #all: Allowance;
-  readonly #each: Allowance;
+  readonly #all: RateLimiter;
+  readonly #each: RateLimiter;
   /** When the worker that was refused last is to return. */
   #returnAt = 0;
 
   constructor(now: () => number) {
     this.#now = now;
-    this.#all = new Allowance(now, OF_ALL);
-    this.#each = new Allowance(now, OF_EACH);
+    this.#all = new RateLimiter(now, OF_ALL);
+    this.#each = new RateLimiter(now, OF_EACH);
   }
 
   /** @throws NotAdmitted */
   admit(worker: NodeId): void {
     const waitMs = this.#each.take(worker);
     if (waitMs > 0) throw new NotAdmitted('this worker connects too often', waitMs);
-    if (this.#all.take('') === 0) return;
+    if (this.#all.take() === 0) return;
     const now = this.#now();
     this.#returnAt = Math.max(this.#returnAt, now) + OF_ALL.everyMs;
     if (this.#returnAt > now + RETURN_MS_MAX) this.#returnAt = now + OF_ALL.everyMs;

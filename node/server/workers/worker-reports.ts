@@ -11,12 +11,12 @@ import type { Command } from '../../../src/state/proposal.ts';
 import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import { RateLimiter } from '../../platform/rate-limiter.ts';
 import type { ReportResult } from '../../worker/control/control.ts';
 import { endWithoutOutputs } from '../../worker/files/file-failures.ts';
 import type * as core from '../../worker/protocol/core.ts';
 import type { TimingConfig } from '../config/config.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
-import { Allowance } from './allowance.ts';
 import type { ReportBatcher } from './report-batcher.ts';
 import type { CheckOutputs, EndLogs } from './worker-session.ts';
 
@@ -64,7 +64,7 @@ export class WorkerReports {
   readonly #dependencies: WorkerReportsDependencies;
   readonly #timing: LeaseTiming;
   readonly #runtime: Pick<Runtime, 'now' | 'random'>;
-  readonly #registrations = new Allowance(() => this.#runtime.now(), REGISTRATIONS);
+  readonly #registrations = new RateLimiter(() => this.#runtime.now(), REGISTRATIONS);
 
   constructor(
     dependencies: WorkerReportsDependencies,

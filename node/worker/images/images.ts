@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
+import { SharedTasks } from '../../../src/async/shared-tasks.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import { architectureOf, canRun, formatPlatform } from '../../../src/content/images/platform.ts';
@@ -18,7 +19,6 @@ import { type ImageEngine, imagesFolder, type StoredImage, temporaryImages } fro
 import { ImageEviction } from './image-eviction.ts';
 import { type ImageSource, sourcesOf, type WantedImage, wantedBy } from './image-sources.ts';
 import { ImageRecords } from './image-records.ts';
-import { SharedTasks } from './shared-tasks.ts';
 
 export interface JobImagesDependencies {
   /** Called once, for the first job with an image. */
@@ -174,7 +174,7 @@ export class JobImages {
     if (source === undefined) return null;
     const { storedAs, credentials } = source;
     try {
-      await this.#pulls.run(JSON.stringify([storedAs, credentials]), signal, (stop) =>
+      await this.#pulls.runAbortable(JSON.stringify([storedAs, credentials]), signal, (stop) =>
         this.#pull(engine, source, stop),
       );
     } catch (err) {

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { SharedTasks } from '../../../src/async/shared-tasks.ts';
 import { type Call, PULL_TIMEOUT_MS } from './image-calls.ts';
-import { SharedTasks } from './shared-tasks.ts';
 
 const execute = promisify(execFile);
 
@@ -27,7 +27,7 @@ export class UnpackedImages {
   /** The folder with the files of an image, which is complete or does not exist. @throws what failed */
   async folderOf(id: string): Promise<string> {
     const path = join(this.#folder, id);
-    if (!existsSync(path)) await this.#unpacking.run(id, NEVER, () => this.#unpack(id, path));
+    if (!existsSync(path)) await this.#unpacking.run(id, () => this.#unpack(id, path));
     return path;
   }
 
@@ -54,5 +54,3 @@ export class UnpackedImages {
     }
   }
 }
-
-const NEVER = new AbortController().signal;

@@ -3,6 +3,7 @@ import type { WebSocket } from 'ws';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { decodeError, encodeError } from '../../platform/libp2p/error-codec.ts';
+import { RateLimiter } from '../../platform/rate-limiter.ts';
 import { ByteStream, type StreamLink } from './byte-stream.ts';
 import { decodeFrame, encodeFrame, type Frame } from './frames.ts';
 import { checked, type Handlers } from './handlers.ts';
@@ -66,8 +67,8 @@ export class Connection<Peer = unknown> {
   #nextId: number;
   #handling = 0;
   #heardAt = performance.now();
-  /** When everything that was read so far is paid for at the allowed rate. */
-  #paidAt = 0;
+  /** Counts the cost of what was read, in milliseconds. After a pause, that of one second may come at once. */
+  readonly #readCost = new RateLimiter(() => performance.now(), { everyMs: 1, burst: 1000 });
   #wasClosedByPeer = false;
   #pinged: 'no' | 'waiting' = 'no';
 
@@ -200,8 +201,7 @@ export class Connection<Peer = unknown> {
 
   /** A worker that sends too much is read more slowly, so that nothing is lost and only that worker waits. */
   #heard(bytes: number, handlingMs = 0): void {
-    const now = performance.now();
-    this.#heardAt = now;
+    this.#heardAt = performance.now();
     if (this.#side === 'worker' || this.signal.aborted) return;
     const { socket, throttled } = this.#dependencies;
     // The library answers pings by itself.
@@ -210,15 +210,15 @@ export class Connection<Peer = unknown> {
       (1000 * Math.max(bytes, MESSAGE_COST_BYTES)) / READ_BYTES_PER_SECOND,
       Math.min(handlingMs * HANDLING_COST.factor, HANDLING_COST.maxMs),
     );
-    this.#paidAt = Math.max(this.#paidAt, now - 1000) + costMs;
-    if (this.#paidAt <= now || socket.isPaused) return;
+    this.#readCost.reserve(costMs);
+    if (this.#readCost.delayMs() === 0 || socket.isPaused) return;
     socket.pause();
     throttled?.();
     this.#resumeWhenPaid();
   }
 
   #resumeWhenPaid(): void {
-    const leftMs = this.#paidAt - performance.now();
+    const leftMs = this.#readCost.delayMs();
     if (leftMs <= 0) this.#dependencies.socket.resume();
     else setTimeout(() => this.#resumeWhenPaid(), leftMs).unref();
   }

@@ -22,3 +22,45 @@ test('admits waiting callers in order as others succeed or fail', async () => {
   await nextTurn();
   expect(started).toEqual([0, 1, 2, 3]);
 });
+
+test('admits work in order by its weight, and heavier work alone', async () => {
+  const semaphore = new Semaphore(10);
+  const submitted: string[] = [];
+  const chunk = (name: string, jobs: number) => {
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const done = semaphore.run(() => {
+      submitted.push(name);
+      return promise;
+    }, jobs);
+    return { done, resolve, reject };
+  };
+  const [a, b, c, d] = [chunk('a', 6), chunk('b', 4), chunk('c', 5), chunk('d', 1)] as const;
+  expect(submitted).toEqual(['a', 'b']);
+  b.resolve();
+  await b.done;
+  expect(submitted).toEqual(['a', 'b']);
+  a.reject(new Error('no leader'));
+  await expect(a.done).rejects.toThrow('no leader');
+  expect(submitted).toEqual(['a', 'b', 'c', 'd']);
+  const large = chunk('large', 99);
+  for (const { done, resolve } of [c, d]) {
+    resolve();
+    await done;
+  }
+  large.resolve();
+  await large.done;
+  expect(submitted.at(-1)).toBe('large');
+});
+
+test('a caller that aborts takes no place, and a place is freed only once', async () => {
+  const semaphore = new Semaphore(1);
+  const release = await semaphore.acquire();
+  const stop = new AbortController();
+  const [aborted, second, third] = [semaphore.acquire(stop.signal), semaphore.acquire(), semaphore.acquire()];
+  stop.abort(new Error('left'));
+  await expect(aborted).rejects.toThrow('left');
+  release();
+  release();
+  await second;
+  expect(await Promise.race([third, nextTurn('pending')])).toBe('pending');
+});

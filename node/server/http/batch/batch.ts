@@ -1,3 +1,4 @@
+import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { newId } from '../../../platform/new-id.ts';
 import { holderOf } from '../../../../src/access/holder.ts';
 import { submitBatch } from '../../../../src/api/endpoints/jobs.ts';
@@ -9,7 +10,6 @@ import { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Core } from '../../service/core.ts';
 import { type BatchDependencies, errorLine, runBatch } from './batch-run.ts';
 import { readChunks } from '../requests/body.ts';
-import { JobWindow } from './job-window.ts';
 import type { HttpMetrics } from '../requests/http-metrics.ts';
 import { keyOf } from '../requests/idempotency-key.ts';
 import { LineNames } from './line-names.ts';
@@ -37,7 +37,7 @@ export function batchRoutes(dependencies: BatchRouteDependencies): readonly Rout
   const batches = new SharedLimit('batchesInFlight');
   const refs = new SharedLimit('batchRefs');
   const answerMemory = new AnswerMemory();
-  const window = new JobWindow(JOBS_IN_FLIGHT);
+  const window = new Semaphore(JOBS_IN_FLIGHT);
   return [
     handle(submitBatch, async (input) => {
       const project = holderOf(input.identity);
@@ -53,7 +53,7 @@ interface BatchParts {
   readonly identify: BatchDependencies['identify'];
   readonly names: LineNames;
   readonly answerMemory: AnswerMemory;
-  readonly window: JobWindow;
+  readonly window: Semaphore;
   readonly from: number;
 }
 
@@ -99,8 +99,9 @@ function answerBatch(
       names,
       answerMemory,
       async submit(items) {
-        const results = await window.run(items.length, () =>
-          core.submitter.submit(input.identity, items, input.headers['traceparent']),
+        const results = await window.run(
+          () => core.submitter.submit(input.identity, items, input.headers['traceparent']),
+          items.length,
         );
         for (const result of results) {
           if (result.ok) continue;

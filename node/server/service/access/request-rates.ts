@@ -1,11 +1,12 @@
 import { allows, type Identity } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { projectAbove, type ProjectSettings } from '../../../../src/projects/project-settings.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
+import { RateLimiter } from '../../../platform/rate-limiter.ts';
 
-const SECOND_MS = 1000;
-/** Sums of fractions are not exact. */
-const ROUNDING_MS = 0.001;
+/** Each project has one use per second, and a request counts as the fraction of it that the project's rate gives. */
+const ONE_PER_SECOND = { everyMs: 1000, burst: 1, keys: LIMITS.projects } as const;
 
 interface ProjectsAndJobs {
   readonly projects: ReadonlyMap<string, ProjectSettings>;
@@ -14,41 +15,28 @@ interface ProjectsAndJobs {
 
 /**
  * Limits how many requests each project makes at this node per second. Requests with a token for the whole cluster do
- * not count. After a pause, those of one second may come at once (the generic cell rate algorithm).
+ * not count. After a pause, those of one second may come at once.
  */
 export class RequestRates {
   readonly #state: () => ProjectsAndJobs;
-  readonly #now: () => number;
-  /** By project, when its next request would come if it used its rate evenly. */
-  readonly #nextAt = new Map<string, number>();
+  readonly #limiter: RateLimiter;
 
   /** @param now a clock in milliseconds that never jumps */
   constructor(state: () => ProjectsAndJobs, now: () => number = () => performance.now()) {
     this.#state = state;
-    this.#now = now;
+    this.#limiter = new RateLimiter(now, ONE_PER_SECOND);
   }
 
   /** @throws Rejection `tooManyRequests` */
   count(identity: Identity): void {
-    const limited = this.#limitsOf(identity);
-    if (limited.size === 0) return;
-    const now = this.#now();
-    for (const [project, rate] of limited) {
-      const next = Math.max(this.#nextAt.get(project) ?? 0, now) + SECOND_MS / rate;
-      if (next - now > SECOND_MS + ROUNDING_MS) {
-        throw new Rejection(
-          'tooManyRequests',
-          `the project ${project} may send ${rate} requests per second to a node`,
-          {
-            limit: { name: 'requests', value: rate },
-          },
-        );
-      }
-      this.#nextAt.set(project, next);
+    for (const [project, rate] of this.#findRates(identity)) {
+      if (this.#limiter.take(project, 1 / rate) === 0) continue;
+      const message = `the project ${project} may send ${rate} requests per second to a node`;
+      throw new Rejection('tooManyRequests', message, { limit: { name: 'requests', value: rate } });
     }
   }
 
-  #limitsOf({ principal, scopes, grants = [] }: Identity): ReadonlyMap<string, number> {
+  #findRates({ principal, scopes, grants = [] }: Identity): ReadonlyMap<string, number> {
     const { projects, jobs } = this.#state();
     const found = new Map<string, number>();
     if (projects.size === 0 || allows(scopes, 'admin')) return found;

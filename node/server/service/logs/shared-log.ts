@@ -1,10 +1,11 @@
+import type { Semaphore } from '../../../../src/async/semaphore.ts';
 import type { LogOffsets, LogPiece } from '../../../runner/protocol/ports.ts';
-import type { Slots } from './slots.ts';
 import type { LogPlace, LogStep, StepCache } from './step-cache.ts';
 
 export interface SharedLogDependencies {
   readonly open: (from: LogOffsets, signal: AbortSignal) => AsyncIterable<LogPiece>;
-  readonly slots: Slots;
+  /** Limits how many runs of all logs are busy. */
+  readonly slots: Semaphore;
   readonly cache: StepCache;
 }
 
@@ -19,9 +20,10 @@ const GONE: Gone = { kind: 'gone' };
 
 /** One log for all its readers at this node. It is fetched in runs, at most one for each position. */
 export class SharedLog {
-  readonly #parts: SharedLogDependencies;
+  readonly #dependencies: SharedLogDependencies;
   readonly #attempt: number;
   readonly #runBytes: number;
+  readonly #runIdleMs: number;
   readonly #steps = new Map<string, LogStep>();
   /** By the position of the next step. */
   readonly #runs = new Set<string>();
@@ -29,10 +31,14 @@ export class SharedLog {
   readonly #abandoned = new AbortController();
   #readers = 0;
 
-  constructor(dependencies: SharedLogDependencies, options: { readonly attempt: number; readonly runBytes: number }) {
-    this.#parts = dependencies;
+  constructor(
+    dependencies: SharedLogDependencies,
+    options: { readonly attempt: number; readonly runBytes: number; readonly runIdleMs: number },
+  ) {
+    this.#dependencies = dependencies;
     this.#attempt = options.attempt;
     this.#runBytes = options.runBytes;
+    this.#runIdleMs = options.runIdleMs;
   }
 
   enter(): void {
@@ -44,14 +50,14 @@ export class SharedLog {
     this.#readers -= 1;
     if (this.#readers > 0) return 'read';
     this.#abandoned.abort(new Error('this log has no more readers'));
-    for (const step of this.#steps.values()) this.#parts.cache.delete(step);
+    for (const step of this.#steps.values()) this.#dependencies.cache.delete(step);
     return 'empty';
   }
 
   /** Waits for the next step; `gone` at the abort. @throws the error of the run */
   async stepAt(place: LogPlace, signal: AbortSignal): Promise<LogStep | Gone> {
     if (signal.aborted) return GONE;
-    const key = keyOf(place);
+    const key = formatPlace(place);
     const known = this.#steps.get(key);
     if (known !== undefined) return known;
     const { promise, resolve, reject } = Promise.withResolvers<LogStep | Gone>();
@@ -71,57 +77,60 @@ export class SharedLog {
   }
 
   async #run(start: LogPlace): Promise<void> {
-    const { open, slots } = this.#parts;
+    const { open, slots } = this.#dependencies;
     const { signal } = this.#abandoned;
     let place = start;
     let bytes = 0;
-    this.#runs.add(keyOf(place));
+    this.#runs.add(formatPlace(place));
     try {
-      const slot = await slots.take(signal);
+      const release = await slots.acquire(signal);
+      // A run that waits for new output frees its slot, and continues without one.
+      const idle = setTimeout(release, this.#runIdleMs).unref();
       try {
         for await (const piece of open(place, signal)) {
-          slot.touch();
+          idle.refresh();
           bytes += piece.data.length;
           const next = placeAfter(place, piece);
           const { stdout, stderr } = next;
           const withNext = { ...piece, next: { attempt: this.#attempt, stdout, stderr } };
-          this.#runs.delete(keyOf(place));
+          this.#runs.delete(formatPlace(place));
           this.#deliver(place, { kind: 'piece', piece: withNext, next });
           place = next;
           // Another run continues from there, or has already read it.
-          if (this.#runs.has(keyOf(place)) || this.#steps.has(keyOf(place))) return;
-          this.#runs.add(keyOf(place));
+          if (this.#runs.has(formatPlace(place)) || this.#steps.has(formatPlace(place))) return;
+          this.#runs.add(formatPlace(place));
           if (bytes >= this.#runBytes) break;
         }
       } finally {
-        slot.release();
+        clearTimeout(idle);
+        release();
       }
-      this.#runs.delete(keyOf(place));
+      this.#runs.delete(formatPlace(place));
       if (signal.aborted) return;
       if (bytes < this.#runBytes) this.#deliver(place, { kind: 'end' });
-      else if (this.#waiters.has(keyOf(place))) void this.#run(place);
+      else if (this.#waiters.has(formatPlace(place))) void this.#run(place);
     } catch (error) {
-      this.#runs.delete(keyOf(place));
+      this.#runs.delete(formatPlace(place));
       for (const { reject } of this.#takeWaiters(place)) reject(error);
     }
   }
 
   #deliver(place: LogPlace, step: LogStep): void {
-    const { cache } = this.#parts;
-    const key = keyOf(place);
+    const { cache } = this.#dependencies;
+    const key = formatPlace(place);
     // The cache refuses a step that exceeds its whole size.
     if (!this.#steps.has(key) && cache.set(step, () => this.#steps.delete(key)).has(step)) this.#steps.set(key, step);
     for (const { resolve } of this.#takeWaiters(place)) resolve(step);
   }
 
   #takeWaiters(place: LogPlace): Iterable<Waiter> {
-    const waiters = this.#waiters.get(keyOf(place)) ?? new Set();
-    this.#waiters.delete(keyOf(place));
+    const waiters = this.#waiters.get(formatPlace(place)) ?? new Set();
+    this.#waiters.delete(formatPlace(place));
     return waiters;
   }
 }
 
-function keyOf({ stdout, stderr, emptied }: LogPlace): string {
+function formatPlace({ stdout, stderr, emptied }: LogPlace): string {
   return `${stdout}/${stderr}/${emptied}`;
 }
 

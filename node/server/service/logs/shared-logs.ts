@@ -1,9 +1,9 @@
 import type { LogEvent } from '../../../../src/api/views/views.ts';
+import { Semaphore } from '../../../../src/async/semaphore.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import type { LogOffsets, LogPiece } from '../../../runner/protocol/ports.ts';
 import { FairTurns } from '../../../platform/fair-turns.ts';
 import { SharedLog } from './shared-log.ts';
-import { Slots } from './slots.ts';
 import { createStepCache, type StepCache } from './step-cache.ts';
 
 /** The output of one attempt, as one kind of reader reads it. */
@@ -48,14 +48,14 @@ export class SharedLogs {
   readonly #limits: SharedLogLimits;
   readonly #logs = new Map<string, SharedLog>();
   readonly #turns: FairTurns;
-  readonly #slots: Slots;
+  readonly #slots: Semaphore;
   readonly #cache: StepCache;
 
   constructor(dependencies: { readonly open: OpenLog }, limits: SharedLogLimits = SHARED_LOG_LIMITS) {
     this.#open = dependencies.open;
     this.#limits = limits;
     this.#turns = new FairTurns({ perTurn: limits.piecesPerTurn });
-    this.#slots = new Slots({ max: limits.busyRuns, idleMs: limits.runIdleMs });
+    this.#slots = new Semaphore(limits.busyRuns);
     this.#cache = createStepCache(limits.cacheBytes);
   }
 
@@ -84,9 +84,10 @@ export class SharedLogs {
   #enter(key: string, name: LogName): SharedLog {
     let log = this.#logs.get(key);
     if (log === undefined) {
-      const { runBytes } = this.#limits;
+      const { runBytes, runIdleMs } = this.#limits;
       const open = (from: LogOffsets, signal: AbortSignal) => this.#open(name, { from, maxBytes: runBytes }, signal);
-      log = new SharedLog({ open, slots: this.#slots, cache: this.#cache }, { attempt: name.attempt, runBytes });
+      const options = { attempt: name.attempt, runBytes, runIdleMs };
+      log = new SharedLog({ open, slots: this.#slots, cache: this.#cache }, options);
       this.#logs.set(key, log);
     }
     log.enter();

@@ -51,7 +51,7 @@ export class Downloads {
   }
 
   async *#resumed(route: Route<Digest>): AsyncGenerator<Uint8Array, void> {
-    using _ = await enter(this.#places.large);
+    using _ = { [Symbol.dispose]: await this.#places.large.acquire() };
     const { name } = route;
     let after = this.#requests.retries();
     for (let offset = 0; offset < name.size;) {
@@ -144,12 +144,6 @@ function requestsFor(routes: readonly Route<Digest>[]): readonly (readonly Route
       last.steps.add(step);
   }
   return requests.map((request) => request.routes);
-}
-
-async function enter(semaphore: Semaphore): Promise<Disposable> {
-  const entered = Promise.withResolvers<Disposable>();
-  void semaphore.run(() => new Promise<void>((leave) => entered.resolve({ [Symbol.dispose]: leave })));
-  return await entered.promise;
 }
 
 async function readSize(reader: ByteReader): Promise<number> {

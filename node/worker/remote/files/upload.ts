@@ -1,5 +1,7 @@
 import { open } from 'node:fs/promises';
+import { Batcher, oldestWithin } from '../../../../src/async/batcher.ts';
 import type { Semaphore } from '../../../../src/async/semaphore.ts';
+import { sleep } from '../../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { uploadInParts, type UploadPosition } from '../../../../src/client/http/upload-in-parts.ts';
@@ -7,21 +9,29 @@ import { type Digest, formatName } from '../../../../src/content/cas/digest.ts';
 import { invalid } from '../../../../src/content/cas/directory.ts';
 import { concat } from '../../../blobs/bytes/blob-bytes.ts';
 import { READ_ONLY } from '../../../blobs/trees/tree-of-folder.ts';
-import { combineReceipts, digestHeader, NO_RECEIPT } from '../../../blobs/workers/transfer-format.ts';
+import { BATCH, combineReceipts, digestHeader, NO_RECEIPT } from '../../../blobs/workers/transfer-format.ts';
 import { ByteReader } from '../../../platform/streams/byte-reader.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import type { UploadOwner } from '../../protocol/files.ts';
-import { Batches } from './batches.ts';
 import { isUnreachable, jsonOf, type MemberRequests } from './member-requests.ts';
 
 const CHUNK_BYTES = 256 * 1024;
 const ANSWER_BYTES = 4096;
+/** Callers add small blobs over several turns of the event loop. */
+const GATHER_MS = 1;
+const REQUESTS_AT_ONCE = 2;
 
 type Query = Readonly<Record<string, string>>;
 type Source = () => AsyncIterable<Uint8Array>;
 
 /** Members before version 0.4 accept only whole blobs. */
 class PartsUnknown extends Fault {}
+
+interface SmallBlob {
+  readonly size: number;
+  /** Its header and its bytes. */
+  readonly record: Uint8Array;
+}
 
 interface Receipted {
   readonly receipt: string;
@@ -34,9 +44,11 @@ export class Upload {
   readonly #owner: UploadOwner;
   /** A file may have the bytes of a folder, and a second receipt would cancel the first. */
   readonly #sent = new Set<string>();
-  readonly #batches = new Batches(async (blobs: readonly Uint8Array[]) => {
-    this.#add(await this.#requests.repeat(() => this.#post('write', {}, () => singleChunk(Buffer.concat(blobs)))));
-    return blobs.map(() => null);
+  /** Small blobs share requests, because the member may be far away. */
+  readonly #batcher: Batcher<SmallBlob> = new Batcher((blobs) => this.#putBatch(blobs), {
+    gather: () => this.#waitWhileBlobsArrive(),
+    select: oldestWithin({ items: BATCH.blobs, bytes: BATCH.bytes }, ({ size }) => size),
+    atOnce: REQUESTS_AT_ONCE,
   });
   #receipt = NO_RECEIPT;
 
@@ -56,7 +68,7 @@ export class Upload {
   async put(digest: Digest, bytes: Uint8Array): Promise<void> {
     if (this.#sent.has(digest.hash)) return;
     this.#sent.add(digest.hash);
-    await this.#batches.add(Buffer.concat([digestHeader(digest), bytes]), bytes.length);
+    await this.#batcher.add({ size: bytes.length, record: Buffer.concat([digestHeader(digest), bytes]) });
   }
 
   /**
@@ -89,6 +101,24 @@ export class Upload {
       this.#postPart(digest, { upload, offset: String(offset) }, () => bytesOf(path, offset, end));
     const retries = () => this.#requests.retries();
     this.#add(await uploadInParts(begun, { size: digest.size, send, retries, failure }));
+  }
+
+  async #waitWhileBlobsArrive(): Promise<void> {
+    for (let before = 0; before < this.#batcher.waiting && before < BATCH.blobs;) {
+      before = this.#batcher.waiting;
+      await sleep(GATHER_MS);
+    }
+  }
+
+  async #putBatch(blobs: readonly SmallBlob[]): Promise<void> {
+    const body = () => singleChunk(Buffer.concat(blobs.map(({ record }) => record)));
+    try {
+      this.#add(await this.#requests.repeat(() => this.#post('write', {}, body)));
+    } catch (error) {
+      // The tree is incomplete, so its other blobs are of no use.
+      this.#batcher.rejectWaiting(error);
+      throw error;
+    }
   }
 
   #add({ receipt }: Receipted): void {

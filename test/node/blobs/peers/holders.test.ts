@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { type BlobMember, Holders } from '../../../../node/blobs/peers/holders.ts';
 import { MissCache } from '../../../../node/blobs/peers/miss-cache.ts';
-import { RateLimiter } from '../../../../node/blobs/cluster/rate-limiter.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { nameOf, sample } from '../support.ts';
 
@@ -99,26 +98,6 @@ test('a miss is cached for a limited time and number of entries, and until the b
   expect([a, b, c].map((name) => misses.has(name, 1))).toEqual([false, true, true]);
   misses.remove(b);
   expect(misses.has(b, 1)).toBe(false);
-});
-
-test('the rate limiter limits the bytes per second', async () => {
-  let now = 0;
-  const limiter = new RateLimiter(
-    1000,
-    () => now,
-    async (ms) => {
-      now += ms;
-    },
-  );
-  await limiter.take(500);
-  expect(now).toBe(0);
-  await limiter.take(2000);
-  expect(now).toBe(500);
-  await limiter.take(1);
-  expect(now).toBe(2500);
-  now = 10_000;
-  await limiter.take(1);
-  expect(now).toBe(10_000);
 });
 
 test('with two voters, a member that is down may have the only copy, because a voter may have begun to leave', () => {

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { fromBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import type { Logger } from 'pino';
 import { isFinalView } from '../../../../../src/api/views/views.ts';
+import { SharedTasks } from '../../../../../src/async/shared-tasks.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
 import { isFinalState, type JobState } from '../../../../../src/jobs/job.ts';
@@ -52,7 +53,7 @@ const METADATA_HEADER = 'build.bazel.remote.execution.v2.requestmetadata-bin';
 export class Executions {
   readonly #parts: ExecutionsDependencies;
   /** Responses of final jobs that are being built, shared by all clients that wait on this node. */
-  readonly #responses = new Map<string, Promise<ExecuteResponse>>();
+  readonly #responses = new SharedTasks<ExecuteResponse>();
 
   constructor(dependencies: ExecutionsDependencies) {
     this.#parts = dependencies;
@@ -140,12 +141,7 @@ export class Executions {
   }
 
   async #respond(job: FollowedJob, known: KnownAction | null): Promise<ExecuteResponse> {
-    const key = `${job.id} ${job.index}`;
-    const under = this.#responses.get(key);
-    if (under !== undefined) return await under;
-    const response = this.#makeResponse(job, known).finally(() => this.#responses.delete(key));
-    this.#responses.set(key, response);
-    return await response;
+    return await this.#responses.run(`${job.id} ${job.index}`, () => this.#makeResponse(job, known));
   }
 
   async #makeResponse(job: FollowedJob, known: KnownAction | null): Promise<ExecuteResponse> {
