@@ -4,7 +4,7 @@ import type { Gauge, Registry } from 'prom-client';
 import { NodeWarnings } from '../platform/node-warnings.ts';
 import type { NodeConfig } from './config/config.ts';
 import { findCluster, type Founding, introduce } from './cluster/founding.ts';
-import { type KnownMembers } from './cluster/membership.ts';
+import type { KnownMembers } from './cluster/membership.ts';
 import { createRegistry } from './observability/registry.ts';
 import { registerNodeMetrics } from './observability/node-metrics.ts';
 import { createPeerNetwork } from './p2p/host.ts';
@@ -19,7 +19,6 @@ import { type DataFolder, openDataFolder } from './storage/data-folder.ts';
 import { removeInterrupted } from '../runner/attempts/recover.ts';
 import { removeFolder } from '../worker/images/own-user-namespace.ts';
 import { LogRoom } from './storage/log-room.ts';
-import { type CountLogs, registerLogMetrics } from './logs/log-archiver.ts';
 import { ClusterClock } from './leader/cluster-clock.ts';
 import { Reactions } from './reactions.ts';
 import { PREVIOUS_SETTINGS_FILE, type SecretName, SETTINGS_FILE } from './storage/node-files.ts';
@@ -34,7 +33,6 @@ export interface Foundation {
   readonly founding: Founding;
   readonly registry: Registry;
   readonly certificateExpiry: Gauge<'listener'>;
-  readonly countLogs: CountLogs;
   readonly clock: ClusterClock;
   readonly privateKey: PrivateKey;
   readonly network: PeerNetwork;
@@ -77,7 +75,7 @@ export async function openFoundation(
   const introduced = await introduce(folder, founding, { network, logger, signal });
   const reactions = new Reactions(onFatal);
   const clock = new ClusterClock(SYSTEM_RUNTIME);
-  const observability = { logger, warnings, registry, certificateExpiry, countLogs: registerLogMetrics(registry) };
+  const observability = { logger, warnings, registry, certificateExpiry };
   return { config, ...observability, folder, room, founding, clock, privateKey, network, introduced, reactions };
 }
 

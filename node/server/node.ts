@@ -27,12 +27,10 @@ import { type Foundation, openFoundation, storeSettings } from './foundation.ts'
 import { openGateway } from './open-gateway.ts';
 import { enginesOf } from './open-pools.ts';
 import { openReplica } from './open-replica.ts';
-import { openWorkerFiles } from './open-worker-files.ts';
 import { createServices, type Services } from './services.ts';
 import { readinessOf } from './readiness.ts';
 import { hasRootJobs } from '../worker/machine/machine.ts';
 import { startRunner } from './start-runner.ts';
-import { sessionRoute } from './worker-session-route.ts';
 
 export interface RunningNode {
   readonly nodeId: string;
@@ -151,7 +149,7 @@ async function compose(
 
 function answerPeers(foundation: Foundation, replica: Replica, services: Services): void {
   const { network, config, warnings } = foundation;
-  const { membership, reader, execHere } = services;
+  const { membership, logs, execHere } = services;
   const answering = {
     ...services,
     replica,
@@ -162,7 +160,7 @@ function answerPeers(foundation: Foundation, replica: Replica, services: Service
   network.handle('dispatch', async (from, body) =>
     encodeDispatchAnswer(await answerDispatch(answering, from, decodeDispatchRequest(body))),
   );
-  network.handleOpen((_from, body, signal) => answerOpen({ replica, reader }, body, signal));
+  network.handleOpen((_from, body, signal) => answerOpen({ replica, reader: logs.reader }, body, signal));
   network.handleConnect((_from, body, stream) => {
     if (!services.workerAttempts.answerExec(body, stream)) execHere.answer(body, stream);
   });
@@ -187,9 +185,7 @@ async function serveHttp(
   const { config, registry, logger } = foundation;
   const { core, blobs, mirror } = services;
   const { http: address, httpTls: tls, httpUrl: url, allowedHosts, allowedOrigins } = config;
-  const parts = { foundation, replica, services, shutdown };
-  const gateway = openGateway(parts);
-  const workerRoutes = [sessionRoute(gateway), ...openWorkerFiles(gateway, parts)];
+  const { gateway, routes: workerRoutes } = openGateway(foundation, replica, services, shutdown);
   const server = await createHttpServer(
     {
       core,

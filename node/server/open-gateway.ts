@@ -1,18 +1,107 @@
-import { type MemberParts, SUBJECTS } from './worker-subjects.ts';
 import { Gateway } from './workers/gateway.ts';
+import { type Route, handle, type RouteProtocol } from './http/requests/route.ts';
+import { findWorker } from './identity/worker-credentials.ts';
+import { issuingKeys } from './open-keys.ts';
+import { cacheNamesIn, imageNamesIn } from './replica-control.ts';
+import { workerFileRoutes } from './worker-file-routes.ts';
+import { FileMacs } from './workers/files/file-rights.ts';
+import { WorkerFiles } from './workers/files/worker-files.ts';
+import { endpoint } from '../../src/api/endpoints/endpoint.ts';
+import { MESSAGE_BYTES_MAX, SESSION_PATH, SESSION_PROTOCOL } from '../worker/protocol/connection.ts';
+import { bearerOf } from './http/requests/bearer.ts';
+import { acceptWebSocket, endRequest } from './http/requests/web-socket.ts';
+import { NotAdmitted } from './workers/session-admission.ts';
+import type { Foundation } from './foundation.ts';
+import type { Replica } from './replica/replica.ts';
+import type { Services } from './services.ts';
+import { WorkerLogs } from './workers/worker-logs.ts';
+import { liveJobsOn } from '../../src/state/tables/queries.ts';
 
-/** Makes this member ready for the sessions of workers. */
-export function openGateway(parts: MemberParts): Gateway {
-  const { foundation, replica, services, shutdown } = parts;
+/** Makes this member ready for workers. The routes serve their sessions, files and images. */
+export function openGateway(
+  foundation: Foundation,
+  replica: Replica,
+  services: Services,
+  shutdown: AsyncDisposableStack,
+): { readonly gateway: Gateway; readonly routes: readonly Route[] } {
   const { network, config, registry, logger, reactions } = foundation;
-  const { core, jobTokens, sealer, renewals } = services;
+  const { core, jobTokens, sealer, renewals, tracer, logs, workerAttempts } = services;
   const member = { self: network.self, replica, registry, logger, now: Date.now };
+  const macs = new FileMacs(issuingKeys(foundation, replica));
   const gateway = new Gateway(
-    { ...member, jobTokens, sealer, renewals, quorum: core.quorum, credentials: core.workerCredentials },
+    {
+      ...member,
+      jobTokens,
+      sealer,
+      renewals,
+      quorum: core.quorum,
+      credentials: core.workerCredentials,
+      logs: new WorkerLogs({ ...member, logs: logs.pushed }),
+      ends: logs.pushedEnds,
+      checkOutputs: (job, { rootDigest: root, bytes }, seal) => macs.isSealed(job, 'outputs', { root, bytes, seal }),
+      traceparent: (job) => tracer?.traceparentOf(job),
+    },
     config.timing,
   );
   shutdown.defer(() => gateway.stop());
-  for (const addSubject of SUBJECTS) addSubject(gateway, parts);
+  workerAttempts.connectSessions(gateway);
   reactions.connectGateway(gateway);
-  return gateway;
+  return { gateway, routes: [sessionRoute(gateway), ...fileRoutes(foundation, replica, services, macs)] };
+}
+
+function fileRoutes(
+  { config, logger }: Foundation,
+  replica: Replica,
+  services: Services,
+  macs: FileMacs,
+): readonly Route[] {
+  const { core, blobs, mirror, jobs } = services;
+  const files = new WorkerFiles(
+    {
+      jobsOf: (worker) => liveJobsOn(replica.state, worker),
+      catchUp: async () => void (await core.workerCredentials.catchUp()),
+      reachesLeader: () => replica.consensus.hasActiveLeader,
+      findJob: (id) => jobs.find(id),
+      caches: cacheNamesIn(core.state, logger),
+      images: imageNamesIn(replica),
+      mirror,
+      blobs,
+      macs,
+    },
+    { treeBytes: config.blobs.spaceBytes },
+  );
+  return workerFileRoutes({
+    files,
+    authenticate: (bearer) => core.workerCredentials.authenticate(bearer),
+    findWorker: (bearer) => findWorker(replica.state, bearer),
+  });
+}
+
+const openSession = endpoint({
+  method: 'GET',
+  path: SESSION_PATH,
+  // The credential of a worker is not a token of the API, so the gateway checks it.
+  scope: 'public',
+  summary: 'Begin the session of a worker',
+  responses: { 101: { description: `A WebSocket with the subprotocol \`${SESSION_PROTOCOL}\`.` } },
+});
+
+const protocol: RouteProtocol = {
+  tokenOf: bearerOf,
+  errorAnswer: (error, problem) => ({
+    status: problem.status,
+    headers: error instanceof NotAdmitted ? { 'retry-after': String(Math.ceil(error.retryAfterMs / 1000)) } : {},
+    body: problem,
+  }),
+};
+
+function sessionRoute(gateway: Pick<Gateway, 'accept'>): Route {
+  const route = handle(openSession, async ({ raw, headers }) => {
+    await gateway.accept(bearerOf(headers.authorization), () =>
+      acceptWebSocket(raw, { protocol: SESSION_PROTOCOL, messageBytesMax: MESSAGE_BYTES_MAX.member }),
+    );
+    endRequest(raw);
+    return { kind: 'webSocket' };
+  });
+  return { ...route, protocol };
 }

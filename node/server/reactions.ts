@@ -3,7 +3,6 @@ import type { Configuration } from '../../raft/types.ts';
 import type { RoleChange } from '../../raft/effects.ts';
 import type { ChangeEvent } from '../../src/state/apply.ts';
 import { levelOf } from '../../src/state/tables/cluster-level.ts';
-import type { AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import type { BlobClient } from './blobs/blob-client.ts';
 import type { MemberFeed } from './blobs/member-feed.ts';
 import type { NeedFeed } from './blobs/need-feed.ts';
@@ -14,7 +13,6 @@ import type { HostedLogs } from './hosted/hosted-logs.ts';
 import type { HostedRunners } from './hosted/hosted-runners.ts';
 import type { BackupLayer, PipelineLayer } from './layer-port.ts';
 import type { LeaderDuties } from './leader/duties.ts';
-import type { LogArchiver } from './logs/log-archiver.ts';
 import type { PoolManagers } from './pools/pool-managers.ts';
 import type { Replica, ReplicaListener } from './replica/replica.ts';
 import type { AuditLog } from './service/access/audit-log.ts';
@@ -35,7 +33,7 @@ export interface ReactingParts {
   readonly feed: EventFeed;
   readonly audit: Pick<AuditLog, 'changed'>;
   readonly hosted: Pick<HostedRunners, 'changed'>;
-  readonly hostedLogs: Pick<HostedLogs, 'changed' | 'restored'>;
+  readonly pushedLogs: Pick<HostedLogs, 'changed' | 'restored'>;
   readonly watch: JobWatch;
   readonly metrics: JobMetrics;
   readonly tracer: Pick<Tracer, 'changed' | 'restored'> | null;
@@ -49,12 +47,6 @@ export interface ReactingParts {
   readonly folder: Pick<DataFolder, 'prepareLevel'>;
 }
 
-/** The parts that a node has only when it runs jobs. */
-export interface RunningParts {
-  readonly host: RunnerHost;
-  readonly archiver: LogArchiver;
-}
-
 /**
  * Everything that a node does because of what its replica applied, in the order in which it is done. All of it must
  * return quickly: consensus waits for it.
@@ -62,7 +54,7 @@ export interface RunningParts {
 export class Reactions implements ReplicaListener {
   readonly fatal: (error: unknown) => void;
   #parts: ReactingParts | null = null;
-  #running: RunningParts | null = null;
+  #runner: RunnerHost | null = null;
   #pipelines: PipelineLayer | null = null;
   #backups: BackupLayer | null = null;
   #gateway: Pick<Gateway, 'changed' | 'restored'> | null = null;
@@ -80,8 +72,8 @@ export class Reactions implements ReplicaListener {
     this.#followLevel();
   }
 
-  connectRunner(parts: RunningParts): void {
-    this.#running = parts;
+  connectRunner(host: RunnerHost): void {
+    this.#runner = host;
   }
 
   connectGateway(gateway: Pick<Gateway, 'changed' | 'restored'>): void {
@@ -129,7 +121,7 @@ export class Reactions implements ReplicaListener {
     // Give queued jobs to hosted runners that wait at this node.
     hosted.changed(changes);
     // Archive the logs of their attempts that ended.
-    this.#parts.hostedLogs.changed(changes);
+    this.#parts.pushedLogs.changed(changes);
     metrics.changed(changes);
     this.#parts.tracer?.changed(changes, index);
     this.#parts.load.changed(changes);
@@ -141,7 +133,7 @@ export class Reactions implements ReplicaListener {
     // Send assignments to the workers that are connected to this node.
     this.#gateway?.changed(changes);
     // Start and stop attempts on this machine.
-    this.#running?.host.changed(changes);
+    this.#runner?.changed(changes);
   }
 
   /** The leader has already prepared this node for the level, unless the node joined at the same time. */
@@ -154,11 +146,6 @@ export class Reactions implements ReplicaListener {
     // The call fails only when the blob thread has ended, which is reported elsewhere.
     void folder.prepareLevel(level).then(() => blobs.setLevel(level).catch(() => {}), this.fatal);
     this.#parts.membership.levelChanged();
-  }
-
-  /** The state holds how an attempt on this machine ended. */
-  attemptEnded(attempt: AttemptKey): void {
-    this.#running?.archiver.ended(attempt);
   }
 
   /** The voters or learners of the cluster have changed, whether or not that is committed. */
@@ -190,12 +177,12 @@ export class Reactions implements ReplicaListener {
     neededBlobs.restored();
     membership.refresh();
     watch.restored();
-    this.#parts.hostedLogs.restored();
+    this.#parts.pushedLogs.restored();
     this.#parts.tracer?.restored();
     feed.restored(replica.applier.applied);
     audit.changed();
     this.#gateway?.restored();
     this.#pools?.wake();
-    this.#running?.host.restored();
+    this.#runner?.restored();
   }
 }

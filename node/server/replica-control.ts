@@ -8,10 +8,7 @@ import { nameOfImage, prefixesOf } from '../../src/content/images/repository.ts'
 import { CACHE_SPACE, IMAGE_SPACE, nameKey } from '../../src/content/names/content-name.ts';
 import { findName } from '../../src/content/names/find-name.ts';
 import { ZERO } from '../../src/resources/resources.ts';
-import { followOn } from '../../src/scheduling/follow-on.ts';
-import { endOf } from '../../src/state/commands/ended.ts';
 import { memoryRuleOf } from '../../src/state/placement/memory-rule.ts';
-import type { Command } from '../../src/state/proposal.ts';
 import { clusterHas, levelOf } from '../../src/state/tables/cluster-level.ts';
 import { liveJobsOn } from '../../src/state/tables/queries.ts';
 import type { ClusterState } from '../../src/state/tables/state.ts';
@@ -24,6 +21,7 @@ import { renewAtLeader } from './p2p/renew-at-leader.ts';
 import { NameUses } from './replica/name-uses.ts';
 import type { Replica } from './replica/replica.ts';
 import type { StateAccess } from './replica/state-access.ts';
+import { AttemptReports, proposeDirectly } from './replica/attempt-reports.ts';
 
 /** The parts of `Control` for the worker of a member, which reads the replica and proposes to it. */
 
@@ -56,7 +54,8 @@ export function reportsTo(
   { lostAfterMs }: LeaseTiming,
   logs?: Pick<DurableEnds, 'withLogs'>,
 ): ReportSink {
-  const propose = (commands: readonly Command[]) => replica.propose(SYSTEM, commands);
+  const propose = proposeDirectly(replica);
+  const attempts = new AttemptReports({ replica, propose, ends: logs });
   return {
     async register({ ended, ...offer }) {
       const lease = clusterHas(replica.state, 'leasePerMember') && { lostAfterMs };
@@ -74,29 +73,19 @@ export function reportsTo(
         await propose([{ kind: 'registerRunner', runner, incarnation, total: ZERO, labels: known.labels }]);
       }
     },
-    started: (starts) =>
-      propose(starts.map(({ job, attempt, incarnation, at }) => ({ kind: 'started', job, attempt, incarnation, at }))),
-    // With placements on the free capacity, so that a busy runner does not wait for the leader between two jobs.
-    async ended(ends, wanted) {
-      const reported = ends.map((end) => endCommand(end, levelOf(replica.state)));
-      const commands = logs === undefined ? reported : await logs.withLogs(reported);
+    started: (starts) => attempts.started(starts),
+    ended(ends, wanted) {
       const ahead = wanted === 'some' && meanDurationMs(ends) <= VERY_SHORT_MS ? 'many' : wanted;
-      const jobs = ends.map(({ job }) => job);
-      const placements = followOn(replica.state, runner, jobs, { random: Math.random, ahead });
-      return await propose([...commands, ...placements]);
+      return attempts.ended(ends, { runner, ahead, random: Math.random });
     },
     async handBack(jobs) {
-      await propose(jobs.map(({ id, index }) => ({ kind: 'handBack', job: id, index })));
+      await attempts.handBack(jobs.map(({ id, index }) => ({ job: id, index })));
     },
   };
 }
 
 function meanDurationMs(ends: readonly EndedEvent[]): number {
   return ends.reduce((sum, { startedAt, endedAt }) => sum + endedAt - (startedAt ?? endedAt), 0) / ends.length;
-}
-
-function endCommand({ job, attempt, incarnation, startedAt, endedAt, end }: EndedEvent, level: number): Command {
-  return { kind: 'ended', job, attempt, incarnation, startedAt, endedAt, end: endOf(end, level) };
 }
 
 export interface LeaseDependencies {

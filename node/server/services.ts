@@ -22,15 +22,11 @@ import { RemovalWatch } from './cluster/removal-watch.ts';
 import { StateComparison } from './cluster/state-comparison.ts';
 import type { WrongState } from './recovery/wrong-state.ts';
 import { HostedFiles } from './hosted/hosted-files.ts';
-import { HostedLogs } from './hosted/hosted-logs.ts';
 import { HostedRunners } from './hosted/hosted-runners.ts';
 import { QuorumContact } from './replica/quorum-contact.ts';
 import type { Replica } from './replica/replica.ts';
 import { ExecHere, type ExecHereDependencies } from '../worker/exec/exec-here.ts';
-import { wholeLogs } from './logs/whole-logs.ts';
-import { createLogReader } from '../worker/logs/log-reader.ts';
 import { hasRootJobs } from '../worker/machine/machine.ts';
-import type { LogReader } from '../runner/protocol/ports.ts';
 import { AccessNotes } from './identity/access-notes.ts';
 import { AuditLog } from './service/access/audit-log.ts';
 import { BackupService } from './service/cluster/backup-service.ts';
@@ -68,7 +64,6 @@ import { TokenService } from './identity/token-service.ts';
 import { MachineTokens } from './identity/machine-tokens.ts';
 import { WorkerCredentials } from './identity/worker-credentials.ts';
 import { WorkerAttempts } from './workers/worker-attempts.ts';
-import { WorkerLogs } from './workers/worker-logs.ts';
 import type { Tracer } from './traces/tracer.ts';
 import { isWorkerId } from '../../src/access/worker-credential.ts';
 import { SecretSealer } from './secrets/sealer.ts';
@@ -78,9 +73,9 @@ import type { Foundation } from './foundation.ts';
 import { JobIdentities } from './identity/job-identities.ts';
 import { TokenExchanges } from './identity/token-exchanges.ts';
 import { InputWaits } from '../worker/files/input-waits.ts';
-import { archiveHostedLogs, durableEnds, mirrorLogs } from './open-archivers.ts';
 import { issuingKeys, type KeyService, openKeys } from './open-keys.ts';
 import { openPools, type Pools } from './open-pools.ts';
+import { type MemberLogs, openLogs } from './open-logs.ts';
 
 /** The parts that serve the requests of clients, other members and jobs. */
 export interface Services {
@@ -91,10 +86,9 @@ export interface Services {
   readonly core: Core;
   readonly blobs: BlobClient;
   readonly mirror: MirroredImages;
-  readonly reader: LogReader;
+  readonly logs: MemberLogs;
   readonly execHere: ExecHere;
   readonly workerAttempts: WorkerAttempts;
-  readonly workerLogs: WorkerLogs;
   readonly membership: Membership;
   readonly duties: LeaderDuties;
   readonly renewals: LeaseBatcher;
@@ -130,8 +124,6 @@ export async function createServices(
   const watch = new JobWatch();
   const feed = new EventFeed(replica.applier.applied);
   const jobs = new JobStore(replica);
-  const hostedLogs = new HostedLogs({ self, state: () => replica.state, logger }, { dataDir: config.dataDir });
-  const reader = wholeLogs(hostedLogs.readerWith(createLogReader(config.dataDir)), jobs);
   const isMember = (id: NodeId): boolean => replica.state.nodes.has(id);
   const capacity = new CapacityView({ network, self, isMember }, { dataDir: config.dataDir });
   const membership = new Membership({ self, replica, network, logger }, foundation.introduced);
@@ -189,8 +181,7 @@ export async function createServices(
     id === self ? (await blobs.handOver()).left : await inquiry.handOver(id);
   const execHere = new ExecHere({ logger, supervisor: running.supervisor }, { mode: config.exec });
   const workerAttempts = new WorkerAttempts({ self, network, locator });
-  const ends = durableEnds(foundation, replica, { blobs, jobs }, hostedLogs.folder);
-  const workerLogs = new WorkerLogs({ replica, logs: hostedLogs, ends, logger, now: Date.now });
+  const logs = openLogs(foundation, replica, { blobs, jobs });
   const attemptWait: MemberInquiry['attemptWait'] = (runner, attempt) =>
     isWorkerId(runner) ? workerAttempts.waitOf(runner, attempt) : inquiry.attemptWait(runner, attempt);
   const access = new AccessNotes({ replica, logger });
@@ -198,8 +189,8 @@ export async function createServices(
   const ofJobs = {
     tokens: jobTokens,
     sealer,
-    logs: hostedLogs,
-    ends,
+    logs: logs.pushed,
+    ends: logs.pushedEnds,
     files: new HostedFiles({ trees: blobs, findJob }, config),
   };
   const hosted = new HostedRunners({ self, replica, renewals, ...ofJobs, logger, now: Date.now });
@@ -224,7 +215,7 @@ export async function createServices(
     jobs: new JobService({ replica, jobs, watch, inquiry: { attemptWait } }),
     groups: new GroupService({ replica, watch }),
     schedules: new ScheduleService({ replica, lines: new CronLines(), room, now: Date.now }),
-    logs: new LogService({ self, replica, jobs, watch, network, reader, blobs }),
+    logs: new LogService({ self, replica, jobs, watch, network, reader: logs.reader, blobs }),
     exec: new ExecService({ self, replica, jobs, network, here: execHere, workers: workerAttempts, access }),
     pools: pools.checks,
     load,
@@ -248,21 +239,10 @@ export async function createServices(
     appliedIndex: () => replica.applier.applied,
   };
   const { removal, quorum } = watchMembers(foundation, replica, { membership, duties }, removed.resolve);
-  const hostedArchive = archiveHostedLogs(foundation, replica, { blobs, jobs }, hostedLogs);
-  const reporting = { tracer, hosted, hostedLogs, feed, audit, watch, metrics, load, capacity, folder };
+  const reporting = { tracer, hosted, pushedLogs: logs.pushed, feed, audit, watch, metrics, load, capacity, folder };
   reactions.connect({ replica, logger, duties, membership, removal, blobs, ...reporting, ...blobFeeds });
   const trimmer = trimCaches(foundation, replica, { core, blobs });
-  const timed = [
-    hostedArchive,
-    capacity,
-    clocks,
-    search,
-    mirrorLogs(foundation, replica, { blobs, jobs }),
-    removal,
-    quorum,
-    contact,
-    trimmer,
-  ];
+  const timed = [logs.pushed, capacity, clocks, search, logs.mirror, removal, quorum, contact, trimmer];
   for (const part of timed) part.start();
   shutdown.defer(() => {
     for (const part of [...timed, membership, duties, feed, audit]) part.stop();
@@ -273,7 +253,7 @@ export async function createServices(
   const others = {
     tracer,
     execHere,
-    reader,
+    logs,
     membership,
     duties,
     renewals,
@@ -292,7 +272,6 @@ export async function createServices(
     blobs,
     mirror,
     workerAttempts,
-    workerLogs,
     keys,
     ...others,
     ...settling,

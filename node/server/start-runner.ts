@@ -1,4 +1,3 @@
-import { runnerLayout, runnerRoot } from '../platform/attempts/attempt-layout.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import type { Control } from '../worker/control/control.ts';
 import { imagesFolder } from '../worker/images/image-engine.ts';
@@ -7,7 +6,6 @@ import { hasRootJobs } from '../worker/machine/machine.ts';
 import { whyJobsEnd } from '../worker/machine/why-jobs-end.ts';
 import { openWorker } from '../worker/open-worker.ts';
 import type { Foundation } from './foundation.ts';
-import { archiveLogs, durableEnds } from './open-archivers.ts';
 import { assignmentsOf, cacheNamesIn, imageNamesIn, leaseAtLeader, reportsTo } from './replica-control.ts';
 import type { Replica } from './replica/replica.ts';
 import { revealSecret } from './secrets/reveal-secret.ts';
@@ -47,7 +45,8 @@ export async function startRunner(
     );
   }
   const { blobs, waits, jobs } = services;
-  const archiver = archiveLogs(foundation, replica, services, shutdown);
+  const archiver = services.logs.ownArchiver;
+  shutdown.adopt(archiver, () => archiver.stop()).start();
   const control = controlOf(foundation, replica, services, url);
   const keyFiles = [config.httpTls, config.grpcTls].flatMap((tls) => tls?.keyFile ?? []);
   const host = await openWorker(
@@ -55,7 +54,7 @@ export async function startRunner(
     { ...config.runner, dataDir: config.dataDir, leaseMs: config.timing.leaseMs, keyFiles },
     shutdown,
   );
-  reactions.connectRunner({ host, archiver });
+  reactions.connectRunner(host);
   await host.start();
   return {
     host,
@@ -71,10 +70,10 @@ export async function startRunner(
 }
 
 function controlOf(foundation: Foundation, replica: Replica, services: Services, url: string): Control {
-  const { config, network, logger, reactions } = foundation;
+  const { config, network, logger } = foundation;
   const { core, duties, jobTokens, mirror, sealer, tracer } = services;
   const { self } = network;
-  const ends = durableEnds(foundation, replica, services, runnerLayout(runnerRoot(config.dataDir)).attempts);
+  const { ownEnds: ends, ownArchiver: archiver } = services.logs;
   return {
     self,
     assignments: assignmentsOf(replica, self),
@@ -97,6 +96,6 @@ function controlOf(foundation: Foundation, replica: Replica, services: Services,
     caches: cacheNamesIn(core.state, logger),
     images: imageNamesIn(replica),
     mirror,
-    logs: { deliver: (event) => ends.prepare(event), ended: (attempt) => reactions.attemptEnded(attempt) },
+    logs: { deliver: (event) => ends.prepare(event), ended: (attempt) => archiver.ended(attempt) },
   };
 }

@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { Logger } from 'pino';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
@@ -25,7 +24,7 @@ import { roomNow } from '../../platform/fs/disk-room.ts';
 import type { LogOffsets, LogPiece, LogReader } from '../../runner/protocol/ports.ts';
 import { createLogReader } from '../../worker/logs/log-reader.ts';
 import { CopiedLog } from '../logs/copied-log.ts';
-import type { LogArchiver } from '../logs/log-archiver.ts';
+import type { LogArchiver, LogArchiverDependencies } from '../logs/log-archiver.ts';
 
 /** How often the files of archived logs are removed. */
 const SWEEP_MS = 10 * 60 * 1000;
@@ -38,16 +37,22 @@ export type Cuts = ReadonlyMap<keyof LogOffsets, string>;
 const NO_CUTS: Cuts = new Map();
 const WAS_LIVE: ReadonlySet<Job['state'] | null> = new Set(['assigned', 'running']);
 
+export interface HostedLogsDependencies extends Pick<LogArchiverDependencies, 'lacksLog' | 'logger'> {
+  readonly self: NodeId;
+  readonly state: () => ClusterState;
+  readonly findJob: (id: JobId) => Promise<Job | null>;
+  readonly archiver: Pick<LogArchiver, 'start' | 'stop' | 'ended'>;
+}
+
 /**
- * The logs that hosted runners and workers send to this node, in the files and folders of a runner, so that they are read and
- * archived like others. The state names the member that has the log of an attempt (`via`). A runner that continues at
- * another member sends its log again there.
+ * The logs that workers and hosted runners send to this node, in the files and folders of a runner, so that they are
+ * read and archived like others. The state names the member that has the log of an attempt (`via`). A runner that
+ * continues at another member sends its log again there.
  */
 export class HostedLogs {
   readonly self: NodeId;
   readonly folder: string;
-  readonly #state: () => ClusterState;
-  readonly #logger: Logger;
+  readonly #dependencies: HostedLogsDependencies;
   readonly #reader: LogReader;
   readonly #roomNow: typeof roomNow;
   readonly #logBytes: number;
@@ -57,43 +62,28 @@ export class HostedLogs {
   readonly #changing = new Map<string, Promise<unknown>>();
   /** Ends the reads of a log whose files are removed because another member has it. */
   readonly #moves = new Map<string, Set<AbortController>>();
-  #archiver: Pick<LogArchiver, 'start' | 'stop' | 'ended'> | null = null;
-  #lacksLog: (key: AttemptKey) => Promise<boolean> = async () => true;
-  #findJob: (id: JobId) => Promise<Job | null> = async () => null;
   #timer: NodeJS.Timeout | null = null;
 
+  /** @param options `root` has the layout of a data folder */
   constructor(
-    { self, state, logger }: { readonly self: NodeId; readonly state: () => ClusterState; readonly logger: Logger },
-    options: { readonly dataDir: string; readonly roomNow?: typeof roomNow; readonly logBytes?: number },
+    dependencies: HostedLogsDependencies,
+    options: { readonly root: string; readonly roomNow?: typeof roomNow; readonly logBytes?: number },
   ) {
-    const root = join(options.dataDir, 'hosted');
+    this.#dependencies = dependencies;
     this.#roomNow = options.roomNow ?? roomNow;
     this.#logBytes = options.logBytes ?? LIMITS.logBytes;
-    this.self = self;
-    this.folder = runnerLayout(runnerRoot(root)).attempts;
-    this.#state = state;
-    this.#logger = logger;
-    this.#reader = createLogReader(root);
-  }
-
-  /** To be called before `start`. */
-  archiveWith(
-    archiver: Pick<LogArchiver, 'start' | 'stop' | 'ended'>,
-    lacksLog: (key: AttemptKey) => Promise<boolean>,
-    findJob: (id: JobId) => Promise<Job | null>,
-  ): void {
-    this.#archiver = archiver;
-    this.#lacksLog = lacksLog;
-    this.#findJob = findJob;
+    this.self = dependencies.self;
+    this.folder = runnerLayout(runnerRoot(options.root)).attempts;
+    this.#reader = createLogReader(options.root);
   }
 
   start(): void {
-    this.#archiver?.start();
+    this.#dependencies.archiver.start();
     this.#timer = setInterval(() => void this.sweep(), SWEEP_MS);
   }
 
   stop(): void {
-    this.#archiver?.stop();
+    this.#dependencies.archiver.stop();
     if (this.#timer !== null) clearInterval(this.#timer);
   }
 
@@ -197,13 +187,13 @@ export class HostedLogs {
     const names = new Set([...this.#open.keys(), ...this.#changing.keys(), ...this.#moves.keys()]);
     for (const key of [...names].flatMap((name) => parseAttemptName(name) ?? [])) {
       this.#inTurn(key, () => this.#closeIfOver(key)).catch((err: unknown) =>
-        this.#logger.warn({ err, job: key.job }, 'could not close the log of a hosted runner'),
+        this.#dependencies.logger.warn({ err, job: key.job }, 'could not close the log of a hosted runner'),
       );
     }
   }
 
   async #closeIfOver(key: AttemptKey): Promise<void> {
-    const job = await this.#findJob(key.job);
+    const job = await this.#dependencies.findJob(key.job);
     const isCurrent = job !== null && isLive(job) && job.current.attempt === key.attempt;
     if (isCurrent && (job.current.via ?? this.self) === this.self) return;
     await this.#close(key, job?.past[key.attempt - 1]?.via === this.self ? 'ended' : 'moved');
@@ -224,12 +214,13 @@ export class HostedLogs {
       for (const name of await readdir(this.folder).catch(() => [])) {
         const key = parseAttemptName(name);
         if (key === null || this.#open.has(name)) continue;
-        const job = this.#state().jobs.get(key.job);
+        const job = this.#dependencies.state().jobs.get(key.job);
         if (job !== undefined && isLive(job) && job.current.attempt === key.attempt) continue;
-        if (!(await this.#lacksLog(key))) await rm(attemptLayout(this.folder, key).root, { recursive: true });
+        if (!(await this.#dependencies.lacksLog(key)))
+          await rm(attemptLayout(this.folder, key).root, { recursive: true });
       }
     } catch (error) {
-      this.#logger.warn({ err: error }, 'could not remove archived logs of hosted runners');
+      this.#dependencies.logger.warn({ err: error }, 'could not remove archived logs of hosted runners');
     }
   }
 
@@ -287,9 +278,9 @@ export class HostedLogs {
       if (!this.#has(key) || existsSync(layout.forgotten)) return;
       // Readers that follow end when they see it.
       await writeFile(layout.forgotten, '', { mode: FILE_MODE });
-      this.#archiver?.ended(key);
+      this.#dependencies.archiver.ended(key);
     } catch (error) {
-      this.#logger.warn({ err: error, job: key.job }, 'could not close the log of a hosted runner');
+      this.#dependencies.logger.warn({ err: error, job: key.job }, 'could not close the log of a hosted runner');
     }
   }
 }

@@ -27,6 +27,7 @@ import type { SecretSealer } from '../secrets/sealer.ts';
 import type { JobTokens } from '../identity/job-tokens.ts';
 import { hasEnded, isRunnerToken } from '../identity/token-service.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { AttemptReports, proposeDirectly } from '../replica/attempt-reports.ts';
 
 export interface HostedRunnersDependencies {
   readonly self: NodeId;
@@ -94,8 +95,9 @@ const GATHER_MS = 20;
  */
 export class HostedRunners {
   readonly files: HostedFiles;
-  readonly #parts: HostedRunnersDependencies;
+  readonly #dependencies: HostedRunnersDependencies;
   readonly #rounds: AssignmentRounds;
+  readonly #reports: AttemptReports;
   readonly #leases: RunnerLeases;
   readonly #search = new JobSearch();
   readonly #masks = new LogMasks();
@@ -104,17 +106,18 @@ export class HostedRunners {
   #isWakeScheduled = false;
 
   constructor(dependencies: HostedRunnersDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.files = dependencies.files;
+    this.#reports = new AttemptReports({ ...dependencies, propose: proposeDirectly(dependencies.replica) });
     this.#leases = new RunnerLeases(dependencies);
     this.#rounds = new AssignmentRounds({ replica: dependencies.replica, search: this.#search });
   }
 
   /** Writes to the log only if something about the runner is new. @throws Rejection `tooManyRequests`, `conflict` */
   async register(registration: HostedRegistration): Promise<void> {
-    const { state, propose } = this.#replica();
+    const { replica } = this.#dependencies;
     const { runner: id, incarnation, total, labels, hosted } = registration;
-    const known = state.runners.get(id);
+    const known = replica.state.runners.get(id);
     const isKnown =
       known !== undefined &&
       known.state !== 'lost' &&
@@ -122,7 +125,7 @@ export class HostedRunners {
         [known.incarnation, known.total, known.labels, known.hosted],
         [incarnation, total, labels, hosted],
       );
-    if (!isKnown) throwIfRefused(await propose({ kind: 'registerRunner', ...registration }));
+    if (!isKnown) throwIfRefused(await replica.propose(SYSTEM, [{ kind: 'registerRunner', ...registration }]));
     this.heard({ runner: id, incarnation }, []);
   }
 
@@ -149,14 +152,13 @@ export class HostedRunners {
 
   /** The attempt runs, and this node has its log from now on. @throws Rejection `staleAttempt` */
   async started(attempt: HostedAttempt): Promise<void> {
-    const { state, propose } = this.#replica();
-    const via = this.#parts.self;
-    const job = state.jobs.get(attempt.job);
+    const { self: via, replica, logs, now } = this.#dependencies;
+    const job = replica.state.jobs.get(attempt.job);
     const isKnown = job?.state === 'running' && job.current.attempt === attempt.attempt && job.current.via === via;
     if (isKnown) return;
     // Readers ask this node for the log as soon as the state says that it has it.
-    await this.#parts.logs.begin(attempt);
-    throwIfRefused(await propose({ kind: 'started', ...attempt, at: this.#parts.now(), via }));
+    await logs.begin(attempt);
+    throwIfRefused(await this.#reports.started([{ ...attempt, at: now(), via }]));
   }
 
   /**
@@ -165,11 +167,11 @@ export class HostedRunners {
    *   already
    */
   async ended(attempt: HostedAttempt, end: AttemptEnd, cutByRunner: Cuts = new Map()): Promise<void> {
-    const { replica, logs, ends } = this.#parts;
+    const { replica, logs } = this.#dependencies;
     const job = replica.state.jobs.get(attempt.job);
     const startedAt =
       job !== undefined && isLive(job) && job.current.state === 'running' ? job.current.startedAt : null;
-    const endedAt = this.#parts.now();
+    const endedAt = this.#dependencies.now();
     const mask = this.#masks.get(attempt);
     const rest = mask === 'unknownValues' ? null : (mask?.end(new Date(endedAt).toISOString()) ?? null);
     if (rest !== null) await logs.append(attempt, ...rest);
@@ -178,13 +180,12 @@ export class HostedRunners {
     const isSilent = stdout + stderr === 0 && cuts.size === 0;
     const log = isSilent ? { silent: true as const } : stdout + stderr > 0 && { logBytes: stdout + stderr };
     const reported = { ...withCuts(end, cuts), ...log };
-    const commands = await ends.withLogs([{ kind: 'ended', ...attempt, startedAt, endedAt, end: reported }]);
-    throwIfRefused(await replica.propose(SYSTEM, commands));
+    throwIfRefused(await this.#reports.ended([{ ...attempt, startedAt, endedAt, end: reported }]));
   }
 
   /** Names the outputs of an attempt, so that any node can accept its end. @throws Rejection `staleAttempt` */
   async noteOutputs(attempt: HostedAttempt, outputs: Outputs): Promise<void> {
-    throwIfRefused(await this.#replica().propose({ kind: 'started', ...attempt, at: this.#parts.now(), outputs }));
+    throwIfRefused(await this.#reports.started([{ ...attempt, at: this.#dependencies.now(), outputs }]));
   }
 
   /**
@@ -196,7 +197,7 @@ export class HostedRunners {
     const mask = this.#masks.get(attempt) ?? this.#recoverMask(attempt);
     if (mask === 'unknownValues') return 'stored';
     const masked = await mask.push(...output);
-    return masked === null ? 'gap' : await this.#parts.logs.append(attempt, ...masked);
+    return masked === null ? 'gap' : await this.#dependencies.logs.append(attempt, ...masked);
   }
 
   /**
@@ -210,17 +211,17 @@ export class HostedRunners {
 
   /** The runner stops as planned: its jobs are queued again at once. */
   async leave({ runner, incarnation }: Placement): Promise<void> {
-    throwIfRefused(await this.#replica().propose({ kind: 'leaveRunner', runner, incarnation }));
+    throwIfRefused(await this.#dependencies.replica.propose(SYSTEM, [{ kind: 'leaveRunner', runner, incarnation }]));
   }
 
   /** The token of an attempt, with which its runner reports about it and the job itself uses the API. */
   formatToken({ id, current }: LiveJob): string {
-    return this.#parts.tokens.format({ id, attempt: current.attempt });
+    return this.#dependencies.tokens.format({ id, attempt: current.attempt });
   }
 
   /** The attempt that a token was made for, whether it still runs or not; null: it is not a token of a job. */
   parseToken(text: string): JobAttempt | null {
-    return this.#parts.tokens.parse(text);
+    return this.#dependencies.tokens.parse(text);
   }
 
   /**
@@ -228,7 +229,7 @@ export class HostedRunners {
    * Null: it is neither.
    */
   holderOfToken(text: string): string | null {
-    const { state } = this.#parts.replica;
+    const { state } = this.#dependencies.replica;
     const attempt = this.parseToken(text);
     if (attempt !== null) return state.jobs.get(attempt.id)?.plan.project ?? ENDED_JOBS;
     return isRunnerToken(state, text) ? NO_PROJECT : null;
@@ -271,17 +272,17 @@ export class HostedRunners {
   }
 
   #isOver({ hosted }: HostedRegistration, signal: AbortSignal): boolean {
-    return signal.aborted || hasEnded(this.#parts.replica.state, hosted.token);
+    return signal.aborted || hasEnded(this.#dependencies.replica.state, hosted.token);
   }
 
   #reveal(job: LiveJob): RevealedSecrets {
-    const { replica, sealer } = this.#parts;
+    const { replica, sealer } = this.#dependencies;
     return revealSecrets((secret) => revealSecret({ state: replica.state, sealer }, secret), job);
   }
 
   /** The runner got the job from another node, or from this one before a restart. The state has only current values. */
   #recoverMask(attempt: HostedAttempt): LogMask | 'unknownValues' {
-    const { state } = this.#parts.replica;
+    const { state } = this.#dependencies.replica;
     const job = state.jobs.get(attempt.job);
     if (job === undefined || !isLive(job) || job.current.attempt !== attempt.attempt) {
       throw new Rejection('staleAttempt', 'the attempt has ended');
@@ -295,11 +296,5 @@ export class HostedRunners {
   #addMask(job: LiveJob, revealed: RevealedSecrets | null): LogMask | 'unknownValues' {
     const values = revealed?.kind === 'ready' ? [...Object.values(revealed.values), this.formatToken(job)] : null;
     return this.#masks.add({ job: job.id, attempt: job.current.attempt }, values);
-  }
-
-  #replica() {
-    const { replica } = this.#parts;
-    type Proposed = Parameters<Replica['propose']>[1][number];
-    return { state: replica.state, propose: (command: Proposed) => replica.propose(SYSTEM, [command]) };
   }
 }

@@ -55,7 +55,7 @@ interface Lane {
  * no progress is stored: the next start finds the remaining logs on disk.
  */
 export class LogArchiver {
-  readonly #parts: LogArchiverDependencies;
+  readonly #dependencies: LogArchiverDependencies;
   readonly #options: LogArchiverOptions;
   readonly #limits: LogArchiveLimits;
   readonly #small: Lane;
@@ -68,7 +68,7 @@ export class LogArchiver {
   #archived = 0;
 
   constructor(dependencies: LogArchiverDependencies, options: LogArchiverOptions) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#options = options;
     this.#limits = { ...LOG_ARCHIVE_LIMITS, ...options.limits };
     this.#small = newLane(LOGS_PER_PACK, this.#limits);
@@ -131,7 +131,7 @@ export class LogArchiver {
 
   /** @returns the attempts that are done in this lane */
   async #archive(waiting: readonly AttemptKey[]): Promise<readonly AttemptKey[]> {
-    const { packs, replica, lacksLog, projectOf } = this.#parts;
+    const { packs, replica, lacksLog, projectOf } = this.#dependencies;
     const lacking = await Promise.all(waiting.map(lacksLog));
     const attempts = waiting.filter((_, at) => lacking[at]);
     if (attempts.length === 0) return waiting;
@@ -152,7 +152,7 @@ export class LogArchiver {
   /** A full disk or a missing leader is temporary. A failure of one log must not delay the others. */
   async #failed(lane: Lane, attempts: readonly AttemptKey[], error: unknown): Promise<void> {
     if (this.#stopped.signal.aborted) return;
-    const { logger } = this.#parts;
+    const { logger } = this.#dependencies;
     const isTransient = error instanceof Fault;
     if (!isTransient && attempts.length > 1) {
       logger.info({ err: error, count: attempts.length }, 'could not archive logs together; archiving them one by one');
@@ -176,18 +176,18 @@ export class LogArchiver {
   async #findMissed(): Promise<void> {
     this.#missed = false;
     try {
-      await this.#parts.replica.barrier();
+      await this.#dependencies.replica.barrier();
       // A runner that has never run a job has none.
       const { folder } = this.#options;
       await mkdir(folder, { recursive: true, mode: OWN_FOLDER_MODE });
       for (const name of await readdir(folder)) {
         const attempt = parseAttemptName(name);
         if (this.#stopped.signal.aborted) return;
-        if (attempt !== null && (await this.#parts.lacksLog(attempt))) this.ended(attempt);
+        if (attempt !== null && (await this.#dependencies.lacksLog(attempt))) this.ended(attempt);
       }
     } catch (error) {
       if (this.#stopped.signal.aborted) return;
-      this.#parts.logger.info({ err: error }, 'could not search for logs that are not archived');
+      this.#dependencies.logger.info({ err: error }, 'could not search for logs that are not archived');
       await this.#pause(this.#limits.retryMs);
       if (!this.#stopped.signal.aborted) void this.#findMissed();
     }
@@ -202,11 +202,7 @@ function newLane(batchSize: number, { retryMs: minMs, retryMsMax: maxMs }: LogAr
   return { waiting: new Map(), batchSize, backoff: new Backoff(Math.random, { minMs, maxMs }), state: 'idle' };
 }
 
-/** Adds the logs of an archiver to the metrics. */
-export type CountLogs = (archiver: Pick<LogArchiver, 'figures'>) => void;
-
-export function registerLogMetrics(registry: Registry): CountLogs {
-  const archivers: Pick<LogArchiver, 'figures'>[] = [];
+export function registerLogMetrics(registry: Registry, archivers: readonly Pick<LogArchiver, 'figures'>[]): void {
   const sumOf = (figure: keyof LogArchiver['figures']) => (): number =>
     archivers.reduce((sum, { figures }) => sum + figures[figure], 0);
   const { gauge, counter } = collectedMetrics(registry);
@@ -220,5 +216,4 @@ export function registerLogMetrics(registry: Registry): CountLogs {
     'Logs that were archived: of this machine, and those that workers and hosted runners sent to it.',
     sumOf('archived'),
   );
-  return (archiver) => void archivers.push(archiver);
 }

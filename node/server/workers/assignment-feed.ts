@@ -15,6 +15,8 @@ export interface FeedDependencies {
   readonly replica: { readonly state: ClusterState; readonly applier: { readonly applied: number } };
   readonly jobTokens: Pick<JobTokens, 'format'>;
   readonly sealer: RevealDependencies['sealer'];
+  /** The span of the current attempt, if the cluster exports traces. */
+  readonly traceparent?: (job: LiveJob) => string | undefined;
 }
 
 export interface Receiver {
@@ -40,17 +42,12 @@ export class AssignmentFeed {
   /** The event of an attempt that is over need not name its runner. */
   readonly #holders = new Map<JobId, Follower>();
   readonly #due = new Set<Follower>();
-  readonly #extras = new Map<string, (job: LiveJob) => unknown>();
   #level = 0;
   #isScheduled = false;
 
   constructor(dependencies: FeedDependencies, runtime: Pick<Runtime, 'soon'> = SYSTEM_RUNTIME) {
     this.#runtime = runtime;
     this.#dependencies = dependencies;
-  }
-
-  addExtra(name: string, describe: (job: LiveJob) => unknown): void {
-    this.#extras.set(name, describe);
   }
 
   /** Sends the whole assignments before it returns. */
@@ -152,7 +149,7 @@ export class AssignmentFeed {
       receiver.send({
         scope: unsent === 'whole' ? 'whole' : 'changes',
         index: applier.applied,
-        changes: jobs.map((job) => this.#changeOf(id, job)),
+        changes: jobs.map((job) => this.#describeChange(id, job)),
         level: levelOf(state),
         pauseReason: runner?.paused?.reason ?? null,
         draining: runner?.state === 'draining' && runner.worker?.drainedByPool === undefined,
@@ -162,7 +159,7 @@ export class AssignmentFeed {
     }
   }
 
-  #changeOf(worker: NodeId, job: Job): AssignmentChange {
+  #describeChange(worker: NodeId, job: Job): AssignmentChange {
     if (!isLive(job) || job.current.runner !== worker) return { kind: 'gone', job };
     return { kind: 'assigned', ...this.#describe(job) };
   }
@@ -172,13 +169,13 @@ export class AssignmentFeed {
     const { state } = replica;
     const { project, queue } = job.plan;
     const names = [...(job.spec.secrets ?? []), ...wantedBy(job.spec).flatMap(({ credentials }) => credentials ?? [])];
-    const extras = [...this.#extras].map(([name, describe]) => [name, describe(job)] as const);
+    const traceparent = this.#dependencies.traceparent?.(job);
     return {
       job,
       token: jobTokens.format({ id: job.id, attempt: job.current.attempt, worker: job.current.runner }),
       secrets: Object.fromEntries(names.map((name) => [name, revealSecret({ state, sealer }, { project, name })])),
       memoryRule: memoryRuleOf(state, queue),
-      extras: Object.fromEntries(extras.filter(([, value]) => value !== undefined)),
+      extras: traceparent === undefined ? {} : { traceparent },
     };
   }
 }

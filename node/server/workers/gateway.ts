@@ -4,11 +4,7 @@ import type { WebSocket } from 'ws';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { Incarnation, NodeId } from '../../../src/base/ids.ts';
 import { toRejection } from '../../../src/base/refusal.ts';
-import type { LiveJob } from '../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
-import { liveJobsOn } from '../../../src/state/tables/queries.ts';
-import type { ClusterState } from '../../../src/state/tables/state.ts';
-import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import { Connection } from '../../worker/protocol/connection.ts';
 import * as core from '../../worker/protocol/core.ts';
 import { Handlers } from '../../worker/protocol/handlers.ts';
@@ -22,9 +18,10 @@ import { AssignmentFeed, type FeedDependencies } from './assignment-feed.ts';
 import { GatewayMetrics } from './gateway-metrics.ts';
 import { ReportBatcher } from './report-batcher.ts';
 import { SessionAdmission } from './session-admission.ts';
-import { currentJob, notItsAttempt, WorkerReports } from './worker-reports.ts';
-import type { CheckOutputs, EndLogs, WorkerPort, WorkerSession } from './worker-session.ts';
+import { WorkerReports, type WorkerReportsDependencies } from './worker-reports.ts';
 import { every } from '../../platform/every.ts';
+import { appendLogs } from '../../worker/protocol/streams.ts';
+import type { WorkerLogs } from './worker-logs.ts';
 
 /** One timer reviews all sessions at this interval. */
 const REVIEW_MS = 1_000;
@@ -35,71 +32,60 @@ const CLOCK_TOLERANCE_MS = 2_000;
 /** Renewals of one session that wait for the leader. */
 const RENEWALS_MAX = 8;
 
-export interface GatewayDependencies extends FeedDependencies {
+export interface GatewayDependencies
+  extends FeedDependencies, Required<Pick<WorkerReportsDependencies, 'ends' | 'checkOutputs'>> {
   readonly self: NodeId;
   readonly replica: FeedDependencies['replica'] & Pick<Replica, 'propose'>;
   readonly credentials: Pick<WorkerCredentials, 'authenticate' | 'catchUp'>;
   readonly renewals: Pick<LeaseBatcher, 'renew'>;
   readonly quorum: Pick<QuorumContact, 'loss'>;
+  readonly logs: Pick<WorkerLogs, 'append' | 'complete'>;
   readonly registry: Registry;
   readonly logger: Logger;
   readonly now: () => number;
 }
 
-class Session implements WorkerSession {
+/** A worker that is connected to this member. Nothing that it sends is trusted. */
+class Session {
+  /** Its id as a runner, from its credential. */
   readonly id: NodeId;
-  readonly connection: Connection<WorkerSession>;
-  readonly #state: () => ClusterState;
+  readonly connection: Connection<Session>;
   phase: 'new' | 'greeting' | 'open' = 'new';
   clockOffsetMs = 0;
+  /** The version of its program, from `hello`. */
   version = '';
   renewing = 0;
   reviewsUntilPing = PING_MS / REVIEW_MS;
 
-  constructor(id: NodeId, state: () => ClusterState, connect: (session: Session) => Connection<WorkerSession>) {
+  constructor(id: NodeId, connect: (session: Session) => Connection<Session>) {
     this.id = id;
-    this.#state = state;
     this.connection = connect(this);
-  }
-
-  jobs(): readonly LiveJob[] {
-    return liveJobsOn(this.#state(), this.id);
-  }
-
-  jobOf(attempt: AttemptKey): LiveJob {
-    const job = currentJob(this.#state(), this.id, attempt);
-    if (job === null) throw toRejection(notItsAttempt(attempt));
-    return job;
   }
 }
 
+export type WorkerSession = Readonly<Pick<Session, 'version' | 'connection'>>;
+
 /** The sessions of the workers that are connected to this member. Nothing here has to move with a worker (ADR 81). */
-export class Gateway implements WorkerPort {
-  readonly handlers = new Handlers<WorkerSession>();
+export class Gateway {
+  readonly #handlers = new Handlers<Session>();
   readonly #dependencies: GatewayDependencies;
   readonly #leaseMs: number;
   readonly #sessions = new Map<NodeId, Session>();
-  readonly #listeners: ((session: WorkerSession) => void)[] = [];
   readonly #admission = new SessionAdmission(() => performance.now());
   readonly #feed: AssignmentFeed;
   readonly #metrics: GatewayMetrics;
   readonly #timer = every(REVIEW_MS, () => this.#review()).unref();
-  #logs: EndLogs | undefined;
-  #checkOutputs: CheckOutputs = () => false;
   #stopping: Fault | null = null;
 
   constructor(dependencies: GatewayDependencies, timing: Pick<TimingConfig, 'leaseMs' | 'lostAfterMs'>) {
-    const { replica, now, credentials } = dependencies;
+    const { replica, credentials, logs } = dependencies;
     this.#dependencies = dependencies;
     this.#leaseMs = timing.leaseMs;
     this.#feed = new AssignmentFeed(dependencies);
     this.#metrics = new GatewayMetrics(dependencies, () => this.#sessions.size);
     const reports = new WorkerReports(
       {
-        replica,
-        now,
-        logs: () => this.#logs,
-        checkOutputs: (...reported) => this.#checkOutputs(...reported),
+        ...dependencies,
         batcher: new ReportBatcher(replica),
         refused: (worker, call, refusal) => this.#metrics.refused(worker, call, toRejection(refusal)),
       },
@@ -115,27 +101,12 @@ export class Gateway implements WorkerPort {
     this.#serve(core.leave, (_, session) => reports.leave(session).then(noAnswer));
     this.#serve(core.catchUp, () => credentials.catchUp().then(noAnswer));
     this.#serve(core.renew, ({ incarnation }, session) => this.#renew(session, incarnation));
+    this.#handlers.onCall(appendLogs, (sent, session) => logs.append(session, sent));
   }
 
   sessionOf(worker: NodeId): WorkerSession | undefined {
     const session = this.#sessions.get(worker);
     return session?.phase === 'open' ? session : undefined;
-  }
-
-  addToAssignments(name: string, describe: (job: LiveJob) => unknown): void {
-    this.#feed.addExtra(name, describe);
-  }
-
-  completeEnds(logs: EndLogs): void {
-    this.#logs = logs;
-  }
-
-  checkOutputs(check: CheckOutputs): void {
-    this.#checkOutputs = check;
-  }
-
-  onSession(listener: (session: WorkerSession) => void): void {
-    this.#listeners.push(listener);
   }
 
   /**
@@ -179,12 +150,7 @@ export class Gateway implements WorkerPort {
   #begin(id: NodeId, socket: WebSocket): void {
     const replaced = new Rejection('conflict', 'a newer session of this worker has replaced this one');
     this.#sessions.get(id)?.connection.close(replaced);
-    const { replica } = this.#dependencies;
-    const session = new Session(
-      id,
-      () => replica.state,
-      (peer) => this.#connect(peer, socket),
-    );
+    const session = new Session(id, (peer) => this.#connect(peer, socket));
     const { connection } = session;
     this.#sessions.set(id, session);
     connection.signal.addEventListener('abort', () => {
@@ -196,7 +162,7 @@ export class Gateway implements WorkerPort {
     if (this.#stopping !== null) connection.close(this.#stopping);
   }
 
-  #connect(peer: Session, socket: WebSocket): Connection<WorkerSession> {
+  #connect(peer: Session, socket: WebSocket): Connection<Session> {
     const admit = (name: string): void => {
       if (!this.#hasCredential(peer)) throw credentialEnded();
       if (peer.phase === (name === core.hello.name ? 'new' : 'open')) return;
@@ -204,15 +170,15 @@ export class Gateway implements WorkerPort {
     };
     const failed = (name: string, error: unknown): void => this.#metrics.refused(peer.id, name, error);
     const throttled = (): void => this.#metrics.throttled(peer.id);
-    return new Connection({ socket, handlers: this.handlers, peer, admit, failed, throttled }, { side: 'member' });
+    return new Connection({ socket, handlers: this.#handlers, peer, admit, failed, throttled }, { side: 'member' });
   }
 
   #serve<Request, Answer>(
     call: Call<Request, Answer>,
     handler: (request: Request, session: Session) => Promise<NoInfer<Answer>>,
   ): void {
-    this.handlers.onCall(call, async (request, session) => {
-      const answer = await handler(request, session as Session);
+    this.#handlers.onCall(call, async (request, session) => {
+      const answer = await handler(request, session);
       this.#feed.flush(session.id);
       return answer;
     });
@@ -248,7 +214,6 @@ export class Gateway implements WorkerPort {
         connection.close(new Fault('peerUnreachable', 'the member could not send the assignments'));
       },
     });
-    for (const listener of this.#listeners) listener(session);
     // This is how the leader learns which member has the session.
     const known = replica.state.runners.get(id);
     if (known !== undefined) void this.#renew(session, known.incarnation);

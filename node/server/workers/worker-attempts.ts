@@ -13,7 +13,7 @@ import { attemptWait, exec } from '../../worker/protocol/streams.ts';
 import type { SessionLocator } from '../leader/session-locator.ts';
 import { dispatch } from '../p2p/dispatch-messages.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
-import type { WorkerPort, WorkerSession } from './worker-session.ts';
+import type { Gateway, WorkerSession } from './gateway.ts';
 
 /** How long a command waits for a worker that moves: until it has connected, and renewed its lease there. */
 const SEARCH_MS = 10_000;
@@ -32,16 +32,16 @@ export interface WorkerAttemptsDependencies {
 
 /** Reaches the attempts of a worker through the member that has its session. The caller checks the permissions. */
 export class WorkerAttempts {
-  readonly #parts: WorkerAttemptsDependencies;
+  readonly #dependencies: WorkerAttemptsDependencies;
   readonly #searchMs: number;
-  #sessions: Pick<WorkerPort, 'sessionOf'> | null = null;
+  #sessions: Pick<Gateway, 'sessionOf'> | null = null;
 
   constructor(dependencies: WorkerAttemptsDependencies, { searchMs = SEARCH_MS }: { readonly searchMs?: number } = {}) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#searchMs = searchMs;
   }
 
-  connectSessions(sessions: Pick<WorkerPort, 'sessionOf'>): void {
+  connectSessions(sessions: Pick<Gateway, 'sessionOf'>): void {
     this.#sessions = sessions;
   }
 
@@ -51,7 +51,7 @@ export class WorkerAttempts {
 
   /** Returns a stream as `ExecHere.open` does, whose contents are not trusted. @throws Fault `runnerUnavailable` */
   async openExec(worker: NodeId, request: MemberExec, signal: AbortSignal): Promise<Duplex> {
-    const { network } = this.#parts;
+    const { network } = this.#dependencies;
     const giveUpAt = performance.now() + this.#searchMs;
     while (!this.hasSession(worker)) {
       const member = await this.#otherMemberOf(worker);
@@ -80,7 +80,9 @@ export class WorkerAttempts {
     const member = await this.#otherMemberOf(worker);
     if (member === null) return null;
     const request = { kind: 'getAttemptWait', ...attempt, worker } as const;
-    return (await dispatch(this.#parts.network, member, request, ANSWER_MS.member).catch(() => null))?.reason ?? null;
+    return (
+      (await dispatch(this.#dependencies.network, member, request, ANSWER_MS.member).catch(() => null))?.reason ?? null
+    );
   }
 
   /** As `waitOf`, for a worker whose session is at this member. */
@@ -103,8 +105,8 @@ export class WorkerAttempts {
   }
 
   async #otherMemberOf(worker: NodeId): Promise<NodeId | null> {
-    const member = await this.#parts.locator.locate(worker);
-    return member === this.#parts.self ? null : member;
+    const member = await this.#dependencies.locator.locate(worker);
+    return member === this.#dependencies.self ? null : member;
   }
 }
 

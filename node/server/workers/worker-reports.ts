@@ -3,12 +3,9 @@ import { assert, Fault } from '../../../src/base/errors.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type Refusal, refuse, toRejection } from '../../../src/base/refusal.ts';
-import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
-import { followOn } from '../../../src/scheduling/follow-on.ts';
+import type { AttemptEnd, LiveJob, Outputs } from '../../../src/jobs/job.ts';
 import { spellAsPool } from '../../../src/state/cluster/machines.ts';
-import { endOf } from '../../../src/state/commands/ended.ts';
 import type { Command } from '../../../src/state/proposal.ts';
-import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import { RateLimiter } from '../../platform/rate-limiter.ts';
@@ -18,7 +15,12 @@ import type * as core from '../../worker/protocol/core.ts';
 import type { TimingConfig } from '../config/config.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
 import type { ReportBatcher } from './report-batcher.ts';
-import type { CheckOutputs, EndLogs } from './worker-session.ts';
+import {
+  AttemptReports,
+  type AttemptReportsDependencies,
+  type EndReport,
+  type StartReport,
+} from '../replica/attempt-reports.ts';
 
 type LeaseTiming = Pick<TimingConfig, 'leaseMs' | 'lostAfterMs'>;
 type RequestOf<Call extends { readonly request: z.ZodType }> = z.output<Call['request']>;
@@ -35,12 +37,13 @@ export interface Reporter {
   readonly clockOffsetMs: number;
 }
 
-export interface WorkerReportsDependencies {
-  readonly replica: { readonly state: ClusterState };
+export interface WorkerReportsDependencies extends Omit<AttemptReportsDependencies, 'propose'> {
   readonly batcher: Pick<ReportBatcher, 'propose'>;
   readonly now: () => number;
-  readonly logs?: () => EndLogs | undefined;
-  readonly checkOutputs?: CheckOutputs;
+  /** As `WorkerLogs`. Absent: the attempts have no logs. */
+  readonly logs?: { complete(job: LiveJob, report: EndReport): EndReport };
+  /** Whether a member has stored these outputs for the current attempt. Absent: none are accepted. */
+  readonly checkOutputs?: (job: LiveJob, outputs: Outputs, seal: string) => boolean;
   readonly refused: (worker: NodeId, call: string, refusal: Refusal) => void;
 }
 
@@ -52,13 +55,13 @@ export function currentJob(state: ClusterState, worker: NodeId, { job: id, attem
 }
 
 /** It is the same for a job that does not exist, so that a worker learns nothing about the jobs of others. */
-export function notItsAttempt({ job, attempt }: AttemptKey): Refusal {
+function notItsAttempt({ job, attempt }: AttemptKey): Refusal {
   return refuse('staleAttempt', `attempt ${attempt} of the job ${job} is not a current attempt of this worker`);
 }
 
 /**
- * Turns what workers report into commands of the cluster. Nothing is proposed that concerns another runner, and nothing
- * that would change nothing. Starts and ends name the worker, because a job may move before they are applied.
+ * Checks what workers report, and passes it on to the cluster. Nothing is proposed that concerns another runner, and
+ * nothing that would change nothing. Starts and ends name the worker, because a job may move before they are applied.
  */
 export class WorkerReports {
   readonly #dependencies: WorkerReportsDependencies;
@@ -85,55 +88,47 @@ export class WorkerReports {
       incarnation,
       total,
       labels: spellAsPool(this.#dependencies.replica.state, id, labels),
-      lostAfterMs: lostAfterOf(this.#timing, request.leaseMs),
+      lostAfterMs: silenceUntilLost(this.#timing, request.leaseMs),
       ...(ended.length > 0 && { ended: ended.filter((job) => this.#holds(id, job)) }),
       ...(remainingMs !== undefined && { remainingMs }),
       ...(maxJobs !== undefined && { maxJobs }),
     });
   }
 
-  started(worker: Reporter, starts: RequestOf<typeof core.started>): Promise<readonly ReportResult[]> {
-    const steps = starts.map((start) => {
-      const job = this.#jobOf(worker.id, start);
+  async started(worker: Reporter, starts: RequestOf<typeof core.started>): Promise<readonly ReportResult[]> {
+    const checked = starts.map((start): StartReport | ReportResult => {
+      const job = this.#findJob(worker.id, start);
       if (job === null) return notItsAttempt(start);
       if (job.state === 'running') return OK;
       const { attempt, incarnation } = start;
-      const at = this.#timeOf(worker, job, start.at);
-      return { kind: 'started', job: job.id, attempt, runner: worker.id, incarnation, at } as const;
+      return { job: job.id, attempt, runner: worker.id, incarnation, at: this.#correctTime(worker, job, start.at) };
     });
-    return this.#propose(worker.id, 'started', steps);
+    return await this.#answer(worker.id, 'started', checked, (valid) => this.#attempts(worker.id).started(valid));
   }
 
-  ended(worker: Reporter, { ends, ahead }: RequestOf<typeof core.ended>): Promise<readonly ReportResult[]> {
-    const { replica, logs } = this.#dependencies;
-    const jobs: JobId[] = [];
-    const steps = ends.map((report): readonly Command[] | Refusal => {
-      const job = this.#jobOf(worker.id, report);
+  async ended(worker: Reporter, { ends, ahead }: RequestOf<typeof core.ended>): Promise<readonly ReportResult[]> {
+    const checked = ends.map((report): EndReport | ReportResult => {
+      const job = this.#findJob(worker.id, report);
       if (job === null) return notItsAttempt(report);
       const { attempt, incarnation } = report;
-      const startedAt = report.startedAt === null ? null : this.#timeOf(worker, job, report.startedAt);
-      const endedAt = Math.max(startedAt ?? 0, this.#timeOf(worker, job, report.endedAt));
-      const end = endOf(this.#withStoredOutputs(job, report), levelOf(replica.state));
-      const key = { job: job.id, attempt, runner: worker.id, incarnation };
-      const command = { kind: 'ended', ...key, startedAt, endedAt, end } as const;
-      jobs.push(job.id);
-      return logs?.()?.complete(job, command) ?? [command];
+      const startedAt = report.startedAt === null ? null : this.#correctTime(worker, job, report.startedAt);
+      const endedAt = Math.max(startedAt ?? 0, this.#correctTime(worker, job, report.endedAt));
+      const end = this.#withStoredOutputs(job, report);
+      const corrected = { job: job.id, attempt, runner: worker.id, incarnation, startedAt, endedAt, end };
+      return this.#dependencies.logs?.complete(job, corrected) ?? corrected;
     });
-    const place = () => followOn(replica.state, worker.id, jobs, { random: () => this.#runtime.random(), ahead });
-    return this.#propose(worker.id, 'ended', steps, place);
+    const next = { runner: worker.id, ahead, random: () => this.#runtime.random() };
+    return await this.#answer(worker.id, 'ended', checked, (valid) => this.#attempts(worker.id).ended(valid, next));
   }
 
   async handBack({ id }: Reporter, jobs: RequestOf<typeof core.handBack>): Promise<void> {
-    const { replica, batcher } = this.#dependencies;
+    const { replica } = this.#dependencies;
     const own = jobs.filter(({ job: jobId, index }) => {
       const job = replica.state.jobs.get(jobId);
       if (job?.state !== 'assigned' || job.index !== index) return false;
       return job.current.runner === id && job.current.takesOverFrom !== undefined;
     });
-    await batcher.propose(
-      id,
-      own.map(({ job, index }) => ({ kind: 'handBack', job, index })),
-    );
+    await this.#attempts(id).handBack(own);
   }
 
   async stop({ id }: Reporter, incarnation: Incarnation): Promise<void> {
@@ -162,45 +157,48 @@ export class WorkerReports {
     return this.#dependencies.replica.state.allocations.get(worker)?.jobs.has(job) === true;
   }
 
-  #jobOf(worker: NodeId, report: AttemptKey & { readonly incarnation: Incarnation }): LiveJob | null {
+  #findJob(worker: NodeId, report: AttemptKey & { readonly incarnation: Incarnation }): LiveJob | null {
     const job = currentJob(this.#dependencies.replica.state, worker, report);
     return job?.current.incarnation === report.incarnation ? job : null;
   }
 
   /** Whatever the worker's clock says, the attempt ran between its assignment and now. */
-  #timeOf({ clockOffsetMs }: Reporter, { current }: LiveJob, at: number): number {
+  #correctTime({ clockOffsetMs }: Reporter, { current }: LiveJob, at: number): number {
     return Math.max(current.assignedAt, Math.min(Math.round(at + clockOffsetMs), this.#dependencies.now()));
   }
 
+  #attempts(worker: NodeId): AttemptReports {
+    const { replica, ends, batcher } = this.#dependencies;
+    return new AttemptReports({ replica, ends, propose: (...proposal) => batcher.propose(worker, ...proposal) });
+  }
+
   async #proposeOne(worker: NodeId, call: string, command: Command): Promise<ReportResult> {
-    const [result] = await this.#propose(worker, call, [command]);
+    const [result] = await this.#answer(worker, call, [command], (all) =>
+      this.#dependencies.batcher.propose(worker, all),
+    );
     assert(result !== undefined, 'each command has a result');
     return result;
   }
 
-  /** @param steps for each item of the call, its commands, of which the last gives the result, or that result */
-  async #propose(
+  /** @param checked for each item of the call, what to propose, or its result if the check has decided it */
+  async #answer<Report extends object>(
     worker: NodeId,
     call: string,
-    steps: readonly (Command | readonly Command[] | ReportResult)[],
-    place?: () => readonly Command[],
+    checked: readonly (Report | ReportResult)[],
+    propose: (valid: readonly Report[]) => Promise<readonly ReportResult[]>,
   ): Promise<readonly ReportResult[]> {
-    const { batcher, refused } = this.#dependencies;
-    const logs = this.#dependencies.logs?.();
-    const reported = steps.flatMap((step) => ('ok' in step ? [] : step));
-    const commands = logs === undefined ? reported : await logs.withLogs(reported);
-    const results = [...(await batcher.propose(worker, commands, place))];
-    return steps.map((step) => {
-      const result = 'ok' in step ? step : results.splice(0, 'kind' in step ? 1 : step.length).at(-1);
+    const results = [...(await propose(checked.filter((item): item is Report => !('ok' in item))))];
+    return checked.map((item) => {
+      const result = 'ok' in item ? item : results.shift();
       assert(result !== undefined, 'each command has a result');
       if (result.ok) return OK;
-      refused(worker, call, result);
+      this.#dependencies.refused(worker, call, result);
       return result;
     });
   }
 }
 
 /** A worker with a longer lease than this member's gets the same margin, so that its jobs stop before it is lost. */
-function lostAfterOf({ leaseMs, lostAfterMs }: LeaseTiming, ofWorker = leaseMs): number {
+function silenceUntilLost({ leaseMs, lostAfterMs }: LeaseTiming, ofWorker = leaseMs): number {
   return lostAfterMs + Math.max(0, ofWorker - leaseMs);
 }

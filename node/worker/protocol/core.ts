@@ -64,8 +64,7 @@ export interface AssignedJob {
   /** By name, in the job's project: those of its spec and those for the registries of its images. */
   readonly secrets: Readonly<Record<string, RevealedSecret>>;
   readonly memoryRule: NonNullable<QueueSettings['memory']>;
-  /** What other subjects add, by their name. */
-  readonly extras: Readonly<Record<string, unknown>>;
+  readonly extras: { readonly traceparent?: string };
 }
 
 export type AssignmentChange =

@@ -63,7 +63,7 @@ export function registeredMetrics(): readonly Metric[] {
   createSpanCounter(registry);
   registerReplicaMetrics(registry, {} as Replica, log as LogStore);
   registerBlobMetrics(registry, { figures: notCollected });
-  registerLogMetrics(registry);
+  registerLogMetrics(registry, []);
   registerScheduleMetrics(registry, notCollected);
   registerPipelineMetrics(registry, notCollected);
   registerPoolMetrics(registry, notCollected);

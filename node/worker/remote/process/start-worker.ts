@@ -158,7 +158,7 @@ async function openJobs(
   const secrets: Control['secrets'] = {
     reveal: (secret) => assignments.secret(secret),
     apiEnvironment: (attempt) => ({ QUORATE_URL: apiUrl, QUORATE_TOKEN: assignments.token(attempt) }),
-    traceparent: ({ id }) => assignments.assigned(id)?.extras['traceparent'] as string | undefined,
+    traceparent: ({ id }) => assignments.assigned(id)?.extras.traceparent,
   };
   const { blobs, findJob, caches, images, mirror } = files;
   const control = {

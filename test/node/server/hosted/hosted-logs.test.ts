@@ -35,21 +35,22 @@ async function setUp(logBytes = 2 ** 20) {
   const disk = { free: 2 ** 40, total: 2 ** 40 };
   const lacking = new Set([KEY.job]);
   const open = (self: string): HostedLogs => {
-    const logs = new HostedLogs(
-      { self: self as NodeId, state: () => replica.state, logger: pino({ level: 'silent' }) },
-      { dataDir: join(dataDir, self), roomNow: () => disk, logBytes },
-    );
     const archiver = {
       start: () => {},
       stop: () => {},
       ended: ({ job, attempt }: typeof KEY) => archived.push([job, attempt]),
     };
-    logs.archiveWith(
-      archiver,
-      async ({ job }) => lacking.has(job),
-      async () => replica.job(1),
+    return new HostedLogs(
+      {
+        self: self as NodeId,
+        state: () => replica.state,
+        logger: pino({ level: 'silent' }),
+        archiver,
+        lacksLog: async ({ job }) => lacking.has(job),
+        findJob: async () => replica.job(1),
+      },
+      { root: join(dataDir, self, 'hosted'), roomNow: () => disk, logBytes },
     );
-    return logs;
   };
   const start = async (logs: HostedLogs): Promise<void> => {
     await logs.begin(KEY);

@@ -62,6 +62,9 @@ function setUp() {
       jobTokens,
       credentials: new WorkerCredentials(replica, { parse: () => null }),
       quorum,
+      logs: { append: async () => [], complete: (_job, report) => report },
+      ends: { withLogs: async (commands) => commands },
+      checkOutputs: (_job, _outputs, seal) => seal === 'valid',
       renewals: { renew: async () => 'renewed' },
       sealer: { open: (_, sealed) => `opened ${sealed}` },
       logger: pino({ level: 'silent' }),
@@ -120,8 +123,7 @@ describe('the gateway', () => {
   });
 
   it('fails an attempt whose outputs have no valid seal', async () => {
-    const { gateway, join, place } = setUp();
-    gateway.checkOutputs((_job, _outputs, seal) => seal === 'valid');
+    const { join, place } = setUp();
     const { id, connection, changes } = await join(1);
     const outputs = { rootDigest: `sha256:${'a'.repeat(64)}`, entries: 1, bytes: 1 };
     for (const [n, seal] of ['valid', 'forged'].entries()) {

@@ -13,7 +13,6 @@ import {
   type LogServiceDependencies,
 } from '../../../../node/server/service/logs/log-service.ts';
 import { WorkerLogs } from '../../../../node/server/workers/worker-logs.ts';
-import { currentJob, notItsAttempt } from '../../../../node/server/workers/worker-reports.ts';
 import type { EndedEvent, ReportSink } from '../../../../node/worker/control/control.ts';
 import { createLogReader } from '../../../../node/worker/logs/log-reader.ts';
 import { LogSender } from '../../../../node/worker/logs/log-sender.ts';
@@ -21,7 +20,6 @@ import type { Connection } from '../../../../node/worker/protocol/connection.ts'
 import { appendLogs, LOG_CALL_LIMITS, type SentLog } from '../../../../node/worker/protocol/streams.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
-import { toRejection } from '../../../../src/base/refusal.ts';
 import type { AttemptEnd, LiveJob } from '../../../../src/jobs/job.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { isLive } from '../../../../src/state/tables/state.ts';
@@ -39,6 +37,7 @@ import {
   TestReplica,
 } from '../../../src/builders.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
+import { AttemptReports, proposeDirectly } from '../../../../node/server/replica/attempt-reports.ts';
 
 const WORKER = 'w-1' as NodeId;
 const KEY = { job: jobId(1), attempt: 1 };
@@ -62,35 +61,28 @@ async function setUp({ logBytes = 2 ** 30 } = {}) {
     return results;
   };
 
+  const propose: Replica['propose'] = async (_by, commands) => commit(...commands);
+
   function addMember(self: string) {
     const disk = { free: 2 ** 40, total: 2 ** 40 };
-    const options = { dataDir: join(path, self), roomNow: () => disk, logBytes };
-    const logs = new HostedLogs({ self: self as NodeId, state: () => replica.state, logger }, options);
     const archived: unknown[] = [];
-    logs.archiveWith(
-      { start() {}, stop() {}, ended: ({ job }) => archived.push(job) },
-      async () => true,
-      async () => null,
-    );
-    const propose: Replica['propose'] = async (_by, commands) => commit(...commands);
-    const workerLogs = new WorkerLogs({
-      replica: { propose },
-      logs,
-      ends: { withLogs: async (all) => all },
-      logger,
-      now: Date.now,
-    });
-    const session = {
-      jobOf(key: typeof KEY): LiveJob {
-        const job = currentJob(replica.state, WORKER, key);
-        if (job === null) throw toRejection(notItsAttempt(key));
-        return job;
+    const logs = new HostedLogs(
+      {
+        self: self as NodeId,
+        state: () => replica.state,
+        logger,
+        archiver: { start() {}, stop() {}, ended: ({ job }) => archived.push(job) },
+        lacksLog: async () => true,
+        findJob: async () => null,
       },
-    };
+      { root: join(path, self, 'hosted'), roomNow: () => disk, logBytes },
+    );
+    const workerLogs = new WorkerLogs({ replica: { state: replica.state, propose }, logs, logger, now: Date.now });
+    const session = { id: WORKER };
     const calls: SentLog[][] = [];
     const append = (sent: SentLog[]) => workerLogs.append(session, appendLogs.request.parse(sent));
     const call = (_call: unknown, sent: SentLog[]) => (calls.push(sent), append(sent));
-    const reader = logs.readerWith(createLogReader(options.dataDir));
+    const reader = logs.readerWith(createLogReader(join(path, self)));
     return {
       logs,
       disk,
@@ -120,8 +112,9 @@ async function setUp({ logBytes = 2 ** 30 } = {}) {
     { everyMs: 5 },
   );
   sender.start();
+  const attempts = new AttemptReports({ replica, propose: proposeDirectly({ propose }) });
   const ended: ReportSink['ended'] = async (ends) =>
-    commit(...ends.flatMap((end) => member.workerLogs.complete(replica.job(1) as LiveJob, end)));
+    attempts.ended(ends.map((end) => member.workerLogs.complete(replica.job(1) as LiveJob, end)));
   const reports = sender.withLogs({ ended } as ReportSink);
   const eventOf = (end: Partial<AttemptEnd> = {}): EndedEvent => {
     return { kind: 'ended', ...KEY, incarnation: I1, startedAt: START, endedAt: START, end: ending(end) };

@@ -1,0 +1,96 @@
+import { join } from 'node:path';
+import type { JobId } from '../../src/base/ids.ts';
+import { systemDisk } from '../blobs/bytes/disk.ts';
+import { Semaphore } from '../../src/async/semaphore.ts';
+import { HostedLogs } from './hosted/hosted-logs.ts';
+import type { EndedAttempt } from '../../src/jobs/job.ts';
+import { levelOf } from '../../src/state/tables/cluster-level.ts';
+import { isLive, type ClusterState } from '../../src/state/tables/state.ts';
+import { createLogReader } from '../worker/logs/log-reader.ts';
+import { DurableEnds, movesToBlob } from './logs/durable-ends.ts';
+import { isWhole, wholeLogs } from './logs/whole-logs.ts';
+import { LogMirror } from './logs/log-mirror.ts';
+import { LogArchiver, registerLogMetrics } from './logs/log-archiver.ts';
+import type { Replica } from './replica/replica.ts';
+import { runnerLayout, runnerRoot, type AttemptKey } from '../platform/attempts/attempt-layout.ts';
+import type { Foundation } from './foundation.ts';
+import type { LogPacks } from '../blobs/api/log-packs.ts';
+import type { LogReader } from '../runner/protocol/ports.ts';
+import type { JobStore } from './service/jobs/job-store.ts';
+
+/**
+ * A member has logs in three folders with the same layout (ADR 26): those of its own runner, those that workers and
+ * hosted runners push to it, and the copies that it pulls from other members.
+ */
+export interface MemberLogs {
+  /** Reads own and pushed logs. A pulled copy is read only once it is archived. */
+  readonly reader: LogReader;
+  readonly ownArchiver: LogArchiver;
+  readonly ownEnds: DurableEnds;
+  readonly pushed: HostedLogs;
+  readonly pushedEnds: DurableEnds;
+  readonly mirror: LogMirror;
+}
+
+/** Connects the parts that store logs. The caller starts and stops them. */
+export function openLogs(
+  { config: { dataDir }, network, registry, logger }: Foundation,
+  replica: Replica,
+  { blobs, jobs }: { readonly blobs: LogPacks; readonly jobs: JobStore },
+): MemberLogs {
+  const { self } = network;
+  const shared = {
+    self,
+    replica,
+    logger,
+    packs: blobs,
+    now: Date.now,
+    state: () => replica.state,
+    level: () => levelOf(replica.state),
+    findJob: (id: JobId) => jobs.find(id),
+    findLog: (id: JobId, attempt: number) => jobs.findLog(id, attempt),
+    projectOf: async ({ job }: AttemptKey) => (await jobs.find(job))?.plan.project,
+    canSucceed: (key: AttemptKey) => canSucceed(replica.state, key),
+  };
+
+  const ownFolder = runnerLayout(runnerRoot(dataDir)).attempts;
+  const ownReader = createLogReader(dataDir);
+  const lacksOwn = async (key: AttemptKey): Promise<boolean> => {
+    const end = await endWithoutLog(jobs, key);
+    return end !== undefined && end.startedAt !== null && isWhole(end, ownReader.sizes(key));
+  };
+  const ownArchiver = new LogArchiver({ ...shared, lacksLog: lacksOwn }, { folder: ownFolder, logs: 'own' });
+  const ownEnds = new DurableEnds(shared, ownFolder);
+
+  const root = join(dataDir, 'hosted');
+  const pushedFolder = runnerLayout(runnerRoot(root)).attempts;
+  const lacksPushed = async (key: AttemptKey): Promise<boolean> => {
+    const end = await endWithoutLog(jobs, key);
+    return end?.via === self && end.silent !== true && isWhole(end, pushed.sizes(key));
+  };
+  const pushedArchiver = new LogArchiver({ ...shared, lacksLog: lacksPushed }, { folder: pushedFolder, logs: 'own' });
+  const pushed = new HostedLogs({ ...shared, lacksLog: lacksPushed, archiver: pushedArchiver }, { root });
+  const pushedEnds = new DurableEnds(shared, pushedFolder);
+
+  const copyFolder = join(dataDir, 'mirrored-logs');
+  const lacksCopy = async (key: AttemptKey) => (await endWithoutLog(jobs, key)) !== undefined;
+  // It is never started, because the mirror itself finds what an earlier process left.
+  const copyArchiver = new LogArchiver({ ...shared, lacksLog: lacksCopy }, { folder: copyFolder, logs: 'copied' });
+  const disk = systemDisk(new Semaphore(1));
+  const mirror = new LogMirror({ ...shared, network, disk, archiver: copyArchiver }, { folder: copyFolder });
+
+  registerLogMetrics(registry, [ownArchiver, ownEnds, pushedArchiver, pushedEnds]);
+  return { reader: wholeLogs(pushed.readerWith(ownReader), jobs), ownArchiver, ownEnds, pushed, pushedEnds, mirror };
+}
+
+function canSucceed(state: ClusterState, { job: id, attempt }: AttemptKey): boolean {
+  const job = state.jobs.get(id);
+  // After a restart, this replica may not know the attempt yet.
+  return job === undefined || !isLive(job) || job.current.attempt !== attempt || job.cancel === null;
+}
+
+async function endWithoutLog(jobs: JobStore, { job, attempt }: AttemptKey): Promise<EndedAttempt | undefined> {
+  const log = await jobs.findWholeLog(job, attempt);
+  if (log !== null && !movesToBlob(log)) return undefined;
+  return (await jobs.find(job))?.past.find((past) => past.attempt === attempt);
+}

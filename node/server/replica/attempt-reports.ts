@@ -1,0 +1,93 @@
+import { SYSTEM } from '../../../src/access/auth.ts';
+import type { JobId, NodeId } from '../../../src/base/ids.ts';
+import { followOn, type FollowOnOptions } from '../../../src/scheduling/follow-on.ts';
+import { type EndedCommand, endOf } from '../../../src/state/commands/ended.ts';
+import type { StartedCommand } from '../../../src/state/commands/started.ts';
+import type { Command, CommandResult } from '../../../src/state/proposal.ts';
+import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import type { Replica } from './replica.ts';
+
+export type StartReport = Omit<StartedCommand, 'kind'>;
+
+export interface EndReport extends Omit<EndedCommand, 'kind'> {
+  /** The member that has the log, if the state does not name it yet. */
+  readonly via?: NodeId;
+}
+
+/** @param placements to be called as late as possible, because it chooses jobs from the current queue */
+type Propose = (
+  commands: readonly Command[],
+  placements?: () => readonly Command[],
+) => Promise<readonly CommandResult[]>;
+
+export interface AttemptReportsDependencies {
+  readonly replica: Pick<Replica, 'state'>;
+  readonly propose: Propose;
+  /** As `DurableEnds`. Absent: the attempts have no logs. */
+  readonly ends?: { withLogs(commands: readonly Command[]): Promise<readonly Command[]> } | undefined;
+}
+
+/**
+ * Turns reports on attempts into commands, for members, workers and hosted runners alike. The reports are trusted, so
+ * the caller checks those from other machines first. Each method returns one result for each report, and throws a
+ * `Fault` if the outcome is unknown.
+ */
+export class AttemptReports {
+  readonly #dependencies: AttemptReportsDependencies;
+
+  constructor(dependencies: AttemptReportsDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  started(starts: readonly StartReport[]): Promise<readonly CommandResult[]> {
+    return this.#dependencies.propose(starts.map(startCommand));
+  }
+
+  /**
+   * Stores the logs, and then proposes the ends together with the records of those logs.
+   * @param next the runner that gets its next jobs in the same entry, so that it does not wait for the leader
+   */
+  async ended(
+    reports: readonly EndReport[],
+    next?: FollowOnOptions & { readonly runner: NodeId },
+  ): Promise<readonly CommandResult[]> {
+    const { replica, propose, ends } = this.#dependencies;
+    const reported = reports.flatMap((report) => endCommands(report, levelOf(replica.state)));
+    const commands = ends === undefined ? reported : await ends.withLogs(reported);
+    const jobs = reports.map(({ job }) => job);
+    const results = await propose(commands, next && (() => followOn(replica.state, next.runner, jobs, next)));
+    return results.filter((_, at) => commands[at]?.kind === 'ended');
+  }
+
+  /** Returns jobs that have not started to the queue, unless they have changed since `index`. */
+  handBack(jobs: readonly { readonly job: JobId; readonly index: number }[]): Promise<readonly CommandResult[]> {
+    return this.#dependencies.propose(jobs.map(({ job, index }) => ({ kind: 'handBack', job, index })));
+  }
+}
+
+/** Proposes each report at once. The reports of workers share proposals instead (`ReportBatcher`). */
+export function proposeDirectly(replica: Pick<Replica, 'propose'>): Propose {
+  return (commands, placements) => replica.propose(SYSTEM, [...commands, ...(placements?.() ?? [])]);
+}
+
+function startCommand({ job, attempt, incarnation, at, runner, via, outputs }: StartReport): StartedCommand {
+  const optional = { ...(runner && { runner }), ...(via && { via }), ...(outputs && { outputs }) };
+  return { kind: 'started', job, attempt, incarnation, at, ...optional };
+}
+
+function endCommands(report: EndReport, level: number): readonly Command[] {
+  const { job, attempt, incarnation, startedAt, endedAt, runner, via } = report;
+  const end = endOf(report.end, level);
+  const ended: Command = {
+    kind: 'ended',
+    job,
+    attempt,
+    incarnation,
+    startedAt,
+    endedAt,
+    end,
+    ...(runner && { runner }),
+  };
+  // Only the command `started` can name the member with the log.
+  return via === undefined || startedAt === null ? [ended] : [startCommand({ ...report, at: startedAt }), ended];
+}
