@@ -1,3 +1,4 @@
+import { Condition } from '../../../src/async/wait.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { type ByteRange, readFile } from '../bytes/blob-bytes.ts';
 import type { Disk } from '../bytes/disk.ts';
@@ -13,17 +14,17 @@ export class FetchProgress {
   announced: { readonly size: number | null } | null = null;
   #file: WrittenFile = { path: '', size: 0 };
   #isOver = false;
-  #changed = Promise.withResolvers<void>();
+  readonly #changed = new Condition();
 
   wrote(file: WrittenFile): void {
     this.#file = file;
-    this.#wakeReaders();
+    this.#changed.notify();
   }
 
   /** Call this when the fetch has succeeded or failed. */
   end(): void {
     this.#isOver = true;
-    this.#wakeReaders();
+    this.#changed.notify();
   }
 
   /**
@@ -37,17 +38,12 @@ export class FetchProgress {
         const { path, size } = this.#file;
         const end = Math.min(size - 1, range.end);
         if (end > start) yield* readFile({ disk, path }, { start, end }, limits);
-        else await this.#changed.promise;
+        else await this.#changed.next();
         start = Math.max(start, end);
       }
     } catch (error) {
       const isGone = error instanceof Fault && error.code === 'corrupt';
       if (!isGone) throw error;
     }
-  }
-
-  #wakeReaders(): void {
-    this.#changed.resolve();
-    this.#changed = Promise.withResolvers();
   }
 }

@@ -1,6 +1,6 @@
 import type { Connection, PeerId } from '@libp2p/interface';
+import { abortable } from '../../../src/async/wait.ts';
 import { Fault } from '../../../src/base/errors.ts';
-import { asError } from '../../platform/libp2p/frame-stream.ts';
 import type { Host } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
 
@@ -131,13 +131,4 @@ function once(action: () => void): () => void {
     done = true;
     action();
   };
-}
-
-async function abortable<Value>(promise: Promise<Value>, signal: AbortSignal): Promise<Value> {
-  signal.throwIfAborted();
-  return await new Promise((resolve, reject) => {
-    const abort = (): void => reject(asError(signal.reason));
-    signal.addEventListener('abort', abort, { once: true });
-    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-  });
 }

@@ -1,3 +1,5 @@
+import { Condition } from '../../../src/async/wait.ts';
+
 /**
  * Runs tasks beside the one caller that starts them, up to a number of each kind. The first failure aborts `signal`,
  * and so does disposal while tasks are running. Nobody waits for the remaining tasks then.
@@ -7,7 +9,7 @@ export class TaskWindow<Kind extends string> {
   readonly #failed = new AbortController();
   readonly #outer: AbortSignal;
   #running = 0;
-  #wake = (): void => {};
+  readonly #changed = new Condition();
 
   constructor(limits: Readonly<Record<Kind, number>>, outer: AbortSignal) {
     this.#free = { ...limits };
@@ -22,7 +24,7 @@ export class TaskWindow<Kind extends string> {
 
   /** Resolves when the task has started. @throws the first failure */
   async start(kind: Kind, task: () => Promise<void>): Promise<void> {
-    while (this.#free[kind] === 0) await this.#changed();
+    while (this.#free[kind] === 0) await this.#waitForChange();
     this.signal.throwIfAborted();
     this.#free[kind] -= 1;
     this.#running += 1;
@@ -31,7 +33,7 @@ export class TaskWindow<Kind extends string> {
 
   /** @throws the first failure */
   async finish(): Promise<void> {
-    while (this.#running > 0) await this.#changed();
+    while (this.#running > 0) await this.#waitForChange();
     this.signal.throwIfAborted();
   }
 
@@ -48,16 +50,16 @@ export class TaskWindow<Kind extends string> {
     }
     this.#free[kind] += 1;
     this.#running -= 1;
-    this.#wake();
+    this.#changed.notify();
   }
 
-  async #changed(): Promise<void> {
+  async #waitForChange(): Promise<void> {
     this.signal.throwIfAborted();
-    await new Promise<void>((resolve) => (this.#wake = resolve));
+    await this.#changed.next();
   }
 
   readonly #onAbort = (): void => {
     this.#failed.abort(this.#outer.reason);
-    this.#wake();
+    this.#changed.notify();
   };
 }

@@ -1,6 +1,6 @@
 import type { LookupAddress } from 'node:dns';
-import { addAbortListener } from 'node:events';
 import { isIP, type LookupFunction } from 'node:net';
+import { abortable } from '../../../src/async/wait.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { hostOf } from '../net/address.ts';
 import { isPublicAddress } from './public-address.ts';
@@ -43,9 +43,7 @@ export async function expectPublicName(url: URL, lookup: Lookup, signal: AbortSi
   const host = hostOf(url);
   if (isIP(host) !== 0) return;
   if (PRIVATE_NAME.test(host)) throw notPublic(host);
-  const aborted = Promise.withResolvers<never>();
-  using _ = addAbortListener(signal, () => aborted.reject(signal.reason));
-  const found = await Promise.race([lookup(host).catch(noneIfUnknown), aborted.promise]);
+  const found = await abortable(lookup(host).catch(noneIfUnknown), signal);
   if (!found.every(({ address }) => isPublicAddress(address))) throw notPublic(host);
 }
 

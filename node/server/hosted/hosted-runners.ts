@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'pino';
 import { type JobAttempt, SYSTEM } from '../../../src/access/auth.ts';
 import { secretKey } from '../../../src/access/secrets/secret.ts';
+import { Condition } from '../../../src/async/wait.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
@@ -101,7 +102,7 @@ export class HostedRunners {
   readonly #leases: RunnerLeases;
   readonly #search = new JobSearch();
   readonly #masks = new LogMasks();
-  #change = Promise.withResolvers<void>();
+  readonly #change = new Condition();
   #pollers = 0;
   #isWakeScheduled = false;
 
@@ -139,7 +140,7 @@ export class HostedRunners {
     this.#pollers += 1;
     try {
       for (;;) {
-        const change = this.#change.promise;
+        const change = this.#change.next();
         const job = await this.#rounds.assign(at, () => this.#isOver(at, signal));
         const leftMs = until - performance.now();
         if (job !== null || leftMs <= 0 || this.#isOver(at, signal)) return job;
@@ -265,8 +266,7 @@ export class HostedRunners {
     const wake = (): void => {
       this.#isWakeScheduled = false;
       this.#search.forget();
-      this.#change.resolve();
-      this.#change = Promise.withResolvers();
+      this.#change.notify();
     };
     setTimeout(wake, Math.max(GATHER_MS, this.#search.pauseMs)).unref();
   }

@@ -1,5 +1,7 @@
 import { addAbortListener, setMaxListeners } from 'node:events';
 import { sleep } from '../../../src/async/sleep.ts';
+import { Condition } from '../../../src/async/wait.ts';
+import { withTimeout } from '../../../src/async/with-timeout.ts';
 import type { Batch, Scheduler, Worker } from '../../../src/testing/scheduler.ts';
 import { TAKE_OVER_CHECK_MS } from '../../../src/testing/take-over.ts';
 import type { Test } from '../../../src/testing/test.ts';
@@ -37,7 +39,7 @@ export class Dispatcher {
   readonly #running = new Map<Batch, RunningBatch>();
   /** Whether a worker is running the final check. */
   #isChecking = false;
-  #changed = Promise.withResolvers<void>();
+  readonly #changed = new Condition();
   #scheduler: Scheduler | 'unlisted' | 'listing' = 'unlisted';
   /** Null once a batch has reported something. */
   #silentBatches: number | null = 0;
@@ -134,7 +136,7 @@ export class Dispatcher {
 
   async #listed(workspace: Workspace): Promise<Scheduler> {
     const { steps, schedule } = this.#dependencies;
-    while (this.#scheduler === 'listing') await this.#changed.promise;
+    while (this.#scheduler === 'listing') await this.#changed.next();
     this.#end.signal.throwIfAborted();
     if (this.#scheduler !== 'unlisted') return this.#scheduler;
     this.#scheduler = 'listing';
@@ -157,7 +159,7 @@ export class Dispatcher {
         const batch = scheduler.next(worker, this.#dependencies.now(), starting);
         if (batch !== null) yield batch;
         else if (scheduler.needsCheck()) {
-          if (this.#isChecking) await this.#changed.promise;
+          if (this.#isChecking) await this.#changed.next();
           else yield 'check';
         } else if (scheduler.open() === 0) this.#finish();
         // A device stays reserved, because otherwise a worker that is meant for another pool would get it.
@@ -180,9 +182,7 @@ export class Dispatcher {
       if (running === undefined) scheduler.release(wanted.batch, 0, now());
       else if ((await running.giveUp(wanted, now)) > 0) return this.#notify();
     }
-    const due = Promise.withResolvers<void>();
-    using _timer = setTimeout(due.resolve, TAKE_OVER_CHECK_MS);
-    await Promise.race([this.#changed.promise, due.promise]);
+    await withTimeout(this.#changed.next(), TAKE_OVER_CHECK_MS);
   }
 
   async #check(scheduler: Scheduler, workspace: Workspace, worker: Worker): Promise<void> {
@@ -234,7 +234,6 @@ export class Dispatcher {
 
   #notify(): void {
     this.#idle.clear();
-    this.#changed.resolve();
-    this.#changed = Promise.withResolvers();
+    this.#changed.notify();
   }
 }

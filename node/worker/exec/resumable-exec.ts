@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { type Duplex, duplexPair } from 'node:stream';
+import { Condition } from '../../../src/async/wait.ts';
 import { Rejection, unreachable } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { ReplayReceiver, ReplaySender } from '../../../src/base/replay.ts';
@@ -31,7 +32,7 @@ export class ResumableExec {
   #hasStarted = false;
   #exit: FromProcess | null = null;
   #expiry: NodeJS.Timeout | undefined;
-  #wakeOutput: () => void = () => {};
+  readonly #outputRoom = new Condition();
   #isOver = false;
 
   constructor(
@@ -121,8 +122,7 @@ export class ResumableExec {
       if (message.kind === 'exited') this.#exit = message;
       if (message.kind === 'output') {
         if (message.data.length === 0) continue;
-        while (!this.#isOver && (this.#output.isFull || this.#client?.writableNeedDrain))
-          await new Promise<void>((resolve) => (this.#wakeOutput = resolve));
+        while (!this.#isOver && (this.#output.isFull || this.#client?.writableNeedDrain)) await this.#outputRoom.next();
         this.#output.add(message);
       }
       this.#send(message);
@@ -130,7 +130,7 @@ export class ResumableExec {
   }
 
   #flow(): void {
-    this.#wakeOutput();
+    this.#outputRoom.notify();
     const bytes = this.#read.accepted - this.#read.reported;
     if (bytes === 0 || this.#client?.writableNeedDrain) return;
     this.#read.reported += bytes;
@@ -149,7 +149,7 @@ export class ResumableExec {
     this.#client?.end();
     this.#client = null;
     this.#process?.destroy();
-    this.#wakeOutput();
+    this.#outputRoom.notify();
     this.#parts.done();
   }
 }

@@ -1,3 +1,4 @@
+import { Condition } from '../../async/wait.ts';
 import type { EndedJob, MappedJob } from './map-jobs.ts';
 
 export interface MappingOptions {
@@ -26,7 +27,7 @@ export class Mapping<Item> {
   #yielded = 0;
   #state: 'reading' | 'submitting' | 'submitted' | 'stopped' = 'reading';
   #failure: { readonly error: unknown } | null = null;
-  #waiting: (() => void)[] = [];
+  readonly #changed = new Condition();
 
   constructor(options: MappingOptions) {
     this.#options = options;
@@ -40,18 +41,18 @@ export class Mapping<Item> {
   async add(line: Line<Item>): Promise<void> {
     this.#unsent.push(line);
     this.#pending += 1;
-    this.#wake();
-    while (this.#pending >= this.#options.ahead && !this.isClosed) await this.#change();
+    this.#changed.notify();
+    while (this.#pending >= this.#options.ahead && !this.isClosed) await this.#changed.next();
   }
 
   endItems(): void {
     if (this.#state === 'reading') this.#state = 'submitting';
-    this.#wake();
+    this.#changed.notify();
   }
 
   /** The lines that are ready, at most `most(index of the first)`; none when there will be no more. */
   async takeLines(most: (first: number) => number): Promise<readonly Line<Item>[]> {
-    while (this.#unsent.length === 0 && this.#state === 'reading') await this.#change();
+    while (this.#unsent.length === 0 && this.#state === 'reading') await this.#changed.next();
     const [first] = this.#unsent;
     return first === undefined || this.#state === 'stopped' ? [] : this.#unsent.splice(0, most(first.index));
   }
@@ -65,7 +66,7 @@ export class Mapping<Item> {
 
   endSubmissions(): void {
     if (this.#state !== 'stopped') this.#state = 'submitted';
-    this.#wake();
+    this.#changed.notify();
   }
 
   /** Ignores a job that was already reported, or that another client put into the group. */
@@ -77,17 +78,17 @@ export class Mapping<Item> {
     }
     this.#running.delete(job.id);
     this.#results.set(line.index, { item: line.item, index: line.index, job });
-    this.#wake();
+    this.#changed.notify();
   }
 
   fail(error: unknown): void {
     this.#failure ??= { error };
-    this.#wake();
+    this.#changed.notify();
   }
 
   stop(): void {
     this.#state = 'stopped';
-    this.#wake();
+    this.#changed.notify();
   }
 
   /** @throws the first error of any of the others */
@@ -100,7 +101,7 @@ export class Mapping<Item> {
         continue;
       }
       if (this.#state === 'submitted' && this.#running.size === 0) return;
-      await this.#change();
+      await this.#changed.next();
     }
   }
 
@@ -111,19 +112,7 @@ export class Mapping<Item> {
     this.#results.delete(result.index);
     this.#yielded += 1;
     this.#pending -= 1;
-    this.#wake();
+    this.#changed.notify();
     return result;
-  }
-
-  #change(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#waiting.push(resolve);
-    });
-  }
-
-  #wake(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const resolve of waiting) resolve();
   }
 }

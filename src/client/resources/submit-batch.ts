@@ -1,4 +1,5 @@
 import type { BatchLine, Problem } from '../../api/views/views.ts';
+import { Condition } from '../../async/wait.ts';
 import { BatchNames } from './batch-names.ts';
 import { toRequest } from '../http/calls.ts';
 import { ApiError, isClientError, ProtocolError, UnreachableError } from '../http/client-error.ts';
@@ -173,7 +174,7 @@ class LineQueue {
   #characters = 0;
   #state: 'reading' | 'ended' | 'stopped' = 'reading';
   #failure: { readonly error: unknown } | null = null;
-  #wake: () => void = () => undefined;
+  readonly #changed = new Condition();
 
   constructor(source: AsyncIterable<string>) {
     this.#source = source[Symbol.asyncIterator]();
@@ -185,7 +186,7 @@ class LineQueue {
    * @throws what the source threw, after its lines
    */
   async take(): Promise<readonly string[]> {
-    while (this.#lines.length === 0 && this.#state === 'reading') await this.#changed();
+    while (this.#lines.length === 0 && this.#state === 'reading') await this.#changed.next();
     if (this.#lines.length === 0) {
       await this.#reading;
       if (this.#failure !== null) throw this.#failure.error;
@@ -193,13 +194,13 @@ class LineQueue {
     const lines = this.#lines;
     this.#lines = [];
     this.#characters = 0;
-    this.#wake();
+    this.#changed.notify();
     return lines;
   }
 
   stop(): void {
     this.#state = 'stopped';
-    this.#wake();
+    this.#changed.notify();
     this.#source.return?.().catch(() => undefined);
   }
 
@@ -212,29 +213,18 @@ class LineQueue {
         // JSON has line ends only between its tokens, where a space means the same.
         this.#lines.push(next.value.replaceAll('\n', ' '));
         this.#characters += next.value.length + 1;
-        this.#wake();
-        while (this.#isFull() && this.#state === 'reading') await this.#changed();
+        this.#changed.notify();
+        while (this.#isFull() && this.#state === 'reading') await this.#changed.next();
       }
     } catch (error) {
       this.#failure = { error };
     } finally {
       if (this.#state === 'reading') this.#state = 'ended';
-      this.#wake();
+      this.#changed.notify();
     }
   }
 
   #isFull(): boolean {
     return this.#lines.length >= REQUEST_JOBS || this.#characters >= REQUEST_CHARACTERS;
-  }
-
-  #changed(): Promise<void> {
-    return new Promise((resolve) => {
-      const before = this.#wake;
-      this.#wake = () => {
-        this.#wake = () => undefined;
-        before();
-        resolve();
-      };
-    });
   }
 }

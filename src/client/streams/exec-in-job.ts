@@ -1,3 +1,4 @@
+import { Condition } from '../../async/wait.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { ReplayReceiver, ReplaySender } from '../../base/replay.ts';
 import { ApiError, isMisrouted, ProtocolError, UnreachableError } from '../http/client-error.ts';
@@ -98,8 +99,8 @@ class RemoteCommand {
   /** Resolves when everything that was written before is sent. */
   #written = Promise.resolve();
   #closeTimer: ReturnType<typeof setTimeout> | undefined;
-  #wakeReader: () => void = () => {};
-  #wakeWriter: () => void = () => {};
+  readonly #readable = new Condition();
+  readonly #writable = new Condition();
 
   constructor(transport: Transport, path: string, options: ExecOptions) {
     this.#transport = transport;
@@ -119,8 +120,7 @@ class RemoteCommand {
       const part = data.subarray(at, at + MESSAGE_BYTES);
       this.#input.add({ data: part });
       this.#socket?.sendInput(part);
-      while (this.#input.isFull && this.#end === null)
-        await new Promise<void>((resolve) => (this.#wakeWriter = resolve));
+      while (this.#input.isFull && this.#end === null) await this.#writable.next();
     }
   }
 
@@ -155,7 +155,7 @@ class RemoteCommand {
         } else if (this.#end !== null) {
           return this.#end;
         } else {
-          await new Promise<void>((resolve) => (this.#wakeReader = resolve));
+          await this.#readable.next();
         }
       }
     } finally {
@@ -211,11 +211,11 @@ class RemoteCommand {
       case 'output': {
         const data = this.#output.accept(message.data);
         if (data.length > 0) this.#received.push({ stream: message.stream, data });
-        return this.#wakeReader();
+        return this.#readable.notify();
       }
       case 'read':
         this.#input.acknowledge(message.bytes);
-        return this.#wakeWriter();
+        return this.#writable.notify();
       case 'exit': {
         const { type: _, ...end } = message;
         if (this.#resumable !== undefined) socket.send({ type: 'close' });
@@ -233,7 +233,7 @@ class RemoteCommand {
     socket.send({ type: 'read', bytes: this.#usedBytes - output });
     for (const { data } of this.#input.unacknowledged) socket.sendInput(data);
     for (const control of this.#controls.values()) socket.send(control);
-    this.#wakeWriter();
+    this.#writable.notify();
   }
 
   #closed(): Error {
@@ -247,7 +247,7 @@ class RemoteCommand {
     clearTimeout(this.#closeTimer);
     this.#over.abort();
     if (this.#end instanceof Error) this.#start.reject(this.#end);
-    this.#wakeReader();
-    this.#wakeWriter();
+    this.#readable.notify();
+    this.#writable.notify();
   }
 }

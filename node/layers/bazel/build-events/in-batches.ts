@@ -1,3 +1,5 @@
+import { abortable } from '../../../../src/async/wait.ts';
+
 export interface BatchOptions<Item> {
   readonly sizeOf: (item: Item) => number;
   /** A batch ends with the item that reaches this size. */
@@ -18,38 +20,30 @@ export async function* inBatches<Item>(
   { sizeOf, maxSize, waitMs, isLast, signal }: BatchOptions<Item>,
 ): AsyncGenerator<readonly Item[], void> {
   const iterator = items[Symbol.asyncIterator]();
-  const left = Promise.withResolvers<never>();
-  const leave = (): void => left.reject(signal.reason);
-  left.promise.catch(() => undefined);
-  signal.addEventListener('abort', leave);
   const read = (): Promise<IteratorResult<Item>> => {
-    const next = Promise.race([iterator.next(), left.promise]);
+    const next = abortable(iterator.next(), signal);
     // The promise may reject before anything awaits it; the next `await` reports the error.
     next.catch(() => undefined);
     return next;
   };
-  try {
-    for (let next = read(); ;) {
-      const first = await next;
-      if (first.done === true) return;
-      const batch = [first.value];
-      let size = sizeOf(first.value);
-      let last = first.value;
-      const late = Promise.withResolvers<'late'>();
-      const timer = setTimeout(() => late.resolve('late'), waitMs);
+  for (let next = read(); ;) {
+    const first = await next;
+    if (first.done === true) return;
+    const batch = [first.value];
+    let size = sizeOf(first.value);
+    let last = first.value;
+    const late = Promise.withResolvers<'late'>();
+    const timer = setTimeout(() => late.resolve('late'), waitMs);
+    next = read();
+    while (size < maxSize && !isLast(last)) {
+      const more = await Promise.race([next, late.promise]).catch(() => 'failed' as const);
+      if (typeof more === 'string' || more.done === true) break;
+      last = more.value;
+      batch.push(last);
+      size += sizeOf(last);
       next = read();
-      while (size < maxSize && !isLast(last)) {
-        const more = await Promise.race([next, late.promise]).catch(() => 'failed' as const);
-        if (typeof more === 'string' || more.done === true) break;
-        last = more.value;
-        batch.push(last);
-        size += sizeOf(last);
-        next = read();
-      }
-      clearTimeout(timer);
-      yield batch;
     }
-  } finally {
-    signal.removeEventListener('abort', leave);
+    clearTimeout(timer);
+    yield batch;
   }
 }

@@ -1,4 +1,5 @@
 import type { Problem } from '../../../../src/api/views/views.ts';
+import { Condition } from '../../../../src/async/wait.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { toUtf8 } from '../../../../src/base/decode-text.ts';
 import { assert, Rejection, unreachable } from '../../../../src/base/errors.ts';
@@ -58,7 +59,7 @@ export async function* runBatch(
 ): AsyncGenerator<Uint8Array, void> {
   const splitter = splitBatch(LIMITS.batchLineBytes);
   const { names } = dependencies;
-  const changed = new Changed();
+  const changed = new Condition();
   const answers: Promise<Uint8Array>[] = [];
   const unread = new UnreadAnswers(dependencies.answerMemory);
   let chunk: ChunkLine[] = [];
@@ -112,7 +113,8 @@ export async function* runBatch(
   /** Waits for room for further answers, as long as the client reads. */
   async function hasRoom(): Promise<boolean> {
     let moved = true;
-    while (reading === 'on' && unread.full && moved) moved = await changed.within(options.unreadMs ?? UNREAD_MS);
+    while (reading === 'on' && unread.full && moved)
+      moved = (await withTimeout(changed.next(), options.unreadMs ?? UNREAD_MS)) !== TIMED_OUT;
     return moved || !unread.full;
   }
 
@@ -248,24 +250,4 @@ function answerOf(lines: readonly ChunkLine[], { onAnswered }: BatchDependencies
 /** The last line of a batch whose reading failed. */
 export function errorLine(problem: Problem): string {
   return `${JSON.stringify({ error: problem })}\n`;
-}
-
-/** Wakes everything that waits for a change of the run. */
-class Changed {
-  #waiters: (() => void)[] = [];
-
-  next(): Promise<void> {
-    return new Promise((resolve) => this.#waiters.push(resolve));
-  }
-
-  /** Whether something changed in that time. */
-  async within(ms: number): Promise<boolean> {
-    return (await withTimeout(this.next(), ms)) !== TIMED_OUT;
-  }
-
-  notify(): void {
-    const waiters = this.#waiters;
-    this.#waiters = [];
-    for (const wake of waiters) wake();
-  }
 }

@@ -1,5 +1,6 @@
 import type { WebSocket } from 'ws';
 import { isDenial } from '../../../../src/access/audit/denial.ts';
+import { Condition } from '../../../../src/async/wait.ts';
 import { checkInput } from '../../../../src/base/check-input.ts';
 import { execInJob } from '../../../../src/api/endpoints/exec.ts';
 import {
@@ -102,10 +103,10 @@ interface Flow {
  */
 function localFlow(socket: WebSocket, channel: ProcessChannel, window: number | undefined): Flow {
   let room = window ?? Infinity;
-  let wake = (): void => {};
+  const changed = new Condition();
   const open = (bytes: number): void => {
     room += bytes;
-    wake();
+    changed.notify();
   };
   const close = (): void => {
     channel.close();
@@ -114,7 +115,7 @@ function localFlow(socket: WebSocket, channel: ProcessChannel, window: number | 
   return {
     // Any room is enough, since a piece may be larger than the window.
     async admitOutput(bytes) {
-      while (room <= 0) await new Promise<void>((resolve) => (wake = resolve));
+      while (room <= 0) await changed.next();
       room -= bytes;
     },
     outputRead: async (bytes) => open(bytes),

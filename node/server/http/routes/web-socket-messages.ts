@@ -1,4 +1,5 @@
 import type { WebSocket } from 'ws';
+import { Condition } from '../../../../src/async/wait.ts';
 
 export type WebSocketMessage =
   | { readonly kind: 'text'; readonly text: string }
@@ -7,16 +8,16 @@ export type WebSocketMessage =
 /** Yields the messages of a client until it is gone. While they are not read, it cannot send more. */
 export async function* messagesOf(socket: WebSocket): AsyncGenerator<WebSocketMessage, void> {
   const waiting: WebSocketMessage[] = [];
-  let wake = (): void => {};
+  const changed = new Condition();
   const receive = (data: unknown, isBinary: boolean): void => {
     // The library passes one Buffer, unless it was configured otherwise.
     const bytes = data as Buffer;
     waiting.push(isBinary ? { kind: 'binary', data: bytes } : { kind: 'text', text: bytes.toString() });
     // Messages that have arrived in the same piece still follow.
     socket.pause();
-    wake();
+    changed.notify();
   };
-  const closed = (): void => wake();
+  const closed = (): void => changed.notify();
   socket.on('message', receive).on('close', closed);
   try {
     for (;;) {
@@ -26,10 +27,9 @@ export async function* messagesOf(socket: WebSocket): AsyncGenerator<WebSocketMe
       } else if (socket.readyState !== socket.OPEN) {
         return;
       } else {
-        await new Promise<void>((resolve) => {
-          wake = resolve;
-          socket.resume();
-        });
+        const next = changed.next();
+        socket.resume();
+        await next;
       }
     }
   } finally {

@@ -13,6 +13,7 @@ import {
 import { type AuditFilter, matchesAudit } from '../../../../src/access/audit/filter.ts';
 import { type AuditPosition, formatAuditPosition } from '../../../../src/access/audit/position.ts';
 import { AUDIT_LIMITS } from '../../../../src/access/audit/verify.ts';
+import { Condition } from '../../../../src/async/wait.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -56,7 +57,7 @@ interface Numbers {
 export class AuditLog {
   readonly #replica: Pick<Replica, 'state' | 'barrier' | 'applier'>;
   readonly #times: AuditLogTimes;
-  #changed = Promise.withResolvers<void>();
+  readonly #changed = new Condition();
   #known: AuditEnds | undefined;
   #waking: NodeJS.Timeout | null = null;
 
@@ -100,7 +101,7 @@ export class AuditLog {
     const position = { ...(after ?? ofEachChain((chain) => now[chain].number)) };
     yield [{ entry: null, id: formatAuditPosition(position) }];
     while (!signal.aborted) {
-      const changed = this.#changed.promise;
+      const changed = this.#changed.next();
       const ends = this.#ends;
       let items: AuditItem[] = [];
       for await (const entry of this.#between(position, ends)) {
@@ -133,8 +134,7 @@ export class AuditLog {
     this.#known = audit;
     this.#waking ??= setTimeout(() => {
       this.#waking = null;
-      this.#changed.resolve();
-      this.#changed = Promise.withResolvers();
+      this.#changed.notify();
     }, this.#times.gatherMs);
   }
 

@@ -9,6 +9,7 @@ import {
   type KeptEvent,
   toEventView,
 } from '../../../../src/api/views/to-event-view.ts';
+import { Condition } from '../../../../src/async/wait.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import type { ChangeEvent } from '../../../../src/state/apply.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
@@ -52,7 +53,7 @@ export class EventFeed {
   /** All events after this position are kept. */
   #since: EventPosition;
   #last: EventPosition;
-  #changed = Promise.withResolvers<void>();
+  readonly #changed = new Condition();
   #waking: NodeJS.Timeout | null = null;
 
   /** @param applied the log index of the state */
@@ -117,7 +118,7 @@ export class EventFeed {
       if (items.length > 0) yield items;
       if (reader.number > begun || items.length > 0) await nextTurn();
       else if (
-        (await withTimeout(this.#changed.promise, this.#times.aliveMs, signal)) === TIMED_OUT &&
+        (await withTimeout(this.#changed.next(), this.#times.aliveMs, signal)) === TIMED_OUT &&
         !signal.aborted
       ) {
         yield [this.#aliveFor(reader)];
@@ -177,8 +178,7 @@ export class EventFeed {
   #wakeSoon(): void {
     this.#waking ??= setTimeout(() => {
       this.#waking = null;
-      this.#changed.resolve();
-      this.#changed = Promise.withResolvers();
+      this.#changed.notify();
     }, this.#times.gatherMs);
   }
 }

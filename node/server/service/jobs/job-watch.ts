@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events';
+import { Condition } from '../../../../src/async/wait.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../../src/state/apply.ts';
 
@@ -27,19 +28,19 @@ export class JobWatch {
     signal: AbortSignal,
     check: (changed: Job | null) => Promise<Found | undefined> | Found | undefined,
   ): Promise<Found | null> {
-    let wake: (() => void) | null = null;
+    const change = new Condition();
     let latest: Job | null = null;
     const onChange = (job: Job | null): void => {
       latest = job;
-      wake?.();
+      change.notify();
     };
-    const onAbort = (): void => wake?.();
+    const onAbort = (): void => change.notify();
     this.#emitter.on(id, onChange);
     signal.addEventListener('abort', onAbort);
     try {
       while (!signal.aborted) {
         // Created before the call of `check`, so that a change during it is not missed.
-        const changed = new Promise<void>((resolve) => (wake = resolve));
+        const changed = change.next();
         const found = await check(latest);
         if (found !== undefined) return found;
         if (!signal.aborted) await changed;

@@ -1,3 +1,4 @@
+import { Condition } from '../../../../../src/async/wait.ts';
 import { TIMED_OUT, withTimeout } from '../../../../../src/async/with-timeout.ts';
 import { Shares } from '../../../../../src/base/shares.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
@@ -59,7 +60,7 @@ export class Upload {
   #waiting: Piece | null = null;
   #finished = false;
   #failure: { readonly error: unknown } | null = null;
-  #wake: () => void = () => {};
+  readonly #changed = new Condition();
   #done: Promise<void> = Promise.resolve();
   /** Null while the store is reading. */
   #ended: Promise<'stored'> | null = null;
@@ -102,20 +103,20 @@ export class Upload {
     // A race with the end of the upload would keep a reaction in memory for each piece.
     const { promise, resolve } = Promise.withResolvers<'taken' | 'stored'>();
     this.#waiting = { bytes: fresh, settle: resolve };
-    this.#wake();
+    this.#changed.notify();
     return await promise;
   }
 
   /** Keeps nothing of what was received. */
   abort(error: unknown): void {
     this.#failure = { error };
-    this.#wake();
+    this.#changed.notify();
   }
 
   /** Resolves once the blob is stored. @throws the error of the store */
   async finish(): Promise<void> {
     this.#finished = true;
-    this.#wake();
+    this.#changed.notify();
     await this.#done;
   }
 
@@ -134,8 +135,7 @@ export class Upload {
   }
 
   async #more(): Promise<void> {
-    const woken = new Promise<void>((resolve) => (this.#wake = resolve));
-    if ((await withTimeout(woken, this.#idleMs)) === TIMED_OUT) {
+    if ((await withTimeout(this.#changed.next(), this.#idleMs)) === TIMED_OUT) {
       throw new Fault('timedOut', 'the upload was aborted because no data arrived for too long');
     }
   }
