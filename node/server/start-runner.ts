@@ -3,8 +3,7 @@ import type { Control } from '../worker/control/control.ts';
 import { imagesFolder } from '../worker/images/image-engine.ts';
 import { removeTemporaryImages } from '../worker/images/open-image-engine.ts';
 import { hasRootJobs } from '../worker/machine/machine.ts';
-import { whyJobsEnd } from '../worker/machine/why-jobs-end.ts';
-import { openWorker } from '../worker/open-worker.ts';
+import { openWorker, whyJobsCannotStay } from '../worker/open-worker.ts';
 import type { Foundation } from './foundation.ts';
 import { assignmentsOf, cacheNamesIn, imageNamesIn, leaseAtLeader, reportsTo } from './replica-control.ts';
 import type { Replica } from './replica/replica.ts';
@@ -47,7 +46,7 @@ export async function startRunner(
   const { blobs, waits, jobs } = services;
   const archiver = services.logs.ownArchiver;
   shutdown.adopt(archiver, () => archiver.stop()).start();
-  const control = controlOf(foundation, replica, services, url);
+  const control = memberControl(foundation, replica, services, url);
   const keyFiles = [config.httpTls, config.grpcTls].flatMap((tls) => tls?.keyFile ?? []);
   const host = await openWorker(
     { control, blobs, waits, findJob: (id) => jobs.find(id), logger, registry, warnings },
@@ -58,10 +57,7 @@ export async function startRunner(
   await host.start();
   return {
     host,
-    async whyJobsEnd() {
-      const [why, isTerminated] = await Promise.all([whyJobsEnd(), host.isRunnerTerminated()]);
-      return why ?? (isTerminated ? 'the runner process has received TERM too' : null);
-    },
+    whyJobsEnd: () => whyJobsCannotStay(host),
     async endJobs() {
       await host.endJobs();
       if (replica.leader !== null) await archiver.flush(ARCHIVE_MS);
@@ -69,7 +65,7 @@ export async function startRunner(
   };
 }
 
-function controlOf(foundation: Foundation, replica: Replica, services: Services, url: string): Control {
+function memberControl(foundation: Foundation, replica: Replica, services: Services, url: string): Control {
   const { config, network, logger } = foundation;
   const { core, duties, jobTokens, mirror, sealer, tracer } = services;
   const { self } = network;

@@ -18,6 +18,7 @@ import { checkSettings } from './machine/check-settings.ts';
 import { MachineOffer } from './machine/machine-offer.ts';
 import { machineLabels, machineResources, type RunnerConfig, type WorkerDisk } from './machine/machine.ts';
 import { createRunnerSupervisor } from './supervisor/supervisor.ts';
+import { whyJobsEnd } from './machine/why-jobs-end.ts';
 
 /** How often it is checked whether images must be removed. */
 const IMAGE_WATCH_MS = 10_000;
@@ -82,4 +83,10 @@ export async function openWorker(
     { ...sharedGpus(process.env), ...options, total, labels: machineLabels(options, control.self) },
   );
   return shutdown.adopt(host, () => host.stop('keep'));
+}
+
+/** For a member or worker that is stopping: why its jobs cannot outlive its process; null if they can. */
+export async function whyJobsCannotStay(host: RunnerHost): Promise<string | null> {
+  const [why, isTerminated] = await Promise.all([whyJobsEnd(), host.isRunnerTerminated()]);
+  return why ?? (isTerminated ? 'the runner process has received TERM too' : null);
 }

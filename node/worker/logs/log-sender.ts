@@ -3,7 +3,7 @@ import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import type { OutputStream } from '../../platform/attempts/output-times.ts';
 import type { LogOffsets, LogReader } from '../../runner/protocol/ports.ts';
-import type { Assignments, EndedEvent, ReportSink } from '../control/control.ts';
+import type { Assignments, EndedEvent } from '../control/control.ts';
 import type { Connection } from '../protocol/connection.ts';
 import { appendLogs, LOG_CALL_LIMITS, type LogReceipt, type SentLog } from '../protocol/streams.ts';
 
@@ -51,7 +51,7 @@ interface Due {
  * member is sent whatever it lacks, from the first byte if necessary.
  */
 export class LogSender {
-  readonly #parts: LogSenderDependencies;
+  readonly #dependencies: LogSenderDependencies;
   readonly #everyMs: number;
   readonly #stopped = new AbortController();
   /** Ended attempts whose logs are not delivered yet. */
@@ -64,7 +64,7 @@ export class LogSender {
   #wake = new AbortController();
 
   constructor(dependencies: LogSenderDependencies, { everyMs = SEND_EVERY_MS }: { readonly everyMs?: number } = {}) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#everyMs = everyMs;
   }
 
@@ -87,9 +87,9 @@ export class LogSender {
     if (startedAt === null || end.silent === true) return event;
     const key = { job, attempt };
     const name = attemptName(key);
-    const sizes = this.#sizesOf(key);
+    const sizes = this.#readSizes(key);
     if (sizes.stdout + sizes.stderr === 0) return { ...event, end: { ...end, logBytes: 0 } };
-    const known = this.#member === this.#parts.link.current ? this.#progress.get(name) : undefined;
+    const known = this.#member === this.#dependencies.link.current ? this.#progress.get(name) : undefined;
     const held = known !== undefined && !isDue(known, sizes) ? known : await this.#whenDelivered(key);
     this.#delivered.add(name);
     // The end is refused, or repeats one that is committed.
@@ -100,27 +100,21 @@ export class LogSender {
     return { ...event, end: { ...end, logBytes, ...(cut.length > 0 && { cut }) } };
   }
 
-  /** Returns the same reports, except that the member that gets an end has been sent its log. */
-  withLogs(reports: ReportSink): ReportSink {
-    const ended: ReportSink['ended'] = async (ends, ahead) => {
-      try {
-        const results = await reports.ended(await Promise.all(ends.map((end) => this.deliver(end))), ahead);
-        for (const end of ends) this.#delivered.delete(attemptName(end));
-        return results;
-      } catch (error) {
-        // The member may have refused them because it has lost a log.
-        for (const progress of ends.flatMap((end) => this.#progress.get(attemptName(end)) ?? []))
-          progress.state = 'unconfirmed';
-        throw error;
-      }
-    };
-    return {
-      register: (registration) => reports.register(registration),
-      stop: (incarnation, what) => reports.stop(incarnation, what),
-      started: (starts) => reports.started(starts),
-      ended,
-      handBack: (jobs) => reports.handBack(jobs),
-    };
+  /** Calls `report` once the member that will get these ends has their logs. */
+  async reportAfterLogs<Result>(
+    ends: readonly EndedEvent[],
+    report: (delivered: readonly EndedEvent[]) => Promise<Result>,
+  ): Promise<Result> {
+    try {
+      const result = await report(await Promise.all(ends.map((end) => this.deliver(end))));
+      for (const end of ends) this.#delivered.delete(attemptName(end));
+      return result;
+    } catch (error) {
+      // The member may have refused them because it has lost a log.
+      for (const progress of ends.flatMap((end) => this.#progress.get(attemptName(end)) ?? []))
+        progress.state = 'unconfirmed';
+      throw error;
+    }
   }
 
   #whenDelivered(key: AttemptKey): Promise<Progress> {
@@ -137,14 +131,14 @@ export class LogSender {
       try {
         if ((await this.#round()) === 'done') await sleepOrAbort(this.#everyMs, { signal: this.#wake.signal });
       } catch (err) {
-        this.#parts.logger.debug({ err }, 'logs could not be sent; trying again');
+        this.#dependencies.logger.debug({ err }, 'logs could not be sent; trying again');
         await sleepOrAbort(this.#everyMs, { signal });
       }
     }
   }
 
   async #round(): Promise<'more' | 'done'> {
-    const member = this.#parts.link.current;
+    const member = this.#dependencies.link.current;
     if (member === null) return 'done';
     if (member !== this.#member) this.#progress = new Map();
     this.#member = member;
@@ -159,7 +153,7 @@ export class LogSender {
 
   /** Logs are served in turn, so that a fast one leaves room for the others. */
   #findDue(): readonly Due[] {
-    const running = this.#parts.assignments.list().filter(({ current }) => current.state === 'running');
+    const running = this.#dependencies.assignments.list().filter(({ current }) => current.state === 'running');
     const keys = new Map<string, AttemptKey>();
     for (const { id: job, current } of running) {
       const key = { job, attempt: current.attempt };
@@ -173,7 +167,7 @@ export class LogSender {
     for (const name of inTurn) {
       const key = keys.get(name);
       if (key === undefined) continue;
-      const sizes = this.#sizesOf(key);
+      const sizes = this.#readSizes(key);
       if (sizes.stdout + sizes.stderr === 0 && !this.#ending.has(name)) continue;
       const progress = this.#progress.get(name) ?? {
         sizes: NOTHING,
@@ -196,18 +190,18 @@ export class LogSender {
       if (room.bytes <= 0 || room.pieces <= 0) break;
       const { key, progress } = log;
       const readable = this.#ending.has(attemptName(key)) ? {} : { readableAt: progress.readableAt };
-      logs.push({ ...key, from: progress.sizes, pieces: await this.#piecesOf(log, room), ...readable });
+      logs.push({ ...key, from: progress.sizes, pieces: await this.#readPieces(log, room), ...readable });
     }
     return logs;
   }
 
-  async #piecesOf({ key, sizes, progress }: Due, room: Room): Promise<SentLog['pieces']> {
+  async #readPieces({ key, sizes, progress }: Due, room: Room): Promise<SentLog['pieces']> {
     const [first, second] = unsent(progress, sizes);
     if (first === undefined) return [];
     const query = { stream: second === undefined ? first : 'both', follow: false, tail: null } as const;
     const pieces: SentLog['pieces'] = [];
     try {
-      const read = this.#parts.reader.read(key, { ...query, from: progress.sizes }, this.#stopped.signal);
+      const read = this.#dependencies.reader.read(key, { ...query, from: progress.sizes }, this.#stopped.signal);
       for await (const { stream, at, data, offset } of read) {
         // The job has truncated the file.
         if (offset < progress.sizes[stream]) break;
@@ -217,7 +211,7 @@ export class LogSender {
         if (room.bytes <= 0 || room.pieces <= 0) break;
       }
     } catch (err) {
-      this.#parts.logger.warn({ err, ...key }, 'the output of a job could not be read');
+      this.#dependencies.logger.warn({ err, ...key }, 'the output of a job could not be read');
     }
     if (pieces.length > 0) return pieces;
     // A running attempt is tried again later. The end of an attempt must not wait for a broken disk.
@@ -235,7 +229,7 @@ export class LogSender {
     }
     this.#progress.delete(name);
     this.#progress.set(name, progress);
-    if (this.#ending.has(name) && !isDue(progress, this.#sizesOf(key))) this.#settle(name, progress);
+    if (this.#ending.has(name) && !isDue(progress, this.#readSizes(key))) this.#settle(name, progress);
   }
 
   #settle(name: string, progress: Progress): void {
@@ -246,11 +240,11 @@ export class LogSender {
     ending.done.resolve(progress);
   }
 
-  #sizesOf(key: AttemptKey): LogOffsets {
+  #readSizes(key: AttemptKey): LogOffsets {
     try {
-      return this.#parts.reader.sizes(key);
+      return this.#dependencies.reader.sizes(key);
     } catch (err) {
-      this.#parts.logger.debug({ err, ...key }, 'the size of the output of a job is unknown');
+      this.#dependencies.logger.debug({ err, ...key }, 'the size of the output of a job is unknown');
       return NOTHING;
     }
   }

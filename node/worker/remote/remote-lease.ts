@@ -2,7 +2,7 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { Lease } from '../control/control.ts';
 import type { Connection } from '../protocol/connection.ts';
 import { renew } from '../protocol/core.ts';
-import type { MemberLink } from './member-link.ts';
+import type { MemberSession } from './link/member-session.ts';
 
 /** The third renewal of a lease's five goes to another member, which leaves time to connect. */
 const FAILURES_MAX = 2;
@@ -13,7 +13,7 @@ const ANSWER_INTERVALS = 4;
  * Renews a worker's lease. A connection over which that keeps failing is given up before the lease ends: it may be dead
  * without having been closed, or its member may be cut off from the leader.
  */
-export function remoteLease(link: Pick<MemberLink, 'connection' | 'current'>): Lease {
+export function remoteLease(link: Pick<MemberSession, 'connection' | 'current'>): Lease {
   /** The renewals that were sent since the last one that the leader has answered. */
   const unanswered = new WeakMap<Pick<Connection, 'call'>, number>();
   return {

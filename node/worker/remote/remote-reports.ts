@@ -4,7 +4,7 @@ import type { LiveJob } from '../../../src/jobs/job.ts';
 import type { AttemptStart, EndedEvent, Registration, ReportResult, ReportSink } from '../control/control.ts';
 import * as core from '../protocol/core.ts';
 import type { Call } from '../protocol/messages.ts';
-import type { MemberLink } from './member-link.ts';
+import type { MemberSession } from './link/member-session.ts';
 
 /** What a worker reports to the cluster about its end. */
 export interface WorkerLimits {
@@ -21,7 +21,7 @@ const FINAL_REFUSALS: ReadonlySet<string> = new Set(['forbidden', 'tooLarge', 'i
 
 /** Sends the reports of a worker to whichever member it is connected to. */
 export class RemoteReports implements ReportSink {
-  readonly #link: Pick<MemberLink, 'connection'>;
+  readonly #link: Pick<MemberSession, 'connection'>;
   readonly #limits: WorkerLimits;
   readonly #refused = Promise.withResolvers<Rejection>();
   /** A stop or leave must not overtake a registration, which would undo it. */
@@ -29,7 +29,7 @@ export class RemoteReports implements ReportSink {
   #registered: Incarnation | null = null;
   #jobs: 'wanted' | 'unwanted' = 'wanted';
 
-  constructor(link: Pick<MemberLink, 'connection'>, limits: WorkerLimits) {
+  constructor(link: Pick<MemberSession, 'connection'>, limits: WorkerLimits) {
     this.#link = link;
     this.#limits = limits;
   }

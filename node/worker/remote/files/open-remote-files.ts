@@ -5,7 +5,7 @@ import { isDigest } from '../../../../src/content/images/repository.ts';
 import { concat } from '../../../blobs/bytes/blob-bytes.ts';
 import { createLru } from '../../../platform/lru.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
-import type { CacheNames, Control, ImageMirror } from '../../control/control.ts';
+import type { CacheNames, Control, ImageMirror, EndedEvent } from '../../control/control.ts';
 import type { WorkerDependencies } from '../../open-worker.ts';
 import type { FileCall, FileRequest, FileValues, Held, UploadOwner } from '../../protocol/files.ts';
 import type { FileTransfers } from './file-transfers.ts';
@@ -14,8 +14,8 @@ import { FilesThread, type FilesThreadDependencies, type FilesThreadOptions } fr
 /** What `openWorker` and its `Control` need for files and images. */
 export interface RemoteFiles
   extends Pick<WorkerDependencies, 'blobs' | 'findJob'>, Pick<Control, 'caches' | 'images' | 'mirror'> {
-  /** The member's proof that it has stored these outputs, for the report of the end. */
-  readonly sealOf: (job: string, rootDigest: string) => string | undefined;
+  /** Adds a member's proof that it has stored the outputs. Members accept no outputs without one. */
+  readonly withSeal: (event: EndedEvent) => EndedEvent & { readonly seal?: string };
 }
 
 type Use = <Result>(action: (transfers: FileTransfers) => Promise<Result>) => Promise<Result>;
@@ -34,9 +34,9 @@ export function openRemoteFiles(
   const thread = shutdown.adopt(new FilesThread(dependencies, options), (started) => started.close());
   const remote = new Remote((action) => thread.use(action));
   return {
-    blobs: blobsOf(remote),
-    caches: cachesOf(remote, dependencies.logger),
-    mirror: mirrorOf(remote),
+    blobs: remoteBlobs(remote),
+    caches: remoteCaches(remote, dependencies.logger),
+    mirror: remoteMirror(remote),
     images: {
       async find({ name: repository }, reference) {
         const { manifest, hasRepository } = await remote.call('findImage', { repository, reference });
@@ -48,7 +48,11 @@ export function openRemoteFiles(
       if (found === null) return null;
       return { past: found.rootDigest === null ? [] : [{ outputs: { rootDigest: found.rootDigest } }] };
     },
-    sealOf: (job, root) => remote.seals.get(sealKey({ job, kind: 'outputs' }, root)),
+    withSeal(event) {
+      const { job, end } = event;
+      const seal = end.outputs && remote.seals.get(sealKey({ job, kind: 'outputs' }, end.outputs.rootDigest));
+      return seal === undefined ? event : { ...event, seal };
+    },
   };
 }
 
@@ -77,7 +81,7 @@ function sealKey({ job, kind }: UploadOwner, root: string): string {
   return `${job} ${kind} ${root}`;
 }
 
-function blobsOf(remote: Remote): RemoteFiles['blobs'] {
+function remoteBlobs(remote: Remote): RemoteFiles['blobs'] {
   const { use } = remote;
   return {
     materialise: (parts, folder, signal, sharing = 'shared') =>
@@ -105,7 +109,7 @@ function blobsOf(remote: Remote): RemoteFiles['blobs'] {
   };
 }
 
-function cachesOf(remote: Remote, logger: Logger): CacheNames {
+function remoteCaches(remote: Remote, logger: Logger): CacheNames {
   return {
     find: (project, wanted) => remote.call('findCache', { project, ...wanted }),
     async set({ name, digest, bytes }, job) {
@@ -119,7 +123,7 @@ function cachesOf(remote: Remote, logger: Logger): CacheNames {
   };
 }
 
-function mirrorOf(remote: Remote): ImageMirror {
+function remoteMirror(remote: Remote): ImageMirror {
   const manifest: ImageMirror['manifest'] = async (repository, reference) => {
     const listed = isDigest(reference) && { blob: await remote.held(parseName(reference)) };
     const { name, base64 } = await remote.call('mirrorManifest', { repository, reference, ...listed });

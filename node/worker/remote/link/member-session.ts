@@ -6,7 +6,6 @@ import { VERSION } from '../../../platform/version.ts';
 import { Connection, type Failure } from '../../protocol/connection.ts';
 import { hello, PROTOCOL_VERSIONS, type Welcome } from '../../protocol/core.ts';
 import { Handlers } from '../../protocol/handlers.ts';
-import type { MemberLink } from '../member-link.ts';
 import { Dialer } from './dialer.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
 import { openSocket } from './open-socket.ts';
@@ -38,15 +37,18 @@ export interface SessionOptions {
   readonly unreachableMs: number;
 }
 
-/** Keeps a worker connected to one of the members. */
-export class MemberSession implements MemberLink {
+/**
+ * Keeps a worker connected to one of the members. After a connection has ended, the next may lead to another member.
+ * Calls and streams fail with their connection, and their callers decide whether to repeat them.
+ */
+export class MemberSession {
+  /** For the messages of every connection. */
   readonly handlers = new Handlers<null>();
   readonly #dependencies: SessionDependencies;
   readonly #options: SessionOptions;
   readonly #over = new AbortController();
   readonly #ended = Promise.withResolvers<Failure>();
   readonly #welcome = Promise.withResolvers<Welcome>();
-  readonly #listeners: ((connection: Connection) => void)[] = [];
   #next = Promise.withResolvers<Connection>();
   /** It includes the time before the answer to `hello`. */
   #open: Connection | null = null;
@@ -65,6 +67,7 @@ export class MemberSession implements MemberLink {
     return this.#ended.promise;
   }
 
+  /** Null between two connections. */
   get current(): Connection | null {
     return this.#current?.signal.aborted === false ? this.#current : null;
   }
@@ -77,6 +80,10 @@ export class MemberSession implements MemberLink {
     return first;
   }
 
+  /**
+   * Returns the connection, and waits for a limited time if there is none.
+   * @throws Fault `peerUnreachable`, `stopping`; the reason of the signal
+   */
   async connection(signal?: AbortSignal): Promise<Connection> {
     const { current } = this;
     if (current !== null) return current;
@@ -86,11 +93,6 @@ export class MemberSession implements MemberLink {
     signal?.throwIfAborted();
     if (over.aborted) throw new Fault('stopping', 'the worker is stopping');
     throw new Fault('peerUnreachable', `the worker has no connection to a member: ${this.#lastFailure}`);
-  }
-
-  onConnect(listener: (connection: Connection) => void): void {
-    this.#listeners.push(listener);
-    if (this.current !== null) listener(this.current);
   }
 
   /** Ends the session permanently. */
@@ -180,7 +182,6 @@ export class MemberSession implements MemberLink {
     this.#current = connection;
     this.#next.resolve(connection);
     this.#next = Promise.withResolvers();
-    for (const listener of this.#listeners) listener(connection);
     const pings = setInterval(() => connection.silentMs > PING_MS && connection.ping(), PING_MS);
     return connection.closed.finally(() => clearInterval(pings));
   }

@@ -18,13 +18,9 @@ import { removeFolder } from '../../images/own-user-namespace.ts';
 import { allocatedGpus } from '../../machine/allocated-gpus.ts';
 import { hasRootJobs, type RunnerConfig, workerDisk } from '../../machine/machine.ts';
 import { readProcessLimits } from '../../../runner/cgroups/process-limits.ts';
-import { whyJobsEnd } from '../../machine/why-jobs-end.ts';
-import { openWorker } from '../../open-worker.ts';
-import { openRemoteFiles } from '../files/open-remote-files.ts';
-import { withSeals } from '../files/with-seals.ts';
+import { openWorker, whyJobsCannotStay } from '../../open-worker.ts';
+import { openRemoteFiles, type RemoteFiles } from '../files/open-remote-files.ts';
 import { MemberAddresses } from '../link/member-addresses.ts';
-import { openRemoteStreams } from '../open-remote-streams.ts';
-import type { RemoteContext } from '../remote-parts.ts';
 import { announceReadiness } from './announce-readiness.ts';
 import { openJobApiRelay } from './job-api-relay.ts';
 import { joinCluster, type JoinedWorker } from './join-cluster.ts';
@@ -33,6 +29,10 @@ import { slurmLimits, slurmTimeLeft } from './slurm.ts';
 import { awaitSpotNotice } from './spot-notice.ts';
 import { DEADLINE_MARGIN_MS, type WorkerConfig } from './worker-config.ts';
 import { openWorkerFolder, type WorkerFolder } from './worker-folder.ts';
+import { ExecHere, relayExec } from '../../exec/exec-here.ts';
+import { createLogReader } from '../../logs/log-reader.ts';
+import { LogSender } from '../../logs/log-sender.ts';
+import { attemptWait, exec } from '../../protocol/streams.ts';
 
 /** How long an ending worker waits until it has left. */
 const LEAVE_MS = 2_000;
@@ -137,8 +137,8 @@ async function openJobs(
   apiUrl: string,
 ): Promise<RunnerHost> {
   const { joined, logger, shutdown, onFatal } = parts;
-  const { session, assignments, reports, lease, leaseMs, credential } = joined;
-  const { dataDir, urls, ca, exec } = config;
+  const { session, assignments, leaseMs, credential } = joined;
+  const { dataDir, urls, ca } = config;
   const disk = workerDisk(config, roomNow(dataDir).free);
   const warnings = new NodeWarnings(logger);
   await removeTemporaryImages(imagesFolder(dataDir)).catch((err: unknown) =>
@@ -146,34 +146,22 @@ async function openJobs(
   );
   if (hasRootJobs({ mode: 'up', runner: config.runner }))
     logger.warn("jobs run as root and can read this worker's credential; choose a user for them with --job-user");
-  const self = credential.id;
   const waits = new InputWaits();
-  const context: RemoteContext = { link: session, assignments, waits, logger, shutdown, dataDir, exec };
   const files = openRemoteFiles(
     { logger, onFatal },
     { dataDir, urls, ca, token: credential.token, cacheBytes: disk.cacheBytes, spaceBytes: disk.inputsBytes },
     shutdown,
   );
-  const streams = openRemoteStreams(context);
-  const secrets: Control['secrets'] = {
-    reveal: (secret) => assignments.secret(secret),
-    apiEnvironment: (attempt) => ({ QUORATE_URL: apiUrl, QUORATE_TOKEN: assignments.token(attempt) }),
-    traceparent: ({ id }) => assignments.assigned(id)?.extras.traceparent,
-  };
-  const { blobs, findJob, caches, images, mirror } = files;
-  const control = {
-    self,
-    assignments,
-    reports: streams.withLogs(withSeals(reports, files)),
-    lease,
-    secrets,
-    caches,
-    images,
-    mirror,
-    logs: streams.logs,
-  };
+  let host: RunnerHost | null = null;
+  const execHere = new ExecHere({ logger, supervisor: () => host?.supervisor ?? null }, { mode: config.exec });
+  session.handlers.onStream(exec, (request, client) => relayExec(client, () => execHere.open(request)));
+  session.handlers.onCall(attemptWait, (attempt) => ({ reason: waits.reasonOf(attempt) }));
+  const sender = new LogSender({ link: session, assignments, reader: createLogReader(dataDir), logger });
+  shutdown.adopt(sender, () => sender.stop()).start();
+  const control = remoteControl(joined, files, sender, apiUrl);
+  const { blobs, findJob } = files;
   const awaitsProbes = config.runner.namedIsolations.length > 0;
-  const host = await openWorker(
+  host = await openWorker(
     { control, blobs, findJob, waits, logger, registry: new Registry(), warnings },
     {
       ...withinAllocation(config),
@@ -187,8 +175,37 @@ async function openJobs(
     },
     shutdown,
   );
-  streams.connectRunner(host);
   return host;
+}
+
+function remoteControl(
+  { credential, assignments, reports, lease }: JoinedWorker,
+  { caches, images, mirror, withSeal }: RemoteFiles,
+  sender: LogSender,
+  apiUrl: string,
+): Control {
+  return {
+    self: credential.id,
+    assignments,
+    reports: {
+      register: (registration) => reports.register(registration),
+      stop: (incarnation) => reports.stop(incarnation),
+      started: (starts) => reports.started(starts),
+      ended: (ends, ahead) =>
+        sender.reportAfterLogs(ends, (delivered) => reports.ended(delivered.map(withSeal), ahead)),
+      handBack: (jobs) => reports.handBack(jobs),
+    },
+    lease,
+    secrets: {
+      reveal: (secret) => assignments.secret(secret),
+      apiEnvironment: (attempt) => ({ QUORATE_URL: apiUrl, QUORATE_TOKEN: assignments.token(attempt) }),
+      traceparent: ({ id }) => assignments.assigned(id)?.extras.traceparent,
+    },
+    caches,
+    images,
+    mirror,
+    logs: { deliver: (event) => sender.deliver(event), ended: () => {} },
+  };
 }
 
 function withinAllocation({ runner, env }: WorkerConfig): RunnerConfig {
@@ -226,8 +243,7 @@ function spotNotices({ spot }: WorkerConfig, logger: Logger, shutdown: AsyncDisp
 }
 
 async function canKeepJobs({ host, logger }: Parts): Promise<boolean> {
-  const [why, isTerminated] = await Promise.all([whyJobsEnd(), host.isRunnerTerminated()]);
-  const reason = why ?? (isTerminated ? 'the runner process has received TERM too' : null);
+  const reason = await whyJobsCannotStay(host);
   if (reason !== null) logger.info({ reason }, 'the jobs cannot outlive the worker');
   return reason === null;
 }

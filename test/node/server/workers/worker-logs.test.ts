@@ -13,7 +13,7 @@ import {
   type LogServiceDependencies,
 } from '../../../../node/server/service/logs/log-service.ts';
 import { WorkerLogs } from '../../../../node/server/workers/worker-logs.ts';
-import type { EndedEvent, ReportSink } from '../../../../node/worker/control/control.ts';
+import type { EndedEvent } from '../../../../node/worker/control/control.ts';
 import { createLogReader } from '../../../../node/worker/logs/log-reader.ts';
 import { LogSender } from '../../../../node/worker/logs/log-sender.ts';
 import type { Connection } from '../../../../node/worker/protocol/connection.ts';
@@ -113,9 +113,8 @@ async function setUp({ logBytes = 2 ** 30 } = {}) {
   );
   sender.start();
   const attempts = new AttemptReports({ replica, propose: proposeDirectly({ propose }) });
-  const ended: ReportSink['ended'] = async (ends) =>
+  const report = async (ends: readonly EndedEvent[]) =>
     attempts.ended(ends.map((end) => member.workerLogs.complete(replica.job(1) as LiveJob, end)));
-  const reports = sender.withLogs({ ended } as ReportSink);
   const eventOf = (end: Partial<AttemptEnd> = {}): EndedEvent => {
     return { kind: 'ended', ...KEY, incarnation: I1, startedAt: START, endedAt: START, end: ending(end) };
   };
@@ -158,7 +157,7 @@ async function setUp({ logBytes = 2 ** 30 } = {}) {
     read,
     eventOf,
     write: (text: string, stream: 'stdout' | 'stderr' = 'stdout') => appendFileSync(layout[stream], text),
-    end: (end?: Partial<AttemptEnd>) => reports.ended([eventOf(end)], 'none'),
+    end: (end?: Partial<AttemptEnd>) => sender.reportAfterLogs([eventOf(end)], report),
     via: () => (replica.job(1) as LiveJob).current.via,
   };
 }

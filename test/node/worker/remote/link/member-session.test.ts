@@ -99,8 +99,12 @@ describe('the session of a worker', () => {
   it('ends when another process keeps replacing it', async () => {
     const member = await fakeMember('a');
     const session = sessionTo([member]);
-    session.onConnect(() => member.connections.at(-1)?.close(new Rejection('conflict', 'replaced')));
     await session.start();
+    for (let replaced = 0; replaced < 3; replaced++) {
+      const connection = await session.connection();
+      member.connections.at(-1)?.close(new Rejection('conflict', 'replaced'));
+      await connection.closed;
+    }
     expect(await session.ended).toMatchObject({ code: 'conflict' });
     expect(member.connections).toHaveLength(3);
   });
