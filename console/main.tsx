@@ -1,8 +1,7 @@
 import { render, type VNode } from 'preact';
-import { checkSession } from './api/connection.ts';
+import { checkSession, isMissingCode, reloadForNewCode } from './api/connection.ts';
 import { acceptHandover } from './api/failover.ts';
 import { finishSingleSignOn, isBackFromProvider } from './api/login.ts';
-import { isMissingCode, reloadForNewCode } from './api/missing-code.ts';
 import { onKeyChange } from './api/session-key.ts';
 import { setUser } from './api/user.ts';
 import { followLinks, segmentsOf } from './routing/location.ts';

@@ -1,6 +1,6 @@
 import { EVENT_KINDS, type EventKind, type EventView } from '../../src/api/views/event-view.ts';
 import { client } from './client.ts';
-import { can } from './rights.ts';
+import { can } from './user.ts';
 
 /** Null: anything may have changed. */
 type Listener = (event: EventView | null) => void;

@@ -1,6 +1,7 @@
+import { allows, type Scope } from '../../src/access/auth.ts';
+import { allowsIn, allowsSomewhere, type Rights } from '../../src/access/grants.ts';
 import type { CallerView } from '../../src/api/views/token-view.ts';
 import { client } from './client.ts';
-import { canSomewhere, setRights } from './rights.ts';
 
 let user: CallerView = { id: null, name: '', scopes: [], grants: [], defaultProject: 'default', expiresAt: null };
 
@@ -25,4 +26,20 @@ export async function knownProjects(signal?: AbortSignal): Promise<readonly stri
   const named = user.grants.flatMap(({ projects }) => projects).filter((name) => !name.endsWith('*'));
   const used = canSomewhere('jobs:read') ? (await client.call('GET /v1/projects', { signal })).items : [];
   return [...new Set([user.defaultProject, ...[...named, ...used.map(({ name }) => name)].toSorted()])];
+}
+
+let rights: Rights = { scopes: [] };
+
+/** Called before the first page is shown. */
+function setRights(ofLogin: Rights): void {
+  rights = ofLogin;
+}
+
+/** Whether the user has a scope in a project, or without one in the whole cluster. Pages ask for nothing else. */
+export function can(scope: Scope, project?: string): boolean {
+  return project === undefined ? allows(rights.scopes, scope) : allowsIn(rights, scope, project);
+}
+
+export function canSomewhere(scope: Scope): boolean {
+  return allowsSomewhere(rights, scope);
 }

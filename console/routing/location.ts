@@ -61,3 +61,8 @@ export function followLinks(): void {
     navigate(href);
   });
 }
+
+/** The parameters of the address that have a value. */
+export function useParameters(): Readonly<Record<string, string | undefined>> {
+  return Object.fromEntries([...useLocation().searchParams].filter(([, value]) => value !== ''));
+}

@@ -1,6 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import type { AttemptView, JobView } from '../../src/api/views/job-view.ts';
-import { can } from '../api/rights.ts';
+import { formatCommand } from '../../src/api/wording/format.ts';
+import { can } from '../api/user.ts';
 import { pathTo, useLocation } from '../routing/location.ts';
 import { shortId } from '../ui/format.ts';
 import { Empty } from '../ui/page.tsx';
@@ -8,7 +9,6 @@ import { Loaded } from '../ui/problem.tsx';
 import { State } from '../ui/state.tsx';
 import { type Column, Pager, Table } from '../ui/table.tsx';
 import { Ago, Span } from '../ui/time.tsx';
-import { titleOf } from './job-title.ts';
 import { type JobFilter, useJobs } from './use-jobs.ts';
 
 interface JobTableProps {
@@ -78,4 +78,18 @@ export function RunTime({ attempt }: { readonly attempt: AttemptView | undefined
 function noteOf({ state, exitCode, signal, attempts }: JobView): string {
   const end = state === 'failed' ? (signal ?? (exitCode === null ? '' : `exit code ${exitCode}`)) : '';
   return [end, attempts.length > 1 ? `attempt ${attempts.length}` : ''].filter(Boolean).join(', ');
+}
+
+const TITLE_LENGTH = 120;
+
+/** Its name, or else the beginning of what it runs. */
+export function titleOf({ spec: { name, command, image } }: JobView): string {
+  const title = name ?? scriptOf(command) ?? formatCommand(command.slice(0, TITLE_LENGTH));
+  if (title.trim() === '') return (typeof image === 'string' ? image : image?.name) ?? 'job';
+  return title.length > TITLE_LENGTH ? `${title.slice(0, TITLE_LENGTH)}…` : title;
+}
+
+/** The script of a command that only runs one in a shell. */
+export function scriptOf([program = '', flag, script, ...rest]: readonly string[]): string | undefined {
+  return /(^|\/)(ba)?sh$/.test(program) && flag === '-c' && rest.length === 0 ? script : undefined;
 }

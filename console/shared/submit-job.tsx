@@ -3,8 +3,7 @@ import type { JobSpec } from '../../src/api/fields/job-spec.ts';
 import type { JobView } from '../../src/api/views/job-view.ts';
 import { fromForm, type JobForm, submitCommand, toForm, withoutTies } from '../../src/api/wording/job-form.ts';
 import { client } from '../api/client.ts';
-import { can, canSomewhere } from '../api/rights.ts';
-import { currentUser, defaultProject } from '../api/user.ts';
+import { can, canSomewhere, currentUser, defaultProject } from '../api/user.ts';
 import { navigate, pathTo } from '../routing/location.ts';
 import { Action, Field, type Values } from '../ui/action.tsx';
 

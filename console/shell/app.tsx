@@ -1,14 +1,13 @@
 import type { VNode } from 'preact';
 import { useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { SessionView } from '../../src/api/endpoints/sessions.ts';
-import { can, canSomewhere } from '../api/rights.ts';
+import { can, canSomewhere } from '../api/user.ts';
 import { segmentsOf, useLocation } from '../routing/location.ts';
 import { Empty, Page } from '../ui/page.tsx';
 import { Problem } from '../ui/problem.tsx';
-import { ConnectionNotice } from './connection-notice.tsx';
 import { JumpDialog, KeysDialog } from './dialogs.tsx';
-import { DownloadNotice } from './download-notice.tsx';
 import { followKeys } from './keys.ts';
+import { ConnectionNotice, DownloadNotice } from './notices.tsx';
 import { AREAS, type LoadPage, type PageComponent } from './pages.ts';
 import { Sidebar } from './sidebar.tsx';
 

@@ -2,7 +2,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { ErrorGuide } from '../../src/base/error-guide.ts';
 import { ApiError, UnreachableError } from '../../src/client/http/client-error.ts';
-import { isMissingCode, reloadForNewCode } from '../api/missing-code.ts';
+import { isMissingCode, reloadForNewCode } from '../api/connection.ts';
 import type { Query } from '../api/use-query.ts';
 
 /** In place of those remedies of the guide that are only for the command line. */

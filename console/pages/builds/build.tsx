@@ -1,10 +1,9 @@
 import type { VNode } from 'preact';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
-import { pathTo } from '../../routing/location.ts';
+import { pathTo, useParameters } from '../../routing/location.ts';
 import { JobList } from '../../shared/job-table.tsx';
 import { JobsTimeline } from '../../shared/jobs-timeline.tsx';
-import { useParameters } from '../../shared/use-parameters.ts';
 import { formatCount, shortId } from '../../ui/format.ts';
 import { Empty, Facts, Page, Section, Tabs } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';

@@ -4,19 +4,20 @@ import type { JobView } from '../../../src/api/views/job-view.ts';
 import { formatCommand } from '../../../src/api/wording/format.ts';
 import { onChange } from '../../api/changes.ts';
 import { client } from '../../api/client.ts';
-import { can } from '../../api/rights.ts';
 import { useQuery } from '../../api/use-query.ts';
+import { can } from '../../api/user.ts';
 import { LogView } from '../../logs/log-view.tsx';
-import { pathTo, useLocation } from '../../routing/location.ts';
-import { scriptOf, titleOf } from '../../shared/job-title.ts';
+import { navigate, pathTo, useLocation } from '../../routing/location.ts';
+import { scriptOf, titleOf } from '../../shared/job-table.tsx';
+import { RunAgain } from '../../shared/submit-job.tsx';
 import { WhyWaiting } from '../../shared/why-waiting.tsx';
+import { Action } from '../../ui/action.tsx';
 import { Command, commandLine } from '../../ui/command.tsx';
 import { Empty, Page, Tabs } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
 import { Artifacts } from './artifacts.tsx';
 import { Attempts } from './attempts.tsx';
-import { JobActions } from './job-actions.tsx';
 import { JobFacts } from './job-facts.tsx';
 
 const TRAIL = [['Jobs', pathTo(['jobs'])]] as const;
@@ -117,4 +118,38 @@ async function children(id: string): Promise<VNode> {
 async function terminal(job: JobView): Promise<VNode> {
   const { Terminal } = await import('../../logs/terminal.tsx');
   return <Terminal job={job} />;
+}
+
+function JobActions({ job }: { readonly job: JobView }): VNode | null {
+  if (!can('jobs:write', job.project)) return null;
+  const { id, state, finalAt } = job;
+  const retry = async (): Promise<void> => {
+    await client.jobs.retry(id);
+    navigate(pathTo(['jobs', id]), 'replace');
+  };
+  const cancel = async (): Promise<void> => void (await client.jobs.cancel(id));
+  const remove = async (): Promise<void> => {
+    await client.jobs.delete(id);
+    navigate(pathTo(['jobs']), 'replace');
+  };
+  return (
+    <>
+      {finalAt !== null && state !== 'succeeded' && (
+        <Action label="Retry" kind="primary" command={commandLine(['retry', id])} run={retry}>
+          <p>Starts another attempt of this job. The earlier attempts and their logs are kept.</p>
+        </Action>
+      )}
+      <RunAgain job={job} />
+      {finalAt === null && (
+        <Action label="Cancel" title="Cancel job" kind="danger" command={commandLine(['cancel', id])} run={cancel}>
+          <p>Stops this job and its children.</p>
+        </Action>
+      )}
+      {finalAt !== null && (
+        <Action label="Delete" title="Delete job" kind="danger" command={commandLine(['delete', id])} run={remove}>
+          <p>Deletes this job with its logs and artifacts. This cannot be undone.</p>
+        </Action>
+      )}
+    </>
+  );
 }

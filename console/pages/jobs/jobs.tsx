@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { JOB_STATES } from '../../../src/jobs/job.ts';
-import { can } from '../../api/rights.ts';
+import { can } from '../../api/user.ts';
 import { pathTo, useLocation } from '../../routing/location.ts';
 import { JobList } from '../../shared/job-table.tsx';
 import { SubmitJob } from '../../shared/submit-job.tsx';

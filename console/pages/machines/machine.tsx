@@ -2,9 +2,10 @@ import type { VNode } from 'preact';
 import type { Condition } from '../../../src/api/load/runner-summary.ts';
 import type { RunnerView } from '../../../src/api/views/runner-view.ts';
 import { client } from '../../api/client.ts';
-import { can } from '../../api/rights.ts';
 import { useQuery } from '../../api/use-query.ts';
-import { pathTo } from '../../routing/location.ts';
+import { can } from '../../api/user.ts';
+import { pathTo, useLocation } from '../../routing/location.ts';
+import { JobTable } from '../../shared/job-table.tsx';
 import { CONDITION_TONES, machineName } from '../../shared/machine-table.tsx';
 import { Action } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
@@ -12,8 +13,8 @@ import { formatBytes, formatCount } from '../../ui/format.ts';
 import { Empty, Facts, Meter, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
+import { Pager } from '../../ui/table.tsx';
 import { Ago } from '../../ui/time.tsx';
-import { MachineJobs } from './machine-jobs.tsx';
 
 const REFRESH_MS = 5000;
 
@@ -141,4 +142,36 @@ function metersOf({ total, free }: RunnerView): Readonly<Record<string, VNode | 
       Object.entries(total.custom).map(([name, all]) => [name, meter(all, free.custom[name] ?? 0)]),
     ),
   };
+}
+
+/** Each job takes one request. */
+const PAGE = 20;
+
+/** @param ids of the jobs that it had at the last look, whose events may name no runner any more */
+function MachineJobs({ runner, ids }: { readonly runner: string; readonly ids: readonly string[] }): VNode {
+  const after = useLocation().searchParams.get('after') ?? '';
+  const query = useQuery(
+    [runner, after],
+    async (signal) => {
+      const { items } = await client.call('GET /v1/runners', { query: { id: runner }, signal });
+      const rest = items[0]?.running.filter((id) => id > after) ?? [];
+      const jobs = await Promise.all(
+        rest
+          .slice(0, PAGE)
+          .map((id) => client.call('GET /v1/jobs/:id', { params: { id }, query: { consistency: 'stale' }, signal })),
+      );
+      return { jobs, next: rest.length > PAGE ? rest[PAGE - 1] : null };
+    },
+    { on: (event) => event.kind === 'job' && (event.job?.runner === runner || ids.includes(event.subject)) },
+  );
+  return (
+    <Loaded query={query}>
+      {({ jobs, next }) => (
+        <>
+          {jobs.length === 0 ? <Empty title="No job runs here now" /> : <JobTable jobs={jobs} />}
+          <Pager next={next} />
+        </>
+      )}
+    </Loaded>
+  );
 }

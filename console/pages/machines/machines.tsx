@@ -1,14 +1,14 @@
 import type { VNode } from 'preact';
-import type { RunnerSummary } from '../../../src/api/load/runner-summary.ts';
+import type { Condition, RunnerSummary } from '../../../src/api/load/runner-summary.ts';
 import { client } from '../../api/client.ts';
 import { type Query, useQuery } from '../../api/use-query.ts';
-import { useLocation } from '../../routing/location.ts';
+import { navigate, pathTo, useLocation } from '../../routing/location.ts';
 import { CONDITION_TONES, HowToAddMachine, machineName, MachineTable } from '../../shared/machine-table.tsx';
 import { Filters } from '../../ui/filters.tsx';
+import { countOf, formatCount } from '../../ui/format.ts';
 import { Empty, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Pager } from '../../ui/table.tsx';
-import { MachineMap } from './machine-map.tsx';
 
 const PAGE = 50;
 const REFRESH_MS = 5000;
@@ -67,4 +67,80 @@ function Machines({ all }: { readonly all: readonly RunnerSummary[] }): VNode {
 
 function keyOf(machine: RunnerSummary): string {
   return `${machineName(machine)} ${machine.id}`;
+}
+
+/** Above this number, the cells are small. */
+const LARGE_CELLS = 150;
+const MARKS: Readonly<Record<Condition, string>> = {
+  busy: '',
+  idle: '',
+  draining: '↓',
+  stopped: '–',
+  paused: '!',
+  lost: '×',
+};
+
+/** One cell for each machine. It is a picture: the table below it serves the keyboard and screen readers. */
+function MachineMap({ machines }: { readonly machines: readonly RunnerSummary[] }): VNode {
+  const pools = [...Map.groupBy(machines, ({ pool }) => pool ?? '')].sort(([a], [b]) => (a < b ? -1 : 1));
+  const open = ({ target }: Event): void => {
+    const id = (target as HTMLElement).dataset['id'];
+    if (id !== undefined) navigate(pathTo(['machines', id]));
+  };
+  return (
+    <div class={`panel stack machine-map ${machines.length > LARGE_CELLS ? 'dense' : ''}`}>
+      <div class="machine-pools" onClick={open}>
+        {pools.map(([pool, ofPool]) => (
+          <div key={pool} class="section">
+            <p>
+              <span class="strong">{pool || 'Without a pool'}</span> <small>{describe(ofPool)}</small>
+            </p>
+            <div class="machine-cells" role="img" aria-label={countsOf(ofPool)}>
+              {ofPool.map((one) => (
+                <span
+                  key={one.id}
+                  class={`machine-cell ${toneOf(one.condition)}`}
+                  style={{ backgroundSize: `100% ${percentOf(one)}%` }}
+                  data-id={one.id}
+                  data-mark={MARKS[one.condition]}
+                  title={`${machineName(one)}: ${one.condition}, ${countOf(one.jobs, 'job')}, ${formatCount(one.cpuUsed)} of ${countOf(one.cpu, 'CPU')}`}
+                />
+              ))}
+            </div>
+          </div>
+        ))}
+      </div>
+      <small class="row machine-legend" aria-hidden="true">
+        {(Object.keys(MARKS) as Condition[]).map((condition) => (
+          <span class="row">
+            <span
+              class={`machine-cell ${toneOf(condition)}`}
+              style={{ backgroundSize: condition === 'busy' ? '100% 60%' : '0' }}
+              data-mark={MARKS[condition]}
+            />
+            {condition === 'busy' ? 'busy: filled by CPUs in use' : condition}
+          </span>
+        ))}
+      </small>
+    </div>
+  );
+}
+
+function toneOf(condition: Condition): string {
+  return condition === 'idle' ? 'off' : CONDITION_TONES[condition];
+}
+
+/** Any job fills enough to be seen. */
+function percentOf({ jobs, cpu, cpuUsed }: RunnerSummary): number {
+  return jobs === 0 ? 0 : Math.max(15, cpu > 0 ? Math.round((100 * cpuUsed) / cpu) : 100);
+}
+
+function describe(machines: readonly RunnerSummary[]): string {
+  const sum = (field: 'cpu' | 'cpuUsed'): number => machines.reduce((total, one) => total + one[field], 0);
+  return `${countOf(machines.length, 'machine')}, ${formatCount(sum('cpuUsed'))} of ${countOf(sum('cpu'), 'CPU')} in use`;
+}
+
+function countsOf(machines: readonly RunnerSummary[]): string {
+  const groups = Map.groupBy(machines, ({ condition }) => condition);
+  return Array.from(groups, ([condition, { length }]) => `${length} ${condition}`).join(', ');
 }

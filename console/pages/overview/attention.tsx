@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { can } from '../../api/rights.ts';
+import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
 import { countOf, formatSpan, shortId } from '../../ui/format.ts';
 import { Section } from '../../ui/page.tsx';

@@ -1,16 +1,19 @@
 import type { ComponentChildren, VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { LoadHistoryView } from '../../../src/api/load/load-view.ts';
+import { canSomewhere } from '../../api/user.ts';
+import { Chart, type Series } from '../../pictures/chart.tsx';
 import { pathTo } from '../../routing/location.ts';
-import { MachineTable } from '../../shared/machine-table.tsx';
+import { LoadHistory } from '../../shared/load-history.tsx';
+import { HowToAddMachine, MachineTable } from '../../shared/machine-table.tsx';
 import { Command } from '../../ui/command.tsx';
 import { countOf, formatCount, shortId } from '../../ui/format.ts';
 import { Empty, Page, Section } from '../../ui/page.tsx';
-import { Loaded } from '../../ui/problem.tsx';
-import { State } from '../../ui/state.tsx';
+import { Loaded, Problem } from '../../ui/problem.tsx';
+import { State, type Tone } from '../../ui/state.tsx';
 import { Table } from '../../ui/table.tsx';
 import { Ago, Span } from '../../ui/time.tsx';
 import { Attention, concernsOf } from './attention.tsx';
-import { FirstSteps } from './first-steps.tsx';
-import { LoadCharts } from './load-charts.tsx';
 import { type Situation, useSituation } from './use-situation.ts';
 
 export function OverviewPage(): VNode {
@@ -131,4 +134,83 @@ function Machines({ load: { runners } }: Situation): VNode | null {
       <MachineTable machines={runners.busiest} isShort />
     </Section>
   );
+}
+
+/** What a new cluster, or a new team, needs to get started. */
+function FirstSteps({ hasJobs, load: { runners }, pools }: Situation): VNode | null {
+  const hasNoMachine = runners?.busiest.length === 0 && pools.length === 0;
+  if (hasJobs && !hasNoMachine) return null;
+  return (
+    <div class="columns">
+      {!hasJobs && (
+        <Empty title="Submit a first job">
+          <p>A job is a command that the cluster runs on one of its machines.</p>
+          <Command text="quorate run -- echo hello" />
+          {canSomewhere('jobs:write') && <LazySubmitJob />}
+        </Empty>
+      )}
+      {runners !== null && (
+        <Empty title={hasNoMachine ? 'Add a machine: there is none to run jobs' : 'Add a machine'}>
+          <HowToAddMachine />
+        </Empty>
+      )}
+    </div>
+  );
+}
+
+/** Only an empty cluster needs its code in the first view. */
+function LazySubmitJob(): VNode {
+  const [button, setButton] = useState<VNode | null>(null);
+  useEffect(() => {
+    import('../../shared/submit-job.tsx').then(
+      ({ SubmitJob }) => setButton(<SubmitJob />),
+      (error: unknown) => setButton(<Problem error={error} />),
+    );
+  }, []);
+  return <div aria-busy={button === null}>{button}</div>;
+}
+
+const POOL_TONES: readonly Tone[] = ['active', 'good', 'warn', 'off'];
+
+function LoadCharts(): VNode {
+  return (
+    <LoadHistory period="hour">
+      {(history) => (
+        <div class="charts">
+          {Object.entries(chartsOf(history)).map(
+            ([title, series]) =>
+              series.length > 0 && (
+                <Chart key={title} title={title} start={history.start} stepMs={history.stepMs} series={series} />
+              ),
+          )}
+        </div>
+      )}
+    </LoadHistory>
+  );
+}
+
+function chartsOf(history: LoadHistoryView): Readonly<Record<string, readonly Series[]>> {
+  const { stepMs, running, queued, finished, failed, cpu, cpuTotal, pools } = history;
+  return {
+    Jobs: [
+      { name: 'running', tone: 'active', values: running },
+      { name: 'queued', tone: 'warn', values: queued },
+    ],
+    [`Jobs ended per ${stepMs === 60_000 ? 'minute' : `${stepMs / 60_000} minutes`}`]: [
+      { name: 'all', tone: 'active', values: finished },
+      { name: 'failed', tone: 'bad', values: failed },
+    ],
+    CPUs: [
+      { name: 'in use', tone: 'active', values: cpu },
+      ...(cpuTotal === null ? [] : [{ name: 'total', tone: 'off', values: cpuTotal } as const]),
+    ],
+    [pools.length > POOL_TONES.length ? 'Machines of the largest pools' : 'Machines of pools']: pools
+      .toSorted((a, b) => highestOf(b.machines) - highestOf(a.machines))
+      .slice(0, POOL_TONES.length)
+      .map(({ name, machines }, at) => ({ name, tone: POOL_TONES[at] ?? 'off', values: machines })),
+  };
+}
+
+function highestOf(values: Series['values']): number {
+  return Math.max(...values.map((value) => value ?? 0));
 }

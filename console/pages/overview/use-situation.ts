@@ -3,8 +3,8 @@ import type { ClusterView } from '../../../src/api/views/cluster-view.ts';
 import type { PipelineView } from '../../../src/api/views/pipeline-view.ts';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
 import { client } from '../../api/client.ts';
-import { can } from '../../api/rights.ts';
 import { type Query, useQuery } from '../../api/use-query.ts';
+import { can } from '../../api/user.ts';
 
 const PIPELINES = 8;
 /** As many as a cluster can have. */

@@ -1,24 +1,28 @@
 import type { VNode } from 'preact';
+import { useMemo } from 'preact/hooks';
 import type { EventView } from '../../../src/api/views/event-view.ts';
-import type { PipelineView } from '../../../src/api/views/pipeline-view.ts';
+import type { PipelineJobView, PipelineView } from '../../../src/api/views/pipeline-view.ts';
+import type { TestRunView } from '../../../src/api/views/test-run-view.ts';
 import { client } from '../../api/client.ts';
-import { can } from '../../api/rights.ts';
 import { useQuery } from '../../api/use-query.ts';
+import { can } from '../../api/user.ts';
+import type { Bar, BarSpan } from '../../pictures/bar.ts';
 import { Graph } from '../../pictures/graph.tsx';
 import { Timeline } from '../../pictures/timeline.tsx';
 import { pathTo } from '../../routing/location.ts';
 import { JobTree } from '../../shared/job-tree.tsx';
 import { JobsTimeline } from '../../shared/jobs-timeline.tsx';
+import { StateCounts } from '../../shared/state-counts.tsx';
+import { useJobBars } from '../../shared/use-job-bars.ts';
 import { formatCount, shortId } from '../../ui/format.ts';
 import { Facts, Page, Section, Tabs } from '../../ui/page.tsx';
-import { Loaded } from '../../ui/problem.tsx';
+import { Loaded, Problem } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
+import { type Column, Table } from '../../ui/table.tsx';
 import { Ago, Span } from '../../ui/time.tsx';
 import { PipelineActions } from './pipeline-actions.tsx';
-import { PipelinePicture } from './pipeline-picture.tsx';
 import { Commit, PipelineCounts, PipelineState, titleOf } from './pipeline-state.tsx';
-import { PipelineTests } from './pipeline-tests.tsx';
-import { type Plan, shownStatus } from './plan.ts';
+import { needsOf, type Plan, shownStatus, stateOf } from './plan.ts';
 import { Stages } from './stages.tsx';
 
 const PAGE_JOBS = 1000;
@@ -147,5 +151,63 @@ function Overview({ pipeline, plan }: Props & { readonly plan: Plan }): VNode {
       <PipelinePicture id={pipeline.id} plan={plan} picture={Timeline} />
       <PipelineTests id={pipeline.id} />
     </>
+  );
+}
+
+interface PipelinePictureProps {
+  readonly id: string;
+  readonly plan: Plan;
+  readonly picture: typeof Timeline;
+}
+
+/** The plan has all jobs with their needs, and the group has the attempts of those that were submitted. */
+function PipelinePicture({ id, plan, picture: Picture }: PipelinePictureProps): VNode {
+  const submitted = useJobBars({ group: id });
+  const bars = useMemo(() => {
+    const spans = new Map(submitted.value?.map((bar) => [bar.id, bar.spans]));
+    const needs = needsOf(plan);
+    return plan.items.map((item): Bar => ({
+      id: item.name,
+      label: item.name,
+      state: stateOf(item),
+      needs: needs.get(item.name) ?? [],
+      spans: spans.get(item.job ?? '') ?? ownSpans(item),
+      ...(item.job !== null && { href: pathTo(['jobs', item.job]) }),
+    }));
+  }, [plan, submitted.value]);
+  return <Loaded query={submitted}>{() => <Picture bars={bars} />}</Loaded>;
+}
+
+function ownSpans({ startedAt, finishedAt, status }: PipelineJobView): readonly BarSpan[] {
+  if (startedAt === null || (finishedAt === null && status !== 'running')) return [];
+  return [{ kind: 'running', from: Date.parse(startedAt), to: finishedAt === null ? null : Date.parse(finishedAt) }];
+}
+
+const MOST_RUNS = 100;
+
+const COLUMNS: readonly Column<TestRunView>[] = [
+  { title: 'State', cell: ({ state }) => <State state={state} /> },
+  { title: 'Suite', kind: 'main', cell: ({ id, suite }) => <a href={pathTo(['tests', id])}>{suite}</a> },
+  {
+    title: 'Cases',
+    isOptional: true,
+    cell: ({ counts: { passed, ...others } }) => <StateCounts counts={{ passed, ...others }} />,
+  },
+];
+
+/** The test runs and JUnit reports of its jobs, if there are any. */
+function PipelineTests({ id }: { readonly id: string }): VNode | null {
+  const { value, error } = useQuery(
+    [id],
+    (signal) => client.testRuns.list({ pipeline: id, limit: MOST_RUNS }, { signal }),
+    {
+      on: (event) => event.kind === 'testRun' && event.testRun?.pipeline === id,
+    },
+  );
+  if (value === undefined || value.items.length === 0) return error === null ? null : <Problem error={error} />;
+  return (
+    <Section title={value.nextCursor === null ? 'Test runs' : `The newest ${MOST_RUNS} test runs`}>
+      <Table label="Test runs" rows={value.items} keyOf={(run) => run.id} columns={COLUMNS} />
+    </Section>
   );
 }

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
 import type { PoolRequest } from '../../../src/client/resources/pools-client.ts';
 import { client } from '../../api/client.ts';
-import { can } from '../../api/rights.ts';
+import { can } from '../../api/user.ts';
 import { navigate, pathTo } from '../../routing/location.ts';
 import { Action, Field, type Values } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';

@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
 import { client } from '../../api/client.ts';
-import { can } from '../../api/rights.ts';
 import { type Refresh, useQuery } from '../../api/use-query.ts';
+import { can } from '../../api/user.ts';
 import { Chart } from '../../pictures/chart.tsx';
 import { pathTo, useLocation } from '../../routing/location.ts';
 import { LoadHistory } from '../../shared/load-history.tsx';
@@ -12,9 +12,8 @@ import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
 import { Ago } from '../../ui/time.tsx';
-import { activityOf, machineOf, sizeOf } from './describe-pool.ts';
 import { PoolActions } from './pool-actions.tsx';
-import { PoolState } from './pool-state.tsx';
+import { activityOf, machineOf, PoolState, sizeOf } from './pool-state.tsx';
 
 const PAGE = 50;
 /** Teams get no events about pools. */

@@ -1,16 +1,15 @@
 import type { VNode } from 'preact';
 import { client } from '../../api/client.ts';
-import { can } from '../../api/rights.ts';
 import { useQuery } from '../../api/use-query.ts';
+import { can } from '../../api/user.ts';
 import { pathTo, useLocation } from '../../routing/location.ts';
 import { Command } from '../../ui/command.tsx';
 import { formatCount } from '../../ui/format.ts';
 import { Empty, Meter, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
-import { activityOf, machineOf, sizeOf } from './describe-pool.ts';
 import { SetPool } from './pool-actions.tsx';
-import { PoolState } from './pool-state.tsx';
+import { activityOf, machineOf, PoolState, sizeOf } from './pool-state.tsx';
 
 const PAGE = 50;
 const REFRESH_MS = 5000;

@@ -5,7 +5,7 @@ import type { CreatedToken } from '../../../src/api/views/token-view.ts';
 import { parseDuration } from '../../../src/base/units.ts';
 import type { BodyOf } from '../../../src/client/http/calls.ts';
 import { client } from '../../api/client.ts';
-import { can } from '../../api/rights.ts';
+import { can } from '../../api/user.ts';
 import { Command, commandLine } from '../../ui/command.tsx';
 import { FormAction } from './form-action.tsx';
 import { defined, type Given, listOf, numberOf, type Setting } from './setting.ts';

@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import type { ClusterView, MemberView } from '../../../src/api/views/cluster-view.ts';
 import { client } from '../../api/client.ts';
-import { can } from '../../api/rights.ts';
 import { useQuery } from '../../api/use-query.ts';
+import { can } from '../../api/user.ts';
 import { Command } from '../../ui/command.tsx';
 import { countOf, formatCount, shortId } from '../../ui/format.ts';
 import { Facts, Page, Section } from '../../ui/page.tsx';

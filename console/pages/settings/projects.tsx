@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import type { ProjectView } from '../../../src/api/views/project-view.ts';
 import { client } from '../../api/client.ts';
-import { can } from '../../api/rights.ts';
 import { useQuery } from '../../api/use-query.ts';
+import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
 import { Action } from '../../ui/action.tsx';
 import { Command, commandLine } from '../../ui/command.tsx';
@@ -11,10 +11,19 @@ import { Empty, Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Pager } from '../../ui/table.tsx';
 import { FormAction } from './form-action.tsx';
-import { exactSize, limitSetting, limitSettings, limitsIn, NO_LIMITS, numberLimitOf, sizeLimitOf } from './limits.ts';
+import {
+  exactSize,
+  formatShare,
+  limitSetting,
+  limitSettings,
+  limitsIn,
+  NO_LIMITS,
+  numberLimitOf,
+  sizeLimitOf,
+  Use,
+} from './limits-and-use.tsx';
 import { POLL, usePageQuery } from './paging.ts';
 import { defined, type Given, numberOf, type Setting } from './setting.ts';
-import { formatShare, Use } from './use.tsx';
 
 const DEFAULTS = { weight: 1, limits: { ...NO_LIMITS, queued: null, storage: null, logs: null, requests: null } };
 

@@ -5,7 +5,7 @@ import { client } from '../../api/client.ts';
 import { Action } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
 import { FormAction } from './form-action.tsx';
-import { limitSettings, limitsIn, NO_LIMITS } from './limits.ts';
+import { limitSettings, limitsIn, NO_LIMITS } from './limits-and-use.tsx';
 import { defined, type Given, listOf, numberOf, type Setting } from './setting.ts';
 
 export function QueueActions({ queue }: { readonly queue: QueueView }): VNode {

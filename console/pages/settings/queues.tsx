@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import type { QueueView } from '../../../src/api/views/queue-view.ts';
 import { client } from '../../api/client.ts';
-import { can } from '../../api/rights.ts';
 import { type Refresh, useQuery } from '../../api/use-query.ts';
+import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
 import { JobList } from '../../shared/job-table.tsx';
 import { Command } from '../../ui/command.tsx';
@@ -11,9 +11,9 @@ import { Empty, Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
 import { type Column, Pager, Table } from '../../ui/table.tsx';
+import { formatShare, Use } from './limits-and-use.tsx';
 import { usePageQuery } from './paging.ts';
 import { ConfigureQueue, QueueActions } from './queue-actions.tsx';
-import { formatShare, Use } from './use.tsx';
 
 const REFRESH: Refresh = { on: ({ kind }) => kind === 'queue' || kind === 'job' };
 const PROJECT_ROWS = 100;

@@ -1,10 +1,9 @@
 import type { VNode } from 'preact';
 import type { FiringView, ScheduleView } from '../../../src/api/views/schedule-view.ts';
 import { client } from '../../api/client.ts';
-import { can } from '../../api/rights.ts';
 import { useQuery } from '../../api/use-query.ts';
-import { pathTo } from '../../routing/location.ts';
-import { useParameters } from '../../shared/use-parameters.ts';
+import { can } from '../../api/user.ts';
+import { pathTo, useParameters } from '../../routing/location.ts';
 import { countOf, formatCount, shortId } from '../../ui/format.ts';
 import { Empty, Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';

@@ -1,9 +1,9 @@
 import type { VNode } from 'preact';
 import type { ScheduleView } from '../../../src/api/views/schedule-view.ts';
 import { client } from '../../api/client.ts';
-import { can, canSomewhere } from '../../api/rights.ts';
 import { useQuery } from '../../api/use-query.ts';
-import { useParameters } from '../../shared/use-parameters.ts';
+import { can, canSomewhere } from '../../api/user.ts';
+import { useParameters } from '../../routing/location.ts';
 import { Command } from '../../ui/command.tsx';
 import { Filters } from '../../ui/filters.tsx';
 import { Empty, Page } from '../../ui/page.tsx';

@@ -1,10 +1,9 @@
 import type { VNode } from 'preact';
 import type { SecretView } from '../../../src/api/views/secret-view.ts';
 import { client } from '../../api/client.ts';
-import { can, canSomewhere } from '../../api/rights.ts';
 import { useQuery } from '../../api/use-query.ts';
-import { defaultProject } from '../../api/user.ts';
-import { useParameters } from '../../shared/use-parameters.ts';
+import { can, canSomewhere, defaultProject } from '../../api/user.ts';
+import { useParameters } from '../../routing/location.ts';
 import { Action, Field, type Values } from '../../ui/action.tsx';
 import { Command, commandLine } from '../../ui/command.tsx';
 import { Filters } from '../../ui/filters.tsx';

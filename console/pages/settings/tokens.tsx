@@ -1,12 +1,13 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { CLUSTER_ROLES, ROLES } from '../../../src/access/grants.ts';
-import type { CreatedToken, TokenView } from '../../../src/api/views/token-view.ts';
+import type { CreatedToken, TokenUsesView, TokenView } from '../../../src/api/views/token-view.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { currentUser } from '../../api/user.ts';
-import { useParameters } from '../../shared/use-parameters.ts';
-import { Command } from '../../ui/command.tsx';
+import { useParameters } from '../../routing/location.ts';
+import { Action } from '../../ui/action.tsx';
+import { Command, commandLine } from '../../ui/command.tsx';
 import { Filters } from '../../ui/filters.tsx';
 import { countOf } from '../../ui/format.ts';
 import { Empty, Page } from '../../ui/page.tsx';
@@ -17,7 +18,6 @@ import { Ago } from '../../ui/time.tsx';
 import { CreateTokens, NewToken } from './create-token.tsx';
 import { FormAction } from './form-action.tsx';
 import { pageOf, POLL, usePageQuery } from './paging.ts';
-import { RevokeToken } from './revoke-token.tsx';
 import { defined } from './setting.ts';
 
 export function TokensPage(): VNode {
@@ -158,4 +158,71 @@ function rightsOf({ scopes, grants = [], runners, workers }: TokenView): string 
 function roleOf(scopes: readonly string[], roles: Readonly<Record<string, readonly string[]>>): string {
   const text = scopes.toSorted().join(' ');
   return Object.entries(roles).find(([, own]) => own.toSorted().join(' ') === text)?.[0] ?? text;
+}
+
+const NAMED_USES = 10;
+
+function RevokeToken({ token: { id, name }, isOwn }: { readonly token: TokenView; readonly isOwn: boolean }): VNode {
+  return (
+    <Action
+      label="Revoke"
+      title="Revoke token"
+      kind="danger"
+      command={({ created }) =>
+        commandLine(['token', 'revoke', id, ...(created === undefined ? [] : ['--with-created'])])
+      }
+      run={({ created }) => client.tokens.revoke(id, { created: created === undefined ? 'keep' : 'revoke' })}
+    >
+      <p>Requests with the token {name} are refused from now on.</p>
+      {isOwn && <p class="notice bad">You are logged in with this token, and will be logged out.</p>}
+      <Consequences id={id} />
+    </Action>
+  );
+}
+
+function Consequences({ id }: { readonly id: string }): VNode {
+  const [created, setCreated] = useState<'keep' | 'revoke'>('keep');
+  const query = useQuery([id, created], (signal) => client.tokens.uses(id, { created, signal }));
+  return (
+    <>
+      <label class="row">
+        <input
+          type="checkbox"
+          name="created"
+          onChange={({ currentTarget }) => setCreated(currentTarget.checked ? 'revoke' : 'keep')}
+        />
+        Also revoke the tokens created with it
+      </label>
+      <Loaded query={query}>
+        {(uses) => {
+          const lines = describeUses(uses);
+          if (lines.length === 0) return <p>No schedule, pipeline, connection or machine depends on it.</p>;
+          return (
+            <div class="notice warn">
+              <p class="strong">This would stop:</p>
+              {lines.map((line) => (
+                <p>{line}</p>
+              ))}
+              <p>To keep them running, rotate the token instead.</p>
+            </div>
+          );
+        }}
+      </Loaded>
+    </>
+  );
+}
+
+function describeUses({ schedules, pipelines, gitlabConnections, runners }: TokenUsesView): string[] {
+  const kinds = {
+    schedule: schedules.map(({ name, project }) => `${name} (${project})`),
+    pipeline: pipelines,
+    'GitLab connection': gitlabConnections,
+    machine: runners,
+  };
+  return Object.entries(kinds)
+    .filter(([, names]) => names.length > 0)
+    .map(
+      ([noun, names]) =>
+        `${countOf(names.length, noun)}: ${names.slice(0, NAMED_USES).join(', ')}${names.length > NAMED_USES ? ', …' : ''}`,
+    );
 }

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { TestCaseView } from '../../../src/api/views/test-run-view.ts';
 import { longestMsOf } from '../../../src/test-runs/slowest-cases.ts';
-import { useParameters } from '../../shared/use-parameters.ts';
+import { useParameters } from '../../routing/location.ts';
 import { Filters } from '../../ui/filters.tsx';
 import { formatSpan } from '../../ui/format.ts';
 import { Empty, Meter } from '../../ui/page.tsx';

@@ -1,12 +1,11 @@
 import type { VNode } from 'preact';
 import type { TestRunState } from '../../../src/test-runs/test-run.ts';
 import { client } from '../../api/client.ts';
-import { can } from '../../api/rights.ts';
 import { useQuery } from '../../api/use-query.ts';
-import { pathTo } from '../../routing/location.ts';
+import { can } from '../../api/user.ts';
+import { pathTo, useParameters } from '../../routing/location.ts';
 import { JobList } from '../../shared/job-table.tsx';
 import { JobsTimeline } from '../../shared/jobs-timeline.tsx';
-import { useParameters } from '../../shared/use-parameters.ts';
 import { Action } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
 import { shortId } from '../../ui/format.ts';

@@ -1,6 +1,9 @@
+import type { VNode } from 'preact';
 import type { QueueLimitsView } from '../../../src/api/views/queue-view.ts';
 import { expandSizeUnit } from '../../../src/base/units.ts';
 import type { QueueLimitsRequest } from '../../../src/client/resources/queues-client.ts';
+import { formatCount } from '../../ui/format.ts';
+import { Meter } from '../../ui/page.tsx';
 import { defined, type Given, numberOf, type Setting } from './setting.ts';
 
 /** The limits of queues and projects, in forms and in requests. */
@@ -43,4 +46,20 @@ export function exactSize(bytes: number | null): string | null {
   if (bytes === null) return null;
   const power = bytes === 0 ? 0 : SIZE_UNITS.findLastIndex((_, at) => bytes % 1024 ** at === 0);
   return `${bytes / 1024 ** power}${SIZE_UNITS[power] ?? ''}`;
+}
+
+interface UseProps {
+  readonly used: number;
+  readonly limit: number | null;
+  readonly format?: (amount: number) => string;
+}
+
+/** An amount, and how much of its limit that is. */
+export function Use({ used, limit, format = formatCount }: UseProps): VNode {
+  if (limit === null) return <span class={used === 0 ? 'muted' : undefined}>{format(used)}</span>;
+  return <Meter used={used} total={limit} text={`${format(used)} of ${format(limit)}`} />;
+}
+
+export function formatShare(share: number): string {
+  return `${Math.round(100 * share)}%`;
 }

@@ -3,7 +3,9 @@ import { useEffect, useState } from 'preact/hooks';
 import type { SessionView } from '../../src/api/endpoints/sessions.ts';
 import { refreshAll } from '../api/changes.ts';
 import { type Check, stayConnected } from '../api/connection.ts';
+import { download, fileNameOf, linkToApi } from '../api/download.ts';
 import { addressAt, moveToOther, takeMovedFrom } from '../api/failover.ts';
+import { Problem } from '../ui/problem.tsx';
 
 const OFFERED_MEMBERS = 5;
 const OUTAGES = { unreachable: 'does not answer', quorumLost: 'has no contact with a majority of the members' };
@@ -89,4 +91,30 @@ function noticeOf(connection: Connection, dismiss: () => void): VNode | null {
       );
     }
   }
+}
+
+/** Makes all links to the API downloads with the login of the user, and shows how they are doing. */
+export function DownloadNotice(): VNode {
+  const [{ name, error }, setState] = useState<{ name?: string; error?: unknown }>({});
+  useEffect(() => {
+    const listener = (event: MouseEvent): void => {
+      const link = event.button < 2 && !event.defaultPrevented ? linkToApi(event) : null;
+      if (link === null) return;
+      event.preventDefault();
+      setState({ name: fileNameOf(link) });
+      download(link).then(
+        () => setState({}),
+        (cause: unknown) => setState({ error: cause }),
+      );
+    };
+    addEventListener('click', listener);
+    addEventListener('auxclick', listener);
+    addEventListener('popstate', () => setState(({ error: _, ...rest }) => rest));
+  }, []);
+  return (
+    <div class="shell-notice" role="status">
+      {name !== undefined && <p class="notice active">Downloading {name}…</p>}
+      {error !== undefined && <Problem error={error} />}
+    </div>
+  );
 }
