@@ -47,7 +47,9 @@ describe('the renewals of a member', () => {
   it('share one request per interval, and each gets its own answer', async () => {
     const { a, link } = setUp();
     const stranger = { runner: 'stranger' as NodeId, incarnation: I1 };
-    const answers = Promise.all([FIRST, stranger, ...RUNNERS].map((at) => a.renewals.renew(at)));
+    const first = a.renewals.renew(FIRST);
+    await vi.advanceTimersByTimeAsync(0);
+    const answers = Promise.all([first, ...[stranger, ...RUNNERS].map((at) => a.renewals.renew(at))]);
     await vi.advanceTimersByTimeAsync(LEADER_TIMES.renewalBatchMs - 1);
     expect(link.requests).toEqual(['renewLeases']);
     await vi.advanceTimersByTimeAsync(10 * LEADER_TIMES.renewalBatchMs);
