@@ -8,7 +8,7 @@ import type { NodeConfig } from '../server/config/config.ts';
 import { readNodeFile } from '../server/storage/node-files.ts';
 import { readTraceSettings } from '../server/traces/trace-settings.ts';
 import { messageOf } from '../worker/files/file-failures.ts';
-import type { WorkerConfig } from '../worker/remote/process/worker-config.ts';
+import type { WorkerConfig } from '../worker/remote/worker-config.ts';
 import { checkPoolToken, checkUrl } from './cluster/check-url.ts';
 import { clusterFindings, clusterSkipped } from './cluster/cluster-findings.ts';
 import { type ClusterAccess, reachCluster } from './cluster/reach-cluster.ts';

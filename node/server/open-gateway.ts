@@ -1,21 +1,21 @@
-import { Gateway } from './workers/gateway.ts';
+import { endpoint } from '../../src/api/endpoints/endpoint.ts';
+import { liveJobsOn } from '../../src/state/tables/queries.ts';
+import { MESSAGE_BYTES_MAX, SESSION_PATH, SESSION_PROTOCOL } from '../worker/protocol/connection.ts';
+import type { Foundation } from './foundation.ts';
+import { bearerOf } from './http/requests/bearer.ts';
 import { type Route, handle, type RouteProtocol } from './http/requests/route.ts';
+import { acceptWebSocket, endRequest } from './http/requests/web-socket.ts';
 import { findWorker } from './identity/worker-credentials.ts';
 import { issuingKeys } from './open-keys.ts';
 import { cacheNamesIn, imageNamesIn } from './replica-control.ts';
-import { workerFileRoutes } from './worker-file-routes.ts';
-import { FileMacs } from './workers/files/file-rights.ts';
-import { WorkerFiles } from './workers/files/worker-files.ts';
-import { endpoint } from '../../src/api/endpoints/endpoint.ts';
-import { MESSAGE_BYTES_MAX, SESSION_PATH, SESSION_PROTOCOL } from '../worker/protocol/connection.ts';
-import { bearerOf } from './http/requests/bearer.ts';
-import { acceptWebSocket, endRequest } from './http/requests/web-socket.ts';
-import { NotAdmitted } from './workers/session-admission.ts';
-import type { Foundation } from './foundation.ts';
 import type { Replica } from './replica/replica.ts';
 import type { Services } from './services.ts';
+import { workerFileRoutes } from './worker-file-routes.ts';
+import { FileMacs } from './workers/file-rights.ts';
+import { Gateway } from './workers/gateway.ts';
+import { NotAdmitted } from './workers/session-admission.ts';
+import { WorkerFiles } from './workers/worker-files.ts';
 import { WorkerLogs } from './workers/worker-logs.ts';
-import { liveJobsOn } from '../../src/state/tables/queries.ts';
 
 /** Makes this member ready for workers. The routes serve their sessions, files and images. */
 export function openGateway(

@@ -1,21 +1,21 @@
 import { join } from 'node:path';
-import type { JobId } from '../../src/base/ids.ts';
-import { systemDisk } from '../blobs/bytes/disk.ts';
 import { Semaphore } from '../../src/async/semaphore.ts';
-import { HostedLogs } from './hosted/hosted-logs.ts';
+import type { JobId } from '../../src/base/ids.ts';
 import type { EndedAttempt } from '../../src/jobs/job.ts';
 import { levelOf } from '../../src/state/tables/cluster-level.ts';
 import { isLive, type ClusterState } from '../../src/state/tables/state.ts';
-import { createLogReader } from '../worker/logs/log-reader.ts';
-import { DurableEnds, movesToBlob } from './logs/durable-ends.ts';
-import { isWhole, wholeLogs } from './logs/whole-logs.ts';
-import { LogMirror } from './logs/log-mirror.ts';
-import { LogArchiver, registerLogMetrics } from './logs/log-archiver.ts';
-import type { Replica } from './replica/replica.ts';
-import { runnerLayout, runnerRoot, type AttemptKey } from '../platform/attempts/attempt-layout.ts';
-import type { Foundation } from './foundation.ts';
 import type { LogPacks } from '../blobs/api/log-packs.ts';
+import { systemDisk } from '../blobs/bytes/disk.ts';
+import { runnerLayout, runnerRoot, type AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import type { LogReader } from '../runner/protocol/ports.ts';
+import { createLogReader } from '../worker/logs/log-reader.ts';
+import type { Foundation } from './foundation.ts';
+import { DurableEnds, movesToBlob } from './logs/durable-ends.ts';
+import { LogArchiver, registerLogMetrics } from './logs/log-archiver.ts';
+import { LogMirror } from './logs/log-mirror.ts';
+import { PushedLogs } from './logs/pushed-logs.ts';
+import { isWhole, wholeLogs } from './logs/whole-logs.ts';
+import type { Replica } from './replica/replica.ts';
 import type { JobStore } from './service/jobs/job-store.ts';
 
 /**
@@ -27,7 +27,7 @@ export interface MemberLogs {
   readonly reader: LogReader;
   readonly ownArchiver: LogArchiver;
   readonly ownEnds: DurableEnds;
-  readonly pushed: HostedLogs;
+  readonly pushed: PushedLogs;
   readonly pushedEnds: DurableEnds;
   readonly mirror: LogMirror;
 }
@@ -69,7 +69,7 @@ export function openLogs(
     return end?.via === self && end.silent !== true && isWhole(end, pushed.sizes(key));
   };
   const pushedArchiver = new LogArchiver({ ...shared, lacksLog: lacksPushed }, { folder: pushedFolder, logs: 'own' });
-  const pushed = new HostedLogs({ ...shared, lacksLog: lacksPushed, archiver: pushedArchiver }, { root });
+  const pushed = new PushedLogs({ ...shared, lacksLog: lacksPushed, archiver: pushedArchiver }, { root });
   const pushedEnds = new DurableEnds(shared, pushedFolder);
 
   const copyFolder = join(dataDir, 'mirrored-logs');

@@ -1,8 +1,8 @@
 import { unreachable } from '../../src/base/errors.ts';
-import { growthOf } from './logs/log-growth.ts';
+import type { LogReader } from '../runner/protocol/ports.ts';
+import { readGrowth } from './logs/log-mirror.ts';
 import { decodeOpen, encodeLogOffsets, encodeLogPiece } from './p2p/open-messages.ts';
 import type { Replica } from './replica/replica.ts';
-import type { LogReader } from '../runner/protocol/ports.ts';
 
 /** Responds to a member that opens a stream: with a log, or with a snapshot for a follower. */
 export async function* answerOpen(
@@ -31,7 +31,7 @@ export async function* answerOpen(
       return;
     }
     case 'logGrowth':
-      yield* growthOf(parts.reader, request.logs, request.maxBytes, signal);
+      yield* readGrowth(parts.reader, request.logs, request.maxBytes, signal);
       return;
     default:
       return unreachable(request);

@@ -21,7 +21,7 @@ import { bearerOf } from './http/requests/bearer.ts';
 import { readChunks, readText } from './http/requests/body.ts';
 import { type Answer, handle, json, type Route, type RouteProtocol } from './http/requests/route.ts';
 import type { WorkerIdentity } from './identity/worker-credentials.ts';
-import type { WorkerFiles } from './workers/files/worker-files.ts';
+import type { WorkerFiles } from './workers/worker-files.ts';
 
 type Caller = Pick<WorkerIdentity, 'id' | 'pool'>;
 

@@ -1,12 +1,10 @@
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { z } from 'zod';
-import {
-  decodeDispatchAnswer,
-  decodeDispatchRequest,
-  encodeDispatchAnswer,
-  encodeDispatchRequest,
-} from '../../node/server/p2p/dispatch-messages.ts';
+import { decodeManifest, encodeManifest } from '../../node/backups/format/manifest.ts';
+import { decodeIndex, encodeIndex } from '../../node/backups/format/pack-index.ts';
+import { blobKey, readName } from '../../node/blobs/local/blob-keys.ts';
+import { decodePackTable, encodePackTable } from '../../node/blobs/local/pack-format.ts';
 import {
   decodeBulk,
   decodeHoldings,
@@ -18,6 +16,32 @@ import {
   encodeHead as encodeBlobHead,
 } from '../../node/blobs/peers/bulk-messages.ts';
 import {
+  decodeAssignment,
+  decodeResult,
+  decodeShort,
+  decodeShortBlob,
+  decodeShortBlobs,
+  encodeAssignment,
+  encodeResult,
+  encodeShort,
+  encodeShortBlob,
+  encodeShortBlobs,
+  decodeAppended,
+  encodeAppended,
+} from '../../node/blobs/peers/short-messages.ts';
+import { decodeError, encodeError } from '../../node/platform/libp2p/error-codec.ts';
+import { BadFrame, FrameDecoder, joinFrames } from '../../node/platform/libp2p/framing.ts';
+import { decodeRpcFrame, encodeRpcFrame } from '../../node/platform/libp2p/rpc-frames.ts';
+import { createFrameDecoder, encodeFrame } from '../../node/runner/protocol/frames.ts';
+import { decodeGrowth } from '../../node/server/logs/log-mirror.ts';
+import {
+  decodeDispatchAnswer,
+  decodeDispatchRequest,
+  encodeDispatchAnswer,
+  encodeDispatchRequest,
+} from '../../node/server/p2p/dispatch-messages.ts';
+import { decodeJoinToken, encodeJoinToken, JOIN_TOKEN_PREFIX } from '../../node/server/p2p/join-token.ts';
+import {
   decodeLogOffsets,
   decodeLogPieces,
   decodeOpen,
@@ -26,10 +50,6 @@ import {
   encodeLogPiece,
   encodeOpen,
 } from '../../node/server/p2p/open-messages.ts';
-import { decodePackTable, encodePackTable } from '../../node/blobs/local/pack-format.ts';
-import { heldBlobs } from '../node/blobs/support.ts';
-import { decodeError, encodeError } from '../../node/platform/libp2p/error-codec.ts';
-import { decodeJoinToken, encodeJoinToken, JOIN_TOKEN_PREFIX } from '../../node/server/p2p/join-token.ts';
 import { decodeMessage, encodeMessage } from '../../node/server/p2p/raft-codec.ts';
 import {
   decodeControlAnswer,
@@ -50,10 +70,13 @@ import {
 } from '../../node/server/storage/log-layout.ts';
 import { seal, unseal } from '../../node/server/storage/sealed.ts';
 import type { Row } from '../../node/server/storage/state-database.ts';
+import { decodeSegment, encodeSegment } from '../../node/test-runs/history/segment-codec.ts';
+import { decodeFrame, encodeFrame as encodeSessionFrame } from '../../node/worker/protocol/frames.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { SYSTEM } from '../../src/access/auth.ts';
 import { Fault } from '../../src/base/errors.ts';
 import type { TokenId } from '../../src/base/ids.ts';
+import { decodeDirectory, encodeDirectory } from '../../src/content/cas/directory.ts';
 import {
   decodeEntry,
   decodeProposal,
@@ -62,32 +85,9 @@ import {
   encodeProposal,
   encodeRecord,
 } from '../../src/state/codec.ts';
-import { jobId, job } from '../node/server/storage/state-builders.ts';
+import { heldBlobs } from '../node/blobs/support.ts';
 import { configuration, data, meta } from '../node/server/storage/log-builders.ts';
-import { decodeManifest, encodeManifest } from '../../node/backups/format/manifest.ts';
-import { decodeIndex, encodeIndex } from '../../node/backups/format/pack-index.ts';
-import { blobKey, readName } from '../../node/blobs/local/blob-keys.ts';
-import {
-  decodeAssignment,
-  decodeResult,
-  decodeShort,
-  decodeShortBlob,
-  decodeShortBlobs,
-  encodeAssignment,
-  encodeResult,
-  encodeShort,
-  encodeShortBlob,
-  encodeShortBlobs,
-  decodeAppended,
-  encodeAppended,
-} from '../../node/blobs/peers/short-messages.ts';
-import { BadFrame, FrameDecoder, joinFrames } from '../../node/platform/libp2p/framing.ts';
-import { decodeRpcFrame, encodeRpcFrame } from '../../node/platform/libp2p/rpc-frames.ts';
-import { createFrameDecoder, encodeFrame } from '../../node/runner/protocol/frames.ts';
-import { decodeGrowth } from '../../node/server/logs/log-growth.ts';
-import { decodeSegment, encodeSegment } from '../../node/test-runs/history/segment-codec.ts';
-import { decodeDirectory, encodeDirectory } from '../../src/content/cas/directory.ts';
-import { decodeFrame, encodeFrame as encodeSessionFrame } from '../../node/worker/protocol/frames.ts';
+import { jobId, job } from '../node/server/storage/state-builders.ts';
 import { describeParsers, inPieces } from './describe-parsers.ts';
 
 const NODE = 'node-a' as NodeId;

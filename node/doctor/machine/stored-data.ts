@@ -9,7 +9,7 @@ import { readRejoining } from '../../server/recovery/rejoin.ts';
 import { type DataFolder, type FolderFormat, readStoredFormat } from '../../server/storage/data-folder.ts';
 import { readSecret } from '../../server/storage/node-files.ts';
 import { messageOf } from '../../worker/files/file-failures.ts';
-import { readStoredWorker } from '../../worker/remote/process/worker-folder.ts';
+import { readStoredWorker } from '../../worker/remote/worker-folder.ts';
 import { asRoot, either, type Finding, problem, repair, word } from '../report/finding.ts';
 
 const DATABASES = ['lock', 'log', 'state'];

@@ -12,29 +12,29 @@ import type { HostedRunner } from '../../../src/matching/hosted-runner.ts';
 import type { Resources } from '../../../src/resources/resources.ts';
 import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
-import { type RevealedSecrets, revealSecrets } from '../../worker/control/reveal-secrets.ts';
-import { revealSecret } from '../secrets/reveal-secret.ts';
+import { type RevealedSecrets, revealSecrets } from '../../worker/control/control.ts';
+import type { JobTokens } from '../identity/job-tokens.ts';
+import { hasEnded, isRunnerToken } from '../identity/token-service.ts';
 import { affectsPlacement } from '../leader/affects-placement.ts';
 import type { LeaseBatcher } from '../leader/lease-batcher.ts';
 import type { DurableEnds } from '../logs/durable-ends.ts';
+import { type Cuts, type PushedLogs, withCuts } from '../logs/pushed-logs.ts';
+import { AttemptReports, proposeDirectly } from '../replica/attempt-reports.ts';
 import type { Replica } from '../replica/replica.ts';
+import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { revealSecret } from '../secrets/reveal-secret.ts';
+import type { SecretSealer } from '../secrets/sealer.ts';
 import { AssignmentRounds } from './assignment-rounds.ts';
 import type { HostedFiles } from './hosted-files.ts';
-import { type Cuts, type HostedLogs, withCuts } from './hosted-logs.ts';
 import { JobSearch } from './job-search.ts';
 import { type LogMask, LogMasks, type Output } from './log-masks.ts';
 import { RunnerLeases } from './runner-leases.ts';
-import type { SecretSealer } from '../secrets/sealer.ts';
-import type { JobTokens } from '../identity/job-tokens.ts';
-import { hasEnded, isRunnerToken } from '../identity/token-service.ts';
-import { throwIfRefused } from '../replica/throw-if-refused.ts';
-import { AttemptReports, proposeDirectly } from '../replica/attempt-reports.ts';
 
 export interface HostedRunnersDependencies {
   readonly self: NodeId;
   readonly replica: Pick<Replica, 'state' | 'propose' | 'leader'>;
   readonly renewals: Pick<LeaseBatcher, 'renew'>;
-  readonly logs: Pick<HostedLogs, 'begin' | 'append' | 'sizes' | 'cuts'>;
+  readonly logs: Pick<PushedLogs, 'begin' | 'append' | 'sizes' | 'cuts'>;
   readonly ends: Pick<DurableEnds, 'withLogs'>;
   readonly files: HostedFiles;
   readonly tokens: Pick<JobTokens, 'format' | 'parse'>;
@@ -194,7 +194,7 @@ export class HostedRunners {
    * must not overlap. Output that this node cannot mask is dropped, and the end of the attempt says so.
    * @throws Rejection `staleAttempt`
    */
-  async appendLog(attempt: HostedAttempt, ...output: Output): ReturnType<HostedLogs['append']> {
+  async appendLog(attempt: HostedAttempt, ...output: Output): ReturnType<PushedLogs['append']> {
     const mask = this.#masks.get(attempt) ?? this.#recoverMask(attempt);
     if (mask === 'unknownValues') return 'stored';
     const masked = await mask.push(...output);

@@ -2,28 +2,30 @@ import { readdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { z } from 'zod';
+import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { rankHolders } from '../../../src/content/cas/placement.ts';
-import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import type { LogRecord } from '../../../src/state/tables/records.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { Disk } from '../../blobs/bytes/disk.ts';
 import { BLOB_LIMITS } from '../../blobs/bytes/limits.ts';
 import { reserveOf } from '../../blobs/bytes/space.ts';
-import { encodeOpen } from '../p2p/open-messages.ts';
-import { alignedDelayMs } from '../../platform/every.ts';
-import type { PeerNetwork } from '../p2p/network.ts';
 import {
+  type AttemptKey,
   attemptLayout,
   attemptName,
   parseAttemptName,
-  type AttemptKey,
 } from '../../platform/attempts/attempt-layout.ts';
+import { alignedDelayMs } from '../../platform/every.ts';
+import { count } from '../../platform/messages/message-shapes.ts';
+import type { LogOffsets, LogPiece, LogReader } from '../../runner/protocol/ports.ts';
+import type { PeerNetwork } from '../p2p/network.ts';
+import { decodeLogFrames, encodeLogFrame, encodeOpen } from '../p2p/open-messages.ts';
 import { CopiedLog } from './copied-log.ts';
 import { LOG_ARCHIVE_LIMITS, type LogArchiveLimits } from './limits.ts';
 import type { LogArchiver } from './log-archiver.ts';
-import { decodeGrowth } from './log-growth.ts';
 
 export interface LogMirrorDependencies {
   readonly self: NodeId;
@@ -126,7 +128,7 @@ export class LogMirror {
         if ((scanned += 1) % this.#limits.jobsPerTurn === 0) await nextTurn();
         const job = jobs.get(id);
         if (job?.state !== 'running' || job.current.state !== 'running') continue;
-        if (now - job.current.startedAt < this.#limits.copyAfterMs || keeperOf(id, others) !== self) continue;
+        if (now - job.current.startedAt < this.#limits.copyAfterMs || chooseKeeper(id, others) !== self) continue;
         live.push({ job: id, attempt: job.current.attempt, runner: record.id });
         if (live.length >= this.#limits.copies) return live;
       }
@@ -182,6 +184,54 @@ export class LogMirror {
  * Returns the member that copies a job's logs, which is the same on every node. The end of a job ID is as random as a
  * hash.
  */
-function keeperOf(job: JobId, members: readonly NodeId[]): NodeId | undefined {
+function chooseKeeper(job: JobId, members: readonly NodeId[]): NodeId | undefined {
   return rankHolders({ function: 'sha256', hash: job.replaceAll('-', '').slice(16) }, members)[0];
+}
+
+/** A log that another member copies, and how much of it that member has. */
+export interface GrowingLog extends AttemptKey {
+  readonly from: LogOffsets;
+}
+
+/** Bytes of one log in a response, limited so that a fast log leaves room for others. */
+const LOG_BYTES = 1024 * 1024;
+
+/** Returns the new output of these logs, in frames. Each frame contains the position of its log in the list. */
+export async function* readGrowth(
+  reader: LogReader,
+  logs: readonly GrowingLog[],
+  maxBytes: number,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array, void> {
+  let bytesLeft = maxBytes;
+  for (const [position, { job, attempt, from }] of logs.entries()) {
+    // Most logs have not grown, but checking that needs the disk.
+    if ((position + 1) % LOG_ARCHIVE_LIMITS.jobsPerTurn === 0) await nextTurn();
+    const sizes = reader.sizes({ job, attempt });
+    if (sizes.stdout === from.stdout && sizes.stderr === from.stderr) continue;
+    const query = { stream: 'both', follow: false, tail: null, from } as const;
+    let ofLog = 0;
+    for await (const piece of reader.read({ job, attempt }, query, signal)) {
+      yield encodeGrowth(position, piece);
+      ofLog += piece.data.length;
+      if (ofLog >= LOG_BYTES) break;
+    }
+    bytesLeft -= ofLog;
+    if (bytesLeft <= 0) return;
+  }
+}
+
+function encodeGrowth(position: number, { stream, at, data, offset }: LogPiece): Uint8Array {
+  return encodeLogFrame([position, stream, at, data, offset]);
+}
+
+const growth = z.tuple([count, z.enum(['stdout', 'stderr']), z.string(), z.instanceof(Uint8Array), count]);
+
+/** @throws as `decodeLogFrames` */
+export async function* decodeGrowth(
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<{ readonly position: number; readonly piece: LogPiece }, void> {
+  for await (const [position, stream, at, data, offset] of decodeLogFrames(growth, chunks)) {
+    yield { position, piece: { stream, at, data, offset } };
+  }
 }

@@ -27,7 +27,7 @@ const request = z.discriminatedUnion('kind', [
   }),
   /** Where the last lines begin: one chunk, `LogOffsets`. */
   z.object({ kind: z.literal('logTail'), job: jobId, attempt: z.int().positive(), lines: count }),
-  /** The new output of logs, in the frames of `logs/log-growth.ts`. */
+  /** The new output of logs, in the frames of `logs/log-mirror.ts`. */
   z.object({
     kind: z.literal('logGrowth'),
     logs: z.array(z.object({ job: jobId, attempt: z.int().positive(), from: offsets })).max(MAX_COPIED_LOGS),

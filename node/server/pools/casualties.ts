@@ -2,7 +2,7 @@ import type { JobId } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Machine } from '../../../src/pools/machine.ts';
 import type { Pool } from '../../../src/pools/pool.ts';
-import { DEADLINE_MARGIN_MS } from '../../worker/remote/process/worker-config.ts';
+import { DEADLINE_MARGIN_MS } from '../../worker/remote/worker-config.ts';
 import type { WatchedMachine } from './compare-machines.ts';
 import { MANAGER_LIMITS } from './limits.ts';
 import type { Failure } from './pool-problem.ts';

@@ -9,7 +9,7 @@ import { NOT_STOPPED } from '../../../src/pools/problem.ts';
 import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
 import type { RunnerRecord } from '../../../src/state/tables/records.ts';
 import type { Driver, EngineMachine } from '../../pools/driver.ts';
-import { DEADLINE_MARGIN_MS } from '../../worker/remote/process/worker-config.ts';
+import { DEADLINE_MARGIN_MS } from '../../worker/remote/worker-config.ts';
 import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
 import type { Failure } from './pool-problem.ts';
 

@@ -3,14 +3,14 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import type { LogOffsets, LogPiece } from '../../runner/protocol/ports.ts';
 import type { LogReceipt, SentLog } from '../../worker/protocol/streams.ts';
-import { type HostedLogs, withCuts } from '../hosted/hosted-logs.ts';
-import type { Replica } from '../replica/replica.ts';
+import { type PushedLogs, withCuts } from '../logs/pushed-logs.ts';
 import { AttemptReports, type EndReport, proposeDirectly, type StartReport } from '../replica/attempt-reports.ts';
+import type { Replica } from '../replica/replica.ts';
 import { currentJob, type Reporter } from './worker-reports.ts';
 
 export interface WorkerLogsDependencies {
   readonly replica: Pick<Replica, 'state' | 'propose'>;
-  readonly logs: Pick<HostedLogs, 'self' | 'append' | 'sizes' | 'cuts'>;
+  readonly logs: Pick<PushedLogs, 'self' | 'append' | 'sizes' | 'cuts'>;
   readonly logger: Logger;
   readonly now: () => number;
 }

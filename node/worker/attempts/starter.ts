@@ -1,22 +1,21 @@
 import { levelHas } from '../../../src/base/features.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import { attemptLimits } from '../../../src/jobs/attempt-limits.ts';
-import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
+import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { type DeviceRequest, deviceRequests, GPU_KIND } from '../../../src/resources/devices.ts';
 import type { InputSharing } from '../../blobs/api/job-trees.ts';
+import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import { findJobAccount } from '../../runner/isolation/users/job-account.ts';
 import { failed, machineUnable } from '../../runner/launch/launch-failure.ts';
-import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { Assignment, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
-import { type Assignments, attemptOf, type Secrets } from '../control/control.ts';
-import { revealSecrets } from '../control/reveal-secrets.ts';
+import { type Assignments, attemptOf, revealSecrets, type Secrets } from '../control/control.ts';
 import type { JobCommandLine } from '../files/job-command-line.ts';
+import type { JobFiles, Prepared } from '../files/job-files.ts';
+import type { JobImages, PreparedImages } from '../images/images.ts';
 import { enclosureOf, type Obstacle, type WantedIsolation } from '../machine/isolation-here.ts';
 import type { RunnerConfig } from '../machine/machine.ts';
-import type { JobImages, PreparedImages } from '../images/images.ts';
-import type { JobFiles, Prepared } from '../files/job-files.ts';
 
 export interface StarterDependencies {
   readonly assignments: Pick<Assignments, 'job' | 'memoryRule' | 'level'>;

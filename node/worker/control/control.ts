@@ -1,15 +1,15 @@
 import type { JobAttempt } from '../../../src/access/auth.ts';
 import type { Secret } from '../../../src/access/secrets/secret.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
+import type { Refusal } from '../../../src/base/refusal.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import type { Manifest } from '../../../src/content/images/manifest.ts';
 import type { Repository } from '../../../src/content/images/repository.ts';
 import type { ContentName } from '../../../src/content/names/content-name.ts';
 import type { WantedName } from '../../../src/content/names/find-name.ts';
-import type { QueueSettings } from '../../../src/jobs/queue-settings.ts';
 import type { LiveJob, UnfinishedJob } from '../../../src/jobs/job.ts';
-import type { Refusal } from '../../../src/base/refusal.ts';
+import type { QueueSettings } from '../../../src/jobs/queue-settings.ts';
 import type { Resources } from '../../../src/resources/resources.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { RunnerEvent } from '../../runner/protocol/ports.ts';
@@ -148,4 +148,19 @@ export interface ImageMirror {
 
 export function attemptOf({ id, current }: LiveJob): AttemptKey {
   return { job: id, attempt: current.attempt };
+}
+
+export type RevealedSecrets =
+  | { readonly kind: 'ready'; readonly values: Readonly<Record<string, string>> }
+  | Extract<RevealedSecret, { kind: 'missing' }>;
+
+/** Returns the values of all secrets of a job, or why one is missing. */
+export function revealSecrets(reveal: Secrets['reveal'], { spec, plan }: LiveJob): RevealedSecrets {
+  const values: Record<string, string> = {};
+  for (const name of spec.secrets ?? []) {
+    const revealed = reveal({ project: plan.project, name });
+    if (revealed.kind === 'missing') return revealed;
+    values[name] = revealed.value;
+  }
+  return { kind: 'ready', values };
 }

@@ -1,11 +1,10 @@
 import { existsSync, statSync, watch } from 'node:fs';
-import { open } from 'node:fs/promises';
-import type { FileHandle } from 'node:fs/promises';
+import { type FileHandle, open } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
-import type { Timestamp } from '../../../src/base/time.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import {
   attemptLayout,
   isAttemptKey,
@@ -14,12 +13,10 @@ import {
   type AttemptKey,
   type AttemptLayout,
 } from '../../platform/attempts/attempt-layout.ts';
-import { findTail } from './find-tail.ts';
 import { readMarks, type OutputStream } from '../../platform/attempts/output-times.ts';
-import { partsInOrder } from '../../platform/attempts/parts-in-order.ts';
-import type { OutputExtent, OutputPart } from '../../platform/attempts/parts-in-order.ts';
-import type { LogOffsets, LogPiece, LogQuery, LogReader } from '../../runner/protocol/ports.ts';
+import { type OutputExtent, type OutputPart, partsInOrder } from '../../platform/attempts/parts-in-order.ts';
 import { isInSilentList } from '../../runner/folders/silent-list.ts';
+import type { LogOffsets, LogPiece, LogQuery, LogReader } from '../../runner/protocol/ports.ts';
 
 const CHUNK_BYTES = 64 * 1024;
 /** Poll interval on systems that do not report file changes. */
@@ -234,4 +231,31 @@ class Changes {
       return null;
     }
   }
+}
+
+const BLOCK_BYTES = 64 * 1024;
+const NEWLINE = 0x0a;
+
+/** Reads the bytes from `start` up to, but not including, `end`; fewer at the end of the file. */
+export type ReadRange = (start: number, end: number) => Promise<Uint8Array>;
+
+/**
+ * Returns the offset of the last `lines` lines in the first `size` bytes. An unfinished line at the end counts as a
+ * line.
+ */
+export async function findTail(read: ReadRange, size: number, lines: number): Promise<number> {
+  if (lines <= 0) return size;
+  let left = lines;
+  for (let end = size; end > 0;) {
+    const start = Math.max(0, end - BLOCK_BYTES);
+    const block = await read(start, end);
+    for (let at = block.length - 1; at >= 0; at--) {
+      // The newline at the very end finishes the last line; it does not begin one.
+      if (block[at] !== NEWLINE || start + at === size - 1) continue;
+      left -= 1;
+      if (left === 0) return start + at + 1;
+    }
+    end = start;
+  }
+  return 0;
 }

@@ -1,5 +1,5 @@
 import { type Driver, EngineError } from '../../../node/pools/driver.ts';
-import { DEADLINE_MARGIN_MS } from '../../../node/worker/remote/process/worker-config.ts';
+import { DEADLINE_MARGIN_MS } from '../../../node/worker/remote/worker-config.ts';
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';

@@ -19,8 +19,8 @@ import {
   readSmallFile,
   splitLabels,
 } from '../../../server/config/sources.ts';
-import type { SpotSource } from '../../../worker/remote/process/spot-notice.ts';
-import { DEADLINE_MARGIN_MS, type WorkerConfig } from '../../../worker/remote/process/worker-config.ts';
+import type { SpotSource } from '../../../worker/remote/spot-notice.ts';
+import { DEADLINE_MARGIN_MS, type WorkerConfig } from '../../../worker/remote/worker-config.ts';
 import { durationOf } from '../../flags/duration-flag.ts';
 import { omitUndefined } from '../../flags/omit-undefined.ts';
 import { readValue } from '../../flags/read-value.ts';

@@ -28,7 +28,7 @@ export const worker: Action<typeof WORKER> = async (context, _, options) => {
     const logger = createLogger(config.logLevel, context.stderr.isTerminal ? textLog(stderr) : stderr);
     const detail = unencryptedToken({ urls: config.urls, token: '' });
     if (detail !== null) logger.warn({ detail }, 'the credential and the secrets of jobs are not encrypted');
-    const { runWorker } = await import('../../../worker/remote/process/start-worker.ts');
+    const { runWorker } = await import('../../../worker/remote/start-worker.ts');
     returnMemoryWhenIdle();
     const ready = async ({ id, runnerPid }: { readonly id: string; readonly runnerPid: number }): Promise<void> => {
       flushCompileCache();

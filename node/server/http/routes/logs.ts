@@ -5,14 +5,11 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import type { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Core } from '../../service/core.ts';
-import type { AttemptLog } from '../../service/logs/lines/attempt-log.ts';
-import { LogLines } from '../../service/logs/lines/log-lines.ts';
-import type { LogQuery } from '../../service/logs/log-service.ts';
+import { LogLines } from '../../service/logs/log-lines.ts';
+import type { AttemptLog, LogQuery } from '../../service/logs/log-service.ts';
+import { type Answer, handle, type Headers, json, type Route, type RouteInput } from '../requests/route.ts';
 import { serverSentEvents } from './event-stream.ts';
-import { eventStream } from './log-events.ts';
-import type { LogEncoding } from './log-events.ts';
-import { handle, json } from '../requests/route.ts';
-import type { Answer, Headers, Route, RouteInput } from '../requests/route.ts';
+import { eventStream, type LogEncoding } from './log-events.ts';
 
 const TEXT_HEADERS: Headers = { 'content-type': 'text/plain; charset=utf-8' };
 

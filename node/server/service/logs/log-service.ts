@@ -4,13 +4,13 @@ import { assert, Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import { type EndedAttempt, isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
 import type { BlobStore } from '../../../blobs/api/blob-store.ts';
-import type { LogOffsets, LogReader } from '../../../runner/protocol/ports.ts';
+import type { OutputStream } from '../../../platform/attempts/output-times.ts';
+import type { LogOffsets, LogPiece, LogReader } from '../../../runner/protocol/ports.ts';
 import { ArchivedLogs } from '../../logs/archived-logs.ts';
 import type { PeerNetwork } from '../../p2p/network.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { JobStore } from '../jobs/job-store.ts';
 import type { JobWatch } from '../jobs/job-watch.ts';
-import type { AttemptLog } from './lines/attempt-log.ts';
 import { LogSources } from './log-sources.ts';
 import { type LogName, SharedLogs } from './shared-logs.ts';
 
@@ -223,4 +223,21 @@ async function begin(events: AsyncIterable<LogEvent>): Promise<AsyncIterable<Log
       return: async () => (await iterator.return?.()) ?? { done: true, value: undefined },
     }),
   };
+}
+
+/** The log of one attempt at the time of a request, wherever it is stored. */
+export interface AttemptLog {
+  readonly job: JobId;
+  readonly attempt: number;
+  readonly hasEnded: boolean;
+  /** Its machine has archived it. Until then, only the part that was copied from a lost machine may be readable. */
+  readonly isArchived: boolean;
+  /** Without output, `read` must not be called. */
+  readonly hasOutput: boolean;
+  readonly truncated: readonly OutputStream[];
+  /** May return more than `maxBytes`. Ends early when the request is aborted. @throws Fault `logUnavailable` */
+  read(
+    stream: OutputStream | 'both',
+    range: { readonly from: LogOffsets; readonly maxBytes: number | null },
+  ): AsyncIterable<LogPiece>;
 }

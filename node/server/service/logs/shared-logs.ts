@@ -1,10 +1,9 @@
 import type { LogEvent } from '../../../../src/api/views/views.ts';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
-import type { LogOffsets, LogPiece } from '../../../runner/protocol/ports.ts';
 import { FairTurns } from '../../../platform/fair-turns.ts';
-import { SharedLog } from './shared-log.ts';
-import { createStepCache, type StepCache } from './step-cache.ts';
+import type { LogOffsets, LogPiece } from '../../../runner/protocol/ports.ts';
+import { createStepCache, SharedLog, type StepCache } from './shared-log.ts';
 
 /** The output of one attempt, as one kind of reader reads it. */
 export interface LogName {

@@ -6,9 +6,8 @@ import { VERSION } from '../../../platform/version.ts';
 import { Connection, type Failure } from '../../protocol/connection.ts';
 import { hello, PROTOCOL_VERSIONS, type Welcome } from '../../protocol/core.ts';
 import { Handlers } from '../../protocol/handlers.ts';
-import { Dialer } from './dialer.ts';
+import { Dialer, openSocket } from './dialer.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
-import { openSocket } from './open-socket.ts';
 
 /** A connection that ends sooner counts as a failed attempt. */
 const STABLE_MS = 2_000;

@@ -1,13 +1,13 @@
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
-import type { Cuts } from '../../../../node/server/hosted/hosted-logs.ts';
-import { HostedFiles, type HostedFilesDependencies } from '../../../../node/server/hosted/hosted-files.ts';
 import type { AttemptKey } from '../../../../node/platform/attempts/attempt-layout.ts';
 import type { LogOffsets, LogPiece } from '../../../../node/runner/protocol/ports.ts';
-import { SecretSealer } from '../../../../node/server/secrets/sealer.ts';
-import { JobTokens } from '../../../../node/server/identity/job-tokens.ts';
+import { HostedFiles, type HostedFilesDependencies } from '../../../../node/server/hosted/hosted-files.ts';
 import type { HostedRunnersDependencies } from '../../../../node/server/hosted/hosted-runners.ts';
+import { JobTokens } from '../../../../node/server/identity/job-tokens.ts';
+import type { Cuts } from '../../../../node/server/logs/pushed-logs.ts';
+import { SecretSealer } from '../../../../node/server/secrets/sealer.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import type { TestReplica } from '../../../src/builders.ts';
 

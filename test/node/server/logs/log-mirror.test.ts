@@ -2,16 +2,15 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } fr
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { afterEach, describe, expect, it } from 'vitest';
-import { growthOf } from '../../../../node/server/logs/log-growth.ts';
-import { LogMirror } from '../../../../node/server/logs/log-mirror.ts';
-import { decodeOpen } from '../../../../node/server/p2p/open-messages.ts';
-import { NETWORK_LIMITS } from '../../../../node/platform/libp2p/limits.ts';
 import {
   attemptLayout,
   attemptName,
   runnerLayout,
   runnerRoot,
 } from '../../../../node/platform/attempts/attempt-layout.ts';
+import { NETWORK_LIMITS } from '../../../../node/platform/libp2p/limits.ts';
+import { LogMirror, readGrowth } from '../../../../node/server/logs/log-mirror.ts';
+import { decodeOpen } from '../../../../node/server/p2p/open-messages.ts';
 import { createLogReader } from '../../../../node/worker/logs/log-reader.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import type { LogRecord } from '../../../../src/state/tables/records.ts';
@@ -53,7 +52,7 @@ function setUp() {
             known.requestBytes = body.length;
             const request = decodeOpen(body);
             if (request.kind !== 'logGrowth') throw new Error('something else was asked');
-            return growthOf(reader, request.logs, request.maxBytes, signal);
+            return readGrowth(reader, request.logs, request.maxBytes, signal);
           },
         },
         findJob: async (id) => replica.state.jobs.get(id) ?? replica.job(1),

@@ -8,7 +8,7 @@ import { KeyRotator } from '../../../../node/server/rotation/key-rotator.ts';
 import { MemberKeys } from '../../../../node/server/rotation/member-keys.ts';
 import { requestRotation } from '../../../../node/server/rotation/request-rotation.ts';
 import { SecretSealer } from '../../../../node/server/secrets/sealer.ts';
-import { FileMacs } from '../../../../node/server/workers/files/file-rights.ts';
+import { FileMacs } from '../../../../node/server/workers/file-rights.ts';
 import type { Principal } from '../../../../src/access/auth.ts';
 import { BACKUP_SECRETS_NAME } from '../../../../src/backups/backups.ts';
 import type { NodeId, TokenId } from '../../../../src/base/ids.ts';

@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { attemptLayout, runnerLayout, runnerRoot } from '../../../../node/platform/attempts/attempt-layout.ts';
-import { HostedLogs } from '../../../../node/server/hosted/hosted-logs.ts';
+import { PushedLogs } from '../../../../node/server/logs/pushed-logs.ts';
 import { answerOpen } from '../../../../node/server/open-streams.ts';
+import { AttemptReports, proposeDirectly } from '../../../../node/server/replica/attempt-reports.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import { JobWatch } from '../../../../node/server/service/jobs/job-watch.ts';
 import {
@@ -37,7 +38,6 @@ import {
   TestReplica,
 } from '../../../src/builders.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
-import { AttemptReports, proposeDirectly } from '../../../../node/server/replica/attempt-reports.ts';
 
 const WORKER = 'w-1' as NodeId;
 const KEY = { job: jobId(1), attempt: 1 };
@@ -66,7 +66,7 @@ async function setUp({ logBytes = 2 ** 30 } = {}) {
   function addMember(self: string) {
     const disk = { free: 2 ** 40, total: 2 ** 40 };
     const archived: unknown[] = [];
-    const logs = new HostedLogs(
+    const logs = new PushedLogs(
       {
         self: self as NodeId,
         state: () => replica.state,

@@ -1,13 +1,13 @@
+import { once } from 'node:events';
 import { createServer, request as forward } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { once } from 'node:events';
 import { pino } from 'pino';
 import { expect, onTestFinished } from 'vitest';
 import type { WorkerPut } from '../../../../node/blobs/api/worker-blobs.ts';
 import type { BlobClient } from '../../../../node/server/blobs/blob-client.ts';
 import { workerFileRoutes } from '../../../../node/server/worker-file-routes.ts';
-import { FileMacs } from '../../../../node/server/workers/files/file-rights.ts';
-import { WorkerFiles, type WorkerFilesDependencies } from '../../../../node/server/workers/files/worker-files.ts';
+import { FileMacs } from '../../../../node/server/workers/file-rights.ts';
+import { WorkerFiles, type WorkerFilesDependencies } from '../../../../node/server/workers/worker-files.ts';
 import { openFileTransfers } from '../../../../node/worker/remote/files/file-transfers.ts';
 import { openRemoteFiles } from '../../../../node/worker/remote/files/open-remote-files.ts';
 import { Rejection } from '../../../../src/base/errors.ts';

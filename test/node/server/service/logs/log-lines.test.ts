@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { AttemptLog } from '../../../../../node/server/service/logs/lines/attempt-log.ts';
-import { SECTIONS_MAX } from '../../../../../node/server/service/logs/lines/landmarks.ts';
-import { LINE_BYTES } from '../../../../../node/server/service/logs/lines/line-text.ts';
-import { LogLines } from '../../../../../node/server/service/logs/lines/log-lines.ts';
 import type { LogPiece } from '../../../../../node/runner/protocol/ports.ts';
+import { SECTIONS_MAX } from '../../../../../node/server/service/logs/landmarks.ts';
+import { LINE_BYTES } from '../../../../../node/server/service/logs/line-text.ts';
+import { LogLines } from '../../../../../node/server/service/logs/log-lines.ts';
+import type { AttemptLog } from '../../../../../node/server/service/logs/log-service.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
 
 const { signal } = new AbortController();

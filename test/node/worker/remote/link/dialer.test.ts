@@ -1,7 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Dialer } from '../../../../../node/worker/remote/link/dialer.ts';
+import { Dialer, MemberBusy } from '../../../../../node/worker/remote/link/dialer.ts';
 import { MemberAddresses } from '../../../../../node/worker/remote/link/member-addresses.ts';
-import { MemberBusy } from '../../../../../node/worker/remote/link/open-socket.ts';
 
 function connection() {
   const closed = new AbortController();

@@ -1,8 +1,8 @@
 import { createServer, type IncomingMessage } from 'node:http';
 import { pino } from 'pino';
 import { expect, it } from 'vitest';
-import { awaitSpotNotice, type SpotSource } from '../../../../../node/worker/remote/process/spot-notice.ts';
-import { listen } from '../listen.ts';
+import { awaitSpotNotice, type SpotSource } from '../../../../node/worker/remote/spot-notice.ts';
+import { listen } from './listen.ts';
 
 const event = (type: string, machine: string) =>
   JSON.stringify({ Events: [{ EventType: type, Resources: [machine] }] });

@@ -1,5 +1,5 @@
-import type { LogSection } from '../../../../../src/api/job-history/log-view.ts';
-import { shorten } from '../../../../../src/base/shorten.ts';
+import type { LogSection } from '../../../../src/api/job-history/log-view.ts';
+import { shorten } from '../../../../src/base/shorten.ts';
 import { plainText, SECTION_MARKER, withoutEscapes } from './line-text.ts';
 
 /** Later sections are plain lines. */

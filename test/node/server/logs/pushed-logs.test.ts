@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { HostedLogs } from '../../../../node/server/hosted/hosted-logs.ts';
 import type { LogPiece, LogReader } from '../../../../node/runner/protocol/ports.ts';
+import { PushedLogs } from '../../../../node/server/logs/pushed-logs.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { assign, ended, I1, jobId, registerHosted, submit, TestReplica } from '../../../src/builders.ts';
@@ -34,13 +34,13 @@ async function setUp(logBytes = 2 ** 20) {
   const archived: unknown[] = [];
   const disk = { free: 2 ** 40, total: 2 ** 40 };
   const lacking = new Set([KEY.job]);
-  const open = (self: string): HostedLogs => {
+  const open = (self: string): PushedLogs => {
     const archiver = {
       start: () => {},
       stop: () => {},
       ended: ({ job, attempt }: typeof KEY) => archived.push([job, attempt]),
     };
-    return new HostedLogs(
+    return new PushedLogs(
       {
         self: self as NodeId,
         state: () => replica.state,
@@ -52,7 +52,7 @@ async function setUp(logBytes = 2 ** 20) {
       { root: join(dataDir, self, 'hosted'), roomNow: () => disk, logBytes },
     );
   };
-  const start = async (logs: HostedLogs): Promise<void> => {
+  const start = async (logs: PushedLogs): Promise<void> => {
     await logs.begin(KEY);
     replica.system({ kind: 'started', ...KEY, incarnation: I1, at: replica.at, via: logs.self });
   };

@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { parseWorkerCredential } from '../../../../src/access/worker-credential.ts';
-import { Fault, Rejection } from '../../../../src/base/errors.ts';
-import { readIfPresent, removeTemporaryFiles, writeDurably } from '../../../platform/fs/durable-file.ts';
-import { lockFolder } from '../../../platform/fs/lock-folder.ts';
-import { storageError } from '../../../platform/fs/storage-error.ts';
+import { parseWorkerCredential } from '../../../src/access/worker-credential.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { readIfPresent, removeTemporaryFiles, writeDurably } from '../../platform/fs/durable-file.ts';
+import { lockFolder } from '../../platform/fs/lock-folder.ts';
+import { storageError } from '../../platform/fs/storage-error.ts';
 
 /** Readable by its owner only. */
 const WORKER_FILE = 'worker.json';

@@ -4,12 +4,12 @@ import {
   makeWorkerCredential,
   parseWorkerCredential,
   type WorkerCredential,
-} from '../../../../src/access/worker-credential.ts';
-import { Rejection } from '../../../../src/base/errors.ts';
-import { admit } from '../link/admit.ts';
-import { type ConnectedWorker, connectWorker } from '../link/connect-worker.ts';
-import type { MemberAddresses } from '../link/member-addresses.ts';
-import type { WorkerLimits } from '../remote-reports.ts';
+} from '../../../src/access/worker-credential.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { type ConnectedWorker, connectWorker } from './connect-worker.ts';
+import { admit } from './link/admit.ts';
+import type { MemberAddresses } from './link/member-addresses.ts';
+import type { WorkerLimits } from './remote-reports.ts';
 import type { WorkerFolder } from './worker-folder.ts';
 
 export interface JoinDependencies {

@@ -3,7 +3,7 @@ import { createServer, type IncomingHttpHeaders, type IncomingMessage, type Serv
 import type { AddressInfo } from 'node:net';
 import { type Duplex, pipeline } from 'node:stream';
 import type { Logger } from 'pino';
-import type { MemberAddresses } from '../link/member-addresses.ts';
+import type { MemberAddresses } from './link/member-addresses.ts';
 
 export interface JobApiRelay extends Disposable {
   readonly port: number;

@@ -1,8 +1,8 @@
 import type { Logger } from 'pino';
-import { retry } from '../../../../src/async/retry.ts';
-import { backoffMs, withJitter } from '../../../../src/base/backoff.ts';
-import type { RemoteAssignments } from '../remote-assignments.ts';
-import type { RemoteReports } from '../remote-reports.ts';
+import { retry } from '../../../src/async/retry.ts';
+import { backoffMs, withJitter } from '../../../src/base/backoff.ts';
+import type { RemoteAssignments } from './remote-assignments.ts';
+import type { RemoteReports } from './remote-reports.ts';
 
 /** At its `deadline` a worker may still have jobs; in the other cases it has none. */
 export type LifetimeEnd = 'deadline' | 'drained' | 'idle' | 'maxAge';

@@ -5,13 +5,13 @@ import type {
   LogLinesView,
   LogMatchesView,
   LogOutlineView,
-} from '../../../../../src/api/job-history/log-view.ts';
-import { KeyedLock } from '../../../../../src/async/keyed-lock.ts';
-import { Fault } from '../../../../../src/base/errors.ts';
-import { FairTurns } from '../../../../platform/fair-turns.ts';
-import type { AttemptLog } from './attempt-log.ts';
+} from '../../../../src/api/job-history/log-view.ts';
+import { KeyedLock } from '../../../../src/async/keyed-lock.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import { FairTurns } from '../../../platform/fair-turns.ts';
 import { type Block, LineIndex } from './line-index.ts';
 import { plainText, shownText, withoutEscapes } from './line-text.ts';
+import type { AttemptLog } from './log-service.ts';
 import { ChangedLog, linesOf, readBlocks } from './read-blocks.ts';
 
 const LOG_LINE_LIMITS = {

@@ -23,8 +23,8 @@ import {
 import { roomNow } from '../../platform/fs/disk-room.ts';
 import type { LogOffsets, LogPiece, LogReader } from '../../runner/protocol/ports.ts';
 import { createLogReader } from '../../worker/logs/log-reader.ts';
-import { CopiedLog } from '../logs/copied-log.ts';
-import type { LogArchiver, LogArchiverDependencies } from '../logs/log-archiver.ts';
+import { CopiedLog } from './copied-log.ts';
+import type { LogArchiver, LogArchiverDependencies } from './log-archiver.ts';
 
 /** How often the files of archived logs are removed. */
 const SWEEP_MS = 10 * 60 * 1000;
@@ -37,7 +37,7 @@ export type Cuts = ReadonlyMap<keyof LogOffsets, string>;
 const NO_CUTS: Cuts = new Map();
 const WAS_LIVE: ReadonlySet<Job['state'] | null> = new Set(['assigned', 'running']);
 
-export interface HostedLogsDependencies extends Pick<LogArchiverDependencies, 'lacksLog' | 'logger'> {
+export interface PushedLogsDependencies extends Pick<LogArchiverDependencies, 'lacksLog' | 'logger'> {
   readonly self: NodeId;
   readonly state: () => ClusterState;
   readonly findJob: (id: JobId) => Promise<Job | null>;
@@ -49,10 +49,10 @@ export interface HostedLogsDependencies extends Pick<LogArchiverDependencies, 'l
  * read and archived like others. The state names the member that has the log of an attempt (`via`). A runner that
  * continues at another member sends its log again there.
  */
-export class HostedLogs {
+export class PushedLogs {
   readonly self: NodeId;
   readonly folder: string;
-  readonly #dependencies: HostedLogsDependencies;
+  readonly #dependencies: PushedLogsDependencies;
   readonly #reader: LogReader;
   readonly #roomNow: typeof roomNow;
   readonly #logBytes: number;
@@ -66,7 +66,7 @@ export class HostedLogs {
 
   /** @param options `root` has the layout of a data folder */
   constructor(
-    dependencies: HostedLogsDependencies,
+    dependencies: PushedLogsDependencies,
     options: { readonly root: string; readonly roomNow?: typeof roomNow; readonly logBytes?: number },
   ) {
     this.#dependencies = dependencies;

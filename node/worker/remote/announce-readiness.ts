@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
-import { sleepOrAbort } from '../../../../src/async/sleep.ts';
-import type { RunnerHost } from '../../attempts/runner-host.ts';
-import type { RunnerConfig } from '../../machine/machine.ts';
+import { sleepOrAbort } from '../../../src/async/sleep.ts';
+import type { RunnerHost } from '../attempts/runner-host.ts';
+import type { RunnerConfig } from '../machine/machine.ts';
 
 const POLL_MS = 100;
 

@@ -1,7 +1,7 @@
-import type { OutputStream } from '../../../../platform/attempts/output-times.ts';
-import type { AttemptLog } from './attempt-log.ts';
+import type { OutputStream } from '../../../platform/attempts/output-times.ts';
 import type { Block } from './line-index.ts';
 import { lineEnds } from './line-text.ts';
+import type { AttemptLog } from './log-service.ts';
 
 /** How much is read from the log at once. */
 const WINDOW_BYTES = 1024 * 1024;

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
 import { z } from 'zod';
-import { sleepOrAbort } from '../../../../src/async/sleep.ts';
-import { MemberAddress } from '../link/member-addresses.ts';
+import { sleepOrAbort } from '../../../src/async/sleep.ts';
+import { MemberAddress } from './link/member-addresses.ts';
 
 export interface SpotSource {
   readonly provider: keyof typeof PROVIDERS;

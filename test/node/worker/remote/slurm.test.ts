@@ -2,8 +2,8 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { expect, it, onTestFinished } from 'vitest';
-import { slurmLimits, slurmTimeLeft } from '../../../../../node/worker/remote/process/slurm.ts';
-import { makeTempFolder } from '../../../../support/temp-folder.ts';
+import { slurmLimits, slurmTimeLeft } from '../../../../node/worker/remote/slurm.ts';
+import { makeTempFolder } from '../../../support/temp-folder.ts';
 
 const GIB = 1024 ** 3;
 

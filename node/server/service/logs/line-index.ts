@@ -1,5 +1,5 @@
-import type { OutputStream } from '../../../../platform/attempts/output-times.ts';
-import type { LogPiece } from '../../../../runner/protocol/ports.ts';
+import type { OutputStream } from '../../../platform/attempts/output-times.ts';
+import type { LogPiece } from '../../../runner/protocol/ports.ts';
 import { Landmarks } from './landmarks.ts';
 import { LINE_BYTES, lineEnds } from './line-text.ts';
 

@@ -1,12 +1,12 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { NodeId } from '../../../../src/base/ids.ts';
-import { clusterImage, type MirroredRepository, mirroredImage } from '../../../../src/content/images/image-name.ts';
-import type { LiveJob } from '../../../../src/jobs/job.ts';
-import { fullName } from '../../../worker/images/image-engine.ts';
-import { wantedBy } from '../../../worker/images/image-sources.ts';
-import type { Held, Sealed, TicketKind, UploadOwner } from '../../../worker/protocol/files.ts';
-import { deriveKey, perKey } from '../../secrets/cluster-keys.ts';
-import { type IssuingKeys, keyAt, keysSince } from '../../secrets/mac-keys.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { clusterImage, type MirroredRepository, mirroredImage } from '../../../src/content/images/image-name.ts';
+import type { LiveJob } from '../../../src/jobs/job.ts';
+import { fullName } from '../../worker/images/image-engine.ts';
+import { wantedBy } from '../../worker/images/image-sources.ts';
+import type { Held, Sealed, TicketKind, UploadOwner } from '../../worker/protocol/files.ts';
+import { deriveKey, perKey } from '../secrets/cluster-keys.ts';
+import { type IssuingKeys, keyAt, keysSince } from '../secrets/mac-keys.ts';
 
 /** The reasons for which a job may read blobs. */
 export const REASONS = {

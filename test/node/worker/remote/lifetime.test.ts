@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Lifetime, type LifetimeLimits } from '../../../../../node/worker/remote/process/lifetime.ts';
-import { Fault } from '../../../../../src/base/errors.ts';
+import { Lifetime, type LifetimeLimits } from '../../../../node/worker/remote/lifetime.ts';
+import { Fault } from '../../../../src/base/errors.ts';
 
 const DAY_MS = 86_400_000;
 

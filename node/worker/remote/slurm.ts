@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Logger } from 'pino';
-import type { ProcessLimits } from '../../../runner/cgroups/process-limits.ts';
+import type { ProcessLimits } from '../../runner/cgroups/process-limits.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -1,7 +1,7 @@
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import type { Obstacle } from '../../../../../node/worker/machine/isolation-here.ts';
-import { announceReadiness } from '../../../../../node/worker/remote/process/announce-readiness.ts';
-import type { Isolation } from '../../../../../src/jobs/isolation.ts';
+import type { Obstacle } from '../../../../node/worker/machine/isolation-here.ts';
+import { announceReadiness } from '../../../../node/worker/remote/announce-readiness.ts';
+import type { Isolation } from '../../../../src/jobs/isolation.ts';
 
 beforeEach(() => {
   vi.useFakeTimers();

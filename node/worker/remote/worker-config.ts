@@ -1,5 +1,5 @@
-import type { RunnerConfig, WorkerDiskConfig } from '../../machine/machine.ts';
-import type { AddressOptions } from '../link/member-addresses.ts';
+import type { RunnerConfig, WorkerDiskConfig } from '../machine/machine.ts';
+import type { AddressOptions } from './link/member-addresses.ts';
 import type { SpotSource } from './spot-notice.ts';
 
 /** The settings of `quorate worker`. Durations are infinite where there is no limit. */

@@ -1,30 +1,23 @@
 import type { z } from 'zod';
-import { Rejection } from '../../../../src/base/errors.ts';
-import type { JobId, NodeId } from '../../../../src/base/ids.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
-import { parseDuration } from '../../../../src/base/units.ts';
-import { formatDigest, formatName, parseFileName, parseName } from '../../../../src/content/cas/digest.ts';
-import { type Manifest, parseManifest } from '../../../../src/content/images/manifest.ts';
-import { repositoryOf } from '../../../../src/content/images/repository.ts';
-import { CACHE_TTL } from '../../../../src/content/names/content-name.ts';
-import type { JobCache } from '../../../../src/jobs/caches.ts';
-import type { Job, LiveJob } from '../../../../src/jobs/job.ts';
-import type { BlobPart, BlobStore, PartResult } from '../../../blobs/api/blob-store.ts';
-import type { WorkerBlobs } from '../../../blobs/api/worker-blobs.ts';
-import { macOf } from '../../../blobs/workers/receipts.ts';
-import { BATCH, NO_RECEIPT, tooLargeForNode } from '../../../blobs/workers/transfer-format.ts';
-import { createLru } from '../../../platform/lru.ts';
-import type { Control } from '../../../worker/control/control.ts';
-import { UNNAMED_MS } from '../../../worker/files/job-caches.ts';
-import { readImageMetadata } from '../../../worker/images/read-image-metadata.ts';
-import type {
-  FileAnswer,
-  FileCall,
-  FileRequest,
-  Held,
-  readRequest,
-  UploadOwner,
-} from '../../../worker/protocol/files.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { JobId, NodeId } from '../../../src/base/ids.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { parseDuration } from '../../../src/base/units.ts';
+import { formatDigest, formatName, parseFileName, parseName } from '../../../src/content/cas/digest.ts';
+import { type Manifest, parseManifest } from '../../../src/content/images/manifest.ts';
+import { repositoryOf } from '../../../src/content/images/repository.ts';
+import { CACHE_TTL } from '../../../src/content/names/content-name.ts';
+import type { JobCache } from '../../../src/jobs/caches.ts';
+import type { Job, LiveJob } from '../../../src/jobs/job.ts';
+import type { BlobPart, BlobStore, PartResult } from '../../blobs/api/blob-store.ts';
+import type { WorkerBlobs } from '../../blobs/api/worker-blobs.ts';
+import { macOf } from '../../blobs/workers/receipts.ts';
+import { BATCH, NO_RECEIPT, tooLargeForNode } from '../../blobs/workers/transfer-format.ts';
+import { createLru } from '../../platform/lru.ts';
+import type { Control } from '../../worker/control/control.ts';
+import { UNNAMED_MS } from '../../worker/files/job-caches.ts';
+import { readImageMetadata } from '../../worker/images/read-image-metadata.ts';
+import type { FileAnswer, FileCall, FileRequest, Held, readRequest, UploadOwner } from '../../worker/protocol/files.ts';
 import { type FileMacs, REASONS, reasonsOf, type Right } from './file-rights.ts';
 
 export interface WorkerFilesDependencies extends Pick<Control, 'caches' | 'images' | 'mirror'> {

@@ -4,9 +4,9 @@ import { text } from 'node:stream/consumers';
 import { pino } from 'pino';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import { MemberAddresses } from '../../../../../node/worker/remote/link/member-addresses.ts';
-import { openJobApiRelay } from '../../../../../node/worker/remote/process/job-api-relay.ts';
-import { listen } from '../listen.ts';
+import { openJobApiRelay } from '../../../../node/worker/remote/job-api-relay.ts';
+import { MemberAddresses } from '../../../../node/worker/remote/link/member-addresses.ts';
+import { listen } from './listen.ts';
 
 /** Its first address leads to a member that cuts every request, and the second to one that echoes. */
 async function bed() {
