@@ -1,13 +1,18 @@
-import { AUDIT } from './commands/audit/audit-commands.ts';
+import {
+  AUDIT,
+  AUTH,
+  IDENTITY_PROVIDER,
+  IDENTITY_TOKEN,
+  LOGIN,
+  LOGOUT,
+  SECRET,
+  TOKEN,
+} from './commands/access/access-commands.ts';
 import { BACKUP } from './commands/backups/backup-commands.ts';
-import { BLOB } from './commands/blobs/blob-commands.ts';
 import { BUILDS } from './commands/builds/build-commands.ts';
-import { CACHE } from './commands/caches/cache-commands.ts';
 import { CLUSTER, DRAIN, RUNNERS, UNDRAIN } from './commands/cluster/cluster-commands.ts';
+import { BLOB, CACHE } from './commands/content/content-commands.ts';
 import { DOCTOR } from './commands/doctor/doctor-commands.ts';
-import { GITLAB } from './commands/gitlab/gitlab-commands.ts';
-import { GROUP } from './commands/groups/group-commands.ts';
-import { IDENTITY_PROVIDER, IDENTITY_TOKEN, LOGIN, LOGOUT } from './commands/identities/identity-commands.ts';
 import {
   BATCH,
   CANCEL,
@@ -16,6 +21,7 @@ import {
   EXEC,
   EXPLAIN,
   GET,
+  GROUP,
   JOBS,
   LOGS,
   RETRY,
@@ -25,24 +31,19 @@ import {
   SUBMIT,
   WAIT,
 } from './commands/jobs/job-commands.ts';
-import { DEV, UP, WORKER } from './commands/node/node-commands.ts';
-import { RECOVER, REJOIN, RESTORE } from './commands/node/recovery-commands.ts';
-import { PIPELINE } from './commands/pipelines/pipeline-commands.ts';
-import { COMPLETION, SHOW_VERSION } from './commands/program/program-commands.ts';
+import { DEV, RECOVER, REJOIN, RESTORE, UP, WORKER } from './commands/node/node-commands.ts';
+import { GITLAB, PIPELINE } from './commands/pipelines/pipeline-commands.ts';
 import { POOL } from './commands/pools/pool-commands.ts';
-import { PROJECT } from './commands/projects/project-commands.ts';
-import { QUEUES } from './commands/queues/queue-commands.ts';
-import { SCHEDULE } from './commands/schedules/schedule-commands.ts';
-import { SECRET } from './commands/secrets/secret-commands.ts';
+import { COMPLETION, SHOW_VERSION } from './commands/program/program-commands.ts';
+import { PROJECT, QUEUES, SCHEDULE } from './commands/scheduling/scheduling-commands.ts';
 import { TEST, TESTS } from './commands/tests/test-commands.ts';
-import { AUTH, TOKEN } from './commands/tokens/token-commands.ts';
 import { TOP } from './commands/top/top-commands.ts';
 import { type LazyCommand, withAction } from './flags/define-command.ts';
 
 /** All commands, under the headings and in the order of the help. An action is imported only when its command runs. */
 export const COMMANDS: Readonly<Record<string, readonly LazyCommand[]>> = {
   'Nodes:': [
-    withAction(DEV, () => import('./commands/node/dev.ts')),
+    withAction(DEV, () => import('./commands/node/up.ts')),
     withAction(UP, () => import('./commands/node/up.ts')),
     withAction(WORKER, () => import('./commands/node/worker.ts')),
     withAction(DOCTOR, () => import('./commands/doctor/doctor.ts')),
@@ -63,19 +64,19 @@ export const COMMANDS: Readonly<Record<string, readonly LazyCommand[]>> = {
     withAction(SHELL, () => import('./commands/jobs/exec.ts')),
     withAction(EVENTS, () => import('./commands/jobs/events.ts')),
     withAction(GET, () => import('./commands/jobs/get.ts')),
-    withAction(CANCEL, () => import('./commands/jobs/cancel.ts')),
-    withAction(RETRY, () => import('./commands/jobs/retry.ts')),
-    withAction(DELETE, async () => ({ delete: (await import('./commands/jobs/delete.ts')).deleteJob })),
-    withAction(GROUP, () => import('./commands/groups/group.ts')),
-    withAction(QUEUES, () => import('./commands/queues/queues.ts')),
-    withAction(PROJECT, () => import('./commands/projects/projects.ts')),
-    withAction(SCHEDULE, () => import('./commands/schedules/schedules.ts')),
-    withAction(SECRET, () => import('./commands/secrets/secrets.ts')),
-    withAction(CACHE, () => import('./commands/caches/caches.ts')),
+    withAction(CANCEL, () => import('./commands/jobs/change-job.ts')),
+    withAction(RETRY, () => import('./commands/jobs/change-job.ts')),
+    withAction(DELETE, async () => ({ delete: (await import('./commands/jobs/change-job.ts')).deleteJob })),
+    withAction(GROUP, () => import('./commands/jobs/group.ts')),
+    withAction(QUEUES, () => import('./commands/scheduling/queues.ts')),
+    withAction(PROJECT, () => import('./commands/scheduling/projects.ts')),
+    withAction(SCHEDULE, () => import('./commands/scheduling/schedules.ts')),
+    withAction(SECRET, () => import('./commands/access/secrets.ts')),
+    withAction(CACHE, () => import('./commands/content/caches.ts')),
     withAction(PIPELINE, () => import('./commands/pipelines/pipeline.ts')),
     withAction(TEST, () => import('./commands/tests/test.ts')),
     withAction(TESTS, () => import('./commands/tests/tests.ts')),
-    withAction(GITLAB, () => import('./commands/gitlab/gitlab.ts')),
+    withAction(GITLAB, () => import('./commands/pipelines/gitlab.ts')),
   ],
   'Machines:': [
     withAction(TOP, () => import('./commands/top/top.ts')),
@@ -86,21 +87,21 @@ export const COMMANDS: Readonly<Record<string, readonly LazyCommand[]>> = {
     withAction(CLUSTER, () => import('./commands/cluster/cluster.ts')),
   ],
   'More:': [
-    withAction(TOKEN, () => import('./commands/tokens/token.ts')),
-    withAction(AUTH, () => import('./commands/tokens/token.ts')),
-    withAction(LOGIN, () => import('./commands/identities/login.ts')),
-    withAction(LOGOUT, () => import('./commands/identities/login.ts')),
-    withAction(IDENTITY_PROVIDER, () => import('./commands/identities/identity-providers.ts')),
-    withAction(IDENTITY_TOKEN, () => import('./commands/identities/identity-providers.ts')),
-    withAction(AUDIT, () => import('./commands/audit/audit.ts')),
-    withAction(BLOB, () => import('./commands/blobs/blob.ts')),
+    withAction(TOKEN, () => import('./commands/access/token.ts')),
+    withAction(AUTH, () => import('./commands/access/token.ts')),
+    withAction(LOGIN, () => import('./commands/access/login.ts')),
+    withAction(LOGOUT, () => import('./commands/access/login.ts')),
+    withAction(IDENTITY_PROVIDER, () => import('./commands/access/identity-providers.ts')),
+    withAction(IDENTITY_TOKEN, () => import('./commands/access/identity-providers.ts')),
+    withAction(AUDIT, () => import('./commands/access/audit.ts')),
+    withAction(BLOB, () => import('./commands/content/blob.ts')),
     withAction(BACKUP, () => import('./commands/backups/backup.ts')),
     withAction(COMPLETION, () => import('./commands/program/completion.ts')),
     withAction(SHOW_VERSION, () => import('./commands/program/version.ts')),
   ],
   'Recovery:': [
     withAction(RECOVER, () => import('./commands/node/recover.ts')),
-    withAction(REJOIN, () => import('./commands/node/rejoin.ts')),
+    withAction(REJOIN, () => import('./commands/node/recover.ts')),
     withAction(RESTORE, () => import('./commands/node/restore.ts')),
   ],
 };

@@ -1,14 +1,13 @@
 import { Command, CommanderError, Option } from 'commander';
-import { hideTokens } from './flags/hide-tokens.ts';
-import { EXIT } from './terminal/exit-codes.ts';
 import { COMMANDS } from './command-list.ts';
 import { COMPLETION } from './commands/program/program-commands.ts';
 import { addCommand, addFlags } from './flags/add-command.ts';
+import { hideTokens } from './flags/hide-tokens.ts';
 import { CONNECTION_FLAGS } from './flags/options.ts';
 import { expectUtf8Arguments } from './flags/raw-arguments.ts';
 import { type CommandContext, processContext } from './terminal/command-context.ts';
 import type { Output } from './terminal/output.ts';
-import { actionContext } from './terminal/result.ts';
+import { actionContext, EXIT } from './terminal/result.ts';
 
 /** The code of the CommanderError that `--version` ends the parsing with. */
 const VERSION_REQUESTED = 'quorate.version';

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import type { Report } from '../../node/cli/commands/doctor/report-text.ts';
+import type { Report } from '../../node/cli/commands/doctor/doctor.ts';
 import type { CheckName, Finding } from '../../node/doctor/report/finding.ts';
 
 /** The doctor listens on the addresses of a node, so tests give it some that no other program has. */

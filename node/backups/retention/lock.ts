@@ -2,8 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { sleep, sleepOrAbort } from '../../../src/async/sleep.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { LOCKS } from '../format/layout.ts';
-import { readObject } from '../targets/read-object.ts';
-import type { Target } from '../targets/target.ts';
+import { readObject, type Target } from '../targets/target.ts';
 
 /** Backups may run together, but data is removed only alone (ADR 99). */
 export type LockKind = 'backup' | 'removal';

@@ -3,8 +3,7 @@ import { type FileHandle, link, mkdir, open, readdir, rename, rm, stat } from 'n
 import { dirname, join, resolve } from 'node:path';
 import { syncFolder } from '../../platform/fs/durable-file.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
-import { checkKey } from './keys.ts';
-import type { ByteRange, StoredObject, Target } from './target.ts';
+import { type ByteRange, checkKey, type StoredObject, type Target } from './target.ts';
 
 const UNFINISHED = /\.[0-9a-f]{12}\.tmp$/;
 const CHUNK_BYTES = 256 * 1024;

@@ -5,9 +5,8 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { HttpAnswer } from '../../platform/http/http-answer.ts';
 import { textAt, type XmlElement } from '../../platform/http/xml-answer.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
-import { checkKey } from './keys.ts';
 import { type S3Api, S3Refusal, type S3Request } from './s3-api.ts';
-import type { ByteRange, StoredObject, Target } from './target.ts';
+import { type ByteRange, checkKey, type StoredObject, type Target } from './target.ts';
 
 /** Each part is kept in memory, so that it can be sent again. */
 export const PART_BYTES = 32 * 1024 * 1024;

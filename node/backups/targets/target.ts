@@ -1,3 +1,5 @@
+import { Fault } from '../../../src/base/errors.ts';
+
 /** Objects by key, in a folder or a bucket. A key is a path of names with letters, digits, `.`, `_` and `-`. */
 export interface Target {
   /** For messages: an absolute path or `s3://bucket/prefix`. */
@@ -37,4 +39,24 @@ export interface StoredObject {
   readonly size: number;
   /** By the clock of the storage, in milliseconds since 1970. */
   readonly modifiedAt: number;
+}
+
+/** Keys may come from objects of the target, so none may lead out of it. @throws Fault `corrupt` */
+export function checkKey(key: string): string {
+  if (key.split('/').every((name) => /^\w[\w.-]*$/.test(name))) return key;
+  throw new Fault('corrupt', `${JSON.stringify(key.slice(0, 100))} is not the name of an object of a backup`);
+}
+
+/** Returns null if there is no such object. @throws Fault `corrupt` if it has more than `maxBytes` */
+export async function readObject(target: Target, key: string, maxBytes: number): Promise<Buffer | null> {
+  const content = await target.get(key);
+  if (content === null) return null;
+  const chunks: Uint8Array[] = [];
+  let size = 0;
+  for await (const chunk of content) {
+    size += chunk.length;
+    if (size > maxBytes) throw new Fault('corrupt', `${key} in ${target.name} has more than ${maxBytes} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
 }

@@ -1,7 +1,6 @@
 import { Argument, type Command, Option } from 'commander';
-import { EXIT } from '../terminal/exit-codes.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
-import { actionContext, type ActionContext, type Result } from '../terminal/result.ts';
+import { actionContext, type ActionContext, EXIT, type Result } from '../terminal/result.ts';
 import type { LazyCommand, LeafAction, LeafDeclaration } from './define-command.ts';
 import { type Flag, type Flags, toFlag } from './define-flags.ts';
 import { CONNECTION_FLAGS } from './options.ts';

@@ -1,6 +1,6 @@
-import { EXIT } from './exit-codes.ts';
 import { exitCodeOfSignal } from '../../client/job-exit.ts';
 import type { CommandContext, StopSignal } from './command-context.ts';
+import { EXIT } from './result.ts';
 
 /**
  * Does work that can be interrupted at any time. The first signal aborts it and calls `onInterrupted`; the second one ends

@@ -1,5 +1,4 @@
-import { EXIT } from './exit-codes.ts';
-import type { ActionContext, Result } from './result.ts';
+import { type ActionContext, EXIT, type Result } from './result.ts';
 
 /** Prints each item of a stream until the user interrupts it or the output is closed. Returns the exit code. */
 export async function printStream<Item>(

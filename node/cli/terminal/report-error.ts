@@ -6,13 +6,12 @@ import {
   ProtocolError,
   UnreachableError,
 } from '../../../src/client/http/client-error.ts';
-import { EXIT } from './exit-codes.ts';
-import { plain } from './plain-text.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { Interrupted } from './interrupt.ts';
 import { nextAfterResponse, nextOnThisMachine } from './next-steps.ts';
 import type { Output } from './output.ts';
-import type { OutputFormat } from './result.ts';
+import { plain } from './plain-text.ts';
+import { EXIT, type OutputFormat } from './result.ts';
 
 /** What a user sees of an error: what happened, its code, and what to do next if that is known. */
 export interface ErrorReport {

@@ -1,11 +1,10 @@
 import { describeNotice, LOG_PATIENCE_MS, type WaitNotice } from '../../../src/api/wording/wait-notices.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { type FindAwaited, watchWaits } from '../../client/watch-waits.ts';
-import { EXIT } from './exit-codes.ts';
 import { plain } from './plain-text.ts';
 import type { Progress } from './progress.ts';
 import { printReport } from './report-error.ts';
-import type { ActionContext } from './result.ts';
+import { type ActionContext, EXIT } from './result.ts';
 
 interface WaitOptions {
   readonly progress?: Progress;

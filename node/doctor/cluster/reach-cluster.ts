@@ -1,12 +1,14 @@
 import { Readable } from 'node:stream';
-import type { ClusterView, MemberView } from '../../../src/api/views/views.ts';
+import type { PoolView } from '../../../src/api/views/pool-view.ts';
+import type { ClusterView, MemberView, RunnerView } from '../../../src/api/views/views.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
 import { formatAddress, hostOf, isLoopback } from '../../platform/net/address.ts';
 import { either, type Finding, ok, orSkipped, repair, skipped, warning } from '../report/finding.ts';
-import { peerAddressOf, tryConnect } from '../report/reach.ts';
+import { ANSWER_MS, peerAddressOf, tryConnect } from '../report/reach.ts';
 import { START_MEMBER } from '../report/warning-repairs.ts';
 import { checkUrl, type UrlOptions } from './check-url.ts';
-import { type ClusterFacts, readCluster } from './read-cluster.ts';
 
 /** Each may take `ANSWER_MS`. */
 const MEMBERS_AT_ONCE = 32;
@@ -75,4 +77,36 @@ async function checkMember(
   // It is most likely down, and then its HTTP address is not the cause.
   if (health === 'unreachable') return [warning('address', detail, either(START_MEMBER, advertise))];
   return [...ofHttp, warning('address', detail, advertise)];
+}
+
+/** Each part is an error if it could not be read, as with a token that lacks its scope. */
+export interface ClusterFacts {
+  readonly view: ClusterView | Error;
+  readonly runners: readonly RunnerView[] | Error;
+  readonly pools: readonly PoolView[] | Error;
+}
+
+/** A node also waits for members that do not answer. */
+const READ_MS = 2 * ANSWER_MS;
+
+/** @param state of the nodes that the client uses: one that is not ready may have no leader to ask */
+async function readCluster(client: QuorateClient, state: 'ready' | 'notReady'): Promise<ClusterFacts> {
+  const stale = { consistency: 'stale' } as const;
+  const within = (ms: number) => ({ signal: AbortSignal.timeout(ms) });
+  const view = client
+    .call('GET /v1/cluster', within(state === 'ready' ? READ_MS : ANSWER_MS))
+    .catch((error: unknown) => {
+      if (error instanceof ApiError && !error.retryable) throw error;
+      return client.call('GET /v1/cluster', { query: stale, ...within(READ_MS) });
+    });
+  const runners = client.call('GET /v1/runners', { query: stale, ...within(READ_MS) }).then(({ items }) => items);
+  const pools = client
+    .call('GET /v1/pools', { query: { ...stale, limit: LIMITS.listMax }, ...within(READ_MS) })
+    .then(({ items }) => items);
+  const parts = await Promise.all([view.catch(asError), runners.catch(asError), pools.catch(asError)]);
+  return { view: parts[0], runners: parts[1], pools: parts[2] };
+}
+
+function asError(error: unknown): Error {
+  return error instanceof Error ? error : new Error(String(error));
 }

@@ -1,9 +1,32 @@
-import { mkdtemp } from 'node:fs/promises';
+import { mkdtemp, open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { roomNow } from '../../platform/fs/disk-room.ts';
+import { pino } from 'pino';
+import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
+import { type Isolation, ISOLATIONS } from '../../../src/jobs/isolation.ts';
+import { formatSize } from '../../client/format.ts';
+import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
+import { isFreeBelow, NEARLY_FULL, type Room, roomNow } from '../../platform/fs/disk-room.ts';
+import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
+import { messageOf } from '../../worker/files/file-failures.ts';
+import { imagesFolder } from '../../worker/images/image-engine.ts';
+import { IMAGES_MIN_FREE } from '../../worker/images/image-eviction.ts';
+import { tryImageEngine } from '../../worker/images/open-image-engine.ts';
 import { removeFolder } from '../../worker/images/own-user-namespace.ts';
 import type { RunnerConfig } from '../../worker/machine/machine.ts';
-import { type CheckName, type Finding, orSkipped, problem, skipped } from '../report/finding.ts';
+import { createRunnerSupervisor } from '../../worker/supervisor/supervisor.ts';
+import {
+  type CheckName,
+  either,
+  type Finding,
+  moveData,
+  ok,
+  orSkipped,
+  problem,
+  repair,
+  skipped,
+  warning,
+  word,
+} from '../report/finding.ts';
 import { type RepairContext, REPORT } from '../report/job-repairs.ts';
 import { checkClock } from './clock.ts';
 import {
@@ -14,9 +37,7 @@ import {
   processUsing,
   unwritableFinding,
 } from './data-folder.ts';
-import { measureSync, spaceFinding, syncFinding } from './disk.ts';
 import { checkJobSettings, isolationFinding, limitsFinding, type RunningRunner } from './jobs.ts';
-import { failedTrials, tryRunner } from './try-runner.ts';
 
 /** What nodes and workers have in common. */
 export interface Machine {
@@ -87,4 +108,117 @@ async function checkJobs(machine: Machine, trial: string, signal: AbortSignal): 
     },
   );
   return [...trials, ...(await orSkipped(['jobs'], () => checkJobSettings(runner, machine, trial)))];
+}
+
+/** Longer than the runner process waits for its trials. */
+const TRIALS_MS = 200_000;
+/** If the doctor is killed, its runner process ends after this time. */
+const IDLE_EXIT_MS = 45_000;
+
+/**
+ * Starts a runner process in a folder of its own, which makes the same trials as that of a node.
+ * @returns an isolation in neither field was not decided in time
+ * @throws Fault `runnerUnavailable`
+ */
+async function tryRunner(
+  dataDir: string,
+  allowed: readonly Isolation[],
+  signal: AbortSignal,
+): Promise<OfferedIsolations> {
+  const offered = await offersOfRunner(dataDir, allowed, signal);
+  if (!allowed.includes('image') || !offered.isolations.includes('image')) return offered;
+  try {
+    await tryImageEngine(imagesFolder(dataDir));
+    return offered;
+  } catch (error) {
+    const isolations = offered.isolations.filter((isolation) => isolation !== 'image');
+    return {
+      ...offered,
+      isolations,
+      missing: { ...offered.missing, image: `images cannot be stored: ${messageOf(error)}` },
+    };
+  }
+}
+
+/** The isolations whose trial has failed in the last runner process of a data folder. Unlike its cluster, this needs no token. */
+async function failedTrials(dataDir: string): Promise<readonly Isolation[]> {
+  const log = await readFile(runnerLayout(runnerRoot(dataDir)).logFile, 'utf8').catch(() => '');
+  const last = log.slice(log.lastIndexOf('"msg":"jobs can be started"'));
+  return ISOLATIONS.filter((isolation) => last.includes(`"isolation":"${isolation}","missing":`));
+}
+
+async function offersOfRunner(
+  dataDir: string,
+  allowed: readonly Isolation[],
+  signal: AbortSignal,
+): Promise<OfferedIsolations> {
+  const logger = pino({ enabled: false });
+  const supervisor = createRunnerSupervisor({ logger }, { dataDir, runner: { idleExitMs: IDLE_EXIT_MS } });
+  const decided = Promise.withResolvers<OfferedIsolations | typeof TIMED_OUT>();
+  const review = (offered: OfferedIsolations): void => {
+    const isDecided = (one: Isolation): boolean => offered.isolations.includes(one) || one in offered.missing;
+    if (allowed.every(isDecided)) decided.resolve(offered);
+  };
+  signal.addEventListener('abort', () => decided.resolve(TIMED_OUT));
+  supervisor.onEvent((event) => event.kind === 'offers' && review(event));
+  try {
+    const first = await supervisor.connect();
+    review(first);
+    const last = await withTimeout(decided.promise, TRIALS_MS);
+    return last === TIMED_OUT ? first : last;
+  } finally {
+    await supervisor.close('killJobs');
+  }
+}
+
+const SYNCS = 21;
+/** A slow disk gets fewer. */
+const SYNCS_MS = 2_000;
+/** Every write to the cluster waits for a sync. */
+const SLOW_MS = 25;
+
+export function spaceFinding(folder: string, room: Room): Finding {
+  const free = `${formatSize(room.free)} of ${formatSize(room.total)} are free`;
+  const remedy = repair(
+    'find what fills the disk, and remove it; --blob-space limits the blobs',
+    `du -xh --max-depth=2 "$(stat --format=%m ${word(folder)})" | sort -h | tail`,
+  );
+  if (isFreeBelow(room, NEARLY_FULL)) return problem('space', `${free}: jobs are ended, and none start`, remedy);
+  if (isFreeBelow(room, IMAGES_MIN_FREE)) return warning('space', `${free}: the disk is nearly full`, remedy);
+  return ok('space', free);
+}
+
+/** Appends to a file and syncs it, as the log does. @returns the median in milliseconds */
+async function measureSync(folder: string): Promise<number> {
+  await using file = await open(join(folder, 'sync'), 'ax', 0o600);
+  const times: number[] = [];
+  const deadline = performance.now() + SYNCS_MS;
+  do {
+    await file.write(Buffer.alloc(4096, times.length + 1));
+    const start = performance.now();
+    await file.datasync();
+    times.push(performance.now() - start);
+  } while (times.length < SYNCS && performance.now() < deadline);
+  return times.toSorted((a, b) => a - b)[times.length >> 1] ?? 0;
+}
+
+/** @param electionMs a leader whose sync takes longer steps down */
+export function syncFinding(ms: number, electionMs: number): Finding {
+  const took = `a sync takes ${ms.toFixed(1)} ms`;
+  if (ms > electionMs / 2) {
+    return problem(
+      'sync',
+      `${took}, and a leader steps down when one takes ${electionMs} ms`,
+      either(
+        moveData('a faster disk', 'quorate up'),
+        repair('use a longer election timeout on all nodes', `quorate up … --election ${Math.ceil(ms / 100)}s`),
+      ),
+    );
+  }
+  if (ms <= SLOW_MS) return ok('sync', took);
+  return warning(
+    'sync',
+    `${took}, and every submission waits for one`,
+    moveData('an SSD that is not busy', 'quorate up'),
+  );
 }

@@ -1,17 +1,21 @@
+import { pino } from 'pino';
 import type { ClusterView } from '../../../src/api/views/views.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { createNodeKey } from '../../platform/libp2p/identity.ts';
 import { formatAddress, isLoopback } from '../../platform/net/address.ts';
 import { VERSION } from '../../platform/version.ts';
 import { requestStanding, tryJoin } from '../../server/cluster/joining.ts';
 import type { NodeConfig } from '../../server/config/config.ts';
 import { readKeys } from '../../server/keys/key-ring.ts';
+import { KEY_MISMATCH } from '../../server/p2p/dial.ts';
+import { createPeerNetwork } from '../../server/p2p/host.ts';
 import { decodeJoinToken, JOIN_TOKEN_PREFIX, type JoinToken } from '../../server/p2p/join-token.ts';
+import type { PeerNetwork } from '../../server/p2p/network.ts';
 import { readRejoining } from '../../server/recovery/rejoin.ts';
 import { readStoredFormat } from '../../server/storage/data-folder.ts';
 import { messageOf } from '../../worker/files/file-failures.ts';
 import { either, type Finding, ok, problem, type Repair, repair, skipped, word } from '../report/finding.ts';
-import { peerAddressOf, tryConnect } from '../report/reach.ts';
-import { askMembers } from './ask-members.ts';
+import { ANSWER_MS, peerAddressOf, tryConnect } from '../report/reach.ts';
 import { secretFilesOf, storedNodeId } from './stored-data.ts';
 
 type Settings = Pick<NodeConfig, 'dataDir' | 'bootstrap' | 'join' | 'p2p' | 'advertise'>;
@@ -131,4 +135,28 @@ async function tryStoredKey(token: JoinToken, { dataDir, join }: Settings): Prom
 
 function addressesOf(token: JoinToken, join: Settings['join']): readonly string[] {
   return [...token.addresses, ...join.filter((item) => !item.startsWith(JOIN_TOKEN_PREFIX))];
+}
+
+/**
+ * Connects to the network of a cluster under a temporary identity.
+ * @returns `keyRefused` if no member answered, and a handshake failed
+ * @throws as `ask`
+ */
+async function askMembers(
+  { clusterId, key }: Pick<JoinToken, 'clusterId' | 'key'>,
+  ask: (network: Pick<PeerNetwork, 'join'>) => Promise<unknown>,
+): Promise<'answered' | 'keyRefused'> {
+  const network = await createPeerNetwork(
+    { logger: pino({ enabled: false }), privateKey: await createNodeKey(), clusterKey: key, clusterId },
+    { listen: { host: '127.0.0.1', port: 0 }, advertise: [], limits: { joinTimeoutMs: ANSWER_MS } },
+  );
+  try {
+    await ask(network);
+    return 'answered';
+  } catch (error) {
+    if (error instanceof Fault && error.message.includes(KEY_MISMATCH)) return 'keyRefused';
+    throw error;
+  } finally {
+    await network.close();
+  }
 }

@@ -1,11 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { doctorUnit, forService } from '../../../node/doctor/diagnose-service.ts';
+import {
+  chooseServices,
+  type DoctorCall,
+  type InstalledService,
+  serviceSettings,
+  variablesOf,
+} from '../../../node/doctor/installed-service.ts';
 import { type CheckName, problem, repair } from '../../../node/doctor/report/finding.ts';
-import { chooseServices, type DoctorCall } from '../../../node/doctor/service/choose-services.ts';
-import { doctorUnit } from '../../../node/doctor/service/diagnose-service.ts';
-import { type InstalledService, serviceSettings, variablesOf } from '../../../node/doctor/service/installed-service.ts';
-import { forService } from '../../../node/doctor/service/service-repairs.ts';
 import { lineOf } from '../../support/doctor.ts';
 
 function service(command: InstalledService['command'], dropIn = ''): InstalledService {

@@ -1,8 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
-import type { Backup } from '../../../backups/format/manifest.ts';
+import { type Backup, openKeys } from '../../../backups/format/manifest.ts';
 import type { BackupChoice } from '../../../backups/format/repository.ts';
-import { openKeys } from '../../../backups/format/sealed-keys.ts';
 import { readText } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { storageError } from '../../../platform/fs/storage-error.ts';

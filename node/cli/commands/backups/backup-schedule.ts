@@ -8,11 +8,10 @@ import { s3CredentialsIn, s3PlaceIn } from '../../../backups/targets/s3-settings
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { OptionsOf } from '../../flags/define-command.ts';
-import { omitUndefined } from '../../flags/omit-undefined.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
+import { omitUndefined } from '../../flags/options.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
-import type { ActionContext, Result } from '../../terminal/result.ts';
+import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import { fields } from '../../terminal/table.ts';
 import { nextBackupText } from '../cluster/backup-fields.ts';
 import type { BACKUP } from './backup-commands.ts';

@@ -1,8 +1,8 @@
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
-import { formatName } from '../../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
+import { formatName } from '../../../../src/content/cas/digest.ts';
 import type { Backup } from '../../../backups/format/manifest.ts';
 import {
   clustersOf,
@@ -22,13 +22,12 @@ import { UsageError } from '../../../client/usage-error.ts';
 import { fileSource } from '../../../server/recovery/restore.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { listResult } from '../../terminal/list-result.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { Progress } from '../../terminal/progress.ts';
 import { reportError } from '../../terminal/report-error.ts';
-import type { ActionContext, Result } from '../../terminal/result.ts';
+import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import type { BACKUP } from './backup-commands.ts';
 import { backupToFile, fileResult } from './backup-file.ts';
 import {

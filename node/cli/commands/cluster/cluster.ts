@@ -1,14 +1,13 @@
 import type { ClusterView, MemberView } from '../../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatCount } from '../../../client/format.ts';
-import { plain } from '../../terminal/plain-text.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { omitUndefined } from '../../flags/omit-undefined.ts';
+import { omitUndefined } from '../../flags/options.ts';
 import { formatAge } from '../../terminal/format-values.ts';
-import type { ActionContext, Result } from '../../terminal/result.ts';
+import { plain } from '../../terminal/plain-text.ts';
+import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import { fields, table } from '../../terminal/table.ts';
 import { backupFields } from './backup-fields.ts';
 import type { CLUSTER } from './cluster-commands.ts';

@@ -8,13 +8,12 @@ import { formatCount, formatSize } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { durationOf } from '../../flags/duration-flag.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
+import { durationOf } from '../../flags/options.ts';
 import { formatRunnerLabels } from '../../terminal/format-values.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { listResult } from '../../terminal/list-result.ts';
 import { printReport } from '../../terminal/report-error.ts';
-import type { Result } from '../../terminal/result.ts';
+import { EXIT, type Result } from '../../terminal/result.ts';
 import type { DRAIN, RUNNERS, UNDRAIN } from './cluster-commands.ts';
 
 const HEADING = ['ID', 'STATE', 'JOBS', 'CPU FREE', 'MEMORY FREE', 'LOAD', 'LABELS'];

@@ -2,18 +2,19 @@ import { resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { Fault } from '../../../../src/base/errors.ts';
 import { baseUrl } from '../../../../src/client/http/transport.ts';
+import { formatCount } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { writeWhole } from '../../../client/write-whole.ts';
-import { knownSecrets, type SecretSources } from '../../../doctor/bundle/known-secrets.ts';
-import { makeBundle } from '../../../doctor/bundle/make-bundle.ts';
 import type { ClusterAccess } from '../../../doctor/cluster/reach-cluster.ts';
+import { diagnoseService } from '../../../doctor/diagnose-service.ts';
 import { diagnoseCluster, diagnoseNode, diagnoseWorker, type Diagnosis } from '../../../doctor/diagnose.ts';
+import { chooseServices, dataDirOf, type InstalledService, variablesOf } from '../../../doctor/installed-service.ts';
 import { processUsing } from '../../../doctor/machine/data-folder.ts';
 import { settingsFailure } from '../../../doctor/machine/settings-failure.ts';
+import { makeBundle } from '../../../doctor/make-bundle.ts';
+import { knownSecrets, type SecretSources } from '../../../doctor/redact.ts';
+import type { Finding, Repair } from '../../../doctor/report/finding.ts';
 import { fromHere } from '../../../doctor/report/reach.ts';
-import { chooseServices } from '../../../doctor/service/choose-services.ts';
-import { diagnoseService } from '../../../doctor/service/diagnose-service.ts';
-import { dataDirOf, type InstalledService, variablesOf } from '../../../doctor/service/installed-service.ts';
 import { proxyFor } from '../../../platform/http/proxy-for.ts';
 import { formatAddress, hostOf, isLoopback, parseAddress } from '../../../platform/net/address.ts';
 import type { NodeConfig } from '../../../server/config/config.ts';
@@ -24,13 +25,12 @@ import { addressesOf, connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { findLogin } from '../../flags/logins.ts';
 import type { ConnectionOptions } from '../../flags/options.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
-import type { ActionContext, Result } from '../../terminal/result.ts';
+import { plain } from '../../terminal/plain-text.ts';
+import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import { configFor } from '../node/run-node.ts';
 import { workerConfig } from '../node/worker-config.ts';
 import type { BundleOptions, DOCTOR } from './doctor-commands.ts';
-import { reportOf, reportText } from './report-text.ts';
 
 type Examined = Omit<SecretSources, 'env'> & { readonly diagnosis: Diagnosis };
 
@@ -183,4 +183,51 @@ function isProxied(url: string, env: ActionContext['env']): boolean {
   } catch {
     return true;
   }
+}
+
+export interface Report {
+  readonly problems: number;
+  readonly warnings: number;
+  readonly skipped: number;
+  readonly machine: readonly Finding[];
+  readonly cluster: readonly Finding[];
+}
+
+const STATUS = { ok: 'ok', skipped: 'skipped', warning: 'WARNING', problem: 'PROBLEM' } as const;
+const STATUS_WIDTH = 9;
+const CHECK_WIDTH = 13;
+
+function reportOf({ machine, cluster }: Pick<Report, 'machine' | 'cluster'>): Report {
+  const count = (status: Finding['status']) => [...machine, ...cluster].filter((one) => one.status === status).length;
+  return { problems: count('problem'), warnings: count('warning'), skipped: count('skipped'), machine, cluster };
+}
+
+function reportText({ problems, warnings, skipped, machine, cluster }: Report): string {
+  const section = (title: string, findings: readonly Finding[]) =>
+    findings.length === 0 ? [] : [[title, ...joinSkipped(findings).flatMap(linesOf)].join('\n')];
+  const counts = `${formatCount(problems, 'problem')}, ${formatCount(warnings, 'warning')}`;
+  const summary = `${counts}, ${formatCount(skipped, 'check')} skipped`;
+  return [...section('This machine', machine), ...section('The cluster', cluster), summary].join('\n\n');
+}
+
+/** Checks that were skipped for one reason share a line. */
+function joinSkipped(findings: readonly Finding[]): readonly Finding[] {
+  const groups = Map.groupBy(findings, (one) => (one.status === 'skipped' ? one.detail : one));
+  return [...groups.values()].flatMap(([first, ...others]) => {
+    if (first === undefined || others.length === 0) return first ?? [];
+    return { ...first, detail: `(also ${others.map(({ check }) => check).join(', ')}) ${first.detail}` };
+  });
+}
+
+function linesOf(finding: Finding): readonly string[] {
+  const head = `  ${STATUS[finding.status].padEnd(STATUS_WIDTH)}${finding.check.padEnd(CHECK_WIDTH)}`;
+  const line = `${head}${plain(finding.detail)}`;
+  if (!('repair' in finding)) return [line];
+  const indent = ' '.repeat(head.length);
+  return [line, ...repairLines(finding.repair).map((text) => `${indent}${plain(text)}`)];
+}
+
+function repairLines({ how, commands, alternatives = [] }: Repair): readonly string[] {
+  const others = alternatives.flatMap((other) => repairLines({ ...other, how: `OR ${other.how}` }));
+  return [`${how}:`, ...commands.map((command) => `  $ ${command}`), ...others];
 }

@@ -5,13 +5,13 @@ import {
   type JobEventView,
 } from '../../../../src/api/views/event-view.ts';
 import type { EventOptions } from '../../../../src/client/streams/follow-events.ts';
-import { plain } from '../../terminal/plain-text.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { omitUndefined } from '../../flags/omit-undefined.ts';
+import { omitUndefined } from '../../flags/options.ts';
 import { withIds } from '../../flags/resolve-id.ts';
 import { wantedLabelsOf } from '../../flags/spec-from-flags.ts';
 import { formatCounts } from '../../terminal/format-values.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { printStream } from '../../terminal/print-stream.ts';
 import type { EVENTS } from './job-commands.ts';
 

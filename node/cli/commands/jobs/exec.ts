@@ -2,7 +2,6 @@ import { spawnSync } from 'node:child_process';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { UnreachableError } from '../../../../src/client/http/client-error.ts';
 import type { ExecEnd, ExecSession, TerminalSize } from '../../../../src/client/streams/exec-in-job.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
 import { exitCodeOfSignal } from '../../../client/job-exit.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
@@ -11,7 +10,7 @@ import type { CommandContext, Input } from '../../terminal/command-context.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import type { Output } from '../../terminal/output.ts';
 import { printReport } from '../../terminal/report-error.ts';
-import type { ActionContext } from '../../terminal/result.ts';
+import { type ActionContext, EXIT } from '../../terminal/result.ts';
 import type { EXEC, SHELL } from './job-commands.ts';
 
 /** Prefers bash, which not every image has. */

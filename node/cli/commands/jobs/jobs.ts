@@ -1,14 +1,14 @@
 import type { AttemptView, JobView } from '../../../../src/api/views/views.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { JobQuery } from '../../../../src/client/resources/jobs-client.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatCommand, formatDuration } from '../../../client/format.ts';
-import { plain } from '../../terminal/plain-text.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { omitUndefined } from '../../flags/omit-undefined.ts';
+import { omitUndefined } from '../../flags/options.ts';
 import { withIds } from '../../flags/resolve-id.ts';
 import { wantedLabelsOf } from '../../flags/spec-from-flags.ts';
+import { plain } from '../../terminal/plain-text.ts';
+import { EXIT } from '../../terminal/result.ts';
 import { table } from '../../terminal/table.ts';
 import { cut } from '../../terminal/text-width.ts';
 import type { JOBS } from './job-commands.ts';

@@ -1,22 +1,22 @@
+import { closeSync, openSync, readSync } from 'node:fs';
 import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { describeEnd, exitCodeOfJob } from '../../../client/job-exit.ts';
-import { printConsoleLink } from '../../terminal/console-link.ts';
-import { plain } from '../../terminal/plain-text.ts';
-import { randomKeyOption } from '../../flags/random-key.ts';
 import { isTemporary } from '../../../client/retry-request.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { awaitedHere } from '../../../client/waiting-job.ts';
+import { awaitedJobs } from '../../../client/watch-waits.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { filesFromFlags, withFiles } from '../../flags/files-from-flags.ts';
 import { specFromFlags } from '../../flags/spec-from-flags.ts';
 import type { StopSignal } from '../../terminal/command-context.ts';
+import { printConsoleLink } from '../../terminal/console-link.ts';
 import { interruptExitCode } from '../../terminal/interrupt.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { describeError, printReport, reportError } from '../../terminal/report-error.ts';
-import { awaitedJobs } from '../../../client/watch-waits.ts';
 import { reportWaits } from '../../terminal/report-waits.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import type { RUN } from './job-commands.ts';
@@ -171,4 +171,24 @@ function noteOnEnd(job: JobView): string | undefined {
   const isOwnEnd = job.state === 'succeeded' || (job.state === 'failed' && job.exitCode !== null);
   if (isOwnEnd && job.reason === null) return undefined;
   return `quorate: job ${job.id} ${plain(describeEnd(job))}`;
+}
+
+const KEY_BYTES = 16;
+
+/**
+ * An idempotency key from the kernel. The client would create one with `crypto`, which takes as long to load as the
+ * request takes. The result is empty where the device is missing.
+ */
+export function randomKeyOption(device = '/dev/urandom'): { readonly idempotencyKey?: string } {
+  try {
+    const bytes = Buffer.alloc(KEY_BYTES);
+    const file = openSync(device, 'r');
+    try {
+      return readSync(file, bytes) === KEY_BYTES ? { idempotencyKey: bytes.toString('hex') } : {};
+    } finally {
+      closeSync(file);
+    }
+  } catch {
+    return {};
+  }
 }

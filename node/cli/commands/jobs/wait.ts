@@ -1,18 +1,21 @@
 import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
+import type { JobState } from '../../../../src/jobs/job.ts';
 import { formatCount } from '../../../client/format.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
-import { plain } from '../../terminal/plain-text.ts';
+import { awaitedJobs } from '../../../client/watch-waits.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { durationOf } from '../../flags/duration-flag.ts';
+import { durationOf } from '../../flags/options.ts';
 import { jobIdOf } from '../../flags/resolve-id.ts';
+import { formatCounts } from '../../terminal/format-values.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { Progress } from '../../terminal/progress.ts';
 import { type ErrorReport, printReport } from '../../terminal/report-error.ts';
-import type { ActionContext } from '../../terminal/result.ts';
+import { reportWaits } from '../../terminal/report-waits.ts';
+import { type ActionContext, EXIT } from '../../terminal/result.ts';
 import type { WAIT } from './job-commands.ts';
-import { waitForAll } from './wait-for-all.ts';
 
 /** Prints the jobs in the order in which they were named, each as soon as it and those before it have ended. */
 export const wait: Action<typeof WAIT> = async (context, { id: texts }, options) => {
@@ -74,4 +77,47 @@ export function interruptedWait(unfinished: readonly string[], exitCode: number)
   const named = unfinished.length <= NAMED_MAX ? unfinished.join(' ') : 'ID…';
   const what = `stopped waiting for ${formatCount(unfinished.length, 'job')}, which will continue`;
   return { what, code: 'interrupted', next: `quorate wait ${named}, or quorate cancel ${named}`, exitCode };
+}
+
+/** The number of concurrent long polls. */
+const POLLS = 16;
+
+export interface WaitForAllOptions {
+  readonly signal: AbortSignal;
+  /** When to give up, on the clock of `performance.now`; by default never. */
+  readonly endsAt?: number;
+  readonly progress: Progress;
+  /** Receives each job when it ends, or its state at the timeout. */
+  readonly onEnd: (job: JobView) => Promise<void>;
+}
+
+/** Waits until every job has ended, or until the timeout. @throws the first error; the other waits end with it */
+export async function waitForAll(
+  context: ActionContext,
+  client: QuorateClient,
+  ids: readonly string[],
+  { signal, endsAt, progress, onEnd }: WaitForAllOptions,
+): Promise<void> {
+  const finished = new AbortController();
+  const counts: Partial<Record<JobState, number>> = {};
+  let ended = 0;
+  const remaining = ids.values();
+  const unfinished = new Set(ids);
+  using _ = reportWaits(context, client, awaitedJobs(unfinished), { progress, endsAt });
+  async function poll(): Promise<void> {
+    for (const id of remaining) {
+      const timeout = endsAt === undefined ? {} : { timeoutMs: Math.max(0, endsAt - performance.now()) };
+      const job = await client.jobs.wait(id, { ...timeout, signal: AbortSignal.any([signal, finished.signal]) });
+      unfinished.delete(id);
+      ended += 1;
+      counts[job.state] = (counts[job.state] ?? 0) + 1;
+      progress.set(ended, { detail: formatCounts(counts) });
+      await onEnd(job);
+    }
+  }
+  try {
+    await Promise.all(Array.from({ length: Math.min(POLLS, ids.length) }, poll));
+  } finally {
+    finished.abort();
+  }
 }

@@ -12,8 +12,8 @@ import { Progress } from '../../terminal/progress.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import { isBackupFile, keysOf, otherClusters, readPassphrase, suggestOtherBackup } from '../backups/backup-input.ts';
 import { describeSettled } from './describe-settled.ts';
+import type { RESTORE } from './node-commands.ts';
 import { dataDirOf } from './recover.ts';
-import type { RESTORE } from './recovery-commands.ts';
 
 type Options = OptionsOf<typeof RESTORE>;
 

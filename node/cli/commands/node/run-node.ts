@@ -1,7 +1,6 @@
 import { flushCompileCache } from 'node:module';
 import { join } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { logOutput } from '../../../platform/log-output.ts';
 import { countBuffersWithHeap, returnMemoryWhenIdle } from '../../../platform/threads/idle-memory.ts';
@@ -12,10 +11,10 @@ import { splitLabels } from '../../../server/config/sources.ts';
 import type { RunningNode } from '../../../server/node.ts';
 import { createLogger } from '../../../server/observability/logger.ts';
 import { hideCollectorVariables } from '../../flags/hide-tokens.ts';
-import { omitUndefined } from '../../flags/omit-undefined.ts';
+import { omitUndefined } from '../../flags/options.ts';
 import type { CommandContext, StopSignal } from '../../terminal/command-context.ts';
 import { interruptExitCode } from '../../terminal/interrupt.ts';
-import type { ActionContext } from '../../terminal/result.ts';
+import { type ActionContext, EXIT } from '../../terminal/result.ts';
 import { textLog } from './log-text.ts';
 import type { NodeOptions } from './node-commands.ts';
 

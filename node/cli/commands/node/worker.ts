@@ -7,8 +7,8 @@ import { countBuffersWithHeap, returnMemoryWhenIdle } from '../../../platform/th
 import { createLogger } from '../../../server/observability/logger.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { hideCollectorVariables, hideVariable } from '../../flags/hide-tokens.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
 import { interruptExitCode } from '../../terminal/interrupt.ts';
+import { EXIT } from '../../terminal/result.ts';
 import { textLog } from './log-text.ts';
 import type { WORKER } from './node-commands.ts';
 import { workerConfig } from './worker-config.ts';

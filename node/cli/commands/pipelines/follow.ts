@@ -1,8 +1,5 @@
 import { isFinalView } from '../../../../src/api/views/views.ts';
 import type { Awaited } from '../../../../src/api/wording/wait-notices.ts';
-import { printConsoleLink } from '../../terminal/console-link.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
-import { plain } from '../../terminal/plain-text.ts';
 import { retryRequest } from '../../../client/retry-request.ts';
 import { followPipeline, hasPassed } from '../../../pipelines/follow-pipeline.ts';
 import { saveArtifacts } from '../../../pipelines/results/save-artifacts.ts';
@@ -12,9 +9,11 @@ import { allJobs, fullName, type PipelineState } from '../../../pipelines/run/pi
 import type { Driver } from '../../../pipelines/start-pipeline.ts';
 import { unattendedWarnings } from '../../../pipelines/unattended.ts';
 import { type Watched, watchPipeline } from '../../../pipelines/watch-pipeline.ts';
+import { printConsoleLink } from '../../terminal/console-link.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { reportWaits } from '../../terminal/report-waits.ts';
-import type { ActionContext } from '../../terminal/result.ts';
+import { type ActionContext, EXIT } from '../../terminal/result.ts';
 import { LiveOutput } from './live-output.ts';
 import type { ResumeOptions } from './read-settings.ts';
 import { runResult, type Warning } from './results.ts';

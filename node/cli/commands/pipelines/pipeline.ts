@@ -2,9 +2,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { isGroupId } from '../../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { type ClientError, isClientError } from '../../../../src/client/http/client-error.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
 import { formatCount } from '../../../client/format.ts';
-import { plain } from '../../terminal/plain-text.ts';
 import { claimResultsFolder } from '../../../client/results-folder.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { awaitedHere } from '../../../client/waiting-job.ts';
@@ -18,12 +16,12 @@ import {
   playJobs,
   startDueChildren,
 } from '../../../pipelines/existing-pipeline.ts';
-import { needsUpgrade, nullIfNeedsUpgrade } from '../../../pipelines/run/needs-upgrade.ts';
 import { type PlannedRun, planRun } from '../../../pipelines/plan-run.ts';
 import { openProject, type Project } from '../../../pipelines/project/open-project.ts';
 import { forecastRun } from '../../../pipelines/results/forecast.ts';
 import { decideRetry, playableJobs } from '../../../pipelines/run/decisions.ts';
 import type { ActivePipeline } from '../../../pipelines/run/job-starter.ts';
+import { needsUpgrade, nullIfNeedsUpgrade } from '../../../pipelines/run/needs-upgrade.ts';
 import { findSummary } from '../../../pipelines/run/stop-pipeline.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
 import { type Driver, startPipeline } from '../../../pipelines/start-pipeline.ts';
@@ -32,7 +30,8 @@ import type { Action } from '../../flags/define-command.ts';
 import type { ConnectionOptions } from '../../flags/options.ts';
 import { groupIdOf, jobIdOf } from '../../flags/resolve-id.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
-import type { ActionContext, Result } from '../../terminal/result.ts';
+import { plain } from '../../terminal/plain-text.ts';
+import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import { canStartJobs, eventPrinter, follow, ignoringHangups, NEEDS_LEVEL } from './follow.ts';
 import type { PIPELINE } from './pipeline-commands.ts';
 import {

@@ -1,7 +1,6 @@
 import type { PipelineView as SummaryView } from '../../../../src/api/views/pipeline-view.ts';
 import type { JobView, Page } from '../../../../src/api/views/views.ts';
 import { formatCommand, formatDuration } from '../../../client/format.ts';
-import { plain } from '../../terminal/plain-text.ts';
 import { formatProblem, type Problem } from '../../../pipelines/config/problem.ts';
 import type { Planned } from '../../../pipelines/plan/plan.ts';
 import { flatten, type PipelineJobView, type PipelineView } from '../../../pipelines/results/pipeline-view.ts';
@@ -10,9 +9,9 @@ import { allJobs, fullName, isPlayable, type JobState } from '../../../pipelines
 import { waitsForRoom } from '../../../pipelines/run/problems.ts';
 import type { StoredRun } from '../../../pipelines/run/stored-run.ts';
 import type { Driver } from '../../../pipelines/start-pipeline.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
 import { pageResult } from '../../terminal/list-result.ts';
-import type { Result } from '../../terminal/result.ts';
+import { plain } from '../../terminal/plain-text.ts';
+import { EXIT, type Result } from '../../terminal/result.ts';
 import { table } from '../../terminal/table.ts';
 
 const COMMIT_CHARACTERS = 8;

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { unreachable } from '../../../../src/base/errors.ts';
 import { quote } from '../../../../src/base/quote.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
 import type { Action } from '../../flags/define-command.ts';
+import { EXIT } from '../../terminal/result.ts';
 import type { COMPLETION } from './program-commands.ts';
 
 type Shell = 'bash' | 'zsh' | 'fish';

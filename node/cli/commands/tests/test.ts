@@ -1,14 +1,14 @@
-import { printConsoleLink } from '../../terminal/console-link.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
 import type { RunReport } from '../../../test-runs/results/run-report.ts';
-import type { Settings } from '../../../test-runs/settings/settings.ts';
 import type { TestRunEvent } from '../../../test-runs/results/test-run-event.ts';
+import type { Settings } from '../../../test-runs/settings/settings.ts';
 import { allowsEmpty, openTestRun, RunCancelled, runTests } from '../../../test-runs/test-run.ts';
 import { StepFailed, WorkerLost } from '../../../test-runs/workers/workspace.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
+import { printConsoleLink } from '../../terminal/console-link.ts';
 import { interruptExitCode, untilInterrupted } from '../../terminal/interrupt.ts';
 import { printReport } from '../../terminal/report-error.ts';
+import { EXIT } from '../../terminal/result.ts';
 import { chooseCluster, lacksAccess } from './choose-cluster.ts';
 import { readSettings } from './read-settings.ts';
 import { TerminalReport } from './terminal-report.ts';

@@ -2,7 +2,7 @@ import type { ClusterView, QueueView, RunnerView, StatsView } from '../../../../
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
-import { RateWindow } from '../../terminal/rate-window.ts';
+import { RateWindow } from '../../terminal/progress.ts';
 
 /** Jobs per second; null until there are two snapshots. */
 export interface Rates {

@@ -1,14 +1,13 @@
 import { sleepOrAbort } from '../../../../src/async/sleep.ts';
 import { ApiError, isClientError } from '../../../../src/client/http/client-error.ts';
-import { EXIT } from '../../terminal/exit-codes.ts';
-import { plain } from '../../terminal/plain-text.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { durationOf } from '../../flags/duration-flag.ts';
+import { durationOf } from '../../flags/options.ts';
 import type { StopSignal } from '../../terminal/command-context.ts';
 import { interruptExitCode } from '../../terminal/interrupt.ts';
-import type { ActionContext, Result } from '../../terminal/result.ts';
+import { plain } from '../../terminal/plain-text.ts';
+import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import { cut } from '../../terminal/text-width.ts';
 import { type Line, renderFrame, type Sort } from './frame.ts';
 import { Screen } from './screen.ts';

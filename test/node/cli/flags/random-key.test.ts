@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { randomKeyOption } from '../../../../node/cli/flags/random-key.ts';
+import { randomKeyOption } from '../../../../node/cli/commands/jobs/run.ts';
 
 describe('an idempotency key from the kernel', () => {
   it('has 128 bits, and is new each time', () => {

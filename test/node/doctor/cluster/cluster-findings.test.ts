@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { backupFinding } from '../../../../node/doctor/cluster/backup-finding.ts';
-import { clusterFindings } from '../../../../node/doctor/cluster/cluster-findings.ts';
+import { backupFinding, clusterFindings } from '../../../../node/doctor/cluster/cluster-findings.ts';
 import type { CheckName } from '../../../../node/doctor/report/finding.ts';
 import type { BackupScheduleView, BackupsView } from '../../../../src/api/backups/backup-view.ts';
 import type { PoolView } from '../../../../src/api/views/pool-view.ts';

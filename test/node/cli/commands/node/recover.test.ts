@@ -1,12 +1,12 @@
-import { Command } from 'commander';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import type { RECOVER } from '../../../../../node/cli/commands/node/recovery-commands.ts';
+import type { RECOVER } from '../../../../../node/cli/commands/node/node-commands.ts';
+import { recover } from '../../../../../node/cli/commands/node/recover.ts';
 import type { OptionsOf } from '../../../../../node/cli/flags/define-command.ts';
 import { processContext } from '../../../../../node/cli/terminal/command-context.ts';
 import { Output } from '../../../../../node/cli/terminal/output.ts';
-import { recover } from '../../../../../node/cli/commands/node/recover.ts';
 import { actionContext, type Result } from '../../../../../node/cli/terminal/result.ts';
 import { survivorFolder } from '../../../server/recovery/survivor-folder.ts';
 

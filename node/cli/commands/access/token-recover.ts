@@ -1,0 +1,27 @@
+import { Rejection } from '../../../../src/base/errors.ts';
+import { decodeNodeKey, signAs } from '../../../platform/libp2p/identity.ts';
+import { formatToken, makeToken } from '../../../server/identity/token-service.ts';
+import { recoveryText } from '../../../server/service/access/token-recovery.ts';
+import { readNodeFile, readSecret } from '../../../server/storage/node-files.ts';
+import { connect } from '../../flags/connect.ts';
+import type { OptionsOf } from '../../flags/define-command.ts';
+import type { CommandContext } from '../../terminal/command-context.ts';
+import type { Result } from '../../terminal/result.ts';
+import { dataDirOf } from '../node/recover.ts';
+import type { TOKEN } from './access-commands.ts';
+
+export async function recoverToken(
+  context: CommandContext,
+  options: OptionsOf<typeof TOKEN.subcommands.recover>,
+): Promise<Result> {
+  const dataDir = dataDirOf(context, options);
+  const [node, key] = await Promise.all([readNodeFile(dataDir), readSecret(dataDir, 'node.key')]);
+  if (node === null || key === null) throw new Rejection('notFound', `${dataDir} is not the data folder of a node`);
+  const { id, hash, secret } = makeToken();
+  const request = { id, hash, at: Date.now() };
+  const signature = await signAs(decodeNodeKey(Buffer.from(key.trim(), 'base64url')), recoveryText(request));
+  const client = connect(context, { url: [`http://${node.http}`], token: '' });
+  await client.call('POST /v1/tokens/recover', { body: { ...request, signature }, repeat: 'always' });
+  const token = formatToken({ id, secret });
+  return { value: { id, token }, text: token };
+}

@@ -1,0 +1,57 @@
+import { defineCommand } from '../../flags/define-command.ts';
+
+const BLOB_OPERANDS = { '<HASH>': 'SHA-256 of the blob, in hexadecimal' };
+
+export const BLOB = defineCommand({
+  name: 'blob',
+  description: 'upload and download blobs, addressed by their SHA-256',
+  subcommands: {
+    put: {
+      description: 'upload a file and print its hash',
+      operands: { '<FILE>': 'file to upload; read from standard input if FILE is -' },
+    },
+    get: {
+      description: 'download a blob',
+      operands: BLOB_OPERANDS,
+      flags: { '-o, --output <FILE>': 'file to write (default: standard output)' },
+    },
+    stat: { description: 'show the size of a blob', operands: BLOB_OPERANDS },
+  },
+});
+
+const CACHE_OPERANDS = { '<KEY>': 'cache key: any single line of text; put it after -- if it starts with -' };
+const flags = { '--project <NAME>': 'project that owns the cache (default: that of your token)' };
+
+export const CACHE = defineCommand({
+  name: 'cache',
+  description: 'store folders under a key, and restore them on any machine',
+  subcommands: {
+    put: {
+      description: 'store a folder; only files that the cluster lacks are uploaded',
+      operands: { ...CACHE_OPERANDS, '<FOLDER>': 'folder to store' },
+      flags: { ...flags, '--ttl <DURATION>': 'how long the cache is kept after its last use (default: 30d)' },
+    },
+    get: {
+      description: 'restore a folder, or list its files; exit with 5 on a cache miss',
+      operands: CACHE_OPERANDS,
+      flags: {
+        ...flags,
+        '--fallback <PREFIX>': { help: 'on a miss, use the newest key with this prefix', repeatable: true },
+        '-o, --output <FOLDER>': 'folder to create',
+      },
+      epilog: `
+Prints the key that was found.
+
+  key="deps-$(sha256sum package-lock.json | cut -c 1-16)"
+  found=$(quorate cache get "$key" --fallback deps- -o node_modules)
+  npm install
+  [ "$found" = "$key" ] || quorate cache put "$key" node_modules`,
+    },
+    list: {
+      description: 'list the caches of a project, sorted by key',
+      operands: { '[PREFIX]': 'list only keys with this prefix' },
+      flags,
+    },
+    remove: { description: 'remove a cache; its space is reclaimed when needed', operands: CACHE_OPERANDS, flags },
+  },
+});

@@ -1,0 +1,39 @@
+import { isFinalView } from '../../../../src/api/views/views.ts';
+import { connect } from '../../flags/connect.ts';
+import type { Action } from '../../flags/define-command.ts';
+import { jobIdOf } from '../../flags/resolve-id.ts';
+import { reportError } from '../../terminal/report-error.ts';
+import { EXIT } from '../../terminal/result.ts';
+import type { CANCEL, DELETE, RETRY } from './job-commands.ts';
+
+/** Continues after a refusal. The exit code is that of the first one. */
+export const cancel: Action<typeof CANCEL> = async (context, { id: ids }, options) => {
+  const client = connect(context, options);
+  let code: number = EXIT.done;
+  for (const id of ids) {
+    try {
+      const job = await client.jobs.cancel(await jobIdOf(client, id), {
+        mode: options.queued === true ? 'queued' : 'any',
+      });
+      await context.print({ value: job, text: `${job.id} ${isFinalView(job) ? job.state : 'is being cancelled'}` });
+    } catch (error) {
+      const exitCode = await reportError(context.stderr, error, { format: context.format, command: 'cancel' });
+      if (code === EXIT.done) code = exitCode;
+      if (exitCode === EXIT.unreachable) return exitCode;
+    }
+  }
+  return code;
+};
+
+export const retry: Action<typeof RETRY> = async (context, { id }, options) => {
+  const client = connect(context, options);
+  const job = await client.jobs.retry(await jobIdOf(client, id));
+  return { value: job, text: `${job.id} ${job.state}` };
+};
+
+export const deleteJob: Action<typeof DELETE> = async (context, { id: given }, options) => {
+  const client = connect(context, options);
+  const id = await jobIdOf(client, given);
+  await client.jobs.delete(id);
+  return { value: { id, deleted: true }, text: `${id} deleted` };
+};

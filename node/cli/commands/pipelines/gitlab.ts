@@ -1,0 +1,41 @@
+import type { GitlabConnectionView } from '../../../../src/api/views/gitlab-view.ts';
+import { readText } from '../../../client/read-input.ts';
+import { UsageError } from '../../../client/usage-error.ts';
+import { connect } from '../../flags/connect.ts';
+import type { Action } from '../../flags/define-command.ts';
+import { omitUndefined } from '../../flags/options.ts';
+import { readValue } from '../../flags/read-value.ts';
+import { pageResult } from '../../terminal/list-result.ts';
+import type { GITLAB } from './pipeline-commands.ts';
+
+const HEADING = ['NAME', 'URL', 'PROJECT', 'JOBS', 'STATE', 'PROBLEM'];
+
+export const gitlab: Action<typeof GITLAB> = {
+  async connect(context, _, options) {
+    // Here --url and --token are those of the GitLab server, not of a node.
+    const { url, project, queue, maxJobs, cpu, memory, isolation, access, json } = options;
+    const host = URL.parse(url)?.hostname;
+    if (host === undefined) throw new UsageError(`invalid URL: ${url}`, 'use the form https://gitlab.example');
+    const token = options.token === '-' ? await readValue(context, 'Runner token: ') : options.token;
+    const ca = options.ca === undefined ? undefined : await readText(options.ca, context.stdin, 'bodyBytes');
+    const resources = cpu === undefined && memory === undefined ? undefined : omitUndefined({ cpu, memory });
+    const job = omitUndefined({ project, queue, isolation: isolation as 'sandbox' | undefined, access, resources });
+    const connection = await connect(context, omitUndefined({ json })).call('PUT /v1/gitlab-connections/:name', {
+      params: { name: options.name ?? host },
+      body: { url, token, job, ...omitUndefined({ maxJobs, ca }) },
+    });
+    return { value: connection, text: `${connection.name} connected; see: quorate gitlab list` };
+  },
+  async list(context, _, options) {
+    const page = await connect(context, options).call('GET /v1/gitlab-connections', {});
+    return pageResult(page, { heading: HEADING, rowOf });
+  },
+  async disconnect(context, { name }, options) {
+    await connect(context, options).call('DELETE /v1/gitlab-connections/:name', { params: { name } });
+    return { value: { name, disconnected: true }, text: `${name} disconnected; its running jobs continue` };
+  },
+};
+
+function rowOf({ name, url, job, jobs, maxJobs, state, problem }: GitlabConnectionView): readonly string[] {
+  return [name, url, job.project ?? 'default', `${jobs}/${maxJobs}`, state, problem ?? ''];
+}

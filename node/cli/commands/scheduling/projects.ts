@@ -1,0 +1,97 @@
+import type { ProjectView } from '../../../../src/api/views/views.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
+import type { ProjectRequest } from '../../../../src/client/resources/projects-client.ts';
+import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
+import { formatSize } from '../../../client/format.ts';
+import { UsageError } from '../../../client/usage-error.ts';
+import { connect } from '../../flags/connect.ts';
+import type { Action, OptionsOf } from '../../flags/define-command.ts';
+import { formatLimits, limitOf, limitsOf, sizeLimitOf } from '../../flags/limits.ts';
+import { omitUndefined } from '../../flags/options.ts';
+import { formatShare } from '../../terminal/format-values.ts';
+import { pageResult } from '../../terminal/list-result.ts';
+import type { Result } from '../../terminal/result.ts';
+import { fields } from '../../terminal/table.ts';
+import type { PROJECT } from './scheduling-commands.ts';
+
+const HEADING = ['PROJECT', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE', 'STORED', 'LIMITS'];
+
+export const project: Action<typeof PROJECT> = {
+  async list(context, _, { limit, ...options }) {
+    const page = await connect(context, options).projects.list({ limit });
+    return pageResult(page, { heading: HEADING, rowOf, optional: ['WEIGHT', 'STORED'] });
+  },
+  async show(context, { name }, options) {
+    const client = connect(context, options);
+    return projectResult(await client.projects.get(name ?? (await defaultProjectOf(client))));
+  },
+  async set(context, { name }, options) {
+    const request = requestOf(options);
+    return projectResult(await connect(context, options).projects.set(name, request));
+  },
+  async delete(context, { name }, options) {
+    return projectResult(await connect(context, options).projects.delete(name));
+  },
+};
+
+async function defaultProjectOf(client: QuorateClient): Promise<string> {
+  const { defaultProject } = await client.call('GET /v1/tokens/can-i', { query: { scope: 'jobs:read' } });
+  return defaultProject ?? DEFAULT_NAME;
+}
+
+function requestOf(options: OptionsOf<typeof PROJECT.subcommands.set>): ProjectRequest {
+  const { weight, maxQueued, maxRunning, maxCpu, maxMemory, maxStorage, maxLogs, maxRequests } = options;
+  const limits = omitUndefined({
+    queued: limitOf(maxQueued),
+    ...limitsOf(maxRunning, maxCpu, maxMemory),
+    storage: sizeLimitOf(maxStorage),
+    logs: sizeLimitOf(maxLogs),
+    requests: limitOf(maxRequests),
+  });
+  const request = omitUndefined({ weight, limits: Object.keys(limits).length === 0 ? undefined : limits });
+  if (Object.keys(request).length === 0) throw new UsageError('no setting was given', 'quorate project set --help');
+  return request;
+}
+
+function projectResult(view: ProjectView): Result {
+  return { value: view, text: () => describeProject(view) };
+}
+
+function describeProject(view: ProjectView): string {
+  const { name, weight, queued, running, stored, share, index } = view;
+  const inputs = stored.inputs ? ` (${formatSize(stored.inputs)} are inputs)` : '';
+  return fields([
+    ['project', name],
+    ['weight', String(weight)],
+    ['jobs', `${queued} queued, ${running} running, ${formatShare(share)} of the cluster`],
+    ['stored', `${formatSize(stored.files)} of files${inputs}, ${formatSize(stored.logs)} of logs`],
+    ['limits', formatProjectLimits(view) || 'none'],
+    ['settings', index === null ? 'defaults' : null],
+  ]);
+}
+
+function rowOf(view: ProjectView): readonly string[] {
+  const { name, weight, queued, running, share, stored } = view;
+  return [
+    name,
+    String(weight),
+    String(queued),
+    String(running),
+    formatShare(share),
+    formatSize(stored.files),
+    formatProjectLimits(view),
+  ];
+}
+
+function formatProjectLimits({ limits }: ProjectView): string {
+  const { queued, storage, logs, requests } = limits;
+  const running = formatLimits(limits);
+  const parts = [
+    running === '' ? '' : `${running} at once`,
+    queued === null ? '' : `${queued} queued`,
+    storage === null ? '' : `${formatSize(storage)} of files`,
+    logs === null ? '' : `${formatSize(logs)} of logs`,
+    requests === null ? '' : `${requests} requests/s`,
+  ];
+  return parts.filter((text) => text !== '').join('; ');
+}

@@ -1,0 +1,182 @@
+import { existsSync } from 'node:fs';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { basename } from 'node:path';
+import { messageOf } from '../worker/files/file-failures.ts';
+import type { Diagnosis } from './diagnose.ts';
+import { type InstalledService, settingOf, systemctl, type UnitSetting } from './installed-service.ts';
+import { checkClock } from './machine/clock.ts';
+import { type Finding, ok, orSkipped, problem, repair, type Repair, warning, word } from './report/finding.ts';
+
+type Findings = Pick<Diagnosis, 'machine' | 'cluster'>;
+type Variables = Readonly<Record<string, string | undefined>>;
+
+/** These say when the service runs and what happens around it, not what its processes can do. */
+const LIFE_CYCLE =
+  /^(?:Exec(?:Condition|Start|Reload|Stop)|Restart|Timeout|Watchdog|StartLimit|RemainAfterExit|PIDFile|BusName|Sockets|FailureAction)/;
+/** The one command of the unit that the copy needs too. */
+const CREATE_SUBGROUP = /\/subgroup create$/;
+/** With these, the caller names the cluster to check. For a worker they would replace its settings. */
+const CLUSTER_VARIABLES = ['QUORATE_URL', 'QUORATE_TOKEN'];
+
+/**
+ * Runs the doctor in a temporary copy of the service's unit, so that it has the same user, settings, restrictions and
+ * kind of control group. The service itself is not touched.
+ */
+export async function diagnoseService(
+  service: InstalledService,
+  env: Variables,
+  signal: AbortSignal,
+): Promise<Findings> {
+  const { name, command } = service;
+  const input = /^file:(.*)/.exec(settingOf(service, 'StandardInput'))?.[1];
+  if (input !== undefined && !existsSync(input)) {
+    const create = `(umask 077; quorate token create --worker --pool POOL >${word(input)})`;
+    const remedy = repair('create it, with an admin token', create);
+    return { machine: [problem('service', `${name} cannot start without ${input}`, remedy)], cluster: [] };
+  }
+  let found: Findings;
+  try {
+    found = await runInCopy(service, command === 'up' ? env : {}, signal);
+  } catch (error) {
+    const remedy = repair('find the cause', `journalctl --lines 20 --unit ${name} --unit 'quorate-doctor-*'`);
+    const detail = `the checks cannot run as ${name} does: ${messageOf(error)}`;
+    return { machine: [problem('service', detail, remedy)], cluster: [] };
+  }
+  const machine = [
+    stateFinding(service),
+    // The unit forbids the system call.
+    ...(await orSkipped(['clock'], async () => [await checkClock()])),
+    ...found.machine.filter(({ check }) => check !== 'clock').map((one) => forService(one, service)),
+  ];
+  return { machine, cluster: found.cluster.map((one) => forService(one, service)) };
+}
+
+function stateFinding({ name, state }: InstalledService): Finding {
+  const how = 'the following checks ran with its user, settings and restrictions';
+  if (state === 'running') return ok('service', `${name} runs; ${how}`);
+  const remedy = repair('start it when no problem is left', `systemctl enable --now ${name}`);
+  return warning('service', `${name} does not run; ${how}`, remedy);
+}
+
+async function runInCopy(service: InstalledService, env: Variables, signal: AbortSignal): Promise<Findings> {
+  await using cleanUp = new AsyncDisposableStack();
+  // Only root can enter it. systemd opens the files before it changes the user.
+  const folder = await mkdtemp('/run/quorate-doctor-');
+  cleanUp.defer(() => rm(folder, { recursive: true }));
+  const variables = CLUSTER_VARIABLES.flatMap((name) => (env[name] ? `${name}=${word(env[name])}\n` : []));
+  await writeFile(`${folder}/variables`, variables.join(''));
+  const unit = `${basename(folder)}.service`;
+  const file = `/run/systemd/system/${unit}`;
+  await writeFile(file, doctorUnit(service, folder));
+  cleanUp.defer(() => rm(file));
+  cleanUp.defer(async () => void (await systemctl(['stop', unit]).catch(() => '')));
+  const failure = await systemctl(['start', unit], signal).then(() => 'there is no report', messageOf);
+  const read = (name: string): Promise<string> => readFile(`${folder}/${name}`, 'utf8').catch(() => '');
+  const report = await read('report');
+  if (report === '') throw new Error(((await read('errors')) || failure).trim());
+  return JSON.parse(report) as Findings;
+}
+
+/** @param folder for its variables and its output @throws Error if the service starts another program than Quorate */
+export function doctorUnit(service: InstalledService, folder: string): string {
+  const start = settingOf(service, 'ExecStart');
+  const doctor = start.replace(new RegExp(`(?<=quorate)\\s+${service.command}(?!\\S)`), ' doctor$& --json');
+  if (doctor === start) throw new Error(`its ExecStart is not \`quorate ${service.command}\``);
+  const settings: readonly UnitSetting[] = [
+    ...service.settings.filter(([name, value]) => !LIFE_CYCLE.test(name) || CREATE_SUBGROUP.test(value)),
+    ['Type', 'oneshot'],
+    ['ExecStart', doctor],
+    // The exit code for a problem.
+    ['SuccessExitStatus', '1'],
+    ['KillMode', 'mixed'],
+    ['RuntimeDirectoryPreserve', 'yes'],
+    ['EnvironmentFile', `${folder}/variables`],
+    ['StandardOutput', `file:${folder}/report`],
+    ['StandardError', `file:${folder}/errors`],
+  ];
+  // These specifiers would stand for the name of the copy.
+  const names: Variables = { '%n': `${service.name}.service`, '%N': service.name, '%p': service.name };
+  const lines = settings.map(([name, value]) => `${name}=${value.replaceAll(/%./g, (one) => names[one] ?? one)}\n`);
+  return `[Unit]\nCollectMode=inactive-or-failed\n[Service]\n${lines.join('')}`;
+}
+
+/** A command that starts a node or worker, with what precedes it and its flags. */
+const START = /^(.*?)quorate (up|worker)( …)?((?: --(?!help).*)?)$/;
+/** The commands that write to a data folder. */
+const OFFLINE = /^quorate (?:rejoin|recover) /;
+/** The commands that only collect information. */
+const DIAGNOSTIC = /^(?:quorate doctor|podman) /;
+/** Both services are offered the first free range of subordinate ids, so a worker takes the one after it. */
+const WORKER_IDS_OFFSET = 65_536;
+/** What the runner process tries only when it starts. */
+const TRIALS = new Set(['sandbox', 'image', 'limits']);
+
+/**
+ * Rewrites a repair for a terminal into one that root can apply to a service. A start or a recovery by root would leave
+ * files in the data folder that the service cannot open.
+ */
+export function forService(finding: Finding, service: InstalledService): Finding {
+  if (!('repair' in finding)) return finding;
+  const { name, state } = service;
+  if (!TRIALS.has(finding.check)) return { ...finding, repair: rewrite(finding.repair, service) };
+  const { how, commands } = trialRepair(finding, service);
+  if (state !== 'running' || commands.every((command) => DIAGNOSTIC.test(command))) {
+    return { ...finding, repair: { how, commands } };
+  }
+  // Only the first of these ends the runner process.
+  const restart = [`systemctl kill ${name}`, `systemctl restart ${name}`] as const;
+  const [first, ...rest] = [...commands.filter((command) => !/^systemctl (?:kill|restart) /.test(command)), ...restart];
+  return { ...finding, repair: repair(`${how}; the restart queues running jobs again`, first, ...rest) };
+}
+
+function trialRepair(finding: Extract<Finding, { repair: Repair }>, service: InstalledService): Repair {
+  const { name } = service;
+  const { commands } = finding.repair;
+  const needsOtherRights = commands.some((command) => START.exec(command)?.[1] || command.includes('--job-user'));
+  if (finding.check === 'image' && /^(?:yes|true|on|1)$/.test(settingOf(service, 'NoNewPrivileges'))) {
+    const first = commands.some((command) => START.test(command)) ? [] : rewrite(finding.repair, service).commands;
+    const dropIn = `install -D -m 644 -t /etc/systemd/system/${name}.service.d /usr/libexec/quorate/images.conf`;
+    const how = 'if you need images, allow them, which also lets plain jobs start setuid programs';
+    return repair(how, dropIn, ...first, 'systemctl daemon-reload');
+  }
+  if (!needsOtherRights) return rewrite(finding.repair, service);
+  const how = 'remove the setting of the unit that forbids this; docs/operations/isolation-setup.md lists them';
+  return repair(how, `systemctl edit ${name}`);
+}
+
+function rewrite({ how, commands, alternatives }: Repair, service: InstalledService): Repair {
+  const [first = '', ...rest] = commands.flatMap((command) => commandsFor(command.replace(/^sudo (?!-)/, ''), service));
+  const others = alternatives?.map((other) => rewrite(other, service));
+  return { ...repair(how, first, ...rest), ...(others && { alternatives: others }) };
+}
+
+function commandsFor(command: string, service: InstalledService): readonly string[] {
+  const { name } = service;
+  const user = settingOf(service, 'User') || 'root';
+  if (OFFLINE.test(command)) return [`runuser -u ${user} -- ${command}`];
+  if (command.startsWith('quorate restore ')) return [command, `chown -R ${user}: FOLDER`];
+  if (command.startsWith('usermod --add-subuids') && service.command === 'worker') {
+    return [command.replaceAll(/\b\d{6,}\b/g, (id) => String(Number(id) + WORKER_IDS_OFFSET))];
+  }
+  const [, , started, others, flags = ''] = START.exec(command) ?? [];
+  // A worker's doctor also has repairs for members.
+  if (started !== service.command) return [command];
+  const restart = `systemctl restart ${name}`;
+  if (others === undefined) return [restart];
+  const file = settingOf(service, 'EnvironmentFile').replace(/^-/, '');
+  if (file === '' || flags.includes('--data')) {
+    const folder = flags.includes('--data') ? ', and ReadWritePaths=FOLDER' : '';
+    return [`systemctl edit --full ${name}  # in ExecStart:${flags}${folder}`, restart];
+  }
+  return [`\${EDITOR:-vi} ${file}${flags && `  # set ${variablesFor(flags)}`}`, restart];
+}
+
+function variablesFor(flags: string): string {
+  const byName = Map.groupBy(flags.matchAll(/--(\S+)(?: (?!--)(\S+))?/g), ([, name = '']) => name);
+  const variables = [...byName].map(([name, found]) => {
+    const values = found.map(([, , value = 'true']) => value);
+    if (name === 'allow-host') values.unshift('PRESENT_HOSTS');
+    return `QUORATE_${name.replaceAll('-', '_').toUpperCase()}=${values.join(',')}`;
+  });
+  return variables.join(' and ');
+}

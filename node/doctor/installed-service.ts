@@ -1,0 +1,103 @@
+import { execFile } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { parseEnv, promisify } from 'node:util';
+import { defaultDataDir } from '../server/config/default-data-dir.ts';
+import { SETTING_NAMES, variableOf } from '../server/config/settings.ts';
+
+/** The units of the packages, by the command that they run. */
+const UNITS = { up: 'quorate', worker: 'quorate-worker' } as const;
+/** Also limits the checks inside a unit. */
+const SYSTEMCTL_MS = 10 * 60_000;
+
+export type UnitSetting = readonly [name: string, value: string];
+
+export interface InstalledService {
+  readonly command: keyof typeof UNITS;
+  /** Without `.service`. */
+  readonly name: string;
+  /** `unused`: it is neither enabled nor was it started. */
+  readonly state: 'running' | 'stopped' | 'unused';
+  /** The section [Service] of its unit and then of its drop-ins. */
+  readonly settings: readonly UnitSetting[];
+}
+
+/** Null if systemd does not have it, or if this process lacks the rights to examine it. */
+async function findService(command: InstalledService['command']): Promise<InstalledService | null> {
+  // See sd_booted(3).
+  if (process.getuid?.() !== 0 || !existsSync('/run/systemd/system')) return null;
+  const name = UNITS[command];
+  const shown = await systemctl(['show', '--property=LoadState,ActiveState,UnitFileState', name]).catch(() => '');
+  const has = (line: string): boolean => shown.split('\n').includes(line);
+  if (!has('LoadState=loaded')) return null;
+  const isUnused = has('ActiveState=inactive') && !has('UnitFileState=enabled');
+  const state = has('ActiveState=active') ? 'running' : isUnused ? 'unused' : 'stopped';
+  return { command, name, state, settings: serviceSettings(await systemctl(['cat', name])) };
+}
+
+/** @param text of unit files, see systemd.syntax(7) */
+export function serviceSettings(text: string): readonly UnitSetting[] {
+  const lines = text
+    .replaceAll(/^[ \t]*[#;].*\r?\n/gm, '')
+    .replaceAll(/\\\r?\n/g, ' ')
+    .split('\n')
+    .map((line) => line.trim());
+  let section = '';
+  return lines.flatMap((line) => {
+    if (line.startsWith('[')) section = line;
+    const [, name, value = ''] = /^(\w+)\s*=\s*(.*)$/.exec(line) ?? [];
+    return section === '[Service]' && name !== undefined ? [[name, value] as const] : [];
+  });
+}
+
+/** The value that applies; empty if there is none. */
+export function settingOf({ settings }: InstalledService, name: string): string {
+  return settings.findLast(([other]) => other === name)?.[1] ?? '';
+}
+
+/** Null if its command does not name one. */
+export function dataDirOf(service: InstalledService): string | null {
+  return /\s--data[=\s]+(\/\S+)/.exec(settingOf(service, 'ExecStart'))?.[1] ?? null;
+}
+
+/** Its variables, as far as they are needed to find secrets: escapes are not resolved. */
+export function variablesOf({ settings }: InstalledService): Record<string, string | undefined> {
+  const lines = settings.flatMap(([name, value]) => {
+    if (name === 'Environment')
+      return [...value.matchAll(/"([^"]*)"|(?:[^\s"]|"[^"]*")+/g)].map(([all, inner]) => inner ?? all);
+    const file = value.replace(/^-/, '');
+    return name === 'EnvironmentFile' && existsSync(file) ? readFileSync(file, 'utf8') : [];
+  });
+  return parseEnv(lines.join('\n'));
+}
+
+/** @returns the standard output @throws Error with the message of systemctl */
+export async function systemctl(args: readonly string[], signal?: AbortSignal): Promise<string> {
+  const env = { PATH: process.env['PATH'] };
+  return (await promisify(execFile)('systemctl', args, { env, signal, timeout: SYSTEMCTL_MS })).stdout;
+}
+
+/** Flags that are not settings of a node or worker. */
+const OWN_FLAGS = new Set(['json', 'bundle', 'log']);
+
+export interface DoctorCall {
+  readonly command: InstalledService['command'];
+  readonly flags: { readonly data?: string | undefined };
+  readonly env: Readonly<Record<string, string | undefined>>;
+}
+
+/** The services that a call of the doctor means. None if it describes a start in this terminal. */
+export async function chooseServices(
+  { command, flags: { data, ...flags }, env }: DoctorCall,
+  find: typeof findService = findService,
+): Promise<readonly InstalledService[]> {
+  const hasFlags = Object.entries(flags).some(([name, value]) => value !== undefined && !OWN_FLAGS.has(name));
+  if (hasFlags || ['QUORATE_CONFIG', ...SETTING_NAMES.map(variableOf)].some((name) => env[name])) return [];
+  const commands = command === 'up' ? (['up', 'worker'] as const) : [command];
+  const installed = (await Promise.all(commands.map((one) => find(one)))).filter((service) => service !== null);
+  if (data !== undefined) return installed.filter((service) => dataDirOf(service) === resolve(data));
+  const used = installed.filter(({ state }) => state !== 'unused');
+  if (used.length > 0) return used;
+  const isForTerminal = command === 'up' ? existsSync(defaultDataDir(env)) : Boolean(env['QUORATE_URL']);
+  return isForTerminal ? [] : installed.slice(0, 1);
+}

@@ -1,0 +1,106 @@
+import { existsSync } from 'node:fs';
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { parseJson } from '../../src/base/parse-json.ts';
+import { MaskedTexts, SecretMask } from '../platform/masking/secret-mask.ts';
+import { SECRET_FILE } from './machine/data-folder.ts';
+
+const MASK = '***';
+/** Of variables, settings and fields whose values may be secret. */
+const SECRET_NAME = /token|secret|passw|passphrase|key|credential|authoriz|cookie|headers|join/i;
+const FIELD = '(?:token|secret|password|passphrase|key|credentials?|authorization|cookie)';
+
+/** Secrets that are recognised by their form. Each has a fixed start or a bounded one, so a search takes linear time. */
+const FORMS: readonly (readonly [RegExp, string])[] = [
+  [/-----BEGIN [A-Z ]{0,40}PRIVATE KEY-----[^]*?(?:-----END [A-Z ]{0,40}-----|$)/g, MASK],
+  [/(qt_|qj1_|qjob_|qw_|qm_|qkey_|qlent_|gl[a-z]{2,5}-)[\w.-]{16,}/g, `$1${MASK}`],
+  [/(?<![\w-])eyJ[\w-]{8,}\.[\w.-]+/g, MASK],
+  [/\b(Bearer|Basic) [\w+/=.~-]{8,}/g, `$1 ${MASK}`],
+  [/:\/\/[^\s/"]{1,2000}@/g, `://${MASK}@`],
+  [/(:\/\/[^\s"?]{1,2000}\?)[^\s"]+/g, `$1${MASK}`],
+  [new RegExp(String.raw`(${FIELD}": ?")(?:[^"\\]|\\.)+`, 'gi'), `$1${MASK}`],
+  // JSON inside a string of JSON.
+  [new RegExp(String.raw`(${FIELD}\\": ?\\")(?:[^"\\]|\\\\\\"|\\[^"])+`, 'gi'), `$1${MASK}`],
+  [/((?:token|secret|password|passphrase|key)=)[^\s"]+/gi, `$1${MASK}`],
+  // The variables of a device, which the refusal of its setting quotes.
+  [/\b(env\.[\w.-]{1,200}=)[^"\n]+/g, `$1${MASK}`],
+];
+
+/**
+ * Returns a function that removes secrets from all texts of a value.
+ * @param known values that are removed in each of their encodings
+ */
+export function createRedact(known: Iterable<string>): (value: unknown) => unknown {
+  const texts = new MaskedTexts(known);
+  const redactText = (text: string): string => {
+    // In this order, because a token whose start was masked is not recognised.
+    const rest = FORMS.reduce((left, [pattern, mask]) => left.replaceAll(pattern, mask), text);
+    const mask = new SecretMask(texts);
+    return Buffer.concat([mask.push(Buffer.from(rest)), mask.end()]).toString();
+  };
+  const redact = (value: unknown): unknown => {
+    if (typeof value === 'string') return redactText(value);
+    if (value instanceof Error) return { error: redactText(value.message) };
+    if (Array.isArray(value)) return value.map(redact);
+    if (typeof value !== 'object' || value === null) return value;
+    return Object.fromEntries(
+      Object.entries(value).map(([name, inner]) => [redactText(name), redactField(name, inner)]),
+    );
+  };
+  const redactField = (name: string, value: unknown): unknown =>
+    typeof value === 'string' && SECRET_NAME.test(name) ? MASK : redact(value);
+  return redact;
+}
+
+/** Shorter parts of a file or of a list of headers are names, and not keys. */
+const PART = /[\w+/.~-]{16,}/g;
+/** In an address such as that of a proxy, which may have no scheme. */
+const PASSWORD = /^(?:\w+:\/\/)?[^\s:/]*:(?!\/\/)(\S+)@/;
+
+export interface SecretSources {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly dataDir: string | null;
+  /** As in a configuration file. */
+  readonly settings: Readonly<Record<string, unknown>>;
+  /** Tokens from flags. */
+  readonly given: readonly string[];
+}
+
+/** The secrets that this process can read, and that a log or the message of another program might quote. */
+export async function knownSecrets({ env, dataDir, settings, given }: SecretSources): Promise<readonly string[]> {
+  const variables = Object.entries(env).flatMap(([name, value = '']) =>
+    SECRET_NAME.test(name) && !existsSync(value) ? [value, ...(value.match(PART) ?? [])] : [],
+  );
+  const passwords = Object.values(env).flatMap((value = '') => PASSWORD.exec(value)?.[1] ?? []);
+  const { engines, devices } = settings;
+  const files = dataDir === null ? [] : await secretsIn(dataDir);
+  return [
+    ...given,
+    ...variables,
+    ...passwords,
+    ...files,
+    ...secretsOf([typeof engines === 'string' ? parseJson(engines) : engines, devices]),
+  ];
+}
+
+async function secretsIn(dataDir: string): Promise<readonly string[]> {
+  const names = (await readdir(dataDir).catch(() => [])).filter((name) => SECRET_FILE.test(name));
+  const texts = await Promise.all(names.map((name) => readFile(join(dataDir, name), 'utf8').catch(() => '')));
+  return texts.flatMap((text) => text.match(PART) ?? []);
+}
+
+/** Variables, and values under a name that suggests a secret, also in `NAME=VALUE`. */
+function secretsOf(value: unknown, name = ''): readonly string[] {
+  if (typeof value === 'object' && value !== null) {
+    return Object.entries(value).flatMap(([inner, part]) => secretsOf(part, `${name}.${inner}`));
+  }
+  if (typeof value !== 'string') return [];
+  if (isSecret(name)) return [value];
+  return [...value.matchAll(/([\w.-]{1,100})=([^,]+)/g)].flatMap(([, key = '', text = '']) =>
+    isSecret(key) ? [text] : [],
+  );
+}
+
+function isSecret(name: string): boolean {
+  return SECRET_NAME.test(name) || /\benv\./.test(name);
+}
