@@ -6,9 +6,8 @@ import { retryRequest } from '../client/retry-request.ts';
 import { dueJobs, forEach } from './run/advance.ts';
 import { GroupChanges } from './run/group-changes.ts';
 import type { JobStarter } from './run/job-starter.ts';
-import type { PipelineListener, PipelineOptions } from './run/pipeline-event.ts';
+import { type PipelineListener, type PipelineOptions, triggerNeedingUser, waitsForRoom } from './run/pipeline-event.ts';
 import { allJobs, type PipelineState } from './run/pipeline-state.ts';
-import { triggerNeedingUser, waitsForRoom } from './run/problems.ts';
 import type { StoredRun } from './run/stored-run.ts';
 
 export interface WatchedPipeline {

@@ -1,5 +1,5 @@
 import type { ServiceRegistration, GrpcContext } from '../grpc/service-registration.ts';
-import { buildEventService } from './build-events/service.ts';
+import { buildEventService } from './build-events/build-events.ts';
 import { fetchService } from './remote-asset/fetch-service.ts';
 import { remoteExecutionServices } from './remote-execution/services.ts';
 

@@ -1,25 +1,28 @@
 import { z } from 'zod';
-import { endpoint, type Method } from '../../../src/api/endpoints/endpoint.ts';
 import type { Scope } from '../../../src/access/auth.ts';
+import { allowsIn } from '../../../src/access/grants.ts';
+import { endpoint, type Method } from '../../../src/api/endpoints/endpoint.ts';
 import { Rejection, unreachable } from '../../../src/base/errors.ts';
 import { FEATURES } from '../../../src/base/features.ts';
-import { allowsIn } from '../../../src/access/grants.ts';
 import { isRegistry } from '../../../src/content/images/image-name.ts';
+import type { Repository } from '../../../src/content/images/repository.ts';
 import { IMAGE_SPACE } from '../../../src/content/names/content-name.ts';
 import { permitNames } from '../../../src/content/names/permit-names.ts';
 import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
-import { type Answer, handle, type Route } from '../../server/http/requests/route.ts';
-import { BlobFinder } from './blob-finder.ts';
+import { bearerOf } from '../../server/http/requests/bearer.ts';
+import { type Answer, handle, type Route, type RouteProtocol } from '../../server/http/requests/route.ts';
 import { deleteBlob, getBlob } from './blobs.ts';
-import { listRepositories, listTags } from './listing.ts';
+import { listReferrers, listRepositories, listTags } from './listing.ts';
 import { deleteManifest, getManifest, putManifest } from './manifests.ts';
 import { serveMirrored } from './mirrored.ts';
-import { listReferrers } from './referrers.ts';
-import { RegistryError } from './registry-error.ts';
+import { RegistryError, toErrorAnswer } from './registry-error.ts';
 import { parsePath, type RegistryPath } from './registry-path.ts';
-import type { Repository } from '../../../src/content/images/repository.ts';
-import { registryProtocol, VERSION_HEADER } from './registry-protocol.ts';
-import type { RegistryContext, RegistryDependencies, RegistryRequest } from './registry-request.ts';
+import {
+  BlobFinder,
+  type RegistryContext,
+  type RegistryDependencies,
+  type RegistryRequest,
+} from './registry-request.ts';
 import { appendToUpload, beginUpload, cancelUpload, finishUpload, uploadStatus } from './uploads.ts';
 
 /** HEAD is served as GET. */
@@ -129,3 +132,31 @@ async function expectMayChange(
 function wrongMethod(allow: string): RegistryError {
   return new RegistryError('UNSUPPORTED', `this path supports only ${allow}`, { status: 405, headers: { allow } });
 }
+
+/** Older clients look for it before they log in. */
+const VERSION_HEADER = { 'docker-distribution-api-version': 'registry/2.0' } as const;
+
+const LOGIN_HINT = 'log in with any user name, and a token of the cluster as the password';
+const MAX_LENGTH = 4096;
+
+/** The errors of the OCI distribution specification, and the user names and passwords of its clients. */
+const registryProtocol: RouteProtocol = {
+  tokenOf(authorization) {
+    const basic = /^Basic +([A-Za-z0-9+/_-]+=*)$/i.exec(authorization?.slice(0, MAX_LENGTH + 1) ?? '')?.[1];
+    if (basic === undefined) return bearerOf(authorization);
+    const credentials = Buffer.from(basic, 'base64').toString('utf8');
+    const password = credentials.slice(credentials.indexOf(':') + 1);
+    if (authorization !== undefined && authorization.length <= MAX_LENGTH && password !== '') return password;
+    throw new Rejection('unauthenticated', LOGIN_HINT);
+  },
+  errorAnswer(error, problem) {
+    const isAnonymous = problem.code === 'unauthenticated';
+    const answer =
+      error instanceof RegistryError
+        ? error.answer
+        : toErrorAnswer(isAnonymous ? { ...problem, detail: LOGIN_HINT } : problem);
+    const challenge = answer.status === 401 ? { 'www-authenticate': 'Basic realm="quorate"' } : {};
+    const headers = { 'content-type': 'application/json; charset=utf-8', ...VERSION_HEADER, ...challenge };
+    return { ...answer, headers: { ...headers, ...answer.headers } };
+  },
+};

@@ -1,4 +1,9 @@
+import { LIMITS } from '../../../src/base/limits.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
+import { INDEX_TYPE, parseManifest } from '../../../src/content/images/manifest.ts';
 import type { Repository } from '../../../src/content/images/repository.ts';
+import type { ContentName } from '../../../src/content/names/content-name.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { Answer, Headers } from '../../server/http/requests/route.ts';
 import { RegistryError } from './registry-error.ts';
 import { type RegistryContext, type RegistryQuery, type RegistryRequest, valueOf } from './registry-request.ts';
@@ -53,6 +58,74 @@ function countOf(text: string | null): number {
   throw new RegistryError('UNSUPPORTED', 'n must be a number');
 }
 
-export function nextPage(path: string, query: Readonly<Record<string, string>>): Headers {
+function nextPage(path: string, query: Readonly<Record<string, string>>): Headers {
   return { link: `<${path}?${new URLSearchParams(query).toString()}>; rel="next"` };
+}
+
+const REFERRERS_PER_PAGE = 100;
+/** Of the manifests that are read for one page, since their annotations are part of it. */
+const REFERRER_BYTES_PER_PAGE = LIMITS.manifestBytes;
+
+/** Lists the manifests that name the digest as their subject, as an index. */
+export async function listReferrers(
+  context: RegistryContext,
+  repository: Repository,
+  digest: string,
+  { query }: RegistryRequest,
+): Promise<Answer> {
+  const type = valueOf(query, 'artifactType');
+  const last = valueOf(query, 'last') ?? '';
+  const found = await context.core.state.read('linearizable', (state) =>
+    referrersOf(state, repository, digest).filter(
+      (one) => one.digest > last && (type === null || one.attributes['artifactType'] === type),
+    ),
+  );
+  const manifests: unknown[] = [];
+  let bytes = 0;
+  let next: string | null = null;
+  for (const [at, one] of found.entries()) {
+    const read = await readWhole(context, one.digest);
+    if (read !== null) {
+      manifests.push(descriptorOf(one, read));
+      bytes += read.length;
+    }
+    if (at + 1 === found.length || (at + 1 < REFERRERS_PER_PAGE && bytes < REFERRER_BYTES_PER_PAGE)) continue;
+    next = one.digest;
+    break;
+  }
+  const filter: Record<string, string> = type === null ? {} : { artifactType: type };
+  const path = `/v2/${repository.name}/referrers/${digest}`;
+  const headers = {
+    'content-type': INDEX_TYPE,
+    ...(type === null ? {} : { 'oci-filters-applied': 'artifactType' }),
+    ...(next === null ? {} : nextPage(path, { ...filter, last: next })),
+  };
+  return { kind: 'json', status: 200, body: { schemaVersion: 2, mediaType: INDEX_TYPE, manifests }, headers };
+}
+
+function referrersOf(state: ClusterState, repository: Repository, subject: string): readonly ContentName[] {
+  return manifestsOf(state, repository)
+    .filter(({ attributes }) => attributes['subject'] === subject)
+    .toArray()
+    .toSorted((a, b) => (a.digest < b.digest ? -1 : 1));
+}
+
+function descriptorOf({ digest, attributes }: ContentName, bytes: Uint8Array): unknown {
+  const { mediaType = '', artifactType } = attributes;
+  const { annotations } = parseManifest(bytes);
+  return {
+    mediaType,
+    digest,
+    size: bytes.length,
+    ...(artifactType === undefined ? {} : { artifactType }),
+    ...(Object.keys(annotations).length === 0 ? {} : { annotations }),
+  };
+}
+
+/** Null when no member has the blob any longer. */
+async function readWhole({ blobs }: RegistryContext, digest: string): Promise<Uint8Array | null> {
+  const name = parseName(digest);
+  if ((await blobs.stat(name)) === null) return null;
+  const { stream } = await blobs.open(name);
+  return Buffer.concat(await Array.fromAsync(stream));
 }

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { posix } from 'node:path';
 import { RE2JS } from 're2js';
 import type { ConfigRequest } from './config.ts';
-import { reject } from './report.ts';
+import { reject } from './problem.ts';
 import type { Repository } from './repository.ts';
 
 /** The project in which the local includes of a file are searched. */

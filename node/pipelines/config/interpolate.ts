@@ -1,6 +1,5 @@
 import { LIMITS } from '../../../src/base/limits.ts';
-import type { Position } from './problem.ts';
-import { fail, LimitExceeded, mapAll } from './report.ts';
+import { fail, LimitExceeded, mapAll, type Position } from './problem.ts';
 import {
   checkSize,
   entriesOf,

@@ -1,11 +1,9 @@
 import type { SchemaObject } from 'ajv';
 import type { Config, ConfigRequest } from './config.ts';
 import { normalize, normalizeKeywords } from './normalize.ts';
-import type { Problem } from './problem.ts';
-import { failOn, mapAll } from './report.ts';
-import { resolveExtends } from './resolve-extends.ts';
+import { failOn, mapAll, type Problem } from './problem.ts';
 import { resolveIncludes } from './resolve-includes.ts';
-import { resolveReferences } from './resolve-references.ts';
+import { resolveExtends, resolveReferences } from './reuse.ts';
 import { schemaAt } from './schema.ts';
 import { childOf, entriesOf, isNull, mapTree, positionIn, toJsonMap, type Tree } from './tree.ts';
 import { validate } from './validate.ts';

@@ -1,4 +1,4 @@
-import { fail } from './report.ts';
+import { fail } from './problem.ts';
 import { childOf, isNull, itemsOf, listTree, mapTree, type MapTree, scalarTree, type Tree } from './tree.ts';
 
 const SCRIPTS = ['script', 'before_script', 'after_script', 'pre_get_sources_script'];

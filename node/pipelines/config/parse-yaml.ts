@@ -1,9 +1,18 @@
-import { Composer, isAlias, isMap, isScalar, Lexer, LineCounter, Parser, visit } from 'yaml';
-import type { Alias, Document, ParsedNode, YAMLMap } from 'yaml';
-import { lenientLexer } from './lenient-lexer.ts';
-import { plainScalar } from './plain-scalar.ts';
-import type { Position } from './problem.ts';
-import { fail } from './report.ts';
+import {
+  type Alias,
+  Composer,
+  type Document,
+  isAlias,
+  isMap,
+  isScalar,
+  Lexer,
+  LineCounter,
+  type ParsedNode,
+  Parser,
+  visit,
+  type YAMLMap,
+} from 'yaml';
+import { fail, type Position } from './problem.ts';
 import {
   checkDepth,
   checkSize,
@@ -11,6 +20,7 @@ import {
   listTree,
   mapTree,
   scalarTree,
+  type ScalarTree,
   stringOf,
   textOf,
   type Tree,
@@ -132,4 +142,57 @@ function toReference(tree: Tree): Tree {
     fail(tree.at, `!reference ${textOf(tree)} is not valid: it must be an array of strings`);
   }
   return { ...tree, kind: 'reference' };
+}
+
+/** Private members of the lexer. The tests of `parseYaml` fail if an update of the package changes them. */
+interface LexerState {
+  indentNext: number;
+  parseQuotedScalar(): Generator<string, unknown>;
+  parseFlowCollection(): Generator<string, unknown>;
+}
+
+/**
+ * A lexer that ignores indentation between quotes and between brackets. The standard forbids that and the package has
+ * no option for it, but GitLab does it, and long conditions and lists in real files depend on it.
+ */
+function lenientLexer(): Lexer {
+  const lexer = new Lexer();
+  const state = lexer as unknown as LexerState;
+  for (const method of ['parseQuotedScalar', 'parseFlowCollection'] as const) {
+    const parse = state[method].bind(state);
+    state[method] = function* () {
+      const { indentNext } = state;
+      state.indentNext = 0;
+      const next = yield* parse();
+      state.indentNext = indentNext;
+      return next;
+    };
+  }
+  return lexer;
+}
+
+const INTEGER = /^[-+]?(?:0b[01][01_,]*|0x[\da-fA-F][\da-fA-F_,]*|0[0-7_,]*|[1-9](?:[_,]?\d)*)$/;
+const FLOAT = /^[-+]?(?:\d[\d_,]*\.\d*|\.\d+)(?:[eE][-+]\d+)?$/;
+const TIME = /^\d+(?::[0-5]?\d){1,2}$/;
+
+/**
+ * The value of text without quotes for Psych, the YAML library of GitLab. It differs from every schema of the standard:
+ * `y` and `1e3` are text, `1,000` is a number, and `1:30` means hours and minutes.
+ */
+export function plainScalar(text: string, at: Position): ScalarTree {
+  if (/^(?:~|null|)$/i.test(text)) return scalarTree(null, at);
+  if (/^(?:true|yes|on)$/i.test(text)) return scalarTree(true, at);
+  if (/^(?:false|no|off)$/i.test(text)) return scalarTree(false, at);
+  if (INTEGER.test(text)) {
+    const magnitude = BigInt(text.replaceAll(/[-+_,]/g, '').replace(/^0(?=\d)/, '0o'));
+    const value = text.startsWith('-') ? -magnitude : magnitude;
+    return scalarTree(Number(value), at, String(value));
+  }
+  if (FLOAT.test(text)) {
+    const value = Number(text.replaceAll(/[_,]/g, ''));
+    return scalarTree(value, at, Number.isInteger(value) ? value.toFixed(1) : String(value));
+  }
+  if (!TIME.test(text)) return scalarTree(text, at);
+  const [hours = 0, minutes = 0, seconds = 0] = text.split(':').map(Number);
+  return scalarTree((hours * 60 + minutes) * 60 + seconds, at);
 }

@@ -1,12 +1,11 @@
 import { decodeText } from '../../../src/base/decode-text.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import type { ConfigRequest } from './config.ts';
-import { type ConfigFile, fileIn, findIncluded, type Origin } from './find-included.ts';
-import { interpolate } from './interpolate.ts';
+import type { ConfigRequest, JsonMap } from './config.ts';
+import { type ConfigFile, fileIn, findIncluded, type Include, INCLUDE_KINDS, type Origin } from './find-included.ts';
+import { expandVariables, interpolate } from './interpolate.ts';
+import { normalizeKeywords } from './normalize.ts';
 import { parseYaml } from './parse-yaml.ts';
-import type { Position } from './problem.ts';
-import { readInclude } from './read-include.ts';
-import { awaitAll, fail, failOn, LimitExceeded, locate } from './report.ts';
+import { awaitAll, fail, failOn, LimitExceeded, locate, type Position } from './problem.ts';
 import type { Repository } from './repository.ts';
 import { type GivenInputs, resolveInputs } from './resolve-inputs.ts';
 import {
@@ -20,7 +19,9 @@ import {
   type MapTree,
   merge,
   scalarTree,
+  stringOf,
   textOf,
+  toJsonMap,
   type Tree,
   without,
 } from './tree.ts';
@@ -170,4 +171,49 @@ function rejectCycle(inclusion: Inclusion, parents: readonly Inclusion[]): void 
   if (start === -1) return;
   const names = [...parents.slice(start), inclusion].map(({ file }) => file.name);
   fail(inclusion.inputs.at, `nested includes form a cycle: ${names.join(' → ')}`);
+}
+
+/** The published schema does not allow for variables in locations, and it lacks the includes of child pipelines. */
+const SCHEMA = {
+  type: ['string', 'object'],
+  additionalProperties: false,
+  properties: {
+    ...Object.fromEntries([...INCLUDE_KINDS, 'job', 'integrity'].map((key) => [key, { type: 'string' }])),
+    ref: { type: ['string', 'number'] },
+    file: { $ref: '#/definitions/string_file_list' },
+    cache: { $ref: '#/definitions/include_cache' },
+    rules: { $ref: '#/definitions/includeRules' },
+    inputs: { $ref: '#/definitions/inputs' },
+  },
+};
+
+interface IncludeEntry extends Include {
+  readonly rules: readonly JsonMap[] | null;
+  readonly inputs: ReadonlyMap<string, Tree>;
+}
+
+/** Validates an entry of `include` and expands the variables in its location. */
+function readInclude(written: Tree, variables: ReadonlyMap<string, string>): IncludeEntry {
+  const expand = (tree: Tree): string => expandVariables(textOf(tree), tree.at, (key) => variables.get(key) ?? '');
+  const entry =
+    stringOf(written) === undefined
+      ? normalizeKeywords(written)
+      : mapTree([[/^https?:\/\//.test(expand(written)) ? 'remote' : 'local', written]], written.at);
+  failOn(validate(SCHEMA, entry, 'include'));
+  const [kind, ...more] = INCLUDE_KINDS.filter((key) => childOf(entry, key) !== undefined);
+  if (kind === undefined || more.length > 0)
+    fail(entry.at, `each include must use exactly one of: ${INCLUDE_KINDS.join(', ')}`);
+  const all = (key: string): readonly string[] => itemsOf(childOf(entry, key)).map(expand);
+  const one = (key: string): string | null => all(key)[0] || null;
+  const rules = childOf(entry, 'rules');
+  return {
+    kind,
+    location: one(kind) ?? '',
+    files: all('file'),
+    ref: one('ref'),
+    job: one('job'),
+    integrity: one('integrity'),
+    rules: rules === undefined ? null : itemsOf(rules).map(toJsonMap),
+    inputs: entriesOf(childOf(entry, 'inputs')),
+  };
 }

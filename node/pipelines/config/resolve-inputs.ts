@@ -1,11 +1,10 @@
 import { RE2JS } from 're2js';
 import { Rejection } from '../../../src/base/errors.ts';
-import { parseExpression } from '../variables/expression.ts';
 import { Variables, type Variable } from '../../../src/gitlab/job/variables.ts';
+import { parseExpression } from '../variables/expression.ts';
 import type { Json } from './config.ts';
 import { BLOCK } from './interpolate.ts';
-import type { Position } from './problem.ts';
-import { fail, failOn, mapAll } from './report.ts';
+import { fail, failOn, mapAll, type Position } from './problem.ts';
 import { schemaAt } from './schema.ts';
 import {
   childOf,

@@ -1,7 +1,6 @@
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Json, JsonMap, KeyPath } from './config.ts';
-import type { Position } from './problem.ts';
-import { LimitExceeded } from './report.ts';
+import { LimitExceeded, type Position } from './problem.ts';
 
 /**
  * A value of a configuration with its position. Trees are immutable and share their branches. Each knows its expanded

@@ -1,10 +1,9 @@
+import { findCycle } from '../../../src/base/find-cycle.ts';
 import { isObject } from '../../../src/state/checks/checks.ts';
 import type { KeyPath } from '../config/config.ts';
-import { findCycle } from '../../../src/base/find-cycle.ts';
-import type { Definition, Definitions, Instance } from './definitions.ts';
+import { type Definition, type Definitions, type Instance, interpolateMatrix, variantsOf } from './definitions.ts';
 import type { Findings } from './findings.ts';
 import { type JobKeywords, listOf, needsOf, triggerOf } from './keywords.ts';
-import { interpolateMatrix, variantsOf } from './parallel.ts';
 
 /** A need of one job of the same pipeline. */
 export interface Need {

@@ -1,10 +1,9 @@
+import { Variables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import type { Config } from '../config/config.ts';
 import { loadConfig } from '../config/load-config.ts';
 import type { Problem } from '../config/problem.ts';
-import { Variables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { CacheKeys } from './cache-keys.ts';
 import { checkKeywords } from './check-keywords.ts';
-import { Conditions } from './conditions.ts';
 import { isEdgeStage, readDefinitions } from './definitions.ts';
 import { Findings } from './findings.ts';
 import { jobVariables } from './job-variables.ts';
@@ -14,7 +13,14 @@ import { checkReferences, type GraphContext } from './needs.ts';
 import { decideJob, type JobContext, planJob, triggerFieldsOf } from './plan-job.ts';
 import type { Plan, Planned, PlannedJob, PlanRequest, TriggerJob } from './plan.ts';
 import { eventOf } from './policy.ts';
-import { allowsInclude, type Decision, decideByRules, includedWithoutRule, type RuleContext } from './rules.ts';
+import {
+  allowsInclude,
+  Conditions,
+  decideByRules,
+  type Decision,
+  includedWithoutRule,
+  type RuleContext,
+} from './rules.ts';
 import { warningsOf } from './support.ts';
 import { imageUsersOf, imageWarnings } from './unset-in-images.ts';
 

@@ -1,7 +1,7 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { HttpClient } from '../../platform/http/http-client.ts';
-import { reject } from '../config/report.ts';
+import { reject } from '../config/problem.ts';
 
 interface DownloadOptions {
   /** Called before each request. @throws Rejection for an address that is not allowed */

@@ -1,7 +1,7 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { askGit, git, gitPaths } from '../../client/git.ts';
-import { reject } from '../config/report.ts';
+import { reject } from '../config/problem.ts';
 import type { Repository } from '../config/repository.ts';
 
 export interface Revision {

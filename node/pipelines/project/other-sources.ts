@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { folderRepository } from '../../client/folder-repository.ts';
-import { reject } from '../config/report.ts';
+import { reject } from '../config/problem.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
 import { download } from './download.ts';
 import { fetchProject, openClone, type Revision } from './git-project.ts';

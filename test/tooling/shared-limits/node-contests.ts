@@ -1,13 +1,15 @@
-import type { ClientRequest } from 'node:http';
 import { once } from 'node:events';
+import type { ClientRequest } from 'node:http';
 import { duplexPair } from 'node:stream';
 import { pino } from 'pino';
 import { expect, onTestFinished } from 'vitest';
 import type { BlobUploads } from '../../../node/blobs/api/blob-store.ts';
 import { BLOB_LIMITS } from '../../../node/blobs/bytes/limits.ts';
 import { Mirror } from '../../../node/blobs/mirror/mirror.ts';
-import { byteStreamService } from '../../../node/layers/bazel/remote-execution/cas/byte-stream-service.ts';
-import type { LogStreams } from '../../../node/layers/bazel/remote-execution/cas/log-streams.ts';
+import {
+  byteStreamService,
+  type LogStreams,
+} from '../../../node/layers/bazel/remote-execution/cas/byte-stream-service.ts';
 import type { CasStore } from '../../../node/layers/bazel/remote-execution/cas/store.ts';
 import { httpRoutes as runnerRoutes } from '../../../node/layers/gitlab/runner-api/http-routes.ts';
 import type { Call } from '../../../node/layers/grpc/call.ts';

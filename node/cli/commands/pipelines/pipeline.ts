@@ -6,7 +6,6 @@ import { formatCount } from '../../../client/format.ts';
 import { claimResultsFolder } from '../../../client/results-folder.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { awaitedHere } from '../../../client/waiting-job.ts';
-import { checkProject } from '../../../pipelines/check-project.ts';
 import { distinctProblems, problemsOf } from '../../../pipelines/config/problem.ts';
 import {
   activatePipeline,
@@ -16,7 +15,7 @@ import {
   playJobs,
   startDueChildren,
 } from '../../../pipelines/existing-pipeline.ts';
-import { type PlannedRun, planRun } from '../../../pipelines/plan-run.ts';
+import { checkProject, type PlannedRun, planRun } from '../../../pipelines/plan-run.ts';
 import { openProject, type Project } from '../../../pipelines/project/open-project.ts';
 import { forecastRun } from '../../../pipelines/results/forecast.ts';
 import { decideRetry, playableJobs } from '../../../pipelines/run/decisions.ts';

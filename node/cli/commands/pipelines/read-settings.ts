@@ -1,13 +1,16 @@
 import type { PipelineSettingsView } from '../../../../src/api/views/pipeline-view.ts';
+import type { Variable } from '../../../../src/gitlab/job/variables.ts';
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
 import { nameOf, readText } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Values } from '../../../pipelines/project/event-variables.ts';
 import type { ProjectSettings, SourceSettings } from '../../../pipelines/project/open-project.ts';
 import type { JobSettings } from '../../../pipelines/run/record.ts';
-import { variablesOfSettings } from '../../../pipelines/variables/stored-settings.ts';
-import { parseVariablesFile, type VariablesFile } from '../../../pipelines/variables/variables-file.ts';
-import type { Variable } from '../../../../src/gitlab/job/variables.ts';
+import {
+  parseVariablesFile,
+  type VariablesFile,
+  variablesOfSettings,
+} from '../../../pipelines/variables/variables-file.ts';
 import type { OptionsOf } from '../../flags/define-command.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import type { PIPELINE } from './pipeline-commands.ts';

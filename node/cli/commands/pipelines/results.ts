@@ -3,10 +3,16 @@ import type { JobView, Page } from '../../../../src/api/views/views.ts';
 import { formatCommand, formatDuration } from '../../../client/format.ts';
 import { formatProblem, type Problem } from '../../../pipelines/config/problem.ts';
 import type { Planned } from '../../../pipelines/plan/plan.ts';
-import { flatten, type PipelineJobView, type PipelineView } from '../../../pipelines/results/pipeline-view.ts';
-import { type Coverage, readCoverage, viewOfRun } from '../../../pipelines/results/run-view.ts';
+import {
+  type Coverage,
+  flatten,
+  type PipelineJobView,
+  type PipelineView,
+  readCoverage,
+  viewOfRun,
+} from '../../../pipelines/results/pipeline-view.ts';
+import { waitsForRoom } from '../../../pipelines/run/pipeline-event.ts';
 import { allJobs, fullName, isPlayable, type JobState } from '../../../pipelines/run/pipeline-state.ts';
-import { waitsForRoom } from '../../../pipelines/run/problems.ts';
 import type { StoredRun } from '../../../pipelines/run/stored-run.ts';
 import type { Driver } from '../../../pipelines/start-pipeline.ts';
 import { pageResult } from '../../terminal/list-result.ts';

@@ -1,12 +1,12 @@
+import type { MessageInitShape } from '@bufbuild/protobuf';
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { timestampMs } from '@bufbuild/protobuf/wkt';
 import { z } from 'zod';
-import type { MessageInitShape } from '@bufbuild/protobuf';
-import type { InvocationView } from '../../../../src/api/views/invocation-view.ts';
 import type { Identity } from '../../../../src/access/auth.ts';
+import { allowsIn } from '../../../../src/access/grants.ts';
+import type { InvocationView } from '../../../../src/api/views/invocation-view.ts';
 import { checkInput } from '../../../../src/base/check-input.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import { allowsIn } from '../../../../src/access/grants.ts';
 import { shortText } from '../../../../src/base/fields.ts';
 import { harmlessEvent } from '../../../../src/invocations/harmless-event.ts';
 import {
@@ -17,18 +17,46 @@ import {
   NO_EVENTS,
 } from '../../../../src/invocations/invocation.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
-import { factsOfEvent } from './facts-of-event.ts';
-import type {
-  OrderedBuildEvent,
-  PublishBuildToolEventStreamRequest,
-  PublishBuildToolEventStreamResponseSchema,
-  PublishLifecycleEventRequest,
-} from '../protocol/gen/google/devtools/build/v1/publish_build_event_pb.js';
+import type { BlobHost } from '../../../blobs/blob-host.ts';
 import type { Call, Metadata } from '../../grpc/call.ts';
 import type { CoreCalls } from '../../grpc/core-calls.ts';
 import { GRPC_LIMITS } from '../../grpc/limits.ts';
-import type { EventPacks } from './event-packs.ts';
+import { registration, type ServiceRegistration } from '../../grpc/service-registration.ts';
+import {
+  type OrderedBuildEvent,
+  PublishBuildEvent,
+  type PublishBuildToolEventStreamRequest,
+  type PublishBuildToolEventStreamResponseSchema,
+  type PublishLifecycleEventRequest,
+} from '../protocol/gen/google/devtools/build/v1/publish_build_event_pb.js';
+import { casStore } from '../remote-execution/cas/cas-store.ts';
+import { EventPacks } from './event-packs.ts';
+import { factsOfEvent } from './facts-of-event.ts';
 import { inBatches } from './in-batches.ts';
+
+export interface BuildEventServiceDependencies {
+  readonly host: Pick<BlobHost, 'put' | 'putMany' | 'read' | 'call' | 'folders'>;
+  readonly core: CoreCalls;
+  readonly clientEnv: readonly string[];
+}
+
+/** Google's PublishBuildEvent service, which Bazel uses with --bes_backend. */
+export function buildEventService({ host, core, clientEnv }: BuildEventServiceDependencies): ServiceRegistration {
+  const packs = new EventPacks({ host, store: casStore(host), now: Date.now });
+  const events = new BuildEvents({ core, packs, clientEnv });
+  return registration({
+    service: PublishBuildEvent,
+    scopes: { publishLifecycleEvent: 'jobs:write', publishBuildToolEventStream: 'jobs:write' },
+    projects: { publishLifecycleEvent: 'projectId', publishBuildToolEventStream: 'projectId' },
+    handlers: {
+      async publishLifecycleEvent(request, call) {
+        await events.noteLifecycle(request, call);
+        return {};
+      },
+      publishBuildToolEventStream: (requests, call) => events.receive(requests, call),
+    },
+  });
+}
 
 export interface BuildEventsDependencies {
   readonly core: Pick<CoreCalls, 'invocation' | 'noteInvocation'>;
@@ -54,7 +82,7 @@ const namedProject = z.object({ project_id: shortText });
  * refers to it. After an interruption, the tool resends unacknowledged events to any node; those that are already
  * stored are skipped.
  */
-export class BuildEvents {
+class BuildEvents {
   readonly #parts: BuildEventsDependencies;
   readonly #harmless: (event: Uint8Array) => Uint8Array | null;
 

@@ -1,13 +1,12 @@
-import { type Digest, formatName, parseName } from '../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { EventPack } from '../../../../src/invocations/invocation.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { type Digest, formatName, parseName } from '../../../../src/content/cas/digest.ts';
+import type { EventPack } from '../../../../src/invocations/invocation.ts';
 import type { BlobHost } from '../../../blobs/blob-host.ts';
 import { reportsOf } from '../../../blobs/local/kept-shares.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import { GRPC_LIMITS } from '../../grpc/limits.ts';
-import { digestOfBytes } from '../remote-execution/cas/digest-of-bytes.ts';
-import type { CasStore } from '../remote-execution/cas/store.ts';
+import { type CasStore, digestOfBytes } from '../remote-execution/cas/store.ts';
 
 export interface EventPacksDependencies {
   readonly host: Pick<BlobHost, 'put'>;

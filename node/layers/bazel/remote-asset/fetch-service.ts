@@ -1,17 +1,19 @@
+import { hash } from 'node:crypto';
 import { type Duration, durationMs } from '@bufbuild/protobuf/wkt';
 import { holderOf } from '../../../../src/access/holder.ts';
-import type { Digest } from '../../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
-import { checksumOf, formatChecksum } from '../translation/checksum.ts';
-import { functionOf, messageOf, valueOf } from '../translation/digests.ts';
-import { requestHeaders } from '../translation/request-headers.ts';
-import { Fetch } from '../protocol/gen/build/bazel/remote/asset/v1/remote_asset_pb.js';
+import { type Digest, type DigestFunction, formatDigest, parseDigest } from '../../../../src/content/cas/digest.ts';
+import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import type { BlobHost } from '../../../blobs/blob-host.ts';
+import { type BlobHash, blobHash, nodeHash } from '../../../blobs/bytes/blob-hash.ts';
 import { GRPC_LIMITS } from '../../grpc/limits.ts';
 import { registration, type ServiceRegistration } from '../../grpc/service-registration.ts';
 import type { Handlers } from '../../grpc/service.ts';
 import { CallStatus, status, statusOf } from '../../grpc/status.ts';
-import { FetchedFiles } from './fetched-files.ts';
+import { Fetch } from '../protocol/gen/build/bazel/remote/asset/v1/remote_asset_pb.js';
+import { type Checksum, checksumOf, formatChecksum } from '../translation/checksum.ts';
+import { functionOf, messageOf, valueOf } from '../translation/digests.ts';
+import { requestHeaders } from '../translation/request-headers.ts';
 import { WebFiles } from './web-files.ts';
 
 export interface FetchDependencies {
@@ -74,4 +76,90 @@ function handlersOf({ host, hosts }: FetchDependencies): Handlers<typeof Fetch.m
 function timeoutMs(timeout: Duration | undefined): number {
   const wanted = timeout === undefined ? 0 : durationMs(timeout);
   return wanted === 0 ? GRPC_LIMITS.fetchMs : Math.min(Math.max(wanted, 0), GRPC_LIMITS.fetchMs);
+}
+
+export interface WantedFile {
+  readonly instance: string;
+  readonly checksum: Checksum;
+  /** The function by which the client will read the blob. */
+  readonly by: DigestFunction;
+}
+
+type Host = Pick<BlobHost, 'call' | 'results' | 'uploads'>;
+
+/**
+ * Stores downloaded files as blobs, and finds them by their checksums. If a checksum is not the name of the blob, the
+ * action cache has the digest for it (docs/adr/0071-digests-of-downloads.md).
+ */
+class FetchedFiles {
+  readonly #host: Host;
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** Null if it must be downloaded. A blob that is found counts as used, because the client reads it next. */
+  async find(wanted: WantedFile): Promise<Digest | null> {
+    const digest = await this.#digestOf(wanted);
+    if (digest === null) return null;
+    const missing = await this.#host.call({ method: 'missing', names: [digest], acknowledge: 'written' });
+    return (missing as readonly Digest[]).length === 0 ? digest : null;
+  }
+
+  /**
+   * @param project whose share of the space the bytes use while they arrive
+   * @throws Rejection `hashMismatch`; as `Uploads`; the errors of the source
+   */
+  async store(wanted: WantedFile, source: AsyncIterable<Uint8Array>, project: string): Promise<Digest> {
+    const { uploads } = this.#host;
+    const { checksum, by } = wanted;
+    const naming = await blobHash(by);
+    const checking = checksum.function === by ? null : await hasherFor(checksum);
+    const id = await uploads.begin(project);
+    try {
+      const size = await uploads.append(id, null, hashed(source, [naming, checking]));
+      const name = { function: by, hash: naming.digest() };
+      // The message leaves out the actual hash, with which the caller could read a file whose checksum it does not know.
+      if ((checking?.digest() ?? name.hash) !== checksum.hash) {
+        throw new Rejection('hashMismatch', 'the downloaded file has another checksum');
+      }
+      await uploads.finish(id, name, { keepUntil: null, project });
+      const digest = { ...name, size };
+      if (checking !== null) await (await this.#host.results()).put(keyOf(wanted), Buffer.from(formatDigest(digest)));
+      return digest;
+    } catch (error) {
+      // Some failures have already ended the upload.
+      await uploads.drop(id).catch(() => {});
+      throw error;
+    }
+  }
+
+  async #digestOf(wanted: WantedFile): Promise<Digest | null> {
+    if (wanted.checksum.function !== wanted.by) {
+      const bytes = await (await this.#host.results()).get(keyOf(wanted));
+      return bytes === null ? null : parseDigest(Buffer.from(bytes).toString());
+    }
+    const name = { function: wanted.by, hash: wanted.checksum.hash };
+    const found = (await this.#host.call({ method: 'stat', name }).catch(() => null)) as Pick<Digest, 'size'> | null;
+    return found === null ? null : { ...name, size: found.size };
+  }
+}
+
+/** Each instance has its own entries, because two files with the same SHA-1 can be made. */
+function keyOf({ instance, checksum, by }: WantedFile): string {
+  return hash('sha256', `${instance === '' ? DEFAULT_NAME : instance}\ndownload ${formatChecksum(checksum)} ${by}`);
+}
+
+async function hasherFor({ function: name }: Checksum): Promise<BlobHash> {
+  return name === 'blake3' ? await blobHash(name) : nodeHash(name);
+}
+
+async function* hashed(
+  source: AsyncIterable<Uint8Array>,
+  hashers: readonly (BlobHash | null)[],
+): AsyncGenerator<Uint8Array, void> {
+  for await (const bytes of source) {
+    for (const hasher of hashers) hasher?.update(bytes);
+    yield bytes;
+  }
 }

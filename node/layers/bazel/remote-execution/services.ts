@@ -1,30 +1,35 @@
 import type { Logger } from 'pino';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { BlobHost } from '../../../blobs/blob-host.ts';
+import type { CoreCalls } from '../../grpc/core-calls.ts';
+import { GRPC_LIMITS } from '../../grpc/limits.ts';
+import type { Subject } from '../../grpc/projects.ts';
+import { registration, type ServiceRegistration } from '../../grpc/service-registration.ts';
+import type { Handlers } from '../../grpc/service.ts';
 import {
   ActionCache,
   Capabilities,
+  Compressor_Value as Compressor,
   ContentAddressableStorage,
+  DigestFunction_Value as DigestFunction,
   Execution,
+  SymlinkAbsolutePathStrategy_Value as AbsoluteLinks,
 } from '../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { ByteStream } from '../protocol/gen/google/bytestream/bytestream_pb.js';
 import { Operations } from '../protocol/gen/google/longrunning/operations_pb.js';
-import type { BlobHost } from '../../../blobs/blob-host.ts';
-import type { CoreCalls } from '../../grpc/core-calls.ts';
-import type { Subject } from '../../grpc/projects.ts';
-import { GRPC_LIMITS } from '../../grpc/limits.ts';
-import { registration, type ServiceRegistration } from '../../grpc/service-registration.ts';
+import { DIGEST_VALUES } from '../translation/digests.ts';
+import { parseLogStream } from '../translation/log-stream.ts';
+import { instanceOf } from '../translation/resource-name.ts';
 import { actionCacheService } from './action-cache/action-cache-service.ts';
+import { ResultCache } from './action-cache/result-cache.ts';
 import { blobsService } from './cas/blobs-service.ts';
-import { byteStreamService } from './cas/byte-stream-service.ts';
-import { capabilitiesService } from './capabilities-service.ts';
+import { byteStreamService, LogStreams } from './cas/byte-stream-service.ts';
 import { casStore } from './cas/cas-store.ts';
+import { CHUNK } from './cas/fast-cdc.ts';
 import { executionService, operationsService } from './execution/execution-service.ts';
 import { Executions } from './execution/executions.ts';
 import { Holds } from './execution/holds.ts';
-import { parseLogStream } from '../translation/log-stream.ts';
-import { instanceOf } from '../translation/resource-name.ts';
-import { LogStreams } from './cas/log-streams.ts';
 import { jobOfOperation } from './execution/operation.ts';
-import { ResultCache } from './action-cache/result-cache.ts';
 
 export interface RemoteExecutionDependencies {
   readonly host: Pick<BlobHost, 'put' | 'putMany' | 'read' | 'call' | 'results' | 'folders'>;
@@ -107,4 +112,35 @@ function subjectOfResource({ resourceName }: { readonly resourceName: string }):
   if (resourceName === '') return null;
   const log = parseLogStream(resourceName);
   return log === null ? { kind: 'instance', name: instanceOf(resourceName) } : { kind: 'job', id: log.job };
+}
+
+/** The capabilities of this cluster. */
+export function capabilitiesService(): Handlers<typeof Capabilities.method> {
+  const priorities = { priorities: [{ minPriority: -LIMITS.priorityMax, maxPriority: LIMITS.priorityMax }] };
+  return {
+    async getCapabilities() {
+      return {
+        cacheCapabilities: {
+          digestFunctions: [...DIGEST_VALUES],
+          actionCacheUpdateCapabilities: { updateEnabled: true },
+          maxBatchTotalSizeBytes: BigInt(GRPC_LIMITS.batchBytes),
+          symlinkAbsolutePathStrategy: AbsoluteLinks.ALLOWED,
+          supportedCompressors: [Compressor.ZSTD],
+          supportedBatchUpdateCompressors: [Compressor.ZSTD],
+          splitBlobSupport: true,
+          spliceBlobSupport: true,
+          fastCdc2020Params: { avgChunkSizeBytes: BigInt(CHUNK.average) },
+          maxCasBlobSizeBytes: BigInt(GRPC_LIMITS.blobBytes),
+        },
+        executionCapabilities: {
+          digestFunction: DigestFunction.SHA256,
+          digestFunctions: [...DIGEST_VALUES],
+          execEnabled: true,
+          executionPriorityCapabilities: priorities,
+        },
+        lowApiVersion: { major: 2, minor: 0 },
+        highApiVersion: { major: 2, minor: 11 },
+      };
+    },
+  };
 }

@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { createGzip } from 'node:zlib';
-import { type Digest, parseName } from '../../../../src/content/cas/digest.ts';
-import { type TreeEntry, TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { type Digest, parseName } from '../../../../src/content/cas/digest.ts';
+import { type TreeEntry, TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
+import { pathPattern } from '../../../../src/jobs/path-pattern.ts';
 import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import { readDirectory } from '../../../blobs/trees/read-directory.ts';
 import { writeZip, type ZipEntry } from '../zip.ts';
-import { type EarlierSelection, earlierSelector } from './earlier-artifacts.ts';
 import type { PlannedArtifact } from './translation/job-spec.ts';
 
 export type ArtifactPlan = PlannedArtifact | (Omit<PlannedArtifact, 'folder'> & EarlierSelection);
@@ -91,4 +91,36 @@ async function* filesOf(blobs: Blobs, entries: readonly TreeEntry[], format: str
 
 async function readFile(blobs: Blobs, digest: Digest): Promise<Readable> {
   return Readable.from((await blobs.open(digest)).stream, { objectMode: false });
+}
+
+// Version 0.2 selected the files of an artifact at the leader. Its jobs may still run when the cluster is upgraded.
+
+/** Patterns relative to the project, in which the project itself is the empty one. */
+interface EarlierSelection {
+  readonly paths: readonly string[];
+  readonly exclude: readonly string[];
+  readonly untracked: boolean;
+}
+
+/** Returns a function from a path in the job's outputs to that in the artifact, or to null. */
+function earlierSelector({ paths, exclude, untracked }: EarlierSelection): (path: string) => string | null {
+  const isWanted = paths.includes('') ? () => true : matcherOf(paths);
+  const isExcluded = matcherOf(exclude);
+  return (whole) => {
+    const [, folder, path = ''] = /^(build|untracked)\/(.*)$/s.exec(whole) ?? [];
+    const belongs = folder === 'build' ? isWanted(path) : folder === 'untracked' && untracked;
+    return belongs && !isExcluded(path) ? path : null;
+  };
+}
+
+/** A pattern that matches a folder stands for all that is in it. */
+function matcherOf(patterns: readonly string[]): (path: string) => boolean {
+  const all = patterns.flatMap((pattern) => pathPattern(pattern) ?? []);
+  return (path) => {
+    for (let end = path.length; end > 0; end = path.lastIndexOf('/', end - 1)) {
+      const part = path.slice(0, end);
+      if (all.some((matches) => matches(part))) return true;
+    }
+    return false;
+  };
 }

@@ -1,19 +1,27 @@
 import { SYSTEM } from '../../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { type GitlabConnection, type GitlabJob, jobFactsName } from '../../../../src/gitlab/connection.ts';
 import { SCRIPT_TIMED_OUT } from '../../../../src/gitlab/job/ci-job.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
-import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { WorkContext } from '../../../server/layer-port.ts';
 import { throwIfRefused } from '../../../server/replica/throw-if-refused.ts';
 import { type ArtifactPlan, entriesOf, uploadOf } from './artifacts.ts';
-import { fetchDependencies } from './dependencies.ts';
-import { hasRoom } from './download-budget.ts';
+import { fetchDependencies, hasRoom } from './dependencies.ts';
 import { GitlabClient } from './gitlab-client.ts';
-import { JobCalls, JobGone, type JobHandle } from './job-calls.ts';
+import {
+  CANCELLED,
+  JobCalls,
+  JobGone,
+  type JobHandle,
+  refused,
+  type Result,
+  resultOf,
+  SCRIPT_TIMEOUT,
+  withKnownReason,
+} from './job-calls.ts';
 import { JobLog, viewOf } from './job-log.ts';
-import { CANCELLED, refused, type Result, resultOf, SCRIPT_TIMEOUT, withKnownReason } from './job-result.ts';
 import type { GitlabTimes } from './times.ts';
 import { Trace } from './trace.ts';
 import { toJobSpec } from './translation/job-spec.ts';

@@ -1,20 +1,19 @@
 import { createWriteStream } from 'node:fs';
-import { rm, writeFile } from 'node:fs/promises';
+import { lstat, mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { Busboy, type BusboyFileStream, type BusboyHeaders, type BusboyInstance } from '@fastify/busboy';
 import type { JobAttempt } from '../../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
-import type { Core } from '../../../server/service/core.ts';
 import { readChunks } from '../../../server/http/requests/body.ts';
 import type { Answer } from '../../../server/http/requests/route.ts';
-import { zipFolder } from '../zip.ts';
+import type { Core } from '../../../server/service/core.ts';
+import { unzip, type UnzipLimit, zipFolder } from '../zip.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
 import { currentJob, type ReportedAttempt } from './runner-access.ts';
-import { INPUTS_FILE } from './translation/script.ts';
-import { unpackOutputs } from './unpack-outputs.ts';
+import { FOLDERS_FILE, INPUTS_FILE, OUTPUTS_FOLDER } from './translation/script.ts';
 
 /** The inputs of a job, as the artifacts of a job that it depends on. */
 export async function sendInputs(
@@ -131,4 +130,38 @@ function tooLarge(value: number): Rejection {
   return new Rejection('tooLarge', `the outputs are larger than ${value} bytes`, {
     limit: { name: 'hostedArtifactBytes', value },
   });
+}
+
+/** Three paths. */
+const FOLDERS_FILE_BYTES = 16 * 1024;
+
+/**
+ * Makes the two folders of a job from the archive that its runner uploaded. Absolute links into the folders that the job
+ * had lead into the work folder here, so that they are kept as relative ones.
+ * @param folder where the two are created
+ * @throws as `unzip`
+ */
+async function unpackOutputs(
+  archive: string,
+  folder: string,
+  limit: UnzipLimit,
+): Promise<{ readonly work: string; readonly outputs: string }> {
+  const [work, outputs] = [join(folder, 'work'), join(folder, 'outputs')];
+  await mkdir(work);
+  let roots: Promise<readonly string[]> | null = null;
+  await unzip(archive, work, limit, async (target) => {
+    const to = posix.normalize(target);
+    const root = (await (roots ??= foldersOfJob(work))).find((one) => `${to}/`.startsWith(`${one}/`));
+    return root === undefined ? target : work + to.slice(root.length);
+  });
+  await rm(join(work, FOLDERS_FILE), { recursive: true, force: true });
+  await rename(join(work, OUTPUTS_FOLDER), outputs).catch(() => mkdir(outputs));
+  return { work, outputs };
+}
+
+async function foldersOfJob(work: string): Promise<readonly string[]> {
+  const file = join(work, FOLDERS_FILE);
+  const stats = await lstat(file).catch(() => null);
+  if (stats === null || !stats.isFile() || stats.size > FOLDERS_FILE_BYTES) return [];
+  return (await readFile(file, 'utf8')).split('\n').filter((line) => line.startsWith('/'));
 }

@@ -1,10 +1,14 @@
 import { addAbortListener } from 'node:events';
+import { Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
+import { placeOf } from '../../../../src/gitlab/job/stored-values.ts';
+import type { Variable } from '../../../../src/gitlab/job/variables.ts';
 import { retryRequest } from '../../../client/retry-request.ts';
-import { NotRecorded } from '../../../pipelines/run/recorded-sources.ts';
+import { download } from '../../../pipelines/project/download.ts';
 import { advance, observe } from '../../../pipelines/run/advance.ts';
-import { JobStarter } from '../../../pipelines/run/job-starter.ts';
+import { JobStarter, type LocalSources } from '../../../pipelines/run/job-starter.ts';
+import { needsUserProblem, noRoomProblem } from '../../../pipelines/run/pipeline-event.ts';
 import {
   allJobs,
   fullName,
@@ -12,11 +16,11 @@ import {
   type LocatedJob,
   type PipelineState,
 } from '../../../pipelines/run/pipeline-state.ts';
-import { needsUserProblem, noRoomProblem } from '../../../pipelines/run/problems.ts';
+import type { RunRecord } from '../../../pipelines/run/record.ts';
+import { NotRecorded, recordedSourcesOf } from '../../../pipelines/run/recorded-sources.ts';
 import type { Status } from '../../../pipelines/run/status.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
-import type { Driving, NodeCalls, Progress } from './calls.ts';
-import { clusterSources } from './cluster-sources.ts';
+import type { ChildSources, Driving, NodeCalls, Progress } from './calls.ts';
 import { JUnitReports } from './junit-reports.ts';
 
 /** How long a job that its project has no room for waits until it is submitted again. */
@@ -147,4 +151,44 @@ export class Drive {
 
 function isOverQuota(error: unknown): error is ApiError {
   return error instanceof ApiError && (error.code === 'queueFull' || error.code === 'storageFull');
+}
+
+/**
+ * What child pipelines get at a node: what was recorded with the pipeline, the values of its private variables, and
+ * remote files from the hosts that its project allows. Never a folder of the node, and never git, which would use the
+ * node's credentials. Everything else throws `NotRecorded`.
+ */
+export function clusterSources(
+  record: Pick<RunRecord, 'recorded' | 'secrets' | 'variables'>,
+  { secrets, hosts }: ChildSources,
+  fetching: { readonly env: NodeJS.ProcessEnv; readonly signal: AbortSignal },
+): LocalSources {
+  const recorded = recordedSourcesOf(record);
+  const allowed = new Set(hosts.map((host) => host.toLowerCase()));
+  const fetchRemote = async (url: string, missing: NotRecorded): Promise<Uint8Array> => {
+    const refusal = new Rejection('forbidden', 'the host is not allowed');
+    const check = ({ host, hostname }: URL): void => {
+      if (!allowed.has(host) && !allowed.has(hostname)) throw refusal;
+    };
+    return await download(url, { check, ...fetching }).catch((error: unknown) => {
+      // An interrupted download must not fail the trigger job.
+      throw error === refusal || fetching.signal.aborted ? missing : error;
+    });
+  };
+  const remote = (url: string): Promise<Uint8Array> =>
+    recorded.others.remote(url).catch((error: unknown) => {
+      if (error instanceof NotRecorded) return fetchRemote(url, error);
+      throw error;
+    });
+  const variables = record.variables.project.flatMap((variable) => revealed(variable, secrets));
+  return { ...recorded, others: { ...recorded.others, remote }, variables };
+}
+
+function revealed(variable: Variable, secrets: ChildSources['secrets']): readonly Variable[] {
+  const { stored, ...rest } = variable;
+  const { secret, lines } = placeOf(variable);
+  const text = secrets.get(secret);
+  if (!stored || lines === null || text === undefined) return [];
+  const own = text.split('\n').slice(lines.first, lines.first + lines.count);
+  return [{ ...rest, value: own.join('\n') }];
 }

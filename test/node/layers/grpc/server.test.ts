@@ -1,7 +1,7 @@
 import { type ServiceError, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Capabilities } from '../../../../node/layers/bazel/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { capabilitiesService } from '../../../../node/layers/bazel/remote-execution/capabilities-service.ts';
+import { capabilitiesService } from '../../../../node/layers/bazel/remote-execution/services.ts';
 import { createCallGuard } from '../../../../node/layers/grpc/guard.ts';
 import { GRPC_LIMITS } from '../../../../node/layers/grpc/limits.ts';
 import {

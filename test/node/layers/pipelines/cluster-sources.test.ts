@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { clusterSources } from '../../../../node/layers/pipelines/thread/cluster-sources.ts';
+import { clusterSources } from '../../../../node/layers/pipelines/thread/drive.ts';
 import { NotRecorded } from '../../../../node/pipelines/run/recorded-sources.ts';
 import { packPrivate } from '../../../../node/pipelines/variables/private-variables.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { reject } from '../../../../node/pipelines/config/report.ts';
+import { reject } from '../../../../node/pipelines/config/problem.ts';
 import type { OtherSources, Repository } from '../../../../node/pipelines/config/repository.ts';
 import {
   NotRecorded,

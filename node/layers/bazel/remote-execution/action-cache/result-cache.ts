@@ -1,21 +1,20 @@
 import { hash } from 'node:crypto';
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
-import { type Digest, formatDigest } from '../../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
+import { type Digest, formatDigest } from '../../../../../src/content/cas/digest.ts';
 import { DEFAULT_NAME } from '../../../../../src/jobs/plan.ts';
-import { digestOf } from '../../translation/digests.ts';
+import type { LookUp, Results } from '../../../../blobs/results/results.ts';
+import { GRPC_LIMITS } from '../../../grpc/limits.ts';
 import {
   type ActionResult,
   ActionResultSchema,
   type Digest as DigestMessage,
   TreeSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import type { LookUp, Results } from '../../../../blobs/results/results.ts';
-import { GRPC_LIMITS } from '../../../grpc/limits.ts';
-import { parseMessage } from '../cas/messages.ts';
+import { digestOf } from '../../translation/digests.ts';
 import { missingOf } from '../cas/missing-inputs.ts';
-import type { CasStore } from '../cas/store.ts';
+import { type CasStore, parseMessage } from '../cas/store.ts';
 
 export interface ResultCacheDependencies {
   readonly store: CasStore;

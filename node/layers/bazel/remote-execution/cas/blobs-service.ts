@@ -1,9 +1,13 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { holderOf } from '../../../../../src/access/holder.ts';
 import { Semaphore } from '../../../../../src/async/semaphore.ts';
-import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
-import { digestOf, functionOf, messageOf } from '../../translation/digests.ts';
+import type { Digest } from '../../../../../src/content/cas/digest.ts';
+import { BLOB_LIMITS } from '../../../../blobs/bytes/limits.ts';
+import { singleChunk } from '../../../../platform/streams/single-chunk.ts';
+import { GRPC_LIMITS } from '../../../grpc/limits.ts';
+import type { Handlers } from '../../../grpc/service.ts';
+import { status, statusOf } from '../../../grpc/status.ts';
 import {
   type BatchReadBlobsResponse_ResponseSchema,
   type BatchUpdateBlobsRequest_Request as Update,
@@ -12,17 +16,13 @@ import {
   Compressor_Value as Compressor,
   type ContentAddressableStorage,
   type Directory,
+  DirectorySchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
+import { digestOf, functionOf, messageOf } from '../../translation/digests.ts';
 import type { Compression } from '../../translation/resource-name.ts';
-import { BLOB_LIMITS } from '../../../../blobs/bytes/limits.ts';
-import { singleChunk } from '../../../../platform/streams/single-chunk.ts';
-import { GRPC_LIMITS } from '../../../grpc/limits.ts';
-import type { Handlers } from '../../../grpc/service.ts';
-import { status, statusOf } from '../../../grpc/status.ts';
 import { packed, unpacked } from './compression.ts';
-import { directoriesOf } from './directories.ts';
 import { spliceBlob, splitBlob } from './split-and-splice.ts';
-import type { CasStore } from './store.ts';
+import { type CasStore, parseMessage } from './store.ts';
 
 type Methods = typeof ContentAddressableStorage.method;
 
@@ -146,4 +146,40 @@ function compressionOf(compressor: Compressor): Compression {
   if (compressor === Compressor.IDENTITY) return 'identity';
   if (compressor === Compressor.ZSTD) return 'zstd';
   throw new Rejection('notSupported', `the compression ${Compressor[compressor]} is not supported`);
+}
+
+export interface SizedDirectory {
+  readonly directory: Directory;
+  /** The size of the encoded message in bytes. */
+  readonly size: number;
+}
+
+/**
+ * The folders of a tree, each once, the root first. Missing folders are skipped.
+ * @throws Rejection `notFound` for the root, `invalidRequest` for a blob that is not a folder, `tooLarge`
+ */
+async function* directoriesOf(store: CasStore, root: Digest): AsyncGenerator<SizedDirectory, void> {
+  const { treeFolders } = GRPC_LIMITS;
+  const known = new Set([root.hash]);
+  // The loop appends to this list while iterating over it.
+  const digests = [root];
+  for (const digest of digests) {
+    const bytes = await store.readWhole(digest).catch((error: unknown) => {
+      if (digest !== root && error instanceof Rejection && error.code === 'notFound') return null;
+      throw error;
+    });
+    if (bytes === null) continue;
+    const directory = parseMessage(DirectorySchema, bytes);
+    yield { directory, size: bytes.length };
+    for (const { digest: message } of directory.directories) {
+      const next = digestOf(message, root.function, 'a folder of the tree');
+      if (known.has(next.hash)) continue;
+      if (known.size >= treeFolders) {
+        const limit = { name: 'treeFolders', value: treeFolders };
+        throw new Rejection('tooLarge', `the tree has more than ${treeFolders} folders`, { limit });
+      }
+      known.add(next.hash);
+      digests.push(next);
+    }
+  }
 }

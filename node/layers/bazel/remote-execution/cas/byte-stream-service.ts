@@ -1,15 +1,17 @@
 import type { Identity } from '../../../../../src/access/auth.ts';
 import { holderOf } from '../../../../../src/access/holder.ts';
-import { LIMITS } from '../../../../../src/base/limits.ts';
-import type { ByteStream, WriteRequest } from '../../protocol/gen/google/bytestream/bytestream_pb.js';
 import { Rejection } from '../../../../../src/base/errors.ts';
-import { parseLogStream } from '../../translation/log-stream.ts';
-import { parseBlobResource, parseUploadResource, type UploadResource } from '../../translation/resource-name.ts';
+import { LIMITS } from '../../../../../src/base/limits.ts';
+import { SharedLimit } from '../../../../platform/shared-limit.ts';
 import { singleChunk } from '../../../../platform/streams/single-chunk.ts';
+import type { Call } from '../../../grpc/call.ts';
+import type { CoreCalls } from '../../../grpc/core-calls.ts';
 import { GRPC_LIMITS } from '../../../grpc/limits.ts';
 import type { Handlers } from '../../../grpc/service.ts';
 import { CallStatus, status } from '../../../grpc/status.ts';
-import type { LogStreams } from './log-streams.ts';
+import type { ByteStream, WriteRequest } from '../../protocol/gen/google/bytestream/bytestream_pb.js';
+import { type LogStreamName, parseLogStream } from '../../translation/log-stream.ts';
+import { parseBlobResource, parseUploadResource, type UploadResource } from '../../translation/resource-name.ts';
 import { packedStream, unpackedStream } from './compression.ts';
 import { offsetOf, receiveUpload } from './receive-upload.ts';
 import type { CasStore } from './store.ts';
@@ -122,4 +124,37 @@ function offsetToRead(value: bigint): number {
 
 function outOfRange(detail: string): CallStatus {
   return new CallStatus(status.OUT_OF_RANGE, detail);
+}
+
+export interface StreamRange {
+  readonly start: number;
+  /** Null to read until the attempt has ended. */
+  readonly length: number | null;
+}
+
+/** The outputs of actions, which can be followed while they run and read afterwards. */
+export class LogStreams {
+  readonly #core: Pick<CoreCalls, 'followOutput' | 'checkJob'>;
+  readonly #followers = new SharedLimit('logFollowers');
+
+  constructor(core: Pick<CoreCalls, 'followOutput' | 'checkJob'>) {
+    this.#core = core;
+  }
+
+  /** @throws Rejection `notFound`, `forbidden`, `tooManyRequests`; Fault `logUnavailable` */
+  async *read(name: LogStreamName, { start, length }: StreamRange, call: Call): AsyncGenerator<Uint8Array, void> {
+    await this.#core.checkJob(call.identity, 'jobs:read', name.job);
+    const over = new AbortController();
+    this.#followers.takeUntil(holderOf(call.identity), over.signal);
+    try {
+      let left = length ?? Infinity;
+      for await (const bytes of await this.#core.followOutput({ ...name, from: start }, call.signal)) {
+        yield left < bytes.length ? bytes.subarray(0, left) : bytes;
+        left -= bytes.length;
+        if (left <= 0) return;
+      }
+    } finally {
+      over.abort();
+    }
+  }
 }

@@ -1,5 +1,8 @@
-import type { BlobName, Digest } from '../../../../../src/content/cas/digest.ts';
+import { type DescMessage, fromBinary, type MessageShape } from '@bufbuild/protobuf';
+import { Rejection } from '../../../../../src/base/errors.ts';
+import type { BlobName, Digest, DigestFunction } from '../../../../../src/content/cas/digest.ts';
 import type { ByteRange } from '../../../../blobs/bytes/blob-bytes.ts';
+import { digester } from '../../../../blobs/bytes/blob-hash.ts';
 
 /** The blob store as the gRPC services use it. They run in the blob thread, so no bytes are copied between threads. */
 export interface CasStore {
@@ -23,4 +26,17 @@ export interface CasStore {
 /** The name without the size, as the store uses it. */
 export function nameOf({ function: digestFunction, hash }: Digest): BlobName {
   return { function: digestFunction, hash };
+}
+
+export async function digestOfBytes(bytes: Uint8Array, digestFunction: DigestFunction): Promise<Digest> {
+  return (await digester(digestFunction))(bytes);
+}
+
+/** Decodes a message that a client has stored as a blob. @throws Rejection `invalidRequest` when it is invalid */
+export function parseMessage<Schema extends DescMessage>(schema: Schema, bytes: Uint8Array): MessageShape<Schema> {
+  try {
+    return fromBinary(schema, bytes);
+  } catch (error) {
+    throw new Rejection('invalidRequest', `the blob is not a valid ${schema.name}: ${(error as Error).message}`);
+  }
 }

@@ -3,12 +3,13 @@ import { fromBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import type { Logger } from 'pino';
 import { isFinalView } from '../../../../../src/api/views/views.ts';
 import { SharedTasks } from '../../../../../src/async/shared-tasks.ts';
-import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
+import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import { isFinalState, type JobState } from '../../../../../src/jobs/job.ts';
 import type { FollowedJob } from '../../../../server/service/jobs/job-service.ts';
-import { specOfAction } from '../../translation/action-spec.ts';
-import { digestOf, functionOf } from '../../translation/digests.ts';
+import type { Call } from '../../../grpc/call.ts';
+import type { CoreCalls, SharedJob } from '../../../grpc/core-calls.ts';
+import { CallStatus, status } from '../../../grpc/status.ts';
 import {
   type ExecuteRequest,
   type ExecuteResponse,
@@ -17,18 +18,16 @@ import {
   RequestMetadataSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import type { OperationSchema } from '../../protocol/gen/google/longrunning/operations_pb.js';
-import type { Call } from '../../../grpc/call.ts';
-import type { CoreCalls, SharedJob } from '../../../grpc/core-calls.ts';
-import { CallStatus, status } from '../../../grpc/status.ts';
-import { responseOf, startFailureOf } from './execute-response.ts';
-import { argumentsOf } from './find-program.ts';
-import type { Holds } from './holds.ts';
+import { specOfAction } from '../../translation/action-spec.ts';
+import { digestOf, functionOf } from '../../translation/digests.ts';
 import { withContents } from '../action-cache/inline-contents.ts';
-import { MissingInputs } from '../cas/missing-inputs.ts';
-import { actionOfJob, cachedResponse, endedOperation, failedResponse, operationOfJob, stageOf } from './operation.ts';
-import { type KnownAction, readAction } from './read-action.ts';
 import { keyOf, type ResultCache } from '../action-cache/result-cache.ts';
+import { MissingInputs } from '../cas/missing-inputs.ts';
 import type { CasStore } from '../cas/store.ts';
+import { responseOf, startFailureOf } from './execute-response.ts';
+import type { Holds } from './holds.ts';
+import { actionOfJob, cachedResponse, endedOperation, failedResponse, operationOfJob, stageOf } from './operation.ts';
+import { argumentsOf, type KnownAction, readAction } from './read-action.ts';
 
 export interface ExecutionsDependencies {
   readonly core: CoreCalls;

@@ -1,20 +1,19 @@
 import { Readable } from 'node:stream';
-import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import type { MessageInitShape } from '@bufbuild/protobuf';
+import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { type BlobName, type Digest, parseName } from '../../../../../src/content/cas/digest.ts';
 import { decodeDirectory, type FileNode, type SymlinkNode } from '../../../../../src/content/cas/directory.ts';
 import type { Outputs } from '../../../../../src/jobs/job.ts';
-import { join } from '../../translation/action-spec.ts';
-import { messageOf } from '../../translation/digests.ts';
+import { singleChunk } from '../../../../platform/streams/single-chunk.ts';
+import { GRPC_LIMITS } from '../../../grpc/limits.ts';
 import type {
   ActionResultSchema,
   OutputFileSchema,
   OutputSymlinkSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { singleChunk } from '../../../../platform/streams/single-chunk.ts';
-import { GRPC_LIMITS } from '../../../grpc/limits.ts';
-import { digestOfBytes } from '../cas/digest-of-bytes.ts';
-import type { CasStore } from '../cas/store.ts';
+import { join } from '../../translation/action-spec.ts';
+import { messageOf } from '../../translation/digests.ts';
+import { type CasStore, digestOfBytes } from '../cas/store.ts';
 
 type Entry =
   | ({ readonly kind: 'file' } & FileNode)

@@ -1,14 +1,16 @@
-import type { Digest } from '../../../../../src/content/cas/digest.ts';
-import { digestOf } from '../../translation/digests.ts';
+import { posix } from 'node:path';
+import { Rejection } from '../../../../../src/base/errors.ts';
+import type { BlobName, Digest } from '../../../../../src/content/cas/digest.ts';
+import { decodeDirectory } from '../../../../../src/content/cas/directory.ts';
 import {
   type Action,
   ActionSchema,
   type Command,
   CommandSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { parseMessage } from '../cas/messages.ts';
+import { digestOf } from '../../translation/digests.ts';
 import { readNeeded } from '../cas/missing-inputs.ts';
-import type { CasStore } from '../cas/store.ts';
+import { type CasStore, parseMessage } from '../cas/store.ts';
 
 export interface KnownAction {
   readonly digest: Digest;
@@ -24,4 +26,46 @@ export async function readAction(store: CasStore, digest: Digest): Promise<Known
   const inputRoot = digestOf(action.inputRootDigest, digest.function, 'input_root_digest');
   const command = parseMessage(CommandSchema, await readNeeded(store, commandDigest));
   return { digest, action, command, inputRoot };
+}
+
+/**
+ * The arguments of a command, with the path of its program if that is a name without a slash. With a PATH among the
+ * variables of the command, such a name is searched there. Without one, clients before version 2.3 of the API expect it
+ * in the input root.
+ */
+export async function argumentsOf(
+  store: Pick<CasStore, 'readFolder'>,
+  { arguments: all, environmentVariables, workingDirectory }: Command,
+  inputRoot: Digest,
+): Promise<readonly string[]> {
+  const [program = '', ...others] = all;
+  if (program === '' || program.includes('/') || environmentVariables.some(({ name }) => name === 'PATH')) return all;
+  const working = posix.normalize(workingDirectory);
+  for (const folder of new Set([working, '.'])) {
+    if (!(await holds(store, inputRoot, posix.join(folder, program)))) continue;
+    const path = posix.relative(working, posix.join(folder, program));
+    return [path.includes('/') ? path : `./${path}`, ...others];
+  }
+  return all;
+}
+
+async function holds(store: Pick<CasStore, 'readFolder'>, root: BlobName, path: string): Promise<boolean> {
+  const parts = path.split('/');
+  const last = parts.pop();
+  let folder = root;
+  try {
+    for (const part of parts) {
+      const next = decodeDirectory(await store.readFolder(folder), folder.function).directories.find(
+        ({ name }) => name === part,
+      );
+      if (next === undefined) return false;
+      folder = next.digest;
+    }
+    const { files, symlinks } = decodeDirectory(await store.readFolder(folder), folder.function);
+    return [...files, ...symlinks].some(({ name }) => name === last);
+  } catch (error) {
+    // Missing and invalid folders are reported when the job fetches its inputs.
+    if (error instanceof Rejection) return false;
+    throw error;
+  }
 }

@@ -1,10 +1,11 @@
+import { LIMITS } from '../../../../../src/base/limits.ts';
 import { clusterImage } from '../../../../../src/content/images/image-name.ts';
+import { namesOfPath } from '../../../../../src/jobs/caches.ts';
 import { aliasesOf } from '../../../../../src/jobs/isolation.ts';
 import type { LiveJob } from '../../../../../src/jobs/job.ts';
+import { expandBraces } from '../../../../../src/jobs/path-pattern.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
-import { LIMITS } from '../../../../../src/base/limits.ts';
 import type { LogFormat } from './frames.ts';
-import { uploadedPaths } from './output-paths.ts';
 import { reportToken } from './report-token.ts';
 import {
   canStart,
@@ -181,4 +182,22 @@ function imageResponse(spec: JobSpec): object | null {
     ...(entrypoint && { entrypoint }),
     ...(user !== undefined && { executor_opts: { docker: { user } } }),
   };
+}
+
+const SET = /\[[!^]?[^/][^\]/]{0,255}\]/gu;
+/** What the runner expands as a shell does, or reads otherwise than our patterns. */
+const SPECIAL = /[$`\\[\]{}]/g;
+
+/**
+ * Patterns with which a gitlab-runner uploads at least the files that `outputs` selects. They have only the wildcards
+ * that mean the same to every version. The node chooses among the files that arrive.
+ */
+function uploadedPaths(outputs: readonly string[]): readonly string[] {
+  const paths = outputs.flatMap((written) => {
+    const path = namesOfPath(written).join('/') || '.';
+    const patterns = (expandBraces(path) ?? []).map((one) => one.replaceAll(SET, '?'));
+    // A path that exists as it is written is no pattern.
+    return [path, ...patterns].map((one) => one.replaceAll(SPECIAL, '?'));
+  });
+  return [...new Set(paths)].filter((path) => path !== '');
 }

@@ -3,8 +3,10 @@ import { zstdCompressSync } from 'node:zlib';
 import { create } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
 import { WriteRequestSchema } from '../../../../../../node/layers/bazel/protocol/gen/google/bytestream/bytestream_pb.js';
-import { byteStreamService } from '../../../../../../node/layers/bazel/remote-execution/cas/byte-stream-service.ts';
-import type { LogStreams } from '../../../../../../node/layers/bazel/remote-execution/cas/log-streams.ts';
+import {
+  byteStreamService,
+  type LogStreams,
+} from '../../../../../../node/layers/bazel/remote-execution/cas/byte-stream-service.ts';
 import type { Call } from '../../../../../../node/layers/grpc/call.ts';
 import { digestOf } from '../../../../../support/digest-of.ts';
 import { MemoryStore } from '../memory-store.ts';

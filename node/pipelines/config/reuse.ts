@@ -1,5 +1,19 @@
-import { fail, mapAll } from './report.ts';
-import { checkSize, childOf, itemsOf, mapTree, type MapTree, merge, stringOf, type Tree, without } from './tree.ts';
+import { fail, failOn, mapAll, type Problem } from './problem.ts';
+import {
+  checkDepth,
+  checkSize,
+  childOf,
+  itemsOf,
+  listTree,
+  type ListTree,
+  mapTree,
+  type MapTree,
+  merge,
+  stringOf,
+  textOf,
+  type Tree,
+  without,
+} from './tree.ts';
 
 /** GitLab's limit. */
 const EXTENDS_LEVELS = 11;
@@ -47,4 +61,53 @@ function findBase(root: MapTree, extender: string, item: Tree): readonly [string
   const base = root.entries.get(name) ?? fail(item.at, `${extender}: unknown keys in \`extends\` (${name})`);
   if (base.kind !== 'map') fail(item.at, `${extender}: invalid base hashes in \`extends\` (${name})`);
   return [name, base];
+}
+
+/** Replaces each `!reference` by the value that it names. As in GitLab, a path cannot lead through another reference. */
+export function resolveReferences(root: MapTree): Tree {
+  const resolved = new Map<Tree, Tree>();
+  const following = new Set<Tree>();
+  const problems: Problem[] = [];
+
+  function resolve(tree: Tree, depth: number): Tree {
+    if (tree.kind === 'scalar') return tree;
+    checkDepth(depth, tree.at);
+    const result = resolved.get(tree) ?? rebuild(tree, depth + 1);
+    resolved.set(tree, result);
+    return result;
+  }
+
+  function rebuild(tree: ListTree | MapTree, depth: number): Tree {
+    switch (tree.kind) {
+      case 'map':
+        return mapTree(
+          Array.from(tree.entries, ([key, value]) => [key, resolve(value, depth)]),
+          tree.at,
+        );
+      case 'list':
+        return listTree(
+          tree.items.map((item) => resolve(item, depth)),
+          tree.at,
+        );
+      case 'reference':
+        return follow(tree, depth);
+    }
+  }
+
+  function follow(reference: ListTree, depth: number): Tree {
+    const target = reference.items.map(textOf).reduce<Tree | undefined>(childOf, root);
+    if (target === undefined || following.has(reference)) {
+      const reason = target === undefined ? 'could not be found' : 'is part of a circular chain';
+      problems.push({ ...reference.at, message: `!reference ${textOf(reference)} ${reason}` });
+      return reference;
+    }
+    following.add(reference);
+    const value = resolve(target, depth);
+    following.delete(reference);
+    return { ...value, at: reference.at };
+  }
+
+  const result = resolve(root, 0);
+  failOn(problems);
+  return result;
 }

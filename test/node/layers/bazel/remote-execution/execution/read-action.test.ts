@@ -1,7 +1,7 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
 import { CommandSchema } from '../../../../../../node/layers/bazel/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { argumentsOf } from '../../../../../../node/layers/bazel/remote-execution/execution/find-program.ts';
+import { argumentsOf } from '../../../../../../node/layers/bazel/remote-execution/execution/read-action.ts';
 import { encodeDirectory } from '../../../../../../src/content/cas/directory.ts';
 import { digestOf } from '../../../../../support/digest-of.ts';
 import { MemoryStore } from '../memory-store.ts';
