@@ -70,7 +70,7 @@ import {
 } from '../../node/server/storage/log-layout.ts';
 import { seal, unseal } from '../../node/server/storage/sealed.ts';
 import type { Row } from '../../node/server/storage/state-database.ts';
-import { decodeSegment, encodeSegment } from '../../node/test-runs/history/segment-codec.ts';
+import { decodeSegment, encodeSegment } from '../../node/test-runs/history/segment.ts';
 import { decodeFrame, encodeFrame as encodeSessionFrame } from '../../node/worker/protocol/frames.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { SYSTEM } from '../../src/access/auth.ts';

@@ -2,12 +2,11 @@ import { open, readdir } from 'node:fs/promises';
 import { join, normalize } from 'node:path';
 import type { StepResult } from '../frameworks/common/framework.ts';
 import { REPORT_FILES, writePieces } from '../results/report-files.ts';
-import type { CoverageEvent } from '../results/test-run-event.ts';
-import { coberturaXml } from './cobertura-xml.ts';
+import type { CoverageEvent } from '../results/run-report.ts';
 import { GoProfile } from './go-profile.ts';
 import { lcovText, readLcov } from './lcov.ts';
 import { fileIn, type LineCoverage, type Tally, tally } from './line-coverage.ts';
-import { readXmlCoverage } from './read-xml-coverage.ts';
+import { coberturaXml, readXmlCoverage } from './xml-coverage.ts';
 
 /** The format of a file is detected from this many bytes. */
 const BEGINNING_BYTES = 1024;

@@ -2,12 +2,11 @@ import { addAbortListener, setMaxListeners } from 'node:events';
 import { sleep } from '../../../src/async/sleep.ts';
 import { Condition } from '../../../src/async/wait.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
-import type { Batch, Scheduler, Worker } from '../../../src/testing/scheduler.ts';
+import type { Batch, Scheduler, TakeOver, Worker } from '../../../src/testing/scheduler.ts';
 import { TAKE_OVER_CHECK_MS } from '../../../src/testing/take-over.ts';
 import type { Test } from '../../../src/testing/test.ts';
-import type { TestRunListener } from '../results/test-run-event.ts';
+import type { TestRunListener } from '../results/run-report.ts';
 import { type Site, type Slot, WorkerLost, type Workspace } from '../workers/workspace.ts';
-import { RunningBatch } from './running-batch.ts';
 import type { Steps } from './steps.ts';
 
 /** A slot is abandoned after this many consecutive workers that finished no batch. */
@@ -235,5 +234,37 @@ export class Dispatcher {
   #notify(): void {
     this.#idle.clear();
     this.#changed.notify();
+  }
+}
+
+/** A batch on its worker. Until it ends, other workers may take its last units. */
+class RunningBatch {
+  readonly #scheduler: Scheduler;
+  readonly #workspace: Pick<Workspace, 'claim'>;
+  #kept: readonly Test[];
+  #claiming: Promise<number> | null = null;
+  #hasEnded = false;
+
+  constructor(scheduler: Scheduler, workspace: Pick<Workspace, 'claim'>, { tests }: Batch) {
+    this.#scheduler = scheduler;
+    this.#workspace = workspace;
+    this.#kept = tests;
+  }
+
+  /** Returns the units to the queue that have not started. @returns how many these are */
+  async giveUp({ batch, first, last }: TakeOver, now: () => number): Promise<number> {
+    if (this.#hasEnded) return 0;
+    this.#claiming = this.#workspace.claim(first, last).then((units) => {
+      this.#kept = this.#scheduler.release(batch, units, now());
+      return units;
+    });
+    return await this.#claiming;
+  }
+
+  /** For when its command has ended. The answer to a claim may still be on its way then. @returns its remaining tests */
+  async close(): Promise<readonly Test[]> {
+    this.#hasEnded = true;
+    await this.#claiming;
+    return this.#kept;
   }
 }

@@ -1,4 +1,4 @@
-import { mkdtempDisposable } from 'node:fs/promises';
+import { mkdtempDisposable, readdir, readFile, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
@@ -11,7 +11,6 @@ import type { CoverageMerger } from '../coverage/coverage-merger.ts';
 import type { ReturnedFiles } from '../files/returned-files.ts';
 import type { Framework, Step } from '../frameworks/common/framework.ts';
 import { type FinishedStep, StepFailed, type StepLimits, WorkerLost, type Workspace } from '../workers/workspace.ts';
-import { FinalParts } from './final-parts.ts';
 
 /** The exit codes of a shell that cannot start a program. */
 const NOT_STARTED: readonly (number | null)[] = [126, 127];
@@ -173,4 +172,27 @@ function masked({ results, error, ...rest }: BatchResults, workspace: Workspace)
     results: new Map(results.entries().map(([id, result]) => [id, { ...result, cases: result.cases.map(mask) }])),
     ...(error !== undefined && { error: workspace.mask(error) }),
   };
+}
+
+/** The files that batches leave for `Framework.conclude`. */
+class FinalParts {
+  readonly #parts: Readonly<Record<string, string>>[] = [];
+  #bytes = 0;
+
+  /** Null: they exceed `testFinalCheckBytes`. */
+  get all(): readonly Readonly<Record<string, string>>[] | null {
+    return this.#bytes > LIMITS.testFinalCheckBytes ? null : this.#parts;
+  }
+
+  async add(folder: string): Promise<void> {
+    const entries = await readdir(folder, { withFileTypes: true });
+    const part: Record<string, string> = {};
+    for (const { name } of entries.filter((entry) => entry.isFile() && entry.name.startsWith('final'))) {
+      const { size } = await stat(join(folder, name));
+      this.#bytes += size;
+      if (this.all === null) return;
+      part[name] = await readFile(join(folder, name), 'utf8');
+    }
+    this.#parts.push(part);
+  }
 }

@@ -5,9 +5,9 @@ import { dirname, join, posix } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { BatchOutcome } from '../../../src/testing/batch-outcome.ts';
 import type { Attachment, CaseResult } from '../../../src/testing/test.ts';
+import { nameSome } from '../results/describe-case.ts';
 import { REPORT_FILES } from '../results/report-files.ts';
 import type { FinishedStep, StepFiles, Workspace } from '../workers/workspace.ts';
-import { nameSome } from '../results/name-some.ts';
 import { Updates } from './updates.ts';
 
 /** Caches, bytecode and raw coverage data, which are of no use to the reader of a report. */

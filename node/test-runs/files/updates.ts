@@ -4,7 +4,7 @@ import { chmod, lstat, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { writeWhole } from '../../client/write-whole.ts';
-import { nameSome } from '../results/name-some.ts';
+import { nameSome } from '../results/describe-case.ts';
 
 /** A file as a batch has left it. */
 export interface Update {

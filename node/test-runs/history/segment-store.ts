@@ -8,7 +8,7 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import { putBlob, readBlob } from '../../client/stored-content.ts';
-import { FORMAT } from './segment-codec.ts';
+import { FORMAT } from './segment.ts';
 
 /** The segments of all branches of one suite. A name is written only once, and expires after `testHistoryTtlMs`. */
 export interface SegmentStore {

@@ -1,9 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { BranchHistory } from './branch-history.ts';
-import { decodeSegment, encodeSegment } from './segment-codec.ts';
 import { type SegmentStore, shortHash, type StoredSegment } from './segment-store.ts';
-import type { Segment } from './segment.ts';
+import { decodeSegment, encodeSegment, type Segment } from './segment.ts';
 
 /** When a branch has this many segments, they are merged into one. */
 const MERGED_SEGMENTS = 8;

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, delimiter, join, relative } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { nameSome } from '../results/name-some.ts';
+import { nameSome } from '../results/describe-case.ts';
 import { editableReferences, namedIn } from './corrections.ts';
 import { mayUse, uses } from './languages.ts';
 import { foldersFrom, isMissing, isWithin } from './places.ts';

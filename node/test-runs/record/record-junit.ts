@@ -16,7 +16,7 @@ import { putBlob } from '../../client/stored-content.ts';
 import { IDENTITY_TOKEN_START, MaskedTexts } from '../../platform/masking/secret-mask.ts';
 import { type JunitCase, type JunitRoom, readJunit } from '../results/read-junit.ts';
 import { REPORT_FILES } from '../results/report-files.ts';
-import { maskXml } from './mask-xml.ts';
+import { maskXml } from './mask-results.ts';
 import { asNote, fileEntry, ResultsBuilder } from './results-builder.ts';
 
 export interface JUnitReports {

@@ -10,7 +10,7 @@ import type { Verdict } from '../../../src/testing/report.ts';
 import { qualifiedName } from '../../../src/testing/test.ts';
 import type { FolderTree } from '../../blobs/trees/tree-of-folder.ts';
 import { sendMissing } from '../../client/upload-folder.ts';
-import { clipOutput } from '../results/clip-output.ts';
+import { clipOutput } from '../results/describe-case.ts';
 
 /** Reports and attachments. Those that are not in `files` must be in the cluster already. */
 export type ResultFiles = Pick<FolderTree, 'entries' | 'files'>;

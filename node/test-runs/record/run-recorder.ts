@@ -4,8 +4,8 @@ import { retry } from '../../../src/async/retry.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
-import { ApiError } from '../../../src/client/http/client-error.ts';
 import type { CallOptions } from '../../../src/client/http/calls.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
 import type { TestRunRequest, TestRunUpdate } from '../../../src/client/resources/test-runs-client.ts';
 import { NO_PROGRESS, type TestRunResult } from '../../../src/test-runs/test-run.ts';
 import { type CaseReport, countVerdicts, type Report } from '../../../src/testing/report.ts';
@@ -14,11 +14,10 @@ import { scanFolder } from '../../blobs/trees/scan-folder.ts';
 import { treeOf } from '../../blobs/trees/tree-of-folder.ts';
 import { isTemporary } from '../../client/retry-request.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
-import { attachmentsOf } from '../results/attachments.ts';
 import { ownAttempts } from '../results/describe-case.ts';
-import { REPORT_FILES } from '../results/report-files.ts';
-import type { TestRunListener } from '../results/test-run-event.ts';
-import { maskNames } from './mask-report.ts';
+import { attachmentsOf, REPORT_FILES } from '../results/report-files.ts';
+import type { TestRunListener } from '../results/run-report.ts';
+import { maskNames } from './mask-results.ts';
 import { asNote, type ResultFiles, ResultsBuilder } from './results-builder.ts';
 
 export interface RecorderDependencies {

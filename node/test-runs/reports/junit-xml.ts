@@ -1,7 +1,6 @@
 import { join } from 'node:path';
-import { type Attempt, type CaseReport, countVerdicts } from '../../../src/testing/report.ts';
 import { inertTypeOf } from '../../../src/test-runs/inert-type.ts';
-import { attachmentsOf } from '../results/attachments.ts';
+import { type Attempt, type CaseReport, countVerdicts } from '../../../src/testing/report.ts';
 import {
   decidingAttempt,
   durationOf,
@@ -12,6 +11,7 @@ import {
   withPool,
 } from '../results/describe-case.ts';
 import { type Content, element, type Markup, startTag, XML_DECLARATION } from '../results/markup.ts';
+import { attachmentsOf } from '../results/report-files.ts';
 import type { RunReport } from '../results/run-report.ts';
 
 /** Each case is one string in memory, and with `--count` it can have thousands of failures. */

@@ -1,11 +1,10 @@
 import { hash, randomUUID } from 'node:crypto';
 import { constants, copyFileSync, lstatSync, writeFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
+import { inertTypeOf } from '../../../src/test-runs/inert-type.ts';
 import type { Attempt, CaseReport } from '../../../src/testing/report.ts';
 import { type Attachment, qualifiedName } from '../../../src/testing/test.ts';
 import { makeWhole } from '../../client/write-whole.ts';
-import { inertTypeOf } from '../../../src/test-runs/inert-type.ts';
-import { attachmentsOf } from '../results/attachments.ts';
 import {
   decidingAttempt,
   NOT_RUN_MESSAGE,
@@ -14,7 +13,7 @@ import {
   textOf,
   titleOf,
 } from '../results/describe-case.ts';
-import { REPORT_FILES } from '../results/report-files.ts';
+import { attachmentsOf, REPORT_FILES } from '../results/report-files.ts';
 import type { RunReport } from '../results/run-report.ts';
 
 const NOT_RUN: Attempt = { status: 'skipped', ms: 0, message: NOT_RUN_MESSAGE, batch: -1 };

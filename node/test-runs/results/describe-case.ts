@@ -1,4 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
+import { LIMITS } from '../../../src/base/limits.ts';
 import type { Attempt, CaseReport, Verdict } from '../../../src/testing/report.ts';
 import { qualifiedName } from '../../../src/testing/test.ts';
 import { formatCommand } from '../../client/format.ts';
@@ -83,4 +84,26 @@ export function textOf(attempt: Pick<Attempt, 'message' | 'output'> | undefined)
   const message = stripVTControlCharacters(attempt?.message ?? '');
   const output = stripVTControlCharacters(attempt?.output ?? '');
   return { message, details: output.includes(message) ? output : `${message}\n${output}`.trimEnd() };
+}
+
+const GAP = '\n[… output left out …]\n';
+
+/**
+ * Keeps the beginning and the end of a text that is longer than the limit. Clipping a text after each piece that is
+ * appended gives the same as clipping it once.
+ */
+export function clipOutput(text: string, limit: number = LIMITS.testOutputLength): string {
+  if (text.length <= limit) return text;
+  const head = Math.floor((limit - GAP.length) / 2);
+  const tail = limit - GAP.length - head;
+  return `${text.slice(0, head)}${GAP}${text.slice(-tail)}`.toWellFormed();
+}
+
+const NAMED = 10;
+
+/** The first paths of a list, for a notice. */
+export function nameSome(paths: Iterable<string>): string {
+  const all = [...new Set(paths)].toSorted();
+  const more = all.length > NAMED ? ` and ${all.length - NAMED} more` : '';
+  return all.slice(0, NAMED).join(', ') + more;
 }

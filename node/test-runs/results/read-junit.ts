@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import type { CaseResult } from '../../../src/testing/test.ts';
-import { clipOutput } from './clip-output.ts';
+import { clipOutput } from './describe-case.ts';
 import { type Attributes, readXml, type XmlReader } from './read-xml.ts';
 
 const MESSAGE_MAX_LENGTH = 2000;

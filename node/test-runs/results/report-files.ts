@@ -1,3 +1,4 @@
+import type { Attachment } from '../../../src/testing/test.ts';
 import { writeWhole } from '../../client/write-whole.ts';
 
 const CHUNK_LENGTH = 256 * 1024;
@@ -28,4 +29,11 @@ async function* chunksOf(pieces: Iterable<string>): AsyncGenerator<Uint8Array, v
     chunk = '';
   }
   yield Buffer.from(chunk);
+}
+
+/** Tests choose the paths, and a report must not refer to a file outside of its folder. */
+export function attachmentsOf(
+  owner: { readonly attachments?: readonly Attachment[] } | undefined,
+): readonly Attachment[] {
+  return (owner?.attachments ?? []).filter(({ path }) => path.split('/').every((name) => name !== '' && name !== '..'));
 }

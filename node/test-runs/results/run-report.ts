@@ -1,4 +1,7 @@
+import type { WaitNotice } from '../../../src/api/wording/wait-notices.ts';
 import { type BatchReport, type Conclusion, lowerBoundMs, type Report } from '../../../src/testing/report.ts';
+import type { Batch } from '../../../src/testing/scheduler.ts';
+import type { CaseResult } from '../../../src/testing/test.ts';
 
 /** The results of a test run. */
 export interface RunReport extends Report {
@@ -41,3 +44,59 @@ function mostAtOnce(batches: readonly BatchReport[]): number {
     .sort((a, b) => a.at - b.at || a.by - b.by)
     .reduce((most, { by }) => Math.max(most, (running += by)), 0);
 }
+
+/** What a test run reports while it runs. Text in an event may come from the tests, so it needs escaping. */
+export type TestRunEvent =
+  /** All jobs of the run are in this group. Local runs have none. */
+  | { readonly kind: 'groupCreated'; readonly group: string }
+  /** The cluster has created the record of the run. */
+  | { readonly kind: 'recording'; readonly run: string }
+  /** Progress of the upload: first the files that were read, then the blobs that the cluster lacked. */
+  | { readonly kind: 'uploading'; readonly phase: 'read' | 'sent'; readonly done: number; readonly total: number }
+  /** `job` is null in a local run. */
+  | { readonly kind: 'stepStarted'; readonly step: BuildStep; readonly job: string | null }
+  /** A job of the run does not start. Each reason is reported once. */
+  | { readonly kind: 'waiting'; readonly notice: WaitNotice }
+  /** `tests` counts each selected test once for each pool. */
+  | { readonly kind: 'listed'; readonly framework: string; readonly tests: number; readonly site: 'local' | 'cluster' }
+  /** `open` is the number of tests that have no verdict yet. */
+  | {
+      readonly kind: 'batchEnded';
+      readonly batch: Batch;
+      readonly failures: readonly CaseResult[];
+      readonly open: number;
+    }
+  /** `missing` tests of the batch have no result, and run again in smaller batches. */
+  | {
+      readonly kind: 'batchSplit';
+      readonly batch: Batch;
+      readonly missing: number;
+      readonly reason: string | undefined;
+    }
+  /** `machine` is null if the worker never started. */
+  | { readonly kind: 'workerLost'; readonly worker: string; readonly machine: string | null; readonly reason: string }
+  /** Something that the user should know, such as a difference from the command alone. */
+  | { readonly kind: 'notice'; readonly text: string }
+  /** The run continues without the history. */
+  | { readonly kind: 'historyFailed'; readonly operation: 'read' | 'write'; readonly reason: string }
+  | CoverageEvent
+  /** The last event. The reports are written, but the workers may still be shutting down. */
+  | { readonly kind: 'finished'; readonly report: RunReport; readonly page: string };
+
+export type CoverageEvent =
+  | {
+      readonly kind: 'coverageWritten';
+      readonly unit: 'line' | 'statement';
+      readonly covered: number;
+      readonly total: number;
+      readonly files: readonly string[];
+    }
+  | { readonly kind: 'coverageFailed'; readonly reason: string }
+  /** One problem for each file that could not be read. */
+  | { readonly kind: 'coverageIncomplete'; readonly problems: readonly string[] };
+
+/** The steps that run once before the workers start. */
+export type BuildStep = 'preparing' | 'compiling' | 'running the commands before the tests';
+
+/** It must not throw. */
+export type TestRunListener = (event: TestRunEvent) => void;

@@ -6,7 +6,7 @@ import type { Framework } from '../frameworks/common/framework.ts';
 import { inputsOfPreparation } from '../project/preparation.ts';
 import type { ProjectFiles } from '../project/project-files.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
-import type { TestRunListener } from '../results/test-run-event.ts';
+import type { TestRunListener } from '../results/run-report.ts';
 import type { Preparation, WorkerSettings } from '../settings/settings.ts';
 
 export interface SiteRequest {

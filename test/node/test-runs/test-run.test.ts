@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { TestRunEvent } from '../../../node/test-runs/results/test-run-event.ts';
+import type { TestRunEvent } from '../../../node/test-runs/results/run-report.ts';
 import type { TestRunSettings } from '../../../node/test-runs/settings/settings.ts';
 import { openTestRun, runTests } from '../../../node/test-runs/test-run.ts';
 import { isolate } from '../../../src/testing/batching.ts';

@@ -2,7 +2,6 @@ import { countVerdicts, type CaseReport, type Verdict } from '../../../../src/te
 import type { Batch } from '../../../../src/testing/scheduler.ts';
 import type { CaseResult } from '../../../../src/testing/test.ts';
 import { formatCount, formatDuration } from '../../../client/format.ts';
-import { plain } from '../../terminal/plain-text.ts';
 import { jsonOf } from '../../../test-runs/reports/write-reports.ts';
 import {
   failuresOf,
@@ -13,13 +12,13 @@ import {
   titleOf,
   VERDICT_WORDS,
 } from '../../../test-runs/results/describe-case.ts';
-import type { RunReport } from '../../../test-runs/results/run-report.ts';
-import type { TestRunEvent } from '../../../test-runs/results/test-run-event.ts';
+import type { RunReport, TestRunEvent } from '../../../test-runs/results/run-report.ts';
 import type { QuietOption } from '../../flags/options.ts';
 import type { Output } from '../../terminal/output.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { Progress } from '../../terminal/progress.ts';
-import type { ActionContext } from '../../terminal/result.ts';
 import { printWaitNotice } from '../../terminal/report-waits.ts';
+import type { ActionContext } from '../../terminal/result.ts';
 
 /** The report page has the rest. */
 const SHOWN = { failures: 100, lines: 60, names: 500 };

@@ -1,5 +1,4 @@
-import type { RunReport } from '../../../test-runs/results/run-report.ts';
-import type { TestRunEvent } from '../../../test-runs/results/test-run-event.ts';
+import type { RunReport, TestRunEvent } from '../../../test-runs/results/run-report.ts';
 import type { Settings } from '../../../test-runs/settings/settings.ts';
 import { allowsEmpty, openTestRun, RunCancelled, runTests } from '../../../test-runs/test-run.ts';
 import { StepFailed, WorkerLost } from '../../../test-runs/workers/workspace.ts';

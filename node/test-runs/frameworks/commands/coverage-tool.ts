@@ -1,12 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { joinSteps, withReasonFirst } from './sub-steps.ts';
-import { NotDivided } from './shell-chain.ts';
-import { textOfFiles } from './whole-command.ts';
 import type { Detect, Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { findProgram, type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { SET_PATH } from '../javascript/node-invocation.ts';
-import { finalStep, JAVASCRIPT_FRAMEWORK, valueOf } from '../javascript/node-plugin.ts';
+import { finalStep, JAVASCRIPT_FRAMEWORK, SET_PATH, valueOf } from '../javascript/node-plugin.ts';
+import { NotDivided } from './shell-chain.ts';
+import { joinSteps, withReasonFirst } from './sub-steps.ts';
+import { textOfFiles } from './whole-command.ts';
 
 const PLUGIN = readFileSync(new URL('../plugins/coverage-tool.cjs', import.meta.url), 'utf8');
 const STARTUP_MS = 500;

@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { Makefile } from './makefile.ts';
 import { calledBy, dividedOrKept, inFolder, pathOf, type Piece, type Reader, withVariables } from './piece.ts';
 import { literalWords, NotDivided, textOf } from './shell-chain.ts';
 import { textOfFiles } from './whole-command.ts';
@@ -84,4 +83,129 @@ function matchesPattern(target: string, pattern: string): boolean {
   const [start = '', end = ''] = pattern.split(/%(.*)/s);
   const name = pattern.includes('/') ? target : basename(target);
   return name.startsWith(start) && name.endsWith(end);
+}
+
+export interface Rule {
+  readonly prerequisites: string[];
+  recipe: readonly string[];
+}
+
+const ASSIGNMENT = /^(export\s+)?([\w.-]+)\s*(::?=|\?=|\+=|!=|=)\s*(.*)$/s;
+const REFERENCE = /\$(?:\(([\w.-]+)\)|\{([\w.-]+)\}|([^]?))/g;
+const HARMLESS_TARGET = /^\.(PHONY|SUFFIXES|DELETE_ON_ERROR|SILENT|PRECIOUS|SECONDARY|NOTPARALLEL)$/;
+/** Their values differ on workers, or make defines them itself. */
+const UNKNOWN_VALUE = /^(PATH|HOME|PWD|CURDIR|SHELL|MAKE\w+|CC|CXX|CPP|AR|AS|LD|RM)$/;
+/** These functions can stop make or change its rules, even if their value is not used. */
+const HAS_EFFECT = /\$[({](error|eval|file)\s/;
+const SHELL_OUTPUT = '$(shell)';
+
+/** The rules and variables of a Makefile without directives. Functions are not evaluated. All methods throw NotDivided. */
+class Makefile {
+  readonly rules = new Map<string, Rule>();
+  /** Unexpanded. */
+  readonly #variables = new Map<string, string>();
+  readonly #simple = new Set<string>();
+  readonly #exported = new Set<string>();
+  readonly #env: NodeJS.ProcessEnv;
+  readonly #overrides: Readonly<Record<string, string>>;
+
+  /** @param overrides the variables of the command line */
+  constructor(text: string, env: NodeJS.ProcessEnv, overrides: Readonly<Record<string, string>>) {
+    this.#env = env;
+    this.#overrides = overrides;
+    let current: readonly Rule[] = [];
+    let recipe: string[] = [];
+    for (const line of text.replace(/[ \t]?\\\n[ \t]*/g, ' ').split('\n')) {
+      const code = line.replace(/#.*/s, '').trim();
+      if (line.startsWith('\t') && current.length > 0) {
+        recipe.push(line);
+        for (const rule of current) rule.recipe = recipe;
+      } else if (line.includes('\\#')) throw notUnderstood(line);
+      else if (code !== '') [current, recipe] = [this.#statement(code), []];
+    }
+  }
+
+  /** The variables that recipes get in addition to those of the caller. */
+  environment(): Record<string, string> {
+    const names = this.#variables
+      .keys()
+      .filter((name) => this.#exported.has(name) || (name !== 'SHELL' && this.#env[name] !== undefined));
+    return { ...Object.fromEntries(names.map((name) => [name, this.expand(`$(${name})`)])), ...this.#overrides };
+  }
+
+  /** @param given values such as that of `$@` */
+  expand(text: string, given: Readonly<Record<string, string>> = {}, callers: readonly string[] = []): string {
+    return text.replace(REFERENCE, (_, round?: string, curly?: string, single?: string) => {
+      const name = round ?? curly ?? single ?? '';
+      if (name === '$') return name;
+      if (Object.hasOwn(given, name)) return given[name] ?? '';
+      const value = this.#valueOf(name);
+      if (value === null || callers.includes(name)) throw notUnderstood(text);
+      return this.expand(value, given, [...callers, name]);
+    });
+  }
+
+  #valueOf(name: string): string | null {
+    const own = this.#overrides[name] ?? this.#variables.get(name);
+    if (own !== undefined) return own;
+    return UNKNOWN_VALUE.test(name) || !/^[\w.-]+$/.test(name) || name === 'MAKE' ? null : (this.#env[name] ?? '');
+  }
+
+  /** @returns the rules to which the next recipe belongs */
+  #statement(code: string): readonly Rule[] {
+    const [, exported, name, operator = '', value = ''] = ASSIGNMENT.exec(code) ?? [];
+    if (name !== undefined) {
+      if (exported !== undefined) this.#exported.add(name);
+      this.#assign(name, operator, value);
+      return [];
+    }
+    const [, left, right = ''] = /^([^:=;|]+):([^:=;|]*)$/.exec(code) ?? [];
+    if (left === undefined || /^(if\w+|define|-?s?include|export|override|vpath)\s/.test(code))
+      throw notUnderstood(code);
+    return wordsOf(this.expand(left)).map((target) => {
+      if (/^\.[A-Z_]+$/.test(target) && !HARMLESS_TARGET.test(target)) throw notUnderstood(code);
+      const rule = this.rules.get(target) ?? { prerequisites: [], recipe: [] };
+      rule.prerequisites.push(...wordsOf(this.#snapshot(right)));
+      this.rules.set(target, rule);
+      return rule;
+    });
+  }
+
+  #assign(name: string, operator: string, value: string): void {
+    const isSetting = /^(MAKEFLAGS|VPATH|SHELL|\.(?!DEFAULT_GOAL).*)$/.test(name);
+    if (isSetting && !/^(\/usr)?(\/bin\/)?(env )?(ba)?sh$/.test(value))
+      throw notUnderstood(`${name} ${operator} ${value}`);
+    const earlier = this.#valueOf(name) ?? SHELL_OUTPUT;
+    if (operator === '?=' && (this.#variables.has(name) || this.#env[name] !== undefined || UNKNOWN_VALUE.test(name)))
+      return;
+    if (operator.startsWith(':')) this.#simple.add(name);
+    else if (operator !== '+=') this.#simple.delete(name);
+    const text = operator === '!=' ? SHELL_OUTPUT : this.#simple.has(name) ? this.#snapshot(value) : value;
+    this.#variables.set(name, operator === '+=' ? `${earlier} ${text}`.trim() : text);
+  }
+
+  /** Also through the variables that it names. */
+  #hasEffect(text: string): boolean {
+    const texts = new Set([text]);
+    for (const one of texts) for (const name of one.match(/[\w.-]+/g) ?? []) texts.add(this.#variables.get(name) ?? '');
+    return texts.values().some((one) => HAS_EFFECT.test(one));
+  }
+
+  /** Expands now. What cannot be expanded is refused only if it is used. */
+  #snapshot(text: string): string {
+    try {
+      return this.expand(text).split('$').join('$$');
+    } catch (error) {
+      if (error instanceof NotDivided && !this.#hasEffect(text)) return `$(unknown_${text.replace(/\s/g, '_')}:)`;
+      throw error;
+    }
+  }
+}
+
+function wordsOf(text: string): readonly string[] {
+  return text.split(/\s+/).filter((word) => word !== '');
+}
+
+function notUnderstood(text: string): NotDivided {
+  return new NotDivided(`only make understands \`${text.trim()}\``);
 }

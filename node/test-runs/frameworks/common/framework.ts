@@ -1,5 +1,5 @@
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
-import type { BuildStep } from '../../results/test-run-event.ts';
+import type { BuildStep } from '../../results/run-report.ts';
 
 /**
  * A POSIX shell script that runs in the folder of the project, on any machine. It finds these folders:

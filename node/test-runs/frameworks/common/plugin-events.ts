@@ -3,9 +3,9 @@ import { stripVTControlCharacters } from 'node:util';
 import { z } from 'zod';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
-import { clipOutput } from '../../results/clip-output.ts';
+import { clipOutput } from '../../results/describe-case.ts';
 import type { FrameworkRequest, StepResult } from './framework.ts';
-import { linesIn } from './lines-in.ts';
+import { linesIn } from './step-files.ts';
 
 /** The exit code of all frameworks with a plugin if tests have failed. */
 const TESTS_FAILED = 1;

@@ -1,7 +1,9 @@
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { splitLines } from '../../../../src/base/line-splitter.ts';
+import { clipOutput } from '../../results/describe-case.ts';
 import type { StepResult } from './framework.ts';
-import { linesIn } from './lines-in.ts';
 
 /** The lines of a file that a step has left; none if it is missing. */
 export function linesOf({ folder }: StepResult, name: string): AsyncGenerator<string, void> {
@@ -25,4 +27,20 @@ export function logged(command: string, name: string): string {
 export async function exitCodeOf(result: StepResult, name: string): Promise<number | null> {
   const [line] = await Array.fromAsync(linesOf(result, `${name}.exit`));
   return line === undefined ? null : Number(line);
+}
+
+/** One line may list all tests of a suite. Twice as much must still fit into a string. */
+const LINE_MAX_LENGTH = 200 * 1024 * 1024;
+
+/**
+ * The lines of a file that tests have written; none if it is missing. A longer line than `maxLength` loses its middle,
+ * where `readline` would end the process with an error that cannot be caught.
+ */
+export async function* linesIn(path: string, maxLength = LINE_MAX_LENGTH): AsyncGenerator<string, void> {
+  await using file = await open(path).catch(() => null);
+  if (file === null) return;
+  const clip = (text: string): string => clipOutput(text, maxLength);
+  const options = { endings: 'lf', maxLength: 2 * maxLength, onOverflow: clip } as const;
+  for await (const line of splitLines(file.createReadStream(), options))
+    yield clip(line.endsWith('\r') ? line.slice(0, -1) : line);
 }

@@ -1,7 +1,7 @@
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src/testing/test.ts';
 import { hasFailure } from '../../../../src/testing/verdicts.ts';
-import { clipOutput } from '../../results/clip-output.ts';
+import { clipOutput } from '../../results/describe-case.ts';
 
 const MESSAGE_LENGTH = 300;
 

@@ -3,9 +3,9 @@ import { Parser, type Result } from 'tap-parser';
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import type { CaseResult } from '../../../../src/testing/test.ts';
-import { clipOutput } from '../../results/clip-output.ts';
-import { linesIn } from '../common/lines-in.ts';
+import { clipOutput } from '../../results/describe-case.ts';
 import { isFailed } from '../common/plugin-events.ts';
+import { linesIn } from '../common/step-files.ts';
 
 /** A failure counts even without a plan, which a program that ends early may never print. */
 const TAP_LINE = /^(TAP version \d+$|1\.\.\d+($| +#)|( {4})*(not ok($| )|Bail out!))/;

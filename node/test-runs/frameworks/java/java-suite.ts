@@ -1,9 +1,8 @@
 import { quote } from '../../../../src/base/quote.ts';
-import type { Test } from '../../../../src/testing/test.ts';
-import type { Framework } from '../common/framework.ts';
-import { linesOf } from '../common/step-files.ts';
+import type { CaseResult, Test } from '../../../../src/testing/test.ts';
+import type { Framework, Step, StepResult } from '../common/framework.ts';
+import { linesOf, listedLines } from '../common/step-files.ts';
 import { withDetails } from '../common/transcript.ts';
-import { LIST_CLASSES, readClasses } from './java-classes.ts';
 
 export interface JavaTool {
   readonly readResults: Framework['readResults'];
@@ -43,4 +42,60 @@ export function javaSuite(
       return empty.length === 0 ? null : { script: `echo ${quote(`no tests ran in ${empty.join(', ')}`)}; exit 1` };
     },
   };
+}
+
+/**
+ * Maven and Gradle list their tests while they compile, as lines `GROUP CLASS`. A group is an execution of Surefire
+ * in a module, or a task.
+ */
+const LIST_CLASSES: Step = {
+  script: 'cd "$QUORATE_TEST_BUILD" && cp facts "$QUORATE_TEST_OUT" && sort list >"$QUORATE_TEST_OUT/list"',
+};
+
+/** A build tool ends before the optimizing compiler pays off. Tests run in another process, without this flag. */
+export const QUICK_JVM = '-XX:TieredStopAtLevel=1';
+
+/** Nested classes run with their outer class, if that is listed too. */
+export async function readClasses(result: StepResult): Promise<readonly Test[]> {
+  const lines = new Set(await listedLines(result));
+  const outer = [...lines].filter((line) => !line.includes('$') || !lines.has(outerOf(line)));
+  const classes = outer.map((line) => {
+    const space = line.lastIndexOf(' ');
+    return { group: line.slice(0, Math.max(space, 0)), suite: line.slice(space + 1) };
+  });
+  const bySuite = Map.groupBy(classes, ({ suite }) => suite);
+  return classes.map(({ group, suite }) => {
+    const id = bySuite.get(suite)?.length === 1 ? suite : `${suite} (${group})`;
+    return { id, suite, name: null, group };
+  });
+}
+
+export function selectionOf(tests: readonly Test[]): string {
+  return tests.map(({ group, suite }) => `${group} ${suite}\n`).join('');
+}
+
+/** The test that a class is, or is nested in. */
+export function ownerOf(tests: readonly Test[], className: string): Test | undefined {
+  return tests.find(({ suite }) => suite === className || className.startsWith(`${suite}$`));
+}
+
+/** Whether a case stands for `@BeforeAll` or `@AfterAll`. */
+export function isHook({ suite, name }: CaseResult): boolean {
+  return ['', suite, 'initializationError', 'executionError', 'classMethod'].includes(name);
+}
+
+export function crashOf({ id, suite }: Test, output: string): CaseResult {
+  return {
+    suite,
+    name: id,
+    status: 'failed',
+    ms: 0,
+    message: 'the JVM ended during this class',
+    output,
+    outside: true,
+  };
+}
+
+function outerOf(name: string): string {
+  return name.replace(/\$.*/, '');
 }

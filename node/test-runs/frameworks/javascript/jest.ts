@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { findNodeTool } from './node-invocation.ts';
-import { pluginSteps, RETURN_COVERAGE, valueOf } from './node-plugin.ts';
+import { findNodeTool, pluginSteps, RETURN_COVERAGE, valueOf } from './node-plugin.ts';
 
 const JEST_SEQUENCER = readFileSync(new URL('../plugins/jest-sequencer.cjs', import.meta.url), 'utf8');
 const JEST_REPORTER = readFileSync(new URL('../plugins/jest-reporter.cjs', import.meta.url), 'utf8');

@@ -2,8 +2,7 @@ import { readFileSync } from 'node:fs';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { findNodeTool } from './node-invocation.ts';
-import { pluginSteps, valueOf } from './node-plugin.ts';
+import { findNodeTool, pluginSteps, valueOf } from './node-plugin.ts';
 
 const PLAYWRIGHT_REPORTER = readFileSync(new URL('../plugins/playwright-reporter.cjs', import.meta.url), 'utf8');
 const PLAYWRIGHT_LIST = readFileSync(new URL('../plugins/playwright-list.cjs', import.meta.url), 'utf8');

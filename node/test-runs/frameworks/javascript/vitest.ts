@@ -2,8 +2,7 @@ import { readFileSync } from 'node:fs';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { findNodeTool } from './node-invocation.ts';
-import { pluginSteps, RETURN_COVERAGE, valueOf } from './node-plugin.ts';
+import { findNodeTool, pluginSteps, RETURN_COVERAGE, valueOf } from './node-plugin.ts';
 
 const VITEST_REPORTER = readFileSync(new URL('../plugins/vitest-reporter.mjs', import.meta.url), 'utf8');
 const VITEST_RUN = readFileSync(new URL('../plugins/vitest-run.mjs', import.meta.url), 'utf8');

@@ -15,9 +15,8 @@ import type { Framework, FrameworkRequest, StepResult } from '../common/framewor
 import { shellWords } from '../common/invocation.ts';
 import { exitCodeOf, linesOf, listedLines } from '../common/step-files.ts';
 import { combined, withDetails } from '../common/transcript.ts';
-import { cargoCompilation } from './cargo-compilation.ts';
+import { cargoCompilation, updatesSnapshots } from './cargo.ts';
 import { readLibtestOutput } from './libtest-output.ts';
-import { updatesSnapshots } from './updates-snapshots.ts';
 
 const FILES = {
   'keep.awk': readFileSync(new URL('../plugins/keep-command.awk', import.meta.url), 'utf8'),

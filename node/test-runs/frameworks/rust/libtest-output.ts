@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { CaseResult, TestResult } from '../../../../src/testing/test.ts';
-import { clipOutput } from '../../results/clip-output.ts';
+import { clipOutput } from '../../results/describe-case.ts';
 import { summaryOf } from '../common/transcript.ts';
 
 const MODE = / - (?:should panic|compile fail|compile)$/;

@@ -1,8 +1,9 @@
 import { basename } from 'node:path';
-import type { Attachment } from '../../../../src/testing/test.ts';
 import { inertTypeOf } from '../../../../src/test-runs/inert-type.ts';
+import type { Attachment } from '../../../../src/testing/test.ts';
+import { formatCount } from '../../../client/format.ts';
 import { type Content, element, type Markup, startTag } from '../../results/markup.ts';
-import { leftOut } from './left-out.ts';
+import { REPORT_FILES } from '../../results/report-files.ts';
 
 const FILES_SHOWN = 100;
 const SIDES = ['expected', 'actual', 'diff'];
@@ -68,4 +69,9 @@ function link(one: Attachment, content: Content): Markup {
 /** The encoding keeps a name such as `javascript:…` from becoming a scheme. */
 function addressOf({ path }: Attachment): string {
   return path.toWellFormed().split('/').map(encodeURIComponent).join('/');
+}
+
+/** Says where to find what the page has no room for. */
+export function leftOut(count: number, what: string): Content {
+  return count > 0 && element('p', {}, `${REPORT_FILES.json} has ${formatCount(count, `more ${what}`)}.`);
 }

@@ -2,9 +2,13 @@ import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BranchHistory } from '../../../../node/test-runs/history/branch-history.ts';
-import { decodeSegment, encodeSegment } from '../../../../node/test-runs/history/segment-codec.ts';
 import type { SegmentStore } from '../../../../node/test-runs/history/segment-store.ts';
-import { buildSegment, type Segment } from '../../../../node/test-runs/history/segment.ts';
+import {
+  buildSegment,
+  decodeSegment,
+  encodeSegment,
+  type Segment,
+} from '../../../../node/test-runs/history/segment.ts';
 import { StoredHistory } from '../../../../node/test-runs/history/stored-history.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { plain } from '../../../../node/cli/terminal/plain-text.ts';
-import { ownAttempts, reasonOf, selectorOf } from '../../../../node/test-runs/results/describe-case.ts';
+import { clipOutput, ownAttempts, reasonOf, selectorOf } from '../../../../node/test-runs/results/describe-case.ts';
 import { caseOf, failure, PASS } from './report-builders.ts';
 
 it('quotes a selector so that a shell restores it, in printable characters', () => {
@@ -36,4 +36,15 @@ it.each([
       .map(({ status }) => status[0])
       .join(''),
   ).toBe(own);
+});
+
+it('keeps the beginning and the end, also of a text that comes in pieces', () => {
+  const pieces = ['first', 'x'.repeat(100), 'y'.repeat(100), 'la', 'st'];
+  const expected = 'firstx\n[… output left out …]\nyylast';
+  expect(clipOutput(pieces.join(''), 35)).toBe(expected);
+  expect(pieces.reduce((text, piece) => clipOutput(text + piece, 35))).toBe(expected);
+});
+
+it('does not cut a character in half', () => {
+  expect(clipOutput('🙂'.repeat(100), 33).isWellFormed()).toBe(true);
 });

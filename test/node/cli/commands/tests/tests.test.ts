@@ -3,7 +3,7 @@ import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { openHistory } from '../../../../../node/test-runs/history/open-history.ts';
-import type { TestRunEvent } from '../../../../../node/test-runs/results/test-run-event.ts';
+import type { TestRunEvent } from '../../../../../node/test-runs/results/run-report.ts';
 import { Scheduler } from '../../../../../src/testing/scheduler.ts';
 import type { CaseResult, Test } from '../../../../../src/testing/test.ts';
 import { startHere } from '../../../../support/command-line/command-here.ts';

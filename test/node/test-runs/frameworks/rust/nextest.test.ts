@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { detectNextest } from '../../../../../node/test-runs/frameworks/rust/nextest.ts';
+import { detectNextest, sortNextestFlags } from '../../../../../node/test-runs/frameworks/rust/nextest.ts';
 import { casesOf, frameworkFor, recorded } from '../open-suite.ts';
 
 const LOG = `       START [         ] (1/3) demo flaky
@@ -19,4 +19,15 @@ test('reads retries, signals and the test that hangs', async () => {
   expect(casesOf(read)).toEqual(['demo#flaky passed', 'demo#abort failed']);
   expect(read.results.get('demo flaky')?.ms).toBe(61_018);
   expect(read.unfinished?.test).toBe('demo hang');
+});
+
+test('assigns each flag and its value to a step', () => {
+  expect(sortNextestFlags('-p a --release name -j 4 -Pci --retries=2 -E all() -- --skip x'.split(' '))).toEqual({
+    build: ['-p', 'a', '--release'],
+    filter: ['name', '-E', 'all()', '--', '--skip', 'x'],
+    run: ['--retries=2'],
+    config: ['-Pci'],
+    replaced: ['-j', '4'],
+  });
+  expect(() => sortNextestFlags(['--archive-file=a'])).toThrow('--archive-file cannot be split');
 });

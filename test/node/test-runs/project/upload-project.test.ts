@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { globSync, readFileSync, renameSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { DigestCache } from '../../../../node/test-runs/project/digest-cache.ts';
+import { DigestCache } from '../../../../node/test-runs/project/upload-project.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 
 const LATER = Date.now() + 24 * 60 * 60 * 1000;

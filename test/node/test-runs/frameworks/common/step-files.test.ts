@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { linesIn } from '../../../../../node/test-runs/frameworks/common/lines-in.ts';
+import { linesIn } from '../../../../../node/test-runs/frameworks/common/step-files.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 
 async function read(content: string, maxLength?: number): Promise<readonly string[]> {

@@ -1,5 +1,8 @@
 import { hash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { Compilation } from '../common/compiled-once.ts';
+import type { FrameworkRequest } from '../common/framework.ts';
 
 /** Jobs have their own `$HOME`, where rustup finds no toolchains. */
 const PRELUDE = `eval "account=~$(id -un 2>/dev/null)"
@@ -52,4 +55,24 @@ saved="\${XDG_CACHE_HOME:-$HOME/.cache}/quorate/cargo/${hash('sha256', folder).s
 ${SAVE_DEPENDENCIES}
 ${FIND_PLACES}`;
   return { prelude: PRELUDE, script, files };
+}
+
+/** The values with which insta, expect-test, trybuild, trycmd, snapbox and goldenfile write their expected results. */
+const UPDATING: Readonly<Record<string, RegExp>> = {
+  INSTA_UPDATE: /^(?:always|1|new|unseen|force)$/,
+  INSTA_FORCE_UPDATE: /^1$/,
+  UPDATE_EXPECT: /./,
+  TRYBUILD: /^overwrite$/,
+  TRYCMD: /^overwrite$/,
+  SNAPSHOTS: /^overwrite$/,
+  UPDATE_GOLDENFILES: /^1$/,
+};
+
+export async function updatesSnapshots({ command, folder, env = {} }: FrameworkRequest): Promise<boolean> {
+  if (command.includes('--bless')) return true;
+  if (Object.entries(UPDATING).some(([name, value]) => value.test(env[name] ?? ''))) return true;
+  if (env['CI'] || (env['INSTA_UPDATE'] ?? 'auto') !== 'auto') return false;
+  // By default, insta leaves `.snap.new` files for `cargo insta review`.
+  const texts = ['Cargo.toml', 'Cargo.lock'].map((name) => readFile(join(folder, name), 'utf8').catch(() => ''));
+  return (await Promise.all(texts)).some((text) => /^insta\b|^name = "insta"$/m.test(text));
 }

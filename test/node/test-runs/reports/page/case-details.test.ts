@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { foldAttempts } from '../../../../../node/test-runs/reports/page/fold-attempts.ts';
+import { foldAttempts } from '../../../../../node/test-runs/reports/page/case-details.ts';
 import { failure, PASS } from '../../results/report-builders.ts';
 
 const groupsOf = (...outputs: readonly string[]): number => foldAttempts(outputs.map((one) => failure('', one))).length;
