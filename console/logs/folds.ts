@@ -1,4 +1,4 @@
-import type { LogSection } from '../../src/api/job-history/log-view.ts';
+import type { LogSection } from '../../src/api/views/log-view.ts';
 
 /** Converts between the lines of a log, from 1, and the rows that remain when some sections are folded, from 0. */
 export class Folds {

@@ -1,4 +1,4 @@
-import type { LogLine, LogLinesView, LogOutlineView } from '../../src/api/job-history/log-view.ts';
+import type { LogLine, LogLinesView, LogOutlineView } from '../../src/api/views/log-view.ts';
 
 const CHUNK_LINES = 200;
 /** More are kept only while they are on the screen. */

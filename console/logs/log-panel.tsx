@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
-import type { LogOutlineView, LogSection } from '../../src/api/job-history/log-view.ts';
+import type { LogOutlineView, LogSection } from '../../src/api/views/log-view.ts';
 import { client } from '../api/client.ts';
 import { pathWith } from '../routing/location.ts';
 import { countOf, formatBytes } from '../ui/format.ts';

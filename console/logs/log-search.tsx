@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { LogMatchesView } from '../../src/api/job-history/log-view.ts';
+import type { LogMatchesView } from '../../src/api/views/log-view.ts';
 import { client } from '../api/client.ts';
 import { countOf, formatCount } from '../ui/format.ts';
 

@@ -1,5 +1,5 @@
 import type { ComponentChildren, VNode } from 'preact';
-import type { LoadHistoryView } from '../../src/api/load/load-view.ts';
+import type { LoadHistoryView } from '../../src/api/views/load-view.ts';
 import { client } from '../api/client.ts';
 import { useQuery } from '../api/use-query.ts';
 import { pathWith, useLocation } from '../routing/location.ts';

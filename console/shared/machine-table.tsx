@@ -1,5 +1,5 @@
 import type { ComponentChildren, VNode } from 'preact';
-import type { Condition, RunnerSummary } from '../../src/api/load/runner-summary.ts';
+import type { Condition, RunnerSummary } from '../../src/api/views/runner-summary.ts';
 import { pathTo } from '../routing/location.ts';
 import { Command } from '../ui/command.tsx';
 import { formatBytes, formatCount, shortId } from '../ui/format.ts';

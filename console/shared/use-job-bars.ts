@@ -1,6 +1,6 @@
 import { useEffect, useMemo } from 'preact/hooks';
-import type { JobTimesView } from '../../src/api/job-history/job-times-view.ts';
 import type { EventView, JobEventView } from '../../src/api/views/event-view.ts';
+import type { JobTimesView } from '../../src/api/views/job-times-view.ts';
 import type { JobQuery } from '../../src/client/resources/jobs-client.ts';
 import { isFinalState } from '../../src/jobs/job.ts';
 import { onChange } from '../api/changes.ts';

@@ -4,9 +4,8 @@ import { TIMED_OUT, withTimeout } from '../../src/async/with-timeout.ts';
 import { assert } from '../../src/base/errors.ts';
 import type { Incarnation, NodeId } from '../../src/base/ids.ts';
 import { parseName } from '../../src/content/cas/digest.ts';
+import { CACHE_SPACE, findName, IMAGE_SPACE, nameKey } from '../../src/content/content-name.ts';
 import { nameOfImage, prefixesOf } from '../../src/content/images/repository.ts';
-import { CACHE_SPACE, IMAGE_SPACE, nameKey } from '../../src/content/names/content-name.ts';
-import { findName } from '../../src/content/names/find-name.ts';
 import { ZERO } from '../../src/resources/resources.ts';
 import { memoryRuleOf } from '../../src/state/placement/memory-rule.ts';
 import { clusterHas, levelOf } from '../../src/state/tables/cluster-level.ts';
@@ -18,10 +17,10 @@ import type { DurableEnds } from './logs/durable-ends.ts';
 import type { Renewal } from './p2p/dispatch-messages.ts';
 import type { PeerNetwork } from './p2p/network.ts';
 import { renewAtLeader } from './p2p/renew-at-leader.ts';
+import { AttemptReports, proposeDirectly } from './replica/attempt-reports.ts';
 import { NameUses } from './replica/name-uses.ts';
 import type { Replica } from './replica/replica.ts';
 import type { StateAccess } from './replica/state-access.ts';
-import { AttemptReports, proposeDirectly } from './replica/attempt-reports.ts';
 
 /** The parts of `Control` for the worker of a member, which reads the replica and proposes to it. */
 

@@ -1,25 +1,19 @@
-import { AuditClient } from './resources/audit-client.ts';
-import { BlobsClient } from './resources/blobs-client.ts';
 import { type AnswerOf, Calls, type JsonEndpoint, type RequestOf } from './http/calls.ts';
-import { ClusterClient } from './resources/cluster-client.ts';
-import { EventsClient } from './resources/events-client.ts';
 import { findCluster } from './http/find-cluster.ts';
+import { Transport, type TransportOptions } from './http/transport.ts';
+import { printWarning, unencryptedToken } from './http/unencrypted-token.ts';
+import { JobTreeClient } from './job-tree/job-tree-client.ts';
+import { AuditClient, SecretsClient, TokensClient } from './resources/access-clients.ts';
+import { BlobsClient } from './resources/blobs-client.ts';
+import { EventsClient } from './resources/events-client.ts';
 import { GroupsClient } from './resources/groups-client.ts';
 import { InvocationsClient } from './resources/invocations-client.ts';
 import { JobsClient } from './resources/jobs-client.ts';
-import { JobTreeClient } from './job-tree/job-tree-client.ts';
+import { ClusterClient, PoolsClient, RunnersClient } from './resources/machine-clients.ts';
 import { NamesClient } from './resources/names-client.ts';
 import { PipelinesClient } from './resources/pipelines-client.ts';
-import { PoolsClient } from './resources/pools-client.ts';
-import { ProjectsClient } from './resources/projects-client.ts';
-import { QueuesClient } from './resources/queues-client.ts';
-import { RunnersClient } from './resources/runners-client.ts';
-import { SchedulesClient } from './resources/schedules-client.ts';
-import { SecretsClient } from './resources/secrets-client.ts';
+import { ProjectsClient, QueuesClient, SchedulesClient } from './resources/scheduling-clients.ts';
 import { TestRunsClient } from './resources/test-runs-client.ts';
-import { TokensClient } from './resources/tokens-client.ts';
-import { Transport, type TransportOptions } from './http/transport.ts';
-import { printWarning, unencryptedToken } from './http/unencrypted-token.ts';
 
 export interface ClientOptions extends Omit<TransportOptions, 'urls'> {
   /**

@@ -39,7 +39,7 @@ export type {
 } from '../api/views/views.ts';
 export type { AuditEntryView, AuditPageView } from '../api/views/audit-view.ts';
 export type { EventGap, EventKind, EventView, JobEventView } from '../api/views/event-view.ts';
-export type { LogLine, LogLinesView, LogMatchesView, LogOutlineView, LogSection } from '../api/job-history/log-view.ts';
+export type { LogLine, LogLinesView, LogMatchesView, LogOutlineView, LogSection } from '../api/views/log-view.ts';
 export type { FiringView, ScheduleView } from '../api/views/schedule-view.ts';
 export type {
   PipelineJobsView,
@@ -50,7 +50,7 @@ export type {
 } from '../api/views/pipeline-view.ts';
 export type { PipelineQuery, PipelineRequest, PipelineSettingsChange } from './resources/pipelines-client.ts';
 export type { MachineView, PoolView } from '../api/views/pool-view.ts';
-export type { PoolRequest } from './resources/pools-client.ts';
+export type { PoolRequest } from './resources/machine-clients.ts';
 export type { InvocationView } from '../api/views/invocation-view.ts';
 export type { PastTestCaseView, TestCaseView, TestRunView } from '../api/views/test-run-view.ts';
 export type { ContentNameView } from '../api/views/content-name-view.ts';
@@ -58,17 +58,17 @@ export type { SecretView } from '../api/views/secret-view.ts';
 export type { JobState } from '../jobs/job.ts';
 export type { PutOptions } from './resources/blobs-client.ts';
 export type { CallOptions, DownloadOptions, PageQuery, ReadOptions, WaitOptions } from './http/calls.ts';
-export type { AuditFilter, AuditQuery } from './resources/audit-client.ts';
+export type { AuditFilter, AuditQuery } from './resources/access-clients.ts';
 export type { EventOptions } from './streams/follow-events.ts';
 export type { ExecEnd, ExecOptions, ExecSession, TerminalSize } from './streams/exec-in-job.ts';
 export type { LogChunk, LogOptions } from './streams/follow-logs.ts';
 export type { GroupRequest } from './resources/groups-client.ts';
 export type { JobQuery, JobSubmitOptions, OutputQuery, SubmitOptions } from './resources/jobs-client.ts';
 export type { NameQuery, NameRequest, NameSearch } from './resources/names-client.ts';
-export type { ProjectRequest } from './resources/projects-client.ts';
-export type { QueueRequest } from './resources/queues-client.ts';
-export type { ScheduleChange, ScheduleRequest } from './resources/schedules-client.ts';
-export type { SecretReference } from './resources/secrets-client.ts';
+export type { ProjectRequest } from './resources/scheduling-clients.ts';
+export type { QueueRequest } from './resources/scheduling-clients.ts';
+export type { ScheduleChange, ScheduleRequest } from './resources/scheduling-clients.ts';
+export type { SecretReference } from './resources/access-clients.ts';
 export type {
   TestCaseQuery,
   TestHistoryQuery,
@@ -77,6 +77,6 @@ export type {
   TestRunUpdate,
 } from './resources/test-runs-client.ts';
 export type { EndedJob, MapOptions, MappedJob } from './resources/map-jobs.ts';
-export type { RanJob, RunOptions } from './resources/run-job.ts';
+export type { RanJob, RunOptions } from './resources/jobs-client.ts';
 export type { BatchOptions } from './resources/submit-batch.ts';
 export type { Folded, TreeLevel, TreeNode } from './job-tree/tree-node.ts';

@@ -1,8 +1,8 @@
 import type { Principal } from '../access/auth.ts';
+import type { Secret } from '../access/secret.ts';
 import type { JobId } from '../base/ids.ts';
-import type { JobSpec } from '../jobs/spec.ts';
-import type { Secret } from '../access/secrets/secret.ts';
 import type { Timestamp } from '../base/time.ts';
+import type { JobSpec } from '../jobs/spec.ts';
 
 /** A GitLab server for which the cluster is a runner. */
 export interface GitlabConnection {

@@ -1,5 +1,5 @@
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
-import type { BuildResult } from './build-result.ts';
+import type { BuildResult } from './invocation.ts';
 
 /** The numbers of fields and values are those of Bazel's build_event_stream.proto. */
 

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { readBy } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
-import { CACHE_TTL, contentName } from '../content/names/content-name.ts';
 import { parseDuration } from '../base/units.ts';
+import { CACHE_TTL, contentName } from '../content/content-name.ts';
 import { relativePath } from './files.ts';
 
 /** Folders that a job finds as earlier jobs of its project left them. */

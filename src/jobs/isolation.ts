@@ -1,9 +1,9 @@
 import { z } from 'zod';
+import { secretName } from '../access/secret.ts';
 import { Rejection } from '../base/errors.ts';
 import { environment, commandWords, shortText } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
 import type { Constraint } from '../resources/constraint.ts';
-import { secretName } from '../access/secrets/secret.ts';
 
 /**
  * How a job is separated from its machine and from other jobs, from the weakest to the strongest. `process`: it sees

@@ -242,3 +242,18 @@ export function isFinal(job: Job): job is FinalJob {
 export function isUnmet(job: Job): job is UnmetJob {
   return job.state === 'waiting' && job.why === 'dependencies';
 }
+
+/**
+ * How long a claim lasts. After this time it is dropped, unless attempts that were preempted for it are still stopping.
+ */
+export const CLAIM_MS = 60_000;
+
+/** When to check whether the claim is still needed. */
+export function claimReviewAt({ at, reviewAt = at + CLAIM_MS }: Claim): Timestamp {
+  return reviewAt;
+}
+
+/** When the retention of a final job ends. From then on it may be purged. */
+export function keptUntil({ finalAt, plan }: FinalJob): Timestamp {
+  return finalAt + plan.retentionMs;
+}

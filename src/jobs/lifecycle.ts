@@ -1,13 +1,13 @@
 import type { JobLimits } from '../access/grants.ts';
-import { CLAIM_MS } from './claim.ts';
-import type { Timestamp, Moment } from '../base/time.ts';
 import { unreachable } from '../base/errors.ts';
 import type { Incarnation, JobId, NodeId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import { type Refusal, refuse } from '../base/refusal.ts';
+import type { Timestamp, Moment } from '../base/time.ts';
 import {
   type AttemptEnd,
   type Claim,
+  CLAIM_MS,
   type EndedAttempt,
   type FinalJob,
   type FinalState,
@@ -18,10 +18,10 @@ import {
   type Outputs,
   type Placement,
   type QueuedJob,
+  type ScheduleOrigin,
   type Shared,
   type UnfinishedJob,
   type WaitingJob,
-  type ScheduleOrigin,
 } from './job.ts';
 import { type Dependency, type JobPlan, ownPriority } from './plan.ts';
 import { allowsRetryOf, retryDelayMs, type RetryRules } from './retry.ts';

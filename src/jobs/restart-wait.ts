@@ -1,6 +1,5 @@
 import type { Moment } from '../base/time.ts';
-import { CLAIM_MS, claimReviewAt } from './claim.ts';
-import type { UnfinishedJob, WaitingJob } from './job.ts';
+import { CLAIM_MS, claimReviewAt, type UnfinishedJob, type WaitingJob } from './job.ts';
 import { extendClaim } from './lifecycle.ts';
 import { retryDelayMs } from './retry.ts';
 

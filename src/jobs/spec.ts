@@ -1,8 +1,5 @@
 import { z } from 'zod';
-import { LIMITS } from '../base/limits.ts';
-import { parseConstraint } from '../resources/constraint.ts';
-import { secretNames } from '../access/secrets/secret.ts';
-import { expandSizeUnit, formatDuration, parseDuration, parseSize } from '../base/units.ts';
+import { secretNames } from '../access/secret.ts';
 import {
   environment,
   groupReference,
@@ -14,6 +11,9 @@ import {
   labelValue,
   shortText,
 } from '../base/fields.ts';
+import { LIMITS } from '../base/limits.ts';
+import { expandSizeUnit, formatDuration, parseDuration, parseSize } from '../base/units.ts';
+import { parseConstraint } from '../resources/constraint.ts';
 import { cachesSchema } from './caches.ts';
 import { inputsSchema, outputsSchema, relativePath } from './files.ts';
 import { isolationFields } from './isolation.ts';

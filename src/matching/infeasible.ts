@@ -1,8 +1,7 @@
 import { ISOLATIONS, isolationLabel } from '../jobs/isolation.ts';
 import type { Pool } from '../pools/pool.ts';
 import { formatConstraint, matches } from '../resources/constraint.ts';
-import { demandsOf } from './demands.ts';
-import { boundsOf, type Capacity, couldHold, isOpenTo } from './feasibility.ts';
+import { boundsOf, type Capacity, couldHold, demandsOf, isOpenTo } from './feasibility.ts';
 import { EXECUTOR_LABEL } from './hosted-runner.ts';
 import { declaredBy, LIFETIME_MARGIN_MS, outlasts, poolsServing, type WantedOfPool } from './pool-fit.ts';
 import { POOL_LABEL, servesProject } from './worker.ts';

@@ -1,7 +1,6 @@
-import type { Pool } from '../pools/pool.ts';
 import { LIMITS } from '../base/limits.ts';
-import { demandsOf } from './demands.ts';
-import { type Capacity, couldHold, type Wanted } from './feasibility.ts';
+import type { Pool } from '../pools/pool.ts';
+import { type Capacity, couldHold, demandsOf, type Wanted } from './feasibility.ts';
 import { POOL_LABEL, servesProject } from './worker.ts';
 
 /** Without a timeout, a job fits into any lifetime. */

@@ -1,6 +1,5 @@
 import type { Constraint } from '../resources/constraint.ts';
 import type { Capacity } from './feasibility.ts';
-import { ListedSet } from './listed-set.ts';
 import type { Neighbours } from './precaution.ts';
 
 /** Something that is derived from the runners, and updated when it is used. */
@@ -195,4 +194,32 @@ export class RunnerIndex<
 function include<Runner>(set: Set<Runner>, runner: Runner, value: unknown): void {
   if (value !== undefined) set.add(runner);
   else if (set.size > 0) set.delete(runner);
+}
+
+/** A set from which random members can be drawn. Deleting one moves the last into its place. */
+export class ListedSet<Member> {
+  readonly #list: Member[] = [];
+  readonly #positions = new Map<Member, number>();
+
+  get list(): readonly Member[] {
+    return this.#list;
+  }
+
+  has(member: Member): boolean {
+    return this.#positions.has(member);
+  }
+
+  add(member: Member): void {
+    if (!this.has(member)) this.#positions.set(member, this.#list.push(member) - 1);
+  }
+
+  delete(member: Member): void {
+    const position = this.#positions.get(member);
+    if (position === undefined) return;
+    this.#positions.delete(member);
+    const last = this.#list.pop() as Member;
+    if (last === member) return;
+    this.#list[position] = last;
+    this.#positions.set(last, position);
+  }
 }

@@ -1,11 +1,229 @@
 import { z } from 'zod';
-import { commandOptions } from './drivers/command.ts';
-import { ec2Options } from './drivers/ec2.ts';
-import { fleetingOptions } from './drivers/fleeting.ts';
-import { kubernetesOptions } from './drivers/kubernetes.ts';
-import { nomadOptions } from './drivers/nomad.ts';
-import { slurmOptions } from './drivers/slurm.ts';
+import { secretName } from '../access/secret.ts';
+import { identifier, shortText, text } from '../base/fields.ts';
 import { DRIVER_KINDS, type DriverKind, type DriverSettings } from './pool.ts';
+
+export const commandOptions = z.strictObject({
+  parameters: z
+    .record(identifier, z.union([text, z.number(), z.boolean()]))
+    .superRefine((parameters, context) => {
+      for (const [key, value] of Object.entries(parameters)) {
+        if (!key.endsWith('Secret') || secretName.safeParse(value).success) continue;
+        context.addIssue({ code: 'custom', path: [key], message: 'must be the name of a secret' });
+      }
+    })
+    .optional()
+    .describe('Values for the program. One whose key ends in `Secret` names a secret, whose value the program gets.'),
+});
+
+export type CommandOptions = z.output<typeof commandOptions>;
+
+const slurmName = z.string().regex(/^\w[\w.@+-]{0,127}$/, 'must be a name of letters, digits and _.@+-');
+
+export const slurmOptions = z.strictObject({
+  partition: z
+    .string()
+    .regex(/^\w[\w.,+-]{0,255}$/, 'must be the name of a partition, or several with commas')
+    .optional()
+    .describe('Default: that of Slurm.'),
+  account: slurmName.optional().describe('The account that is charged.'),
+  qos: slurmName.optional().describe('The quality of service.'),
+  constraint: z
+    .string()
+    .regex(/^[\w[(][\w.,:=&|*()[\]+-]{0,255}$/, 'must be an expression of features, such as "intel&ib"')
+    .optional()
+    .describe('The features that a node must have.'),
+  gres: z
+    .string()
+    .regex(/^\w[\w.,:/+-]{0,255}$/, 'must be a list of generic resources, such as "gpu:a100:2"')
+    .optional()
+    .describe('Generic resources. Default: `gpu:N` for the GPUs of the machine.'),
+});
+
+export type SlurmOptions = z.output<typeof slurmOptions>;
+
+const CERTIFICATES_LENGTH = 64 * 1024;
+const TEMPLATE_LENGTH = 64 * 1024;
+
+const strings = z.record(z.string(), z.string());
+const named = z.looseObject({ name: z.string() });
+
+/** Only the fields that the driver reads. The API server checks the others. */
+const podTemplate = z
+  .strictObject({
+    metadata: z.strictObject({ labels: strings.optional(), annotations: strings.optional() }).optional(),
+    spec: z
+      .looseObject({
+        containers: z
+          .array(
+            named.extend({
+              env: z.array(named).optional(),
+              volumeMounts: z.array(named).optional(),
+              args: z.array(z.string()).optional(),
+            }),
+          )
+          .optional(),
+        volumes: z.array(named).optional(),
+      })
+      .optional(),
+  })
+  .refine((template) => JSON.stringify(template).length <= TEMPLATE_LENGTH, 'is too long')
+  .refine(({ spec }) => (spec?.['restartPolicy'] ?? 'Never') === 'Never', {
+    path: ['spec', 'restartPolicy'],
+    message: 'must be Never, because the token of a machine admits one worker',
+  })
+  .refine(({ spec }) => (spec?.containers ?? []).every(({ name }, index) => name === 'worker' && index === 0), {
+    path: ['spec', 'containers'],
+    message: 'may have only the container "worker"; put sidecars into initContainers, with restartPolicy Always',
+  });
+
+export const kubernetesOptions = z
+  .strictObject({
+    image: text.min(1).describe('An image whose entry point is `quorate`.'),
+    namespace: z
+      .string()
+      .regex(/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/, 'must be the name of a namespace')
+      .optional()
+      .describe('Of the Pods. Default: that of the engine.'),
+    template: podTemplate.optional().describe('A Pod template, which is merged with the container `worker`.'),
+    gpuResource: text.min(1).optional().describe('The name of GPUs in Kubernetes. Default: `nvidia.com/gpu`.'),
+    server: z
+      .url({ protocol: /^https$/ })
+      .optional()
+      .describe('The API server, if it is not that of the engine.'),
+    serverCa: z.string().max(CERTIFICATES_LENGTH).optional().describe('The certificates of `server`, as PEM.'),
+    tokenSecret: secretName.optional().describe('The secret with the bearer token for `server`.'),
+  })
+  .refine(({ server, tokenSecret }) => (server === undefined) === (tokenSecret === undefined), {
+    message: 'server and tokenSecret must be set together',
+  })
+  .refine(({ server, serverCa }) => server !== undefined || serverCa === undefined, {
+    message: 'serverCa needs server',
+  });
+
+export type KubernetesOptions = z.output<typeof kubernetesOptions>;
+
+const NOMAD_LIST_LENGTH = 32;
+
+const nomadName = z.string().regex(/^\w[\w.-]{0,127}$/, 'must be a name of letters, digits and _.-');
+
+/** They describe the job that the driver registers. */
+const JOB_FIELDS = ['taskDriver', 'image', 'datacenters', 'nodePool', 'constraints', 'mhzPerCpu', 'gpuDevice'] as const;
+
+export const nomadOptions = z
+  .strictObject({
+    namespace: nomadName.optional().describe('Default: `default`.'),
+    region: nomadName.optional().describe('Default: that of the agent.'),
+    tokenSecret: secretName.optional().describe('The secret with the ACL token.'),
+    job: nomadName.optional().describe('A parameterized job of your own. Default: the driver registers one.'),
+    taskDriver: z
+      .enum(['exec', 'raw_exec', 'docker'])
+      .optional()
+      .describe('Default: `docker` with an image, otherwise `exec`.'),
+    image: shortText.min(1).optional().describe('An image with `/bin/sh` and `quorate`.'),
+    datacenters: z.array(shortText.min(1)).min(1).max(NOMAD_LIST_LENGTH).optional().describe('Default: all.'),
+    nodePool: nomadName.optional().describe('Default: that of the namespace.'),
+    constraints: z
+      .array(z.strictObject({ attribute: shortText, operator: shortText.optional(), value: shortText.optional() }))
+      .max(NOMAD_LIST_LENGTH)
+      .optional()
+      .describe('As in a job of Nomad.'),
+    mhzPerCpu: z.int().min(1).max(100_000).optional().describe('Reserves CPU time instead of whole cores.'),
+    gpuDevice: shortText.min(1).optional().describe('The name of GPUs in Nomad. Default: `nvidia/gpu`.'),
+  })
+  .superRefine((options, context) => {
+    const refuse = (field: string, message: string): void =>
+      context.addIssue({ code: 'custom', path: [field], message });
+    const { job, taskDriver, image } = options;
+    if (job !== undefined) {
+      for (const field of JOB_FIELDS) if (options[field] !== undefined) refuse(field, 'must not be set with job');
+    } else if (taskDriver !== undefined && (taskDriver === 'docker') !== (image !== undefined)) {
+      refuse('image', 'must be set for the task driver docker, and for no other');
+    }
+  });
+
+export type NomadOptions = z.output<typeof nomadOptions>;
+
+const EC2_LIST_LENGTH = 16;
+/** EC2 allows 50, and the driver adds its own. */
+const TAGS_MAX = 40;
+/** Half of what EC2 accepts as user data. */
+const SETUP_LENGTH = 8 * 1024;
+
+function idOf(prefix: string): z.ZodString {
+  return z.string().regex(new RegExp(`^${prefix}-[0-9a-f]{8,17}$`), `must be an id such as ${prefix}-0123abcd`);
+}
+
+function listOf(item: z.ZodString): z.ZodOptional<z.ZodArray<z.ZodString>> {
+  return z.array(item).min(1).max(EC2_LIST_LENGTH).optional();
+}
+
+export const ec2Options = z
+  .strictObject({
+    region: z.string().regex(/^[a-z]{2,4}(?:-[a-z]{1,16}){1,2}-\d{1,2}$/, 'must be a region such as eu-west-1'),
+    launchTemplate: z
+      .string()
+      .regex(/^[\w()./-]{3,128}$/, 'must be the id or name of a launch template')
+      .optional(),
+    launchTemplateVersion: z
+      .union([z.int().min(1), z.enum(['$Latest', '$Default'])])
+      .optional()
+      .describe('Default: `$Default`.'),
+    image: idOf('ami').optional().describe('It must run its user data as a script.'),
+    instanceTypes: listOf(
+      z.string().regex(/^[a-z0-9-]{1,32}\.[a-z0-9-]{1,32}$/, 'must be a type such as m7i.large'),
+    ).describe('In the order of preference.'),
+    subnets: listOf(idOf('subnet')).describe('One for each zone, in the order of preference.'),
+    securityGroups: listOf(idOf('sg')),
+    instanceProfile: z
+      .string()
+      .regex(/^[\w+=,.@-]{1,128}$/, 'must be the name of an instance profile')
+      .optional(),
+    spot: z.boolean().optional(),
+    tags: z
+      .record(z.string().min(1).max(128), z.string().max(256))
+      .refine((tags) => Object.keys(tags).length <= TAGS_MAX, `must be at most ${TAGS_MAX} tags`)
+      .refine(
+        (tags) => !Object.keys(tags).some((key) => /^(?:aws|quorate):/i.test(key)),
+        'must not have names that begin with aws: or quorate:',
+      )
+      .optional(),
+    setup: z.string().max(SETUP_LENGTH).optional().describe('Shell text that runs on the instance before the worker.'),
+    program: listOf(z.string().min(1).max(256)).describe('The words that run `quorate` on the instance.'),
+    accessKeyIdSecret: secretName.optional().describe('Default: the credentials of the member.'),
+    secretAccessKeySecret: secretName.optional(),
+    sessionTokenSecret: secretName.optional(),
+  })
+  .superRefine((options, context) => {
+    const expectField = (field: keyof typeof options, when: string): void => {
+      if (options[field] === undefined) {
+        context.addIssue({ code: 'custom', path: [field], message: `must be set ${when}` });
+      }
+    };
+    if (options.launchTemplate === undefined) {
+      expectField('image', 'without launchTemplate');
+      expectField('instanceTypes', 'without launchTemplate');
+    }
+    if (options.launchTemplateVersion !== undefined) expectField('launchTemplate', 'with launchTemplateVersion');
+    if ((options.accessKeyIdSecret ?? options.secretAccessKeySecret ?? options.sessionTokenSecret) !== undefined) {
+      expectField('accessKeyIdSecret', 'with the other secrets');
+      expectField('secretAccessKeySecret', 'with the other secrets');
+    }
+  });
+
+export type Ec2Options = z.output<typeof ec2Options>;
+
+export const fleetingOptions = z.strictObject({
+  start: z
+    .enum(['template', 'ssh'])
+    .default('template')
+    .describe('What starts the worker: the template of the instance group, or one SSH command of the member.'),
+  credentialsSecret: secretName
+    .optional()
+    .describe('The secret that the plugin gets in the variable that its engine names in `credentialsVariable`.'),
+});
+
+export type FleetingOptions = z.output<typeof fleetingOptions>;
 
 const engine = z
   .string()

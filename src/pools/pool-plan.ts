@@ -2,12 +2,10 @@ import { LIMITS } from '../base/limits.ts';
 import type { Timestamp } from '../base/time.ts';
 import { type Resources, subtract, ZERO } from '../resources/resources.ts';
 import type { Edit, MachineInput, Obstacle, PoolDecision, Removal } from './decision.ts';
-import { shareOf } from './machine-hours.ts';
 import { isStarting } from './machine.ts';
-import type { Pool } from './pool.ts';
+import { type Pool, type PoolSettings, shareOf, type SparePeriod } from './pool.ts';
 import { lateToJoinAt } from './problem.ts';
 import { drainedUntil, nextReplacement } from './replacement.ts';
-import { spareAt } from './spare-at.ts';
 
 const MINUTE_MS = 60_000;
 /** Up to this load, in machines, `spareFactor` adds nothing: a few jobs start only the machines that they need. */
@@ -238,4 +236,26 @@ function compareWorth(a: MachineInput, b: MachineInput, isTrusted: (machine: Mac
     a.requestedAt - b.requestedAt ||
     (a.name < b.name ? -1 : 1)
   );
+}
+
+const DAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
+
+/** The idle machines that a pool keeps at this time. Periods follow the local clock, also across summer time. */
+export function spareAt({ spare, periods }: Pick<PoolSettings, 'spare' | 'periods'>, now: Timestamp): number {
+  return periods.findLast((period) => isDuring(period, now))?.spare ?? spare;
+}
+
+function isDuring({ days, from, to, timeZone }: SparePeriod, now: Timestamp): boolean {
+  const local = new Date(now).toLocaleString('en-US', {
+    timeZone,
+    weekday: 'short',
+    hour: '2-digit',
+    minute: '2-digit',
+    hourCycle: 'h23',
+  });
+  const day = DAYS.findIndex((name) => local.includes(name));
+  const [hours = 0, minutes = 0] = local.match(/\d+/g)?.map(Number) ?? [];
+  const minute = hours * 60 + minutes;
+  if (from < to) return days.includes(day) && minute >= from && minute < to;
+  return minute >= from ? days.includes(day) : minute < to && days.includes((day + 6) % 7);
 }

@@ -1,7 +1,8 @@
 import type { NodeId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 import type { Isolation } from '../jobs/isolation.ts';
-import type { Resources } from '../resources/resources.ts';
+import { amountOf, type Resources } from '../resources/resources.ts';
+import type { Machine } from './machine.ts';
 
 /** The project of the secrets that the options of drivers name. */
 export const POOL_SECRETS_PROJECT = 'pools';
@@ -123,4 +124,18 @@ export interface PoolUse {
   readonly project: string | null;
   /** The time of their attempts, each multiplied by the largest share that it requested of a resource of its machine. */
   readonly machineMs: number;
+}
+
+/** The time since the engine has accepted it. */
+export function ageOf({ acceptedAt }: Machine, now: Timestamp): number {
+  return Math.max(0, now - (acceptedAt ?? now));
+}
+
+/** The largest part of one resource of a machine that a job requests. */
+export function shareOf(demand: Resources, total: Resources): number {
+  const part = (wanted: number, of: number): number => (of > 0 ? Math.min(1, wanted / of) : 0);
+  return Math.max(
+    ...(['cpuMilli', 'memoryBytes', 'gpu', 'diskBytes'] as const).map((name) => part(demand[name], total[name])),
+    ...Object.entries(demand.custom).map(([name, wanted]) => part(wanted, amountOf(total.custom, name))),
+  );
 }

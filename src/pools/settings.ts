@@ -1,9 +1,8 @@
 import { z } from 'zod';
-import { checkInput } from '../base/check-input.ts';
+import { checkInput, misspeltField } from '../base/check-input.ts';
 import { Rejection } from '../base/errors.ts';
 import { fieldPath, identifier, labelValue, readBy, shortText, text } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
-import { misspeltField } from '../base/misspelt-field.ts';
 import { expandSizeUnit, formatDuration, parseDuration, parseSize } from '../base/units.ts';
 import { isolationLabel, ISOLATIONS, OFFERED } from '../jobs/isolation.ts';
 import { resourcesSchema } from '../jobs/spec.ts';

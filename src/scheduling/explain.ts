@@ -1,26 +1,25 @@
-import type { Timestamp } from '../base/time.ts';
-import type { JobId, NodeId } from '../base/ids.ts';
 import { unreachable } from '../base/errors.ts';
-import type { EndedAttempt, LiveJob, QueuedJob, WaitingJob } from '../jobs/job.ts';
-import type { JobPlan } from '../jobs/plan.ts';
-import { countPreemptions } from '../jobs/retry.ts';
+import type { JobId, NodeId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
-import { formatConstraint, matches } from '../resources/constraint.ts';
-import { type Allocation, type ClusterState, isLive, projectSettingsOf, settingsOf } from '../state/tables/state.ts';
-import { projectLimitInTheWay, countingOf } from '../state/placement/project-limits.ts';
-import { roomFor } from '../state/placement/claims.ts';
-import { demandsOf } from '../matching/demands.ts';
-import { boundsOf, couldHold, isOpenTo, maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
+import type { Timestamp } from '../base/time.ts';
+import type { EndedAttempt, LiveJob, QueuedJob, WaitingJob } from '../jobs/job.ts';
+import { depthOf } from '../jobs/nesting.ts';
+import { type JobPlan, mayOutrank, outranks } from '../jobs/plan.ts';
+import { countPreemptions } from '../jobs/retry.ts';
+import { boundsOf, couldHold, demandsOf, isOpenTo, maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
 import { meetsPrecautions } from '../matching/precaution.ts';
 import { hasTimeFor, servesProject } from '../matching/worker.ts';
-import { Deadlocks } from './deadlocks.ts';
-import { explainPools, type PoolOutlook } from './explain-pools.ts';
-import { depthOf } from '../jobs/nesting.ts';
-import { lends } from '../state/placement/lending.ts';
-import { type LowerPriority, lowerPriority } from './lower-priority.ts';
-import { isHeldByParents } from './parents.ts';
 import { pathOfShare, type ShareAccount } from '../queue/share-account.ts';
 import { dominantShare, type LimitInTheWay, limitInTheWay, NO_USE } from '../queue/use.ts';
+import { formatConstraint, matches } from '../resources/constraint.ts';
+import { roomFor } from '../state/placement/claims.ts';
+import { lends } from '../state/placement/lending.ts';
+import { projectLimitInTheWay, countingOf } from '../state/placement/project-limits.ts';
+import { type Spared, sparedBecause } from '../state/placement/victims.ts';
+import { type Allocation, type ClusterState, isLive, projectSettingsOf, settingsOf } from '../state/tables/state.ts';
+import { Deadlocks } from './deadlocks.ts';
+import { explainPools, type PoolOutlook } from './explain-pools.ts';
+import { isHeldByParents } from './parents.ts';
 
 /** Why a job is in its current state, as data. */
 export type Explanation = OfState & {
@@ -318,4 +317,39 @@ function resourceReasons(plan: JobPlan, ready: readonly Allocation[]): Reason[] 
     mostTotal: Math.max(0, ...counted.map(({ record }) => of(record.total))),
     runners: ready.filter(({ free }) => of(free) < wanted).length,
   }));
+}
+
+/** Live attempts with a lower priority than a job, by whether they may be preempted for it. */
+interface LowerPriority {
+  /** The number that may be preempted. */
+  readonly preemptible: number;
+  /**
+   * The others, by the reason: preemption is off in their queue, `retry: never`, they were preempted as often as
+   * allowed, or they are already ending.
+   */
+  readonly spared: Readonly<Record<Spared, number>>;
+}
+
+function lowerPriority(state: ClusterState, plan: JobPlan): LowerPriority {
+  const spared: Record<Spared, number> = { queue: 0, retryNever: 0, preemptions: 0, ending: 0 };
+  let preemptible = 0;
+  if (!runsLower(state, plan)) return { preemptible, spared };
+  for (const { jobs } of state.allocationList) {
+    for (const id of jobs) {
+      const job = state.jobs.get(id);
+      if (job === undefined || !isLive(job) || !outranks(plan, job.plan)) continue;
+      const because = sparedBecause(state, job);
+      if (because === null) preemptible += 1;
+      else spared[because] += 1;
+    }
+  }
+  return { preemptible, spared };
+}
+
+/** Answers from the counts per priority, without a scan of the attempts. */
+function runsLower({ use }: ClusterState, plan: JobPlan): boolean {
+  for (const { livePriorities } of use.queues.values()) {
+    for (const live of livePriorities.keys()) if (mayOutrank(plan, live)) return true;
+  }
+  return false;
 }

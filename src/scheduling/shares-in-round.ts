@@ -1,7 +1,6 @@
 import { assert } from '../base/errors.ts';
 import type { JobPlan } from '../jobs/plan.ts';
-import type { Head, HeadsInOrder } from '../queue/heads-in-order.ts';
-import { MergedQueue } from '../queue/merged-queue.ts';
+import { type Head, type HeadsInOrder, MergedQueue } from '../queue/heads-in-order.ts';
 import {
   compareTurns,
   type LaneTurn,

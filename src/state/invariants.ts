@@ -1,19 +1,18 @@
-import { claimReviewAt } from '../jobs/claim.ts';
 import { assert } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
 import { cancellationFor, unfinishedOf } from '../jobs/group.ts';
-import type { Job, LiveJob, UnfinishedJob } from '../jobs/job.ts';
+import { claimReviewAt, type Job, type LiveJob, type UnfinishedJob } from '../jobs/job.ts';
 import { attemptOf } from '../jobs/lifecycle.ts';
+import { NestedJobs } from '../queue/nested-jobs.ts';
 import { fits } from '../resources/resources.ts';
 import { dueOf as dueOfSchedule } from '../schedules/schedule.ts';
 import { machinesOf, termsOf } from './cluster/machines.ts';
-import { followUpKey } from './tables/follow-up-key.ts';
 import { lends } from './placement/lending.ts';
-import { NestedJobs } from '../queue/nested-jobs.ts';
-import type { JobsInOrder } from './tables/relations.ts';
 import { checkResources } from './resource-invariants.ts';
-import { type ClusterState, isLive } from './tables/state.ts';
 import { waitEndsAt } from './tables/derived.ts';
+import { followUpKey } from './tables/follow-up-key.ts';
+import type { JobsInOrder } from './tables/relations.ts';
+import { type ClusterState, isLive } from './tables/state.ts';
 
 /** Checks the whole state. Tests do it after each step; it is too slow for a running cluster. @throws AssertionError */
 export function checkInvariants(state: ClusterState): void {

@@ -1,6 +1,7 @@
 import { hash32 } from '../base/hash.ts';
 import { LIMITS } from '../base/limits.ts';
 import type { Verdict } from '../testing/report.ts';
+import type { Attachment } from '../testing/test.ts';
 import { VERDICTS } from './test-run.ts';
 
 /**
@@ -52,4 +53,38 @@ export function findInIndex(index: Uint8Array, name: string, limit: number): Rea
       return verdict === undefined ? [] : [chunkName({ verdict, number: place & 0xff_ffff })];
     }),
   );
+}
+
+/** Only formats that cannot contain scripts. HTML and SVG are therefore missing. */
+const INERT_TYPES: Readonly<Record<string, string>> = {
+  '.png': 'image/png',
+  '.jpg': 'image/jpeg',
+  '.jpeg': 'image/jpeg',
+  '.gif': 'image/gif',
+  '.webp': 'image/webp',
+  '.webm': 'video/webm',
+  '.mp4': 'video/mp4',
+  '.json': 'application/json',
+  '.txt': 'text/plain',
+  '.log': 'text/plain',
+  '.md': 'text/plain',
+};
+
+/** Null: the file must be offered as a download. */
+export function inertTypeOf({ path }: Pick<Attachment, 'path'>): string | null {
+  return INERT_TYPES[path.slice(path.lastIndexOf('.')).toLowerCase()] ?? null;
+}
+
+interface Timed {
+  readonly attempts: readonly { readonly ms: number }[];
+}
+
+/** The duration of its longest attempt. */
+export function longestMsOf({ attempts }: Timed): number {
+  return attempts.reduce((longest, { ms }) => Math.max(longest, ms), 0);
+}
+
+/** Slowest first. */
+export function slowestCases<Case extends Timed>(cases: readonly Case[], limit: number): Case[] {
+  return cases.toSorted((a, b) => longestMsOf(b) - longestMsOf(a)).slice(0, limit);
 }

@@ -1,7 +1,7 @@
 import type { GroupId, JobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import type { Timestamp } from '../base/time.ts';
-import type { NameReference } from '../content/names/content-name.ts';
+import type { NameReference } from '../content/content-name.ts';
 import type { Verdict } from '../testing/report.ts';
 
 /** In the order in which cases are listed. */

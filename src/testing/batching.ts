@@ -1,4 +1,4 @@
-import { type DurationEstimate, durationOf } from './statistics.ts';
+import { type DurationEstimate, durationOf } from './estimates.ts';
 import type { Sample, Test } from './test.ts';
 
 /** A unit, which its first test stands for. */

@@ -9,8 +9,8 @@ export type { BatchOutcome } from './batch-outcome.ts';
 export type { Batch, SchedulerOptions, TakeOver, Worker } from './scheduler.ts';
 export { fixedShardsMs, simulate } from './simulate.ts';
 export type { Scenario, Simulated, SimulatedTest } from './simulate.ts';
-export { durationOf, successRateOf } from './statistics.ts';
-export type { DurationEstimate, Period } from './statistics.ts';
+export { durationOf, successRateOf } from './estimates.ts';
+export type { DurationEstimate, Period } from './estimates.ts';
 export {
   asListed,
   bySuccessRate,

@@ -1,6 +1,6 @@
 import { hash32, mix32 } from '../base/hash.ts';
 import { adaptive, type Batching } from './batching.ts';
-import { type DurationEstimate, durationOf, type Period, successRateOf } from './statistics.ts';
+import { type DurationEstimate, durationOf, type Period, successRateOf } from './estimates.ts';
 import type { Sample, Test } from './test.ts';
 
 /** Tests with a lower rank start first; equal ones in the order of the list. */

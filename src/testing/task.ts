@@ -1,4 +1,4 @@
-import { durationOf } from './statistics.ts';
+import { durationOf } from './estimates.ts';
 import type { History, Sample, Test } from './test.ts';
 import type { Run } from './verdicts.ts';
 

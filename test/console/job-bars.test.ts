@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { needsOf } from '../../console/pages/pipelines/plan.ts';
 import { afterEvent, spansOf } from '../../console/shared/use-job-bars.ts';
-import type { JobTimesView } from '../../src/api/job-history/job-times-view.ts';
+import type { JobTimesView } from '../../src/api/views/job-times-view.ts';
 import type { PipelineJobView } from '../../src/api/views/pipeline-view.ts';
 import type { JobState } from '../../src/jobs/job.ts';
 

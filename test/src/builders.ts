@@ -1,7 +1,7 @@
-import type { Timestamp } from '../../src/base/time.ts';
 import { type Principal, type Scope, SYSTEM } from '../../src/access/auth.ts';
 import type { GroupId, Incarnation, JobId, NodeId, TokenId } from '../../src/base/ids.ts';
-import type { NamedContent } from '../../src/content/names/content-name.ts';
+import type { Timestamp } from '../../src/base/time.ts';
+import type { NamedContent } from '../../src/content/content-name.ts';
 import type { InvocationFacts } from '../../src/invocations/invocation.ts';
 import type { Group, GroupSpec } from '../../src/jobs/group.ts';
 import type { AttemptEnd, Job } from '../../src/jobs/job.ts';
@@ -12,9 +12,9 @@ import type { ProjectChange } from '../../src/projects/project-settings.ts';
 import { type Resources, ZERO } from '../../src/resources/resources.ts';
 import type { Schedule, ScheduleSettings } from '../../src/schedules/schedule.ts';
 import { type AppliedEntry, apply } from '../../src/state/apply.ts';
-import type { Command, CommandResult, Proposal } from '../../src/state/proposal.ts';
 import { checkInvariants } from '../../src/state/invariants.ts';
 import { finishLoading, loadRecord } from '../../src/state/loading.ts';
+import type { Command, CommandResult, Proposal } from '../../src/state/proposal.ts';
 import { ClusterState } from '../../src/state/tables/state.ts';
 import type { StateRecord } from '../../src/state/tables/tables.ts';
 

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { BuildResultView, InvocationView } from '../../../src/api/views/invocation-view.ts';
 import type { Page } from '../../../src/api/views/views.ts';
-import { BUILD_RESULT_STATES } from '../../../src/invocations/build-result.ts';
+import { BUILD_RESULT_STATES } from '../../../src/invocations/invocation.ts';
 import { client } from '../../api/client.ts';
 import { type Query, useQuery } from '../../api/use-query.ts';
 import { useParameters } from '../../routing/location.ts';

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { Condition } from '../../../src/api/load/runner-summary.ts';
+import type { Condition } from '../../../src/api/views/runner-summary.ts';
 import type { RunnerView } from '../../../src/api/views/runner-view.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { Condition, RunnerSummary } from '../../../src/api/load/runner-summary.ts';
+import type { Condition, RunnerSummary } from '../../../src/api/views/runner-summary.ts';
 import { client } from '../../api/client.ts';
 import { type Query, useQuery } from '../../api/use-query.ts';
 import { navigate, pathTo, useLocation } from '../../routing/location.ts';

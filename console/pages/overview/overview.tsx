@@ -1,6 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { LoadHistoryView } from '../../../src/api/load/load-view.ts';
+import type { LoadHistoryView } from '../../../src/api/views/load-view.ts';
 import { canSomewhere } from '../../api/user.ts';
 import { Chart, type Series } from '../../pictures/chart.tsx';
 import { pathTo } from '../../routing/location.ts';

@@ -1,5 +1,5 @@
-import type { LoadView } from '../../../src/api/load/load-view.ts';
 import type { ClusterView } from '../../../src/api/views/cluster-view.ts';
+import type { LoadView } from '../../../src/api/views/load-view.ts';
 import type { PipelineView } from '../../../src/api/views/pipeline-view.ts';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
 import { client } from '../../api/client.ts';

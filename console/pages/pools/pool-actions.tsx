@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
-import type { PoolRequest } from '../../../src/client/resources/pools-client.ts';
+import type { PoolRequest } from '../../../src/client/resources/machine-clients.ts';
 import { client } from '../../api/client.ts';
 import { can } from '../../api/user.ts';
 import { navigate, pathTo } from '../../routing/location.ts';

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { AUDIT_KINDS } from '../../../src/access/audit/kinds.ts';
+import { AUDIT_KINDS } from '../../../src/access/audit/entry.ts';
 import type { AuditEntryView } from '../../../src/api/views/audit-view.ts';
 import type { Page as ListPage } from '../../../src/api/views/views.ts';
 import { parseDuration } from '../../../src/base/units.ts';

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { QueueLimitsView } from '../../../src/api/views/queue-view.ts';
 import { expandSizeUnit } from '../../../src/base/units.ts';
-import type { QueueLimitsRequest } from '../../../src/client/resources/queues-client.ts';
+import type { QueueLimitsRequest } from '../../../src/client/resources/scheduling-clients.ts';
 import { formatCount } from '../../ui/format.ts';
 import { Meter } from '../../ui/page.tsx';
 import { defined, type Given, numberOf, type Setting } from './setting.ts';

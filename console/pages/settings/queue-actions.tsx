@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { QueueView } from '../../../src/api/views/queue-view.ts';
-import type { QueueRequest } from '../../../src/client/resources/queues-client.ts';
+import type { QueueRequest } from '../../../src/client/resources/scheduling-clients.ts';
 import { client } from '../../api/client.ts';
 import { Action } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import type { ScheduleView } from '../../../src/api/views/schedule-view.ts';
-import type { ScheduleChange } from '../../../src/client/resources/schedules-client.ts';
+import type { ScheduleChange } from '../../../src/client/resources/scheduling-clients.ts';
 import { client } from '../../api/client.ts';
 import { defaultProject } from '../../api/user.ts';
 import { navigate, pathTo } from '../../routing/location.ts';

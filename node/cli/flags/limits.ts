@@ -1,6 +1,6 @@
 import type { QueueLimitsView } from '../../../src/api/views/views.ts';
 import { expandSizeUnit } from '../../../src/base/units.ts';
-import type { QueueLimitsRequest } from '../../../src/client/resources/queues-client.ts';
+import type { QueueLimitsRequest } from '../../../src/client/resources/scheduling-clients.ts';
 import { formatCount, formatSize } from '../../client/format.ts';
 import { omitUndefined } from './options.ts';
 

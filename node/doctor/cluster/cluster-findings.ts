@@ -1,4 +1,4 @@
-import type { BackupScheduleView, BackupsView } from '../../../src/api/backups/backup-view.ts';
+import type { BackupScheduleView, BackupsView } from '../../../src/api/views/backup-view.ts';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
 import type { ClusterView, NodeWarningView, RunnerView } from '../../../src/api/views/views.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';

@@ -1,5 +1,5 @@
 import type { DescMethod } from '@bufbuild/protobuf';
-import { isDenial } from '../../../src/access/audit/denial.ts';
+import { isDenial } from '../../../src/access/audit/entry.ts';
 import type { Principal } from '../../../src/access/auth.ts';
 import type { RefusedRequest } from '../../server/identity/access-notes.ts';
 

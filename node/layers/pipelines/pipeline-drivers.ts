@@ -1,15 +1,15 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
-import { secretKey } from '../../../src/access/secrets/secret.ts';
+import { secretKey } from '../../../src/access/secret.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { GroupId } from '../../../src/base/ids.ts';
 import type { Pipeline } from '../../../src/pipelines/pipeline.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import type { NotePipelineCommand } from '../../../src/state/commands/note-pipeline.ts';
+import { every, type Repeating } from '../../platform/every.ts';
 import type { PipelineContext } from '../../server/layer-port.ts';
 import { revealSecret } from '../../server/secrets/reveal-secret.ts';
 import { type DriverDependencies, PipelineDriver } from './pipeline-driver.ts';
 import type { ChildSources, NodeCalls } from './thread/calls.ts';
-import { every, type Repeating } from '../../platform/every.ts';
 
 const REVIEW_MS = 1000;
 /** The counts of running pipelines are written in turn, at most this many at each review. */

@@ -1,8 +1,8 @@
 import { LIMITS } from '../../../src/base/limits.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
+import type { ContentName } from '../../../src/content/content-name.ts';
 import { INDEX_TYPE, parseManifest } from '../../../src/content/images/manifest.ts';
 import type { Repository } from '../../../src/content/images/repository.ts';
-import type { ContentName } from '../../../src/content/names/content-name.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { Answer, Headers } from '../../server/http/requests/route.ts';
 import { RegistryError } from './registry-error.ts';

@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { formatName, parseName } from '../../../src/content/cas/digest.ts';
+import { nameKey, type NameReference } from '../../../src/content/content-name.ts';
 import { INDEX_ATTRIBUTE } from '../../../src/content/images/manifest-links.ts';
 import { isDigest, nameOfImage, type Repository } from '../../../src/content/images/repository.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
-import { nameKey, type NameReference } from '../../../src/content/names/content-name.ts';
 import type { NewName } from '../../../src/state/commands/change-names.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';

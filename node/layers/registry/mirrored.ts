@@ -1,6 +1,6 @@
-import { holderOf } from '../../../src/access/holder.ts';
-import { formatName, parseName } from '../../../src/content/cas/digest.ts';
+import { holderOf } from '../../../src/access/auth.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { type MirroredRepository, repositoryAt } from '../../../src/content/images/image-name.ts';
 import type { Answer } from '../../server/http/requests/route.ts';
 import { contentAnswer } from './content.ts';

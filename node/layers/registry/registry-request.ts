@@ -1,5 +1,5 @@
+import { type ContentName, IMAGE_SPACE, nameKey } from '../../../src/content/content-name.ts';
 import type { Repository } from '../../../src/content/images/repository.ts';
-import { type ContentName, IMAGE_SPACE, nameKey } from '../../../src/content/names/content-name.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import { createLru } from '../../platform/lru.ts';

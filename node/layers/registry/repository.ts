@@ -1,10 +1,5 @@
+import { type ContentName, IMAGE_SPACE, type NameReference, UPLOAD_SPACE } from '../../../src/content/content-name.ts';
 import { nameOfImage, prefixesOf, type Repository } from '../../../src/content/images/repository.ts';
-import {
-  type ContentName,
-  IMAGE_SPACE,
-  type NameReference,
-  UPLOAD_SPACE,
-} from '../../../src/content/names/content-name.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 
 /** What a manifest and its tags say about it, besides its digest and its parts. */

@@ -1,6 +1,6 @@
-import { holderOf } from '../../../src/access/holder.ts';
-import { parseName } from '../../../src/content/cas/digest.ts';
+import { holderOf } from '../../../src/access/auth.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
 import type { Repository } from '../../../src/content/images/repository.ts';
 import type { PutRequest } from '../../blobs/api/blob-store.ts';
 import { hasBody, readChunks } from '../../server/http/requests/body.ts';

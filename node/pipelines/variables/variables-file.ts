@@ -1,6 +1,6 @@
 import { parseEnv } from 'node:util';
 import { z } from 'zod';
-import { MASKED_BYTES_MIN, maskedLines } from '../../../src/access/secrets/secret.ts';
+import { MASKED_BYTES_MIN, maskedLines } from '../../../src/access/secret.ts';
 import type { PipelineSettingsView } from '../../../src/api/views/pipeline-view.ts';
 import type { PipelineSettingsChange } from '../../../src/client/resources/pipelines-client.ts';
 import { storedAt } from '../../../src/gitlab/job/stored-values.ts';

@@ -1,4 +1,4 @@
-import { MASKED_BYTES_MIN, maskedLines } from '../../../src/access/secrets/secret.ts';
+import { MASKED_BYTES_MIN, maskedLines } from '../../../src/access/secret.ts';
 
 /** The number of leading bytes by which a form is looked up; each form is longer. */
 export const KEY_BYTES = 4;

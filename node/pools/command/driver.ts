@@ -2,7 +2,7 @@ import type { z } from 'zod';
 import { checkInput } from '../../../src/base/check-input.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { parseJson } from '../../../src/base/parse-json.ts';
-import type { CommandOptions } from '../../../src/pools/drivers/command.ts';
+import type { CommandOptions } from '../../../src/pools/driver-settings.ts';
 import { hideSecrets } from '../common/hide-secrets.ts';
 import { programEnvironment, runProgram } from '../common/run-program.ts';
 import { type Driver, type DriverContext, EngineError } from '../driver.ts';

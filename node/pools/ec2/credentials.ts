@@ -1,4 +1,4 @@
-import type { Ec2Options } from '../../../src/pools/drivers/ec2.ts';
+import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import { type DriverContext, EngineError } from '../driver.ts';
 import type { Ec2Engine } from './engine.ts';
 

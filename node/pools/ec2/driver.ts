@@ -1,5 +1,5 @@
 import { sleep } from '../../../src/async/sleep.ts';
-import type { Ec2Options } from '../../../src/pools/drivers/ec2.ts';
+import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import { type Driver, type DriverContext, EngineError } from '../driver.ts';
 import { credentialsOf } from './credentials.ts';
 import { type Clock, Ec2Api } from './ec2-api.ts';

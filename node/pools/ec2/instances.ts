@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import type { Ec2Options } from '../../../src/pools/drivers/ec2.ts';
-import { type EngineMachine, EngineError, type MachineRequest } from '../driver.ts';
+import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import { elementAt, textAt, type XmlElement } from '../../platform/http/xml-answer.ts';
+import { type EngineMachine, EngineError, type MachineRequest } from '../driver.ts';
 import type { Ec2Api, Ec2Parameters } from './ec2-api.ts';
 import { hasCode } from './errors.ts';
 import { userData } from './user-data.ts';

@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache';
 import { LIMITS } from '../../../src/base/limits.ts';
-import type { Ec2Options } from '../../../src/pools/drivers/ec2.ts';
+import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import { RateLimiter } from '../../platform/rate-limiter.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
 import type { Clock } from './ec2-api.ts';

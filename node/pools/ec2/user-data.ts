@@ -1,5 +1,5 @@
 import { quote } from '../../../src/base/quote.ts';
-import type { Ec2Options } from '../../../src/pools/drivers/ec2.ts';
+import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import { FIND_SCOPE } from '../common/own-scope.ts';
 import { workerScript } from '../common/worker-script.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';

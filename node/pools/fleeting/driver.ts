@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
-import type { FleetingOptions } from '../../../src/pools/drivers/fleeting.ts';
+import type { FleetingOptions } from '../../../src/pools/driver-settings.ts';
 import { programEnvironment } from '../common/run-program.ts';
 import { type Driver, type DriverContext, EngineError, type EngineMachine, type MachineRequest } from '../driver.ts';
 import type { FleetingEngine } from './engine.ts';

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { KubernetesOptions } from '../../../src/pools/drivers/kubernetes.ts';
+import type { KubernetesOptions } from '../../../src/pools/driver-settings.ts';
 import { type DriverContext, EngineError } from '../driver.ts';
 import type { KubernetesEngine } from './engine.ts';
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { KubernetesOptions } from '../../../src/pools/drivers/kubernetes.ts';
+import type { KubernetesOptions } from '../../../src/pools/driver-settings.ts';
 import { type Driver, type DriverContext, EngineError, type EngineMachine, type MachineRequest } from '../driver.ts';
 import { accessOfPool, accessOfServiceAccount, type AccessSource } from './access.ts';
 import type { KubernetesEngine } from './engine.ts';

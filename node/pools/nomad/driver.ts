@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
-import type { NomadOptions } from '../../../src/pools/drivers/nomad.ts';
+import type { NomadOptions } from '../../../src/pools/driver-settings.ts';
 import type { VariableSources } from '../../../src/pools/job-variables.ts';
 import { lastError, lastLines, OUTPUT_END_BYTES } from '../common/last-lines.ts';
 import { workerScript } from '../common/worker-script.ts';

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import type { z } from 'zod';
-import type { NomadOptions } from '../../../src/pools/drivers/nomad.ts';
+import type { NomadOptions } from '../../../src/pools/driver-settings.ts';
 import { HttpClient } from '../../platform/http/http-client.ts';
 import { type DriverContext, EngineError } from '../driver.ts';
 import type { NomadEngine } from './engine.ts';

@@ -3,7 +3,7 @@ import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { quote } from '../../../src/base/quote.ts';
 import { parseDuration } from '../../../src/base/units.ts';
-import type { SlurmOptions } from '../../../src/pools/drivers/slurm.ts';
+import type { SlurmOptions } from '../../../src/pools/driver-settings.ts';
 import { lastErrorInFile, lastLines } from '../common/last-lines.ts';
 import { programEnvironment, type ProgramResult, runProgram } from '../common/run-program.ts';
 import { workerScript } from '../common/worker-script.ts';

@@ -1,6 +1,6 @@
-import type { SlurmOptions } from '../../../src/pools/drivers/slurm.ts';
+import type { SlurmOptions } from '../../../src/pools/driver-settings.ts';
 import type { PoolSettings } from '../../../src/pools/pool.ts';
-import { withWorkerReserve } from '../../../src/resources/worker-reserve.ts';
+import { withWorkerReserve } from '../../../src/resources/resource-settings.ts';
 
 const MIB = 1024 * 1024;
 

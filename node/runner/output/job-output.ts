@@ -1,14 +1,14 @@
 import { closeSync, constants, fchownSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Logger } from 'pino';
-import { maskedLines } from '../../../src/access/secrets/secret.ts';
-import type { OutputStream } from '../../platform/attempts/output-times.ts';
+import { maskedLines } from '../../../src/access/secret.ts';
 import { type AttemptLayout, FILE_MODE } from '../../platform/attempts/attempt-layout.ts';
+import type { OutputStream } from '../../platform/attempts/output-times.ts';
 import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/masking/secret-mask.ts';
 import { systemCode } from '../launch/launch-failure.ts';
 import type { LaunchRequest } from '../launch/launcher.ts';
-import type { MakePipe, Pipe } from '../system/make-pipe.ts';
 import type { Assignment } from '../protocol/ports.ts';
+import type { MakePipe, Pipe } from '../system/make-pipe.ts';
 
 const { O_APPEND, O_CREAT, O_WRONLY } = constants;
 const STREAMS = ['stdout', 'stderr'] as const;

@@ -1,22 +1,22 @@
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
-import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { FEATURES } from '../../../src/base/features.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
+import { nameKey, needsRenewal } from '../../../src/content/content-name.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import { type Manifest, mediaTypeOf, parseManifest } from '../../../src/content/images/manifest.ts';
 import { isDigest, nameOfImage } from '../../../src/content/images/repository.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
-import { nameKey, needsRenewal } from '../../../src/content/names/content-name.ts';
-import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
 import type { Command } from '../../../src/state/proposal.ts';
-import type { Arrival, MirroredRegistry, RegistryMirror } from '../../blobs/api/registry-mirror.ts';
+import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
 import type { BlobStore } from '../../blobs/api/blob-store.ts';
+import type { Arrival, MirroredRegistry, RegistryMirror } from '../../blobs/api/registry-mirror.ts';
 import type { ByteRange } from '../../blobs/bytes/blob-bytes.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
+import { readImageMetadata } from '../../worker/images/read-image-metadata.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
-import { readImageMetadata } from '../../worker/images/read-image-metadata.ts';
 
 /**
  * While the mirrored registries have this many names for content, no tag is added: a client that reads many would leave

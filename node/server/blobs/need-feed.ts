@@ -1,12 +1,12 @@
 import type { Logger } from 'pino';
 import { retry } from '../../../src/async/retry.ts';
-import type { ContentName } from '../../../src/content/names/content-name.ts';
-import type { Schedule } from '../../../src/schedules/schedule.ts';
 import type { JobId } from '../../../src/base/ids.ts';
+import type { ContentName } from '../../../src/content/content-name.ts';
 import { isFinal, isFinalState, type Job } from '../../../src/jobs/job.ts';
+import type { Schedule } from '../../../src/schedules/schedule.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
-import type { Replica } from '../replica/replica.ts';
 import type { Need, NeededChange, StorageLimits } from '../../blobs/needed/needs.ts';
+import type { Replica } from '../replica/replica.ts';
 import { NeededCounts } from './needed-counts.ts';
 import { exemptOf, needsOfName, needsOfSpec, storageLimitsOf, type TeamsState } from './needs-of.ts';
 

@@ -1,4 +1,4 @@
-import type { ContentName } from '../../../src/content/names/content-name.ts';
+import type { ContentName } from '../../../src/content/content-name.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';

@@ -1,9 +1,9 @@
+import { type Principal, SYSTEM } from '../../../src/access/auth.ts';
 import type { Consistency } from '../../../src/api/fields/fields.ts';
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
-import { type Principal, SYSTEM } from '../../../src/access/auth.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
-import { CACHE_SPACE, nameKey } from '../../../src/content/names/content-name.ts';
+import { CACHE_SPACE, nameKey } from '../../../src/content/content-name.ts';
 import { isInProject, topLevelOf } from '../../../src/projects/project-settings.ts';
 import { storageOf } from '../../../src/state/admission/storage-limits.ts';
 import type { DeletedName } from '../../../src/state/commands/change-names.ts';

@@ -1,6 +1,5 @@
 import type { Principal } from '../../../src/access/auth.ts';
-import { nameKey } from '../../../src/content/names/content-name.ts';
-import { permitNames } from '../../../src/content/names/permit-names.ts';
+import { nameKey, permitNames } from '../../../src/content/content-name.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { topLevelOf } from '../../../src/projects/project-settings.ts';
 import { type Caller, identify, mayIn } from '../../../src/state/access/permissions.ts';

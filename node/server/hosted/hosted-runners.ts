@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'pino';
 import { type JobAttempt, SYSTEM } from '../../../src/access/auth.ts';
-import { secretKey } from '../../../src/access/secrets/secret.ts';
+import { secretKey } from '../../../src/access/secret.ts';
 import { Condition } from '../../../src/async/wait.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../src/base/errors.ts';

@@ -1,7 +1,7 @@
 import type { JSONWebKeySet } from 'jose';
 import { z } from 'zod';
+import type { IdentityProvider } from '../../../src/access/identity-provider.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import type { IdentityProvider } from '../../../src/access/identities/identity-provider.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { HttpClient } from '../../platform/http/http-client.ts';
 

@@ -1,5 +1,5 @@
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } from 'jose';
-import type { IdentityProvider } from '../../../src/access/identities/identity-provider.ts';
+import type { IdentityProvider } from '../../../src/access/identity-provider.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 
 /** A key that the provider has withdrawn is accepted for this long. */

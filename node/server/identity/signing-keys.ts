@@ -1,6 +1,6 @@
 import { createPrivateKey, generateKeyPairSync, hash, type KeyObject } from 'node:crypto';
+import type { SigningKey } from '../../../src/access/signing-key.ts';
 import { Fault } from '../../../src/base/errors.ts';
-import type { SigningKey } from '../../../src/access/identities/signing-key.ts';
 import type { ClusterKeys } from '../secrets/cluster-keys.ts';
 import { TextCipher } from '../secrets/text-cipher.ts';
 

@@ -1,10 +1,10 @@
 import { createHmac } from 'node:crypto';
 import type { Logger } from 'pino';
-import { type CreatedToken, toTokenView } from '../../../src/api/views/token-view.ts';
 import { type Identity, systemFor } from '../../../src/access/auth.ts';
+import { claimsOf, type IdentityProvider } from '../../../src/access/identity-provider.ts';
+import { type CreatedToken, toTokenView } from '../../../src/api/views/token-view.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { TokenId } from '../../../src/base/ids.ts';
-import { claimsOf, type IdentityProvider } from '../../../src/access/identities/identity-provider.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
 import { type ClusterKeys, deriveKey } from '../secrets/cluster-keys.ts';

@@ -1,6 +1,6 @@
 import { decodeJwt, errors, type JWTPayload, jwtVerify, type JWTVerifyGetKey } from 'jose';
+import type { IdentityProvider } from '../../../src/access/identity-provider.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import type { IdentityProvider } from '../../../src/access/identities/identity-provider.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isTime } from '../../../src/state/checks/checks.ts';
 

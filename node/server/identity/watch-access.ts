@@ -1,4 +1,4 @@
-import { isDenial } from '../../../src/access/audit/denial.ts';
+import { isDenial } from '../../../src/access/audit/entry.ts';
 import { Fault, type Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 

@@ -1,6 +1,6 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { parseWorkerCredential, workerIdOf } from '../../../src/access/worker-credential.ts';
-import type { AdmittedWorker } from '../../../src/api/endpoints/workers.ts';
+import type { AdmittedWorker } from '../../../src/api/endpoints/tokens.ts';
 import { Batcher } from '../../../src/async/batcher.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';

@@ -1,10 +1,10 @@
-import { newId } from '../../platform/new-id.ts';
-import type { Timestamp } from '../../../src/base/time.ts';
 import { Rejection, type RejectionCode } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
-import type { ScopedName } from '../../../src/projects/scoped-name.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
+import type { ScopedName } from '../../../src/projects/project-names.ts';
 import type { Schedule } from '../../../src/schedules/schedule.ts';
 import type { Command } from '../../../src/state/proposal.ts';
+import { newId } from '../../platform/new-id.ts';
 import type { CronLine, CronLines } from '../cron/cron-line.ts';
 
 /** How many missed times of schedules may still be counted in this round. */

@@ -1,11 +1,10 @@
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
-import { isFinal, isFinalState } from '../../../src/jobs/job.ts';
-import { keptUntil } from '../../../src/jobs/retention.ts';
+import { isFinal, isFinalState, keptUntil } from '../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
-import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
-import type { Command } from '../../../src/state/proposal.ts';
 import { purgedJob } from '../../../src/state/commands/purge.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { Applier } from '../replica/applier.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';

@@ -1,6 +1,6 @@
 import type { Identity } from '../../../src/access/auth.ts';
 import { SharedTasks } from '../../../src/async/shared-tasks.ts';
-import { type ContentName, nameKey, needsRenewal } from '../../../src/content/names/content-name.ts';
+import { type ContentName, nameKey, needsRenewal } from '../../../src/content/content-name.ts';
 import type { StateAccess } from './state-access.ts';
 
 type DebugLogger = { debug(fields: object, message: string): void };

@@ -1,5 +1,5 @@
+import { type Secret, secretKey } from '../../../src/access/secret.ts';
 import { Fault } from '../../../src/base/errors.ts';
-import { type Secret, secretKey } from '../../../src/access/secrets/secret.ts';
 import { POOL_SECRETS_PROJECT } from '../../../src/pools/pool.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { RevealedSecret } from '../../worker/control/control.ts';

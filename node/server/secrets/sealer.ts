@@ -1,5 +1,5 @@
+import { type Secret, secretKey } from '../../../src/access/secret.ts';
 import { Fault } from '../../../src/base/errors.ts';
-import { type Secret, secretKey } from '../../../src/access/secrets/secret.ts';
 import type { ClusterKeys } from './cluster-keys.ts';
 import { TextCipher, textKeysOf } from './text-cipher.ts';
 

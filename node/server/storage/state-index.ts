@@ -1,8 +1,7 @@
 import { z } from 'zod';
 import type { JobId } from '../../../src/base/ids.ts';
-import { isFinal, type Job } from '../../../src/jobs/job.ts';
+import { isFinal, type Job, keptUntil } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
-import { keptUntil } from '../../../src/jobs/retention.ts';
 import { decodeRecord } from '../../../src/state/codec.ts';
 import { Tables } from '../../../src/state/tables/tables.ts';
 import type { Database } from '../../platform/fs/database.ts';

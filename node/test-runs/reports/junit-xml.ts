@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { inertTypeOf } from '../../../src/test-runs/inert-type.ts';
+import { inertTypeOf } from '../../../src/test-runs/results-tree.ts';
 import { type Attempt, type CaseReport, countVerdicts } from '../../../src/testing/report.ts';
 import {
   decidingAttempt,

@@ -1,7 +1,7 @@
 import { hash, randomUUID } from 'node:crypto';
 import { constants, copyFileSync, lstatSync, writeFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
-import { inertTypeOf } from '../../../src/test-runs/inert-type.ts';
+import { inertTypeOf } from '../../../src/test-runs/results-tree.ts';
 import type { Attempt, CaseReport } from '../../../src/testing/report.ts';
 import { type Attachment, qualifiedName } from '../../../src/testing/test.ts';
 import { makeWhole } from '../../client/write-whole.ts';

@@ -5,7 +5,7 @@ import { ApiError } from '../../../src/client/http/client-error.ts';
 import { type BlobName, type Digest, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { type Directory, encodeDirectory } from '../../../src/content/cas/directory.ts';
 import { TreeFolders } from '../../../src/content/cas/tree.ts';
-import { CACHE_SPACE, CACHE_TTL } from '../../../src/content/names/content-name.ts';
+import { CACHE_SPACE, CACHE_TTL } from '../../../src/content/content-name.ts';
 import { describeEnd } from '../../client/job-exit.ts';
 import { logLines } from '../../client/log-lines.ts';
 import { retryRequest } from '../../client/retry-request.ts';

@@ -1,13 +1,12 @@
 import type { JobAttempt } from '../../../src/access/auth.ts';
-import type { Secret } from '../../../src/access/secrets/secret.ts';
+import type { Secret } from '../../../src/access/secret.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
 import type { Refusal } from '../../../src/base/refusal.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
+import type { ContentName, WantedName } from '../../../src/content/content-name.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import type { Manifest } from '../../../src/content/images/manifest.ts';
 import type { Repository } from '../../../src/content/images/repository.ts';
-import type { ContentName } from '../../../src/content/names/content-name.ts';
-import type { WantedName } from '../../../src/content/names/find-name.ts';
 import type { LiveJob, UnfinishedJob } from '../../../src/jobs/job.ts';
 import type { QueueSettings } from '../../../src/jobs/queue-settings.ts';
 import type { Resources } from '../../../src/resources/resources.ts';

@@ -1,14 +1,14 @@
 import { lstat, mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
+import { Rejection } from '../../../src/base/errors.ts';
+import { parseDuration } from '../../../src/base/units.ts';
 import { type BlobName, formatName, isEmptyBlob, parseName } from '../../../src/content/cas/digest.ts';
 import { decodeDirectory } from '../../../src/content/cas/directory.ts';
-import { Rejection } from '../../../src/base/errors.ts';
+import { CACHE_TTL } from '../../../src/content/content-name.ts';
 import { type JobCache, namesOfPath } from '../../../src/jobs/caches.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import type { AttemptEnd, Job } from '../../../src/jobs/job.ts';
-import { CACHE_TTL } from '../../../src/content/names/content-name.ts';
-import { parseDuration } from '../../../src/base/units.ts';
 import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import type { JobTrees } from '../../blobs/api/job-trees.ts';
 import { readDirectory } from '../../blobs/trees/read-directory.ts';

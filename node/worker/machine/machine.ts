@@ -1,13 +1,13 @@
 import { statfs } from 'node:fs/promises';
 import { arch, cpus, hostname, platform, totalmem } from 'node:os';
-import { RUNNER_LABEL } from '../../../src/resources/constraint.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
+import { RUNNER_LABEL } from '../../../src/resources/constraint.ts';
 import { type Device, deviceAmounts, deviceLabels } from '../../../src/resources/devices.ts';
+import { divideDisk } from '../../../src/resources/resource-settings.ts';
 import { mapAmounts, type Resources, toMilli } from '../../../src/resources/resources.ts';
-import { divideDisk } from '../../../src/resources/worker-reserve.ts';
 import { AMPLE } from '../../platform/fs/disk-room.ts';
-import { DEFAULT_RUNNER_OPTIONS, type RunnerOptions } from '../../runner/runner-options.ts';
 import { readProcessLimits } from '../../runner/cgroups/process-limits.ts';
+import { DEFAULT_RUNNER_OPTIONS, type RunnerOptions } from '../../runner/runner-options.ts';
 
 export interface RunnerConfig {
   /** Null for all CPUs of the machine. */

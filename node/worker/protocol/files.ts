@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { type ContentName, contentName } from '../../../src/content/names/content-name.ts';
+import { type ContentName, contentName } from '../../../src/content/content-name.ts';
 import { BATCH } from '../../blobs/workers/transfer-format.ts';
 
 /** The requests of a worker for files and images (ADR 82). Each is a POST to `FILES_PATH/NAME`. */

@@ -1,5 +1,5 @@
 import type { JobAttempt } from '../../../src/access/auth.ts';
-import type { Secret } from '../../../src/access/secrets/secret.ts';
+import type { Secret } from '../../../src/access/secret.ts';
 import { assert } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';

@@ -1,3 +1,4 @@
+import { Rejection, type RejectionCode } from '../../base/errors.ts';
 import type { TokenId } from '../../base/ids.ts';
 import type { Timestamp } from '../../base/time.ts';
 
@@ -69,4 +70,88 @@ export const NO_AUDIT: AuditEnds = ofEachChain(() => NONE);
 /** Orders the entries of all chains as they were written. */
 export function compareEntries(a: AuditEntry, b: AuditEntry): number {
   return a.index - b.index || AUDIT_CHAINS.indexOf(a.chain) - AUDIT_CHAINS.indexOf(b.chain) || a.number - b.number;
+}
+
+/** The kinds of objects that entries of the audit log concern. `service` is one of gRPC. */
+export const AUDIT_KINDS = [
+  'audience',
+  'audit',
+  'blob',
+  'cluster',
+  'event',
+  'gitlabConnection',
+  'group',
+  'identityProvider',
+  'invocation',
+  'job',
+  'joinToken',
+  'member',
+  'name',
+  'pipeline',
+  'pipelineSettings',
+  'pool',
+  'project',
+  'queue',
+  'runner',
+  'schedule',
+  'secret',
+  'service',
+  'testRun',
+  'token',
+] as const;
+export type AuditKind = (typeof AUDIT_KINDS)[number];
+
+/** The entry of a refused request has a word of its path as its kind. These words differ from the kind itself. */
+const KINDS_OF_WORDS: ReadonlyMap<string, AuditKind> = new Map([
+  ['*', 'name'],
+  ['_catalog', 'name'],
+  ['capacity', 'job'],
+  ['gitlab-connection', 'gitlabConnection'],
+  ['identity-provider', 'identityProvider'],
+  ['identity-token', 'audience'],
+  ['job-time', 'job'],
+  ['load', 'cluster'],
+  ['login', 'token'],
+  ['pipeline-setting', 'pipelineSettings'],
+  ['session', 'token'],
+  ['sha256', 'blob'],
+  ['stat', 'cluster'],
+  ['test-run', 'testRun'],
+  ['v4', 'runner'],
+  ['worker', 'runner'],
+]);
+
+/** The same text for allowed and for refused requests that concern one kind of object. */
+export function canonicalKind(kind: string): string {
+  return KINDS_OF_WORDS.get(kind) ?? kind;
+}
+
+/** The codes for a caller that lacks permission. They are answered with 401 or 403. */
+const DENIALS: readonly RejectionCode[] = [
+  'unauthenticated',
+  'identityRefused',
+  'tokenExpired',
+  'forbidden',
+  'joinRefused',
+  'tokenUsedUp',
+];
+
+/** Whether a request failed for lack of permission. Other failures change nothing and are not in the audit log. */
+export function isDenial(error: unknown): error is Rejection {
+  return error instanceof Rejection && DENIALS.includes(error.code);
+}
+
+/** A place in all chains: the number of an entry in each, as text with dots between them, in the order of `AUDIT_CHAINS`. */
+export type AuditPosition = Readonly<Record<AuditChain, number>>;
+
+const NUMBER = /^\d{1,15}$/;
+
+export function parseAuditPosition(text: string): AuditPosition | null {
+  const numbers = text.split('.');
+  if (numbers.length !== AUDIT_CHAINS.length || !numbers.every((number) => NUMBER.test(number))) return null;
+  return ofEachChain((chain) => Number(numbers[AUDIT_CHAINS.indexOf(chain)]));
+}
+
+export function formatAuditPosition(position: AuditPosition): string {
+  return AUDIT_CHAINS.map((chain) => position[chain]).join('.');
 }

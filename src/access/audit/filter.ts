@@ -1,7 +1,6 @@
 import { isLaterLine } from '../../base/ids.ts';
 import type { Timestamp } from '../../base/time.ts';
-import type { AuditEntry } from './entry.ts';
-import { type AuditKind, canonicalKind } from './kinds.ts';
+import { type AuditEntry, type AuditKind, canonicalKind } from './entry.ts';
 
 /** All that are given must match. */
 export interface AuditFilter {

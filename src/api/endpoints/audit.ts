@@ -1,11 +1,10 @@
 import { z } from 'zod';
-import { AUDIT_KINDS, canonicalKind } from '../../access/audit/kinds.ts';
-import { parseAuditPosition } from '../../access/audit/position.ts';
+import { AUDIT_KINDS, canonicalKind, parseAuditPosition } from '../../access/audit/entry.ts';
 import { identifier, text } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
+import { consistency, pageQuery, time } from '../fields/fields.ts';
 import { auditPage } from '../views/audit-view.ts';
 import { endpoint } from './endpoint.ts';
-import { consistency, pageQuery, time } from '../fields/fields.ts';
 
 const name = text.min(1).max(LIMITS.contentNameLength).optional();
 const moment = time.transform((at) => Date.parse(at)).optional();

@@ -1,14 +1,14 @@
 import type { z } from 'zod';
 import type { Scope } from '../../access/auth.ts';
 import type { Rights } from '../../access/grants.ts';
+import type { Secret } from '../../access/secret.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { Timestamp } from '../../base/time.ts';
-import type { Secret } from '../../access/secrets/secret.ts';
 import type { Command, CommandResult, Idempotency } from '../../state/proposal.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
-import type { RunnerView } from '../views/runner-view.ts';
 import type { Wire } from '../fields/wire.ts';
+import type { RunnerView } from '../views/runner-view.ts';
 
 export type Method = 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 

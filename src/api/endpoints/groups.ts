@@ -1,15 +1,23 @@
 import { z } from 'zod';
 import { Rejection } from '../../base/errors.ts';
-import type { GroupId } from '../../base/ids.ts';
 import { shortText } from '../../base/fields.ts';
+import type { GroupId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
 import type { Group } from '../../jobs/group.ts';
 import { labelsSchema } from '../../jobs/spec.ts';
-import { LIMITS } from '../../base/limits.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
-import { endpoint, jsonBody } from './endpoint.ts';
-import { consistency, groupParams, keyHeaders, pageOf, pageQuery, readQuery, waitQuery } from '../fields/fields.ts';
-import { projectField } from '../fields/project-field.ts';
+import {
+  consistency,
+  groupParams,
+  keyHeaders,
+  pageOf,
+  pageQuery,
+  projectField,
+  readQuery,
+  waitQuery,
+} from '../fields/fields.ts';
 import { groupView, toGroupView } from '../views/group-view.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
 import { submission } from './jobs.ts';
 
 const group = { 200: { description: 'The group.', schema: groupView } };

@@ -2,14 +2,16 @@ import { z } from 'zod';
 import { jobOfPrincipal } from '../../access/auth.ts';
 import { jobReference, shortText } from '../../base/fields.ts';
 import { hash32 } from '../../base/hash.ts';
-import { BUILD_RESULT_KINDS, BUILD_RESULT_STATES } from '../../invocations/build-result.ts';
 import { harmlessPattern } from '../../invocations/harmless-text.ts';
-import { INVOCATION_ID, type Invocation } from '../../invocations/invocation.ts';
+import {
+  BUILD_RESULT_KINDS,
+  BUILD_RESULT_STATES,
+  type Invocation,
+  INVOCATION_ID,
+} from '../../invocations/invocation.ts';
 import { nameAtLevel } from '../../state/tables/project-table.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
-import { projectOfName } from '../fields/project-field.ts';
-import { endpoint } from './endpoint.ts';
-import { consistency, pageOf, pageQuery, readQuery, several } from '../fields/fields.ts';
+import { consistency, pageOf, pageQuery, projectOfName, readQuery, several } from '../fields/fields.ts';
 import {
   buildResultView,
   INVOCATION_STATES,
@@ -19,6 +21,7 @@ import {
   stateOf,
   toInvocationView,
 } from '../views/invocation-view.ts';
+import { endpoint } from './endpoint.ts';
 
 /** Builds, as reported by the tools that run them. */
 

@@ -1,13 +1,10 @@
 import { z } from 'zod';
 import { identifier, shortText } from '../../base/fields.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { batchLineSchema } from '../../jobs/batch-line.ts';
 import { checkJobSpec } from '../../jobs/check-spec.ts';
 import { JOB_STATES } from '../../jobs/job.ts';
 import { jobSpecSchema } from '../../jobs/spec.ts';
-import { LIMITS } from '../../base/limits.ts';
-import { endpoint, jsonBody } from './endpoint.ts';
-import { explanationView } from '../views/explanation-view.ts';
-import { platformView } from '../views/runner-view.ts';
 import {
   consistency,
   groupId,
@@ -21,9 +18,12 @@ import {
   readQuery,
   waitQuery,
 } from '../fields/fields.ts';
-import { jobTimesView } from '../job-history/job-times-view.ts';
+import { explanationView } from '../views/explanation-view.ts';
+import { jobTimesView } from '../views/job-times-view.ts';
 import { jobView } from '../views/job-view.ts';
 import { batchLine } from '../views/problem.ts';
+import { platformView } from '../views/runner-view.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
 
 const job = { 200: { description: 'The job.', schema: jobView } };
 

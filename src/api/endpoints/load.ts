@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { identifier } from '../../base/fields.ts';
 import { poolName } from '../../pools/settings.ts';
 import { anyId, pageOf, pageQuery, readQuery } from '../fields/fields.ts';
-import { loadHistoryView, loadView, toLoadView } from '../load/load-view.ts';
-import { runnerSummary, toRunnerSummary } from '../load/runner-summary.ts';
+import { loadHistoryView, loadView, toLoadView } from '../views/load-view.ts';
+import { runnerSummary, toRunnerSummary } from '../views/runner-summary.ts';
 import { endpoint } from './endpoint.ts';
 
 export const getLoad = endpoint({

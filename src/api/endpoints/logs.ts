@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { text } from '../../base/fields.ts';
-import { endpoint } from './endpoint.ts';
 import { jobParams, numberIn } from '../fields/fields.ts';
-import { logLinesView, logMatchesView, logOutlineView } from '../job-history/log-view.ts';
+import { logLinesView, logMatchesView, logOutlineView } from '../views/log-view.ts';
+import { endpoint } from './endpoint.ts';
 
 const TAIL_MAX_LINES = 1_000_000;
 const RANGE_MAX_LINES = 500;

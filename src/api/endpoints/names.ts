@@ -1,13 +1,12 @@
 import { z } from 'zod';
-import { parseName } from '../../content/cas/digest.ts';
 import { readBy } from '../../base/fields.ts';
-import { labelsSchema } from '../../jobs/spec.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { contentName, nameSpace, REGISTRY_SPACES } from '../../content/names/content-name.ts';
+import { parseName } from '../../content/cas/digest.ts';
+import { contentName, nameSpace, REGISTRY_SPACES } from '../../content/content-name.ts';
+import { labelsSchema } from '../../jobs/spec.ts';
+import { consistency, durationMs, pageOf, pageQuery, projectField as project, several } from '../fields/fields.ts';
 import { contentNameView, toContentNameView } from '../views/content-name-view.ts';
-import { projectField as project } from '../fields/project-field.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
-import { consistency, durationMs, pageOf, pageQuery, several } from '../fields/fields.ts';
 
 const space = nameSpace.describe('The kind of name, such as `cache`.');
 /** The names of images depend on each other. */

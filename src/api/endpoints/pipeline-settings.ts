@@ -1,11 +1,10 @@
 import { z } from 'zod';
-import { secretValue } from '../../access/secrets/secret.ts';
+import { secretValue } from '../../access/secret.ts';
 import { Rejection } from '../../base/errors.ts';
 import { shortText, text } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { ALL_ENVIRONMENTS, idOfVariable, secretOfVariable, VARIABLE_KEY } from '../../pipelines/pipeline-settings.ts';
-import { consistency } from '../fields/fields.ts';
-import { projectField as project } from '../fields/project-field.ts';
+import { consistency, projectField as project } from '../fields/fields.ts';
 import { pipelineSettingsView, toPipelineSettingsView } from '../views/pipeline-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 

@@ -1,15 +1,22 @@
 import { z } from 'zod';
-import { secretValue } from '../../access/secrets/secret.ts';
+import { secretValue } from '../../access/secret.ts';
 import { Rejection } from '../../base/errors.ts';
 import { identifier, jobReference, readBy, shortText, text } from '../../base/fields.ts';
 import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { parseName } from '../../content/cas/digest.ts';
-import { OWN_SECRET, type Pipeline } from '../../pipelines/pipeline.ts';
-import { PIPELINE_STATUSES } from '../../pipelines/statuses.ts';
+import { OWN_SECRET, type Pipeline, PIPELINE_STATUSES } from '../../pipelines/pipeline.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
-import { consistency, groupParams, keyHeaders, pageOf, pageQuery, readQuery, several } from '../fields/fields.ts';
-import { projectField } from '../fields/project-field.ts';
+import {
+  consistency,
+  groupParams,
+  keyHeaders,
+  pageOf,
+  pageQuery,
+  projectField,
+  readQuery,
+  several,
+} from '../fields/fields.ts';
 import { pipelineJobsView, pipelineView, startedJobsView, toPipelineView } from '../views/pipeline-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 

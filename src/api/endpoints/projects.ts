@@ -1,13 +1,12 @@
 import { z } from 'zod';
 import { Rejection } from '../../base/errors.ts';
-import { resourcesSchema } from '../../jobs/spec.ts';
 import { LIMITS } from '../../base/limits.ts';
-import type { ProjectLimits } from '../../projects/project-settings.ts';
 import { parseSize } from '../../base/units.ts';
-import { endpoint, jsonBody } from './endpoint.ts';
-import { nameParams, namesQuery, pageOf, pageOfNames, readQuery } from '../fields/fields.ts';
-import { limitsBody, toLimits } from '../fields/limits-body.ts';
+import { resourcesSchema } from '../../jobs/spec.ts';
+import type { ProjectLimits } from '../../projects/project-settings.ts';
+import { limitsBody, nameParams, namesQuery, pageOf, pageOfNames, readQuery, toLimits } from '../fields/fields.ts';
 import { projectNames, projectView, toProjectView } from '../views/project-view.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
 
 const project = { 200: { description: 'The project.', schema: projectView } };
 

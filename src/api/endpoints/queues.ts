@@ -1,11 +1,10 @@
 import { z } from 'zod';
+import { LIMITS } from '../../base/limits.ts';
 import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { STRATEGIES } from '../../jobs/queue-settings.ts';
-import { LIMITS } from '../../base/limits.ts';
-import { endpoint, jsonBody } from './endpoint.ts';
-import { nameParams, namesQuery, pageOf, pageOfNames, readQuery } from '../fields/fields.ts';
-import { limitsBody, toLimits } from '../fields/limits-body.ts';
+import { limitsBody, nameParams, namesQuery, pageOf, pageOfNames, readQuery, toLimits } from '../fields/fields.ts';
 import { queueNames, queueView, toQueueView } from '../views/queue-view.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
 
 const queue = { 200: { description: 'The queue.', schema: queueView } };
 

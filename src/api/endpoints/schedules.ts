@@ -1,15 +1,14 @@
 import { z } from 'zod';
-import { Rejection } from '../../base/errors.ts';
-import { checkJobSpec } from '../../jobs/check-spec.ts';
-import { identifier, shortText, text } from '../../base/fields.ts';
-import { type JobSpec, jobSpecSchema } from '../../jobs/spec.ts';
-import { LIMITS } from '../../base/limits.ts';
-import { OVERLAPS, type ScheduleSettings } from '../../schedules/schedule.ts';
 import { checkInput } from '../../base/check-input.ts';
-import { projectOfName } from '../fields/project-field.ts';
-import { endpoint, jsonBody } from './endpoint.ts';
-import { durationMs, keyHeaders, nameParams, namesQuery, pageOf, readQuery } from '../fields/fields.ts';
+import { Rejection } from '../../base/errors.ts';
+import { identifier, shortText, text } from '../../base/fields.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { checkJobSpec } from '../../jobs/check-spec.ts';
+import { type JobSpec, jobSpecSchema } from '../../jobs/spec.ts';
+import { OVERLAPS, type ScheduleSettings } from '../../schedules/schedule.ts';
+import { durationMs, keyHeaders, nameParams, namesQuery, pageOf, projectOfName, readQuery } from '../fields/fields.ts';
 import { firingView, scheduleView } from '../views/schedule-view.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
 
 /** Responses with next times are created by handlers, because only a node can evaluate cron expressions. */
 

@@ -1,11 +1,10 @@
 import { z } from 'zod';
+import { secretKey, secretName, secretValue } from '../../access/secret.ts';
 import { Rejection } from '../../base/errors.ts';
 import { identifier } from '../../base/fields.ts';
-import { secretKey, secretName, secretValue } from '../../access/secrets/secret.ts';
-import { projectField as project } from '../fields/project-field.ts';
-import { endpoint, jsonBody } from './endpoint.ts';
-import { consistency, pageOf } from '../fields/fields.ts';
+import { consistency, pageOf, projectField as project } from '../fields/fields.ts';
 import { secretView, toSecretView } from '../views/secret-view.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
 
 /** No response contains a value. */
 export const listSecrets = endpoint({

@@ -1,10 +1,11 @@
 import type { z } from 'zod';
-import type { AnswerBody, Endpoint, Responses } from './endpoint.ts';
+import type { Wire } from '../fields/wire.ts';
 import * as audit from './audit.ts';
-import * as backupSchedule from './backup-schedule.ts';
-import * as backupContent from './backup-content.ts';
+import * as backupSchedule from './backups.ts';
+import * as backupContent from './backups.ts';
 import * as blobs from './blobs.ts';
 import * as cluster from './cluster.ts';
+import type { AnswerBody, Endpoint, Responses } from './endpoint.ts';
 import * as events from './events.ts';
 import * as exec from './exec.ts';
 import * as gitlab from './gitlab.ts';
@@ -29,8 +30,7 @@ import * as secrets from './secrets.ts';
 import * as sessions from './sessions.ts';
 import * as testRuns from './test-runs.ts';
 import * as tokens from './tokens.ts';
-import * as workers from './workers.ts';
-import type { Wire } from '../fields/wire.ts';
+import * as workers from './tokens.ts';
 
 /** Every endpoint is an export of one of these files. */
 const FILES = [

@@ -6,8 +6,17 @@ import { LIMITS } from '../../base/limits.ts';
 import { parseName } from '../../content/cas/digest.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { TEST_RUN_RESULTS, TEST_RUN_STATES, type TestRunRecord, VERDICTS } from '../../test-runs/test-run.ts';
-import { anyId, consistency, count, numberIn, pageOf, pageQuery, readQuery, several } from '../fields/fields.ts';
-import { projectField } from '../fields/project-field.ts';
+import {
+  anyId,
+  consistency,
+  count,
+  numberIn,
+  pageOf,
+  pageQuery,
+  projectField,
+  readQuery,
+  several,
+} from '../fields/fields.ts';
 import { pastCaseView, testCaseView, testRunView, toTestRunView, verdictCounts } from '../views/test-run-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 

@@ -1,9 +1,10 @@
 import { z } from 'zod';
+import { workerIdOf } from '../../access/worker-credential.ts';
 import { identifier, shortText, text } from '../../base/fields.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { endpoint, jsonBody } from './endpoint.ts';
-import { anyId, lifetimeMs, pageOf } from '../fields/fields.ts';
+import { anyId, lifetimeMs, nodeId, pageOf } from '../fields/fields.ts';
+import type { Wire } from '../fields/wire.ts';
 import {
   callerView,
   compareTokens,
@@ -17,6 +18,7 @@ import {
   toTokenView,
   workerTerms,
 } from '../views/token-view.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
 
 const DEFAULT_JOIN_TTL_MS = 60 * 60 * 1000;
 const PRINTABLE = /^\P{Cc}*$/u;
@@ -190,4 +192,46 @@ export const revokeToken = endpoint({
     id: params.id,
     ...(query.created === 'revoke' && { created: query.created }),
   }),
+});
+
+export const admittedWorker = z.object({
+  id: z.string(),
+  clusterId: z.string(),
+  pool: z.string(),
+  projects: z.exactOptional(z.array(z.string())).describe('The projects whose jobs it runs. Absent: all.'),
+});
+export type AdmittedWorker = Wire<typeof admittedWorker>;
+
+export const admitWorker = endpoint({
+  method: 'POST',
+  path: '/v1/workers',
+  // The handler checks the token, which every other endpoint refuses.
+  scope: 'public',
+  summary:
+    'Register the credential of a new worker, for `quorate worker`; needs the token of a pool or machine as bearer token',
+  body: jsonBody(
+    z
+      .strictObject({
+        id: nodeId.describe('`w-` and the first 20 digits of `hash`.'),
+        hash: z
+          .string()
+          .regex(/^[0-9a-f]{64}$/)
+          .describe("The SHA-256 of the worker's own token, which is `qw_` and 64 random hexadecimal digits."),
+        name: shortText
+          .min(1)
+          .regex(/^\P{Cc}*$/u, 'must not contain control characters')
+          .describe('Its name for users, such as its host name.'),
+        addresses: z
+          .exactOptional(z.array(z.union([z.ipv4(), z.ipv6()])).max(LIMITS.machineAddresses))
+          .describe('The IP addresses of its machine, by which a managed pool recognises that.'),
+      })
+      .refine(({ id, hash }) => id === workerIdOf(hash), { path: ['id'], error: 'must follow from the hash' }),
+    { limit: 'publicBodyBytes' },
+  ),
+  responses: {
+    200: {
+      description: "The worker's token is valid. A repeated request has the same answer and uses nothing up.",
+      schema: admittedWorker,
+    },
+  },
 });

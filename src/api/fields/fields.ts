@@ -1,9 +1,15 @@
 import { z } from 'zod';
+import type { Identity } from '../../access/auth.ts';
 import { Rejection } from '../../base/errors.ts';
-import { type GroupId, isGroupId, isJobId, type JobId, type NodeId } from '../../base/ids.ts';
 import { identifier, labelValue, shortText } from '../../base/fields.ts';
+import { type GroupId, isGroupId, isJobId, type JobId, type NodeId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { parseDuration } from '../../base/units.ts';
+import { parseDuration, parseSize } from '../../base/units.ts';
+import { demandFromSpec } from '../../jobs/demand.ts';
+import { DEFAULT_NAME } from '../../jobs/plan.ts';
+import type { QueueLimits } from '../../jobs/queue-settings.ts';
+import { resourcesSchema } from '../../jobs/spec.ts';
+import { withDefaultProject } from '../../projects/project-names.ts';
 
 /** Fields that the requests and responses of several resources share. */
 
@@ -138,3 +144,37 @@ export const idempotencyKey = z
 
 /** The header of requests that a client may repeat. */
 export const keyHeaders = z.object({ 'idempotency-key': idempotencyKey });
+
+/** The field `project` of a query or body that is about one project. Filters are optional fields instead. */
+export const projectField = identifier
+  .default(DEFAULT_NAME)
+  .describe('Default: the project of the calling job, or the only project of the token, or else `default`.');
+
+/** Fills in the `projectField` of a query or body that is not validated yet, if its schema has one. */
+export function fillProjectField(schema: z.ZodType, value: unknown, identity: Identity): unknown {
+  const hasField = schema instanceof z.ZodObject && schema.shape['project'] === projectField;
+  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
+  return hasField && isObject ? withDefaultProject(identity, value) : value;
+}
+
+/** The field `project` of a query about an object whose name other projects may use too. */
+export const projectOfName = identifier
+  .optional()
+  .describe('Needed only if the name exists in several of the projects in which the caller has the scope.');
+
+/** Limits of a queue or project in a request. Omitted fields are unchanged; null: no limit. */
+export const limitsBody = z
+  .strictObject({
+    running: z.int().min(0).nullable(),
+    cpu: resourcesSchema.shape.cpu.unwrap().nullable(),
+    memory: resourcesSchema.shape.memory.unwrap().nullable(),
+  })
+  .partial();
+
+export function toLimits({ running, cpu, memory }: z.output<typeof limitsBody>): Partial<QueueLimits> {
+  return {
+    ...(running === undefined ? {} : { running }),
+    ...(cpu === undefined ? {} : { cpuMilli: cpu === null ? null : demandFromSpec({ cpu }).cpuMilli }),
+    ...(memory === undefined ? {} : { memoryBytes: memory === null ? null : parseSize(memory) }),
+  };
+}

@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { backupsView } from '../backups/backup-view.ts';
 import { time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
+import { backupsView } from './backup-view.ts';
 
 export const memberView = z.object({
   id: z.string(),

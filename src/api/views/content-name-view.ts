@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { type ContentName, expiryOfName } from '../../content/names/content-name.ts';
 import { formatDuration } from '../../base/units.ts';
+import { type ContentName, expiryOfName } from '../../content/content-name.ts';
 import { count, time } from '../fields/fields.ts';
-import { toTime } from './job-view.ts';
 import type { Wire } from '../fields/wire.ts';
+import { toTime } from './job-view.ts';
 
 export const contentNameView = z
   .object({

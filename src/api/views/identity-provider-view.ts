@@ -1,12 +1,12 @@
 import { z } from 'zod';
-import { shortText, text } from '../../base/fields.ts';
 import { CLUSTER_ROLES, PROJECT_SCOPES, ROLES } from '../../access/grants.ts';
-import { type IdentityProvider, LOGIN_FLOWS } from '../../access/identities/identity-provider.ts';
+import { type IdentityProvider, LOGIN_FLOWS } from '../../access/identity-provider.ts';
+import { shortText, text } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { formatDuration } from '../../base/units.ts';
 import { lifetimeMs } from '../fields/fields.ts';
-import { grant, scope } from './token-view.ts';
 import type { Wire } from '../fields/wire.ts';
+import { grant, scope } from './token-view.ts';
 
 const DEFAULT_TTL_MS = 60 * 60 * 1000;
 const LOOPBACK = new Set(['127.0.0.1', '[::1]', 'localhost']);

@@ -1,8 +1,7 @@
 import { z } from 'zod';
 import { jobOfPrincipal } from '../../access/auth.ts';
 import { parseName } from '../../content/cas/digest.ts';
-import { BUILD_RESULT_KINDS, BUILD_RESULT_STATES } from '../../invocations/build-result.ts';
-import type { Invocation } from '../../invocations/invocation.ts';
+import { BUILD_RESULT_KINDS, BUILD_RESULT_STATES, type Invocation } from '../../invocations/invocation.ts';
 import { time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import type { Timestamp } from '../../base/time.ts';
 import { unreachable } from '../../base/errors.ts';
+import type { Timestamp } from '../../base/time.ts';
+import { largeSpecSchema } from '../../jobs/check-spec.ts';
 import { type EndedAttempt, type Job, JOB_STATES, type LiveAttempt, type Wait } from '../../jobs/job.ts';
-import { largeSpecSchema } from '../../jobs/large-spec.ts';
 import { time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 

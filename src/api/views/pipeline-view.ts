@@ -1,8 +1,7 @@
 import { z } from 'zod';
-import { secretKey } from '../../access/secrets/secret.ts';
+import { secretKey } from '../../access/secret.ts';
 import { secretOfVariable } from '../../pipelines/pipeline-settings.ts';
-import { expiryOfPipeline, type Pipeline } from '../../pipelines/pipeline.ts';
-import { PIPELINE_JOB_STATUSES, PIPELINE_STATUSES } from '../../pipelines/statuses.ts';
+import { expiryOfPipeline, type Pipeline, PIPELINE_JOB_STATUSES, PIPELINE_STATUSES } from '../../pipelines/pipeline.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { count, time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import type { Secret } from '../../access/secrets/secret.ts';
+import type { Secret } from '../../access/secret.ts';
 import { time } from '../fields/fields.ts';
-import { toTime } from './job-view.ts';
 import type { Wire } from '../fields/wire.ts';
+import { toTime } from './job-view.ts';
 
 export const secretView = z
   .object({

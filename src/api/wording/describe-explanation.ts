@@ -1,7 +1,6 @@
 import { unreachable } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
-import type { ExplanationView } from '../views/views.ts';
-import { describeWait } from './describe-wait.ts';
+import type { ExplanationView, WaitView } from '../views/views.ts';
 import { formatCount, formatShare, formatSize } from './format.ts';
 
 /** A summary, followed by lines of details with two spaces of indentation for each level. */
@@ -204,5 +203,27 @@ export function unitOf(resource: string): { readonly name: string; readonly form
       return { name: 'CPUs', format: (milli) => String(milli / 1000) };
     default:
       return { name: resource, format: (milli) => String(milli / 1000) };
+  }
+}
+
+const JOBS_NAMED = 10;
+
+/** Continues the word "waiting". */
+export function describeWait(wait: WaitView): string {
+  switch (wait.why) {
+    case 'dependencies': {
+      const more = wait.missing.length > JOBS_NAMED ? ` and ${wait.missing.length - JOBS_NAMED} more` : '';
+      return `for ${wait.missing.slice(0, JOBS_NAMED).join(', ')}${more} to end`;
+    }
+    case 'notBefore':
+      return `until ${wait.until}, its earliest start time`;
+    case 'backoff':
+      return `until ${wait.until} before a retry`;
+    case 'resourceGroup':
+      return 'for its turn in its resource group';
+    case 'group':
+      return 'for its turn in its group';
+    default:
+      return unreachable(wait);
   }
 }

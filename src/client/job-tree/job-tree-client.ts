@@ -9,15 +9,17 @@ import type { InvocationsClient } from '../resources/invocations-client.ts';
 import type { JobQuery, JobsClient } from '../resources/jobs-client.ts';
 import type { PipelinesClient } from '../resources/pipelines-client.ts';
 import type { TestRunsClient } from '../resources/test-runs-client.ts';
-import { FAILED_JOB_STATES, foldLevel, RUNNING_JOB_STATES } from './fold-level.ts';
-import { JOB_TREE_LIMITS } from './limits.ts';
 import { pipelineLevel } from './pipeline-level.ts';
 import {
   buildNode,
+  FAILED_JOB_STATES,
+  foldLevel,
   groupNode,
+  JOB_TREE_LIMITS,
   jobNode,
   NO_CHILDREN,
   pipelineNode,
+  RUNNING_JOB_STATES,
   testRunNode,
   type TreeLevel,
   type TreeNode,

@@ -1,9 +1,9 @@
 import type { PipelineJobsView, PipelineJobView } from '../../api/views/pipeline-view.ts';
-import { foldLevel } from './fold-level.ts';
 import {
   BLANK,
   describeAttempts,
   describeExit,
+  foldLevel,
   joinDetails,
   NO_CHILDREN,
   type TreeLevel,

@@ -149,6 +149,54 @@ export function joinDetails(details: readonly (string | null)[]): string | null 
   return details.filter((detail) => detail !== null).join(', ') || null;
 }
 
-export function withoutZeros(counts: Counts): Counts {
+function withoutZeros(counts: Counts): Counts {
   return Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
+}
+
+export const JOB_TREE_LIMITS = {
+  /** A level with more nodes is folded, and then shows at most this many. */
+  levelNodes: 30,
+  /** How many items of one list are read to count them. */
+  countedItems: 1000,
+  /** The number of nodes whose children are loaded for a whole tree. A job takes five requests. */
+  expandedNodes: 500,
+  /** How many of them are loaded at a time. */
+  expandedAtOnce: 4,
+} as const;
+
+export const FAILED_JOB_STATES = ['failed', 'timedOut', 'lost', 'expired'] as const;
+export const RUNNING_JOB_STATES = ['assigned', 'running'] as const;
+
+const FAILED: readonly string[] = [...FAILED_JOB_STATES, 'incomplete'];
+const RUNNING: readonly string[] = RUNNING_JOB_STATES;
+
+/** What is known of the nodes that were not read: there are none, there are some, or the counts of all by state. */
+export type Unread = 'none' | 'some' | Counts;
+
+/** Of a large level, keeps what has failed, then what runs, then what is not a job, in the given order. */
+export function foldLevel(all: readonly TreeNode[], unread: Unread = 'none'): TreeLevel {
+  const { levelNodes } = JOB_TREE_LIMITS;
+  if (all.length <= levelNodes && unread === 'none') return { nodes: all, folded: null };
+  const wanted = [all.filter(hasFailed), all.filter(isRunning), all.filter(({ kind }) => kind !== 'job')];
+  const shown = new Set([...new Set(wanted.flat())].slice(0, levelNodes));
+  const counts = typeof unread === 'string' ? countStates(all) : { ...unread };
+  for (const { state } of shown) counts[state] = (counts[state] ?? 0) - 1;
+  return {
+    nodes: all.filter((node) => shown.has(node)),
+    folded: { counts: withoutZeros(counts), more: unread === 'some' },
+  };
+}
+
+function hasFailed({ kind, state, counts }: TreeNode): boolean {
+  return kind === 'group' ? FAILED.some((failed) => failed in counts) : FAILED.includes(state);
+}
+
+function isRunning({ kind, state }: TreeNode): boolean {
+  return kind === 'group' ? state !== 'finished' : RUNNING.includes(state);
+}
+
+function countStates(nodes: readonly TreeNode[]): Record<string, number> {
+  const counts: Record<string, number> = {};
+  for (const { state } of nodes) counts[state] = (counts[state] ?? 0) + 1;
+  return counts;
 }

@@ -1,7 +1,14 @@
 import type { BatchJobSpec, JobSpec } from '../../api/fields/job-spec.ts';
-import type { LogLinesView, LogMatchesView, LogOutlineView } from '../../api/job-history/log-view.ts';
-import type { BatchLine, ExplanationView, JobView, OutputItem, OutputsView, Page } from '../../api/views/views.ts';
-import { isFinalView } from '../../api/views/views.ts';
+import type { LogLinesView, LogMatchesView, LogOutlineView } from '../../api/views/log-view.ts';
+import {
+  type BatchLine,
+  type ExplanationView,
+  isFinalView,
+  type JobView,
+  type OutputItem,
+  type OutputsView,
+  type Page,
+} from '../../api/views/views.ts';
 import {
   type CallOptions,
   type Calls,
@@ -12,11 +19,10 @@ import {
   toRequest,
   type WaitOptions,
 } from '../http/calls.ts';
-import { execInJob, type ExecOptions, type ExecSession } from '../streams/exec-in-job.ts';
-import { followLogs, type LogChunk, type LogOptions } from '../streams/follow-logs.ts';
 import { randomKey } from '../http/portable.ts';
 import { readJson } from '../http/read-body.ts';
-import { type RanJob, runJob, type RunOptions } from './run-job.ts';
+import { execInJob, type ExecOptions, type ExecSession } from '../streams/exec-in-job.ts';
+import { followLogs, type LogChunk, type LogOptions } from '../streams/follow-logs.ts';
 import { type BatchOptions, submitLines } from './submit-batch.ts';
 
 /** The default `limit` of a search in a log. */
@@ -241,4 +247,67 @@ export class JobsClient {
 
 async function* toLines(specs: AsyncIterable<BatchJobSpec>): AsyncGenerator<string, void> {
   for await (const spec of specs) yield JSON.stringify(spec);
+}
+
+export interface RunOptions extends SubmitOptions {
+  /** Bytes that are kept of stdout and of stderr: 16 MiB when left out. */
+  readonly maxOutputBytes?: number;
+}
+
+/** A job that is final, with what its last attempt wrote. */
+export interface RanJob {
+  readonly job: JobView;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
+
+/** See `JobsClient.run`. */
+async function runJob(
+  jobs: JobsClient,
+  spec: JobSpec,
+  { maxOutputBytes = MAX_OUTPUT_BYTES, ...options }: RunOptions,
+): Promise<RanJob> {
+  const { id } = await jobs.submit(spec, options);
+  const follow = options.signal === undefined ? {} : { signal: options.signal };
+  try {
+    let output = { stdout: new Output(maxOutputBytes), stderr: new Output(maxOutputBytes) };
+    let last = 0;
+    for await (const { stream, data, attempt } of jobs.logs(id, { follow: true, ...follow })) {
+      if (attempt !== last) output = { stdout: new Output(maxOutputBytes), stderr: new Output(maxOutputBytes) };
+      last = attempt;
+      output[stream].add(data);
+    }
+    const job = await jobs.wait(id, follow);
+    return { job, stdout: output.stdout.end(), stderr: output.stderr.end() };
+  } catch (error) {
+    // Nothing waits for the job any more. Cancelling fails when it is final or no node is reachable.
+    await jobs.cancel(id).catch(() => undefined);
+    throw error;
+  }
+}
+
+class Output {
+  readonly #decoder = new TextDecoder();
+  readonly #maxBytes: number;
+  #bytes = 0;
+  #text = '';
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  /** @throws RangeError */
+  add(data: Uint8Array): void {
+    this.#bytes += data.length;
+    if (this.#bytes > this.#maxBytes) {
+      throw new RangeError(`the job wrote more than ${this.#maxBytes} bytes: raise maxOutputBytes, or follow its logs`);
+    }
+    this.#text += this.#decoder.decode(data, { stream: true });
+  }
+
+  end(): string {
+    return this.#text + this.#decoder.decode();
+  }
 }

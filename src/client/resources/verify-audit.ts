@@ -1,9 +1,9 @@
+import { AuditCheck } from '../../access/audit/chain.ts';
 import { type AuditChain, type AuditEntry, ofEachChain } from '../../access/audit/entry.ts';
-import { AuditCheck } from '../../access/audit/verify.ts';
 import type { AuditEntryView, AuditPageView } from '../../api/views/audit-view.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
-import type { AuditClient, AuditQuery } from './audit-client.ts';
+import type { AuditClient, AuditQuery } from './access-clients.ts';
 
 interface AuditVerdict {
   /** The number of entries in each chain. */

@@ -1,8 +1,10 @@
 import type { EventGap, EventKind, EventView, FeedItem } from '../../api/views/event-view.ts';
 import type { JobState } from '../../jobs/job.ts';
 import { labelsIn, toRequest } from '../http/calls.ts';
-import { type EventSource, parseObject } from './event-connection.ts';
-import { followStream } from './follow-stream.ts';
+import { OutcomeUnknownError } from '../http/client-error.ts';
+import { sleepBeforeRetry } from '../http/transport.ts';
+import { CONNECTION_TRIES, type EventSource, LostConnection, parseObject, readConnection } from './event-connection.ts';
+import type { StreamEvent } from './event-stream.ts';
 
 export interface EventOptions {
   /** By default, all kinds that the token may read. */
@@ -42,4 +44,42 @@ export async function* followEvents(
 function pathOf({ kinds, states, labels, after: _after, signal: _signal, ...single }: EventOptions): string {
   const query = { ...single, kind: kinds, state: states, label: labelsIn(labels) };
   return toRequest('GET /v1/events', { query }).path;
+}
+
+export interface FollowedStream {
+  readonly path: string;
+  /** For errors, such as `the events`. */
+  readonly name: string;
+  /** The id of the last event that the caller has; empty: it starts now. */
+  readonly after: string;
+  readonly signal: AbortSignal | undefined;
+}
+
+/**
+ * Yields each event once, over as many connections to any nodes as needed.
+ * @throws OutcomeUnknownError when the connections keep breaking
+ */
+export async function* followStream(
+  source: EventSource,
+  { path, name, after, signal }: FollowedStream,
+): AsyncGenerator<StreamEvent, never> {
+  let last = after;
+  let idleTries = 0;
+  for (;;) {
+    const headers: Readonly<Record<string, string>> = last === '' ? {} : { 'last-event-id': last };
+    const request = { path, accept: 'text/event-stream', headers, follow: true, signal };
+    try {
+      for await (const event of readConnection(source, request)) {
+        last = event.id;
+        idleTries = 0;
+        yield event;
+      }
+    } catch (error) {
+      if (!(error instanceof LostConnection)) throw error;
+      signal?.throwIfAborted();
+      idleTries = error.wasStable ? 1 : idleTries + 1;
+      if (idleTries > CONNECTION_TRIES) throw new OutcomeUnknownError(name, error.message, { cause: error });
+      await sleepBeforeRetry(idleTries, signal);
+    }
+  }
 }

@@ -1,4 +1,4 @@
-import { IMAGE_SPACE, type NameReference } from '../names/content-name.ts';
+import { IMAGE_SPACE, type NameReference } from '../content-name.ts';
 
 /**
  * A repository of the cluster's registry. Its names in the replicated state are `PATH:TAG` and `PATH@DIGEST` for its tags

@@ -1,7 +1,7 @@
 import type { Scope } from '../../access/auth.ts';
 import { allowsIn, isVisibleTo, type Rights } from '../../access/grants.ts';
 import { Rejection } from '../../base/errors.ts';
-import type { ScopedName } from '../../projects/scoped-name.ts';
+import type { ScopedName } from '../../projects/project-names.ts';
 import type { ProjectTable } from '../tables/project-table.ts';
 
 /** How many projects the refusal of an ambiguous name lists. */

@@ -1,7 +1,7 @@
 import type { GroupId, JobId } from '../../base/ids.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import type { ScopedName } from '../../projects/scoped-name.ts';
+import type { ScopedName } from '../../projects/project-names.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /** The projects to which things belong. What does not exist has none. */

@@ -1,9 +1,9 @@
 import { isAmong } from '../../access/grants.ts';
 import type { NodeId } from '../../base/ids.ts';
+import { demandsOf } from '../../matching/feasibility.ts';
 import type { WorkerTerms } from '../../matching/worker.ts';
 import type { Machine } from '../../pools/machine.ts';
 import type { MachineSettings } from '../../pools/pool.ts';
-import { demandsOf } from '../../matching/demands.ts';
 import { PLATFORM_LABELS, platformName } from '../../resources/constraint.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';

@@ -1,5 +1,5 @@
+import { secretKey } from '../../access/secret.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { secretKey } from '../../access/secrets/secret.ts';
 import { type DriverSettings, POOL_SECRETS_PROJECT, type PoolSettings } from '../../pools/pool.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import type { NodeRecord } from '../tables/records.ts';

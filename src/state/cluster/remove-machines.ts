@@ -1,6 +1,6 @@
 import type { Machine } from '../../pools/machine.ts';
+import { ageOf } from '../../pools/pool.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
-import { ageOf } from '../../pools/machine-hours.ts';
 import { machinesOf } from './machines.ts';
 import { removeRunner } from './members.ts';
 

@@ -1,4 +1,4 @@
-import type { SigningKey } from '../../access/identities/signing-key.ts';
+import type { SigningKey } from '../../access/signing-key.ts';
 import { unreachable } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';

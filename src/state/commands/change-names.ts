@@ -1,15 +1,17 @@
+import { LIMITS } from '../../base/limits.ts';
+import { refuse, type Refusal } from '../../base/refusal.ts';
 import type { Holding } from '../../base/shares.ts';
 import {
   CACHE_SPACE,
   type NamedContent,
   nameKey,
   type NameReference,
+  permitNames,
   UPLOAD_SPACE,
-} from '../../content/names/content-name.ts';
-import { LIMITS } from '../../base/limits.ts';
-import { permitNames } from '../../content/names/permit-names.ts';
-import { refuse, type Refusal } from '../../base/refusal.ts';
+} from '../../content/content-name.ts';
+import { permitWithAccess } from '../access/delegation.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';
+import { refuseFullStorage } from '../admission/storage-limits.ts';
 import {
   type ChecksOf,
   isCount,
@@ -25,9 +27,7 @@ import {
   textOf,
 } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
-import { refuseFullStorage } from '../admission/storage-limits.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { permitWithAccess } from '../access/delegation.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Sets and deletes names for content, all or none. A name that is set replaces one that exists. */

@@ -1,4 +1,4 @@
-import { secretKey } from '../../access/secrets/secret.ts';
+import { secretKey } from '../../access/secret.ts';
 import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';

@@ -1,10 +1,14 @@
-import { holderOf } from '../../access/holder.ts';
-import type { Timestamp } from '../../base/time.ts';
-import { allows, type Scope, SCOPES } from '../../access/auth.ts';
+import { allows, holderOf, type Scope, SCOPES } from '../../access/auth.ts';
 import type { Grant } from '../../access/grants.ts';
+import { featuresOfGrants } from '../../access/job-access.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
+import type { Timestamp } from '../../base/time.ts';
+import type { RunnerTerms } from '../../matching/hosted-runner.ts';
+import type { WorkerTerms } from '../../matching/worker.ts';
+import { type Caller, permitDelegation } from '../access/permissions.ts';
+import { projectsIn, refuseSimilarProjects } from '../access/similar-projects.ts';
 import { refuseWiderPriority } from '../admission/priority-scope.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';
 import {
@@ -23,12 +27,7 @@ import {
 } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { isGrant, isLabels } from '../checks/field-checks.ts';
-import { featuresOfGrants } from '../../access/job-access.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
-import type { RunnerTerms } from '../../matching/hosted-runner.ts';
-import type { WorkerTerms } from '../../matching/worker.ts';
-import { type Caller, permitDelegation } from '../access/permissions.ts';
-import { projectsIn, refuseSimilarProjects } from '../access/similar-projects.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 

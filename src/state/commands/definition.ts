@@ -1,11 +1,10 @@
+import type { AuditChain, AuditKind } from '../../access/audit/entry.ts';
 import type { Feature, UsedFeatures } from '../../base/features.ts';
-import type { AuditChain } from '../../access/audit/entry.ts';
-import type { AuditKind } from '../../access/audit/kinds.ts';
 import type { Refusal } from '../../base/refusal.ts';
-import type { ChangeSet } from '../tables/change-set.ts';
+import type { Caller, JobCaller, ProposalRule } from '../access/permissions.ts';
 import { type Check, type ChecksOf, shape } from '../checks/checks.ts';
 import type { CommandResult } from '../checks/command-result.ts';
-import type { Caller, JobCaller, ProposalRule } from '../access/permissions.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 interface AnyCommand {

@@ -1,11 +1,10 @@
-import { manifestDeletion } from '../../content/images/deleted-manifests.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { IMAGE_SPACE, nameKey } from '../../content/names/content-name.ts';
-import { permitNames } from '../../content/names/permit-names.ts';
 import { refuse } from '../../base/refusal.ts';
+import { IMAGE_SPACE, nameKey, permitNames } from '../../content/content-name.ts';
+import { manifestDeletion } from '../../content/images/manifest-links.ts';
+import { permitWithAccess } from '../access/delegation.ts';
 import { isKeyPart, textOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
-import { permitWithAccess } from '../access/delegation.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Deletes a manifest of the image registry with everything that only it needs. */

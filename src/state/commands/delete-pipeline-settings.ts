@@ -1,4 +1,4 @@
-import { secretKey } from '../../access/secrets/secret.ts';
+import { secretKey } from '../../access/secret.ts';
 import { secretsOfSettings } from '../../pipelines/pipeline-settings.ts';
 import { isKeyPart } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';

@@ -1,4 +1,4 @@
-import type { ScopedName } from '../../projects/scoped-name.ts';
+import type { ScopedName } from '../../projects/project-names.ts';
 import { projectsOfSchedule } from '../access/projects.ts';
 import { DONE } from '../checks/command-result.ts';
 import { findSchedule, scheduleName } from '../jobs/schedules.ts';

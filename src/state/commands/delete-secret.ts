@@ -1,5 +1,5 @@
+import { secretKey } from '../../access/secret.ts';
 import { refuse } from '../../base/refusal.ts';
-import { secretKey } from '../../access/secrets/secret.ts';
 import { isAdmin } from '../access/permissions.ts';
 import { isKeyPart } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';

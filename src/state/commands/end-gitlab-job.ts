@@ -1,7 +1,7 @@
+import { secretKey } from '../../access/secret.ts';
+import { refuse } from '../../base/refusal.ts';
 import { type GitlabJob, gitlabJobKey } from '../../gitlab/connection.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
-import { refuse } from '../../base/refusal.ts';
-import { secretKey } from '../../access/secrets/secret.ts';
 import { isCount, isKeyPart, oneOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { cancelWithChildren } from '../jobs/follow-ups.ts';

@@ -1,15 +1,15 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
-import { holderOf } from '../../access/holder.ts';
+import { holderOf } from '../../access/auth.ts';
+import { type Claims, rightsOf } from '../../access/identity-provider.ts';
 import type { TokenId } from '../../base/ids.ts';
-import { type Claims, rightsOf } from '../../access/identities/identity-provider.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { refuseOverShare, chargedTo } from '../admission/shared-limits.ts';
-import type { ChangeSet } from '../tables/change-set.ts';
 import { isCount, isId, isString, isTime, listOf, recordOf, textOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
 import type { TokenRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';

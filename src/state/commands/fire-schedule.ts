@@ -1,15 +1,15 @@
-import type { Timestamp } from '../../base/time.ts';
 import type { JobId } from '../../base/ids.ts';
 import { refuse } from '../../base/refusal.ts';
-import type { ScopedName } from '../../projects/scoped-name.ts';
+import type { Timestamp } from '../../base/time.ts';
+import type { ScopedName } from '../../projects/project-names.ts';
 import { note, planNext, type Schedule } from '../../schedules/schedule.ts';
-import type { ChangeSet } from '../tables/change-set.ts';
 import { isCount, isNewJobId, isTime, oneOf, orNull, shape } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
-import { featuresOfName } from '../tables/project-table.ts';
-import { startFiring } from './schedule-firings.ts';
 import { findUnchanged, scheduleName } from '../jobs/schedules.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { featuresOfName } from '../tables/project-table.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
+import { startFiring } from './schedule-firings.ts';
 
 /**
  * From the leader, when the time `due` of a schedule has come. Of all its times that have come since, only the last

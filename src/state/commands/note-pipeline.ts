@@ -2,8 +2,12 @@ import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
 import { closeGroup } from '../../jobs/group.ts';
-import { isFinished, type PipelineSummary } from '../../pipelines/pipeline.ts';
-import { PIPELINE_JOB_STATUSES, PIPELINE_STATUSES } from '../../pipelines/statuses.ts';
+import {
+  isFinished,
+  PIPELINE_JOB_STATUSES,
+  PIPELINE_STATUSES,
+  type PipelineSummary,
+} from '../../pipelines/pipeline.ts';
 import { isCount, isId, oneOf, orNull, partialShape, textOf } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import { findPipeline } from '../pipelines/pipelines.ts';

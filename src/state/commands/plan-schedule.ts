@@ -1,12 +1,12 @@
-import type { Timestamp } from '../../base/time.ts';
 import type { RejectionCode } from '../../base/errors.ts';
 import { refuse } from '../../base/refusal.ts';
-import type { ScopedName } from '../../projects/scoped-name.ts';
+import type { Timestamp } from '../../base/time.ts';
+import type { ScopedName } from '../../projects/project-names.ts';
 import { failToPlan, planNext } from '../../schedules/schedule.ts';
-import type { ChangeSet } from '../tables/change-set.ts';
 import { isCount, isName, isTime, orNull, shape, textOf } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
 import { findUnchanged, scheduleName } from '../jobs/schedules.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
 import { featuresOfName } from '../tables/project-table.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 

@@ -1,7 +1,7 @@
 import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { nameKey } from '../../content/names/content-name.ts';
+import { nameKey } from '../../content/content-name.ts';
 import {
   nameOfResults,
   NO_PROGRESS,
@@ -15,7 +15,6 @@ import {
 } from '../../test-runs/test-run.ts';
 import { permitWithAccess } from '../access/delegation.ts';
 import { type Caller, type JobCaller, NOT_OWN } from '../access/permissions.ts';
-import { permitOwnGroup } from '../jobs/groups.ts';
 import {
   type ChecksOf,
   isCount,
@@ -31,6 +30,7 @@ import {
   textOf,
 } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';
+import { permitOwnGroup } from '../jobs/groups.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
 import { type NewName, refuseNames } from './change-names.ts';

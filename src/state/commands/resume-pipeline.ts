@@ -1,5 +1,5 @@
 import type { Principal } from '../../access/auth.ts';
-import { secretKey } from '../../access/secrets/secret.ts';
+import { secretKey } from '../../access/secret.ts';
 import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';

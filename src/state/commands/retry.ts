@@ -1,18 +1,26 @@
-import { limitStoredJob, withoutPools } from '../admission/limited-jobs.ts';
-import type { Caller } from '../access/permissions.ts';
-import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import type { JobId } from '../../base/ids.ts';
-import { FINAL_STATES, type FinalJob, type FinalState, type Shared, type ScheduleOrigin } from '../../jobs/job.ts';
-import { withPrecaution } from '../../jobs/interruptions.ts';
-import { isMet, reviveJob, unmetReason } from '../../jobs/lifecycle.ts';
-import type { JobPlan } from '../../jobs/plan.ts';
-import { keptUntil } from '../../jobs/retention.ts';
-import { isTraceparent } from '../../jobs/traceparent.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
+import { withPrecaution } from '../../jobs/interruptions.ts';
+import {
+  FINAL_STATES,
+  type FinalJob,
+  type FinalState,
+  keptUntil,
+  type ScheduleOrigin,
+  type Shared,
+} from '../../jobs/job.ts';
+import { isMet, reviveJob, unmetReason } from '../../jobs/lifecycle.ts';
+import { DEFAULT_NAME, type JobPlan } from '../../jobs/plan.ts';
+import { isTraceparent } from '../../jobs/traceparent.ts';
+import { submitterOf } from '../access/delegation.ts';
+import { type Caller, NOT_OWN } from '../access/permissions.ts';
+import { isolateForQueue } from '../admission/isolation.ts';
+import { limitStoredJob, withoutPools } from '../admission/limited-jobs.ts';
+import { planOrRefuse } from '../admission/plan-or-refuse.ts';
 import { scopePriority } from '../admission/priority-scope.ts';
+import { refuseMoreJobs } from '../admission/storage-limits.ts';
 import { isPast } from '../checks/attempt-end-checks.ts';
-import type { ChangeSet } from '../tables/change-set.ts';
 import {
   type ChecksOf,
   isCount,
@@ -28,18 +36,14 @@ import {
   orNull,
   shape,
 } from '../checks/checks.ts';
-import { clusterHas } from '../tables/cluster-level.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import { isJobLimits, isSpec } from '../checks/field-checks.ts';
-import { followUpKey } from '../tables/follow-up-key.ts';
 import { putStep } from '../jobs/job-steps.ts';
-import { NOT_OWN } from '../access/permissions.ts';
-import { isolateForQueue } from '../admission/isolation.ts';
-import { refuseMoreJobs } from '../admission/storage-limits.ts';
-import { planOrRefuse } from '../admission/plan-or-refuse.ts';
 import { reopeningFor, reopenPipeline } from '../pipelines/pipelines.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
+import { followUpKey } from '../tables/follow-up-key.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { submitterOf } from '../access/delegation.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 import { refuseIfPurgedSince } from './purge.ts';
 

@@ -1,4 +1,4 @@
-import { holderOf } from '../../access/holder.ts';
+import { holderOf } from '../../access/auth.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';

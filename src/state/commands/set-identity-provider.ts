@@ -4,9 +4,11 @@ import {
   type IdentityRule,
   LOGIN_FLOWS,
   type LoginSettings,
-} from '../../access/identities/identity-provider.ts';
+} from '../../access/identity-provider.ts';
+import { featuresOfGrants } from '../../access/job-access.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
+import { projectsIn, refuseSimilarProjects } from '../access/similar-projects.ts';
 import {
   type ChecksOf,
   isId,
@@ -22,8 +24,6 @@ import {
 } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
 import { isGrant } from '../checks/field-checks.ts';
-import { projectsIn, refuseSimilarProjects } from '../access/similar-projects.ts';
-import { featuresOfGrants } from '../../access/job-access.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Creates an identity provider, or replaces the one of this name. */

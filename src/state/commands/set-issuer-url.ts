@@ -1,9 +1,9 @@
-import type { SigningKey } from '../../access/identities/signing-key.ts';
+import type { SigningKey } from '../../access/signing-key.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
+import { removeIssuer } from '../access/issuer.ts';
 import { type ChecksOf, isId, isName, orNull, shape } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
-import { removeIssuer } from '../access/issuer.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Sets the address by which other systems know this cluster when they check the identity of its jobs. */

@@ -1,5 +1,5 @@
 import { allows } from '../../access/auth.ts';
-import { secretKey } from '../../access/secrets/secret.ts';
+import { secretKey } from '../../access/secret.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse, refuseOver } from '../../base/refusal.ts';
 import {

@@ -1,11 +1,11 @@
 import { refuse } from '../../base/refusal.ts';
-import type { ScopedName } from '../../projects/scoped-name.ts';
-import { limitStoredJob } from '../admission/limited-jobs.ts';
-import { identify } from '../access/permissions.ts';
-import { refuseLogin } from '../access/login-tokens.ts';
-import { projectOfSpec, projectsOfSchedule } from '../access/projects.ts';
 import { featuresOfSpec } from '../../jobs/spec-level.ts';
+import type { ScopedName } from '../../projects/project-names.ts';
 import { changeSchedule, nameOfSchedule, type Schedule, type ScheduleSettings } from '../../schedules/schedule.ts';
+import { refuseLogin } from '../access/login-tokens.ts';
+import { identify } from '../access/permissions.ts';
+import { projectOfSpec, projectsOfSchedule } from '../access/projects.ts';
+import { limitStoredJob } from '../admission/limited-jobs.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';
 import { partialShape } from '../checks/checks.ts';
 import { type CommandResult, DONE } from '../checks/command-result.ts';

@@ -1,5 +1,5 @@
+import { secretKey } from '../../access/secret.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { secretKey } from '../../access/secrets/secret.ts';
 import { POOL_SECRETS_PROJECT } from '../../pools/pool.ts';
 import { isAdmin } from '../access/permissions.ts';
 import { refuseOverShare } from '../admission/shared-limits.ts';

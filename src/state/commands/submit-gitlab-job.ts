@@ -1,17 +1,17 @@
-import { type GitlabConnection, type GitlabJob, gitlabJobKey } from '../../gitlab/connection.ts';
 import { type JobLimits, SEPARATED } from '../../access/grants.ts';
+import { secretKey } from '../../access/secret.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { refuse } from '../../base/refusal.ts';
+import { type GitlabConnection, type GitlabJob, gitlabJobKey } from '../../gitlab/connection.ts';
 import { DEFAULT_NAME, DEFAULT_PRIORITY } from '../../jobs/plan.ts';
 import { featuresOfSpec } from '../../jobs/spec-level.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import { LIMITS } from '../../base/limits.ts';
-import { refuse } from '../../base/refusal.ts';
-import { secretKey } from '../../access/secrets/secret.ts';
-import type { ChangeSet } from '../tables/change-set.ts';
+import { identify, permit } from '../access/permissions.ts';
+import { limitJob } from '../admission/limited-jobs.ts';
 import { isCount, isKeyPart, listOf, shape, textOf } from '../checks/checks.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import { isSpec } from '../checks/field-checks.ts';
-import { limitJob } from '../admission/limited-jobs.ts';
-import { identify, permit } from '../access/permissions.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 import { submit, submitAs } from './submit.ts';
 

@@ -1,9 +1,9 @@
-import { NO_PROJECT } from '../../base/shares.ts';
-import type { ScopedName } from '../../projects/scoped-name.ts';
-import { projectsOfSchedule } from '../access/projects.ts';
 import type { JobId } from '../../base/ids.ts';
 import { refuse } from '../../base/refusal.ts';
-import type { ChangeSet } from '../tables/change-set.ts';
+import { NO_PROJECT } from '../../base/shares.ts';
+import type { ScopedName } from '../../projects/project-names.ts';
+import type { Caller } from '../access/permissions.ts';
+import { projectsOfSchedule } from '../access/projects.ts';
 import { isNewJobId, optional, orNull } from '../checks/checks.ts';
 import type { CommandResult } from '../checks/command-result.ts';
 import {
@@ -14,11 +14,11 @@ import {
   refuseKey,
   repeatedRequest,
 } from '../jobs/idempotency.ts';
-import type { Caller } from '../access/permissions.ts';
-import { featuresOfName } from '../tables/project-table.ts';
-import { startFiring } from './schedule-firings.ts';
 import { findSchedule, ownerOf, scheduleName } from '../jobs/schedules.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { featuresOfName } from '../tables/project-table.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
+import { startFiring } from './schedule-firings.ts';
 
 /** Fires a schedule at once, on behalf of the principal that proposes it. */
 export interface TriggerScheduleCommand extends ScopedName {

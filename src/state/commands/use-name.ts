@@ -1,8 +1,8 @@
 import { LIMITS } from '../../base/limits.ts';
-import { nameKey, type NameReference } from '../../content/names/content-name.ts';
+import { nameKey, type NameReference } from '../../content/content-name.ts';
+import { permitWithAccess } from '../access/delegation.ts';
 import { isKeyPart, textOf } from '../checks/checks.ts';
 import { DONE } from '../checks/command-result.ts';
-import { permitWithAccess } from '../access/delegation.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /** Records that a name was used, so that it expires later. A name that was deleted meanwhile is ignored. */

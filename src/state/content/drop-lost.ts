@@ -1,8 +1,8 @@
 import type { JobId } from '../../base/ids.ts';
 import type { LostContent } from '../../content/cas/lost-content.ts';
+import { type ContentName, IMAGE_SPACE, nameKey } from '../../content/content-name.ts';
 import { isIndex } from '../../content/images/manifest-links.ts';
 import { prefixesOf } from '../../content/images/repository.ts';
-import { type ContentName, IMAGE_SPACE, nameKey } from '../../content/names/content-name.ts';
 import { isFinal, type Job } from '../../jobs/job.ts';
 import { expireJob, loseJob } from '../../jobs/lifecycle.ts';
 import { isFinished } from '../../pipelines/pipeline.ts';

@@ -1,4 +1,4 @@
-import type { Secret } from '../../access/secrets/secret.ts';
+import type { Secret } from '../../access/secret.ts';
 import { BACKUP_SECRETS_NAME } from '../../backups/backups.ts';
 import { jobFactsName, runnerTokenName } from '../../gitlab/connection.ts';
 import type { ClusterState } from '../tables/state.ts';

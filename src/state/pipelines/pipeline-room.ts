@@ -1,4 +1,4 @@
-import { secretKey } from '../../access/secrets/secret.ts';
+import { secretKey } from '../../access/secret.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { Refusal } from '../../base/refusal.ts';
 import type { Holding } from '../../base/shares.ts';

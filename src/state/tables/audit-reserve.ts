@@ -1,5 +1,5 @@
 import { AUDIT_CHAINS, type AuditAction, type AuditChain, ofEachChain } from '../../access/audit/entry.ts';
-import { holderOf } from '../../access/holder.ts';
+import { holderOf } from '../../access/auth.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { NO_PROJECT, Shares, withReserve } from '../../base/shares.ts';

@@ -1,3 +1,4 @@
+import { AUDIT_LIMITS, hashOf } from '../../access/audit/chain.ts';
 import {
   AUDIT_OBJECTS_MAX,
   type AuditAction,
@@ -6,8 +7,6 @@ import {
   type AuditEntry,
   NO_AUDIT,
 } from '../../access/audit/entry.ts';
-import { hashOf } from '../../access/audit/hash.ts';
-import { AUDIT_LIMITS } from '../../access/audit/verify.ts';
 import { isLaterLine } from '../../base/ids.ts';
 import type { LiveJob } from '../../jobs/job.ts';
 import { holderOfAction, type ReservedEntry } from './audit-reserve.ts';

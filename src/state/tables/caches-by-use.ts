@@ -1,4 +1,4 @@
-import { CACHE_SPACE, type ContentName } from '../../content/names/content-name.ts';
+import { CACHE_SPACE, type ContentName } from '../../content/content-name.ts';
 import { type Due, DueTimes } from './due-times.ts';
 
 interface ProjectCaches {

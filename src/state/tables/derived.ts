@@ -1,13 +1,19 @@
-import { claimReviewAt } from '../../jobs/claim.ts';
 import { assert, unreachable } from '../../base/errors.ts';
+import { hash32 } from '../../base/hash.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { Timestamp } from '../../base/time.ts';
-import type { Claim, Job, LiveJob, QueuedJob, UnfinishedJob } from '../../jobs/job.ts';
+import {
+  type Claim,
+  claimReviewAt,
+  type Job,
+  type LiveJob,
+  type QueuedJob,
+  type UnfinishedJob,
+} from '../../jobs/job.ts';
 import { countNeighbour } from '../../matching/precaution.ts';
 import { add, subtract } from '../../resources/resources.ts';
 import { dueOf, type Schedule } from '../../schedules/schedule.ts';
-import { hash32 } from '../../base/hash.ts';
 import type { RunnerRecord } from './records.ts';
 import { type Allocation, type ClusterState, isLive } from './state.ts';
 import type { Table } from './table.ts';

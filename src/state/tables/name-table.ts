@@ -1,7 +1,7 @@
+import { type ContentName, expiryOfName } from '../../content/content-name.ts';
 import { ManifestLinks } from '../../content/images/manifest-links.ts';
-import { type ContentName, expiryOfName } from '../../content/names/content-name.ts';
+import { NamedBytes } from '../../projects/stored-bytes.ts';
 import { CachesByUse } from './caches-by-use.ts';
-import { NamedBytes } from '../../projects/named-bytes.ts';
 import { Table } from './table.ts';
 
 const NONE: ReadonlyMap<string, ContentName> = new Map();

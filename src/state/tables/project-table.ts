@@ -1,5 +1,5 @@
 import type { UsedFeatures } from '../../base/features.ts';
-import { keyOfScoped, type ScopedName } from '../../projects/scoped-name.ts';
+import { keyOfScoped, type ScopedName } from '../../projects/project-names.ts';
 import { clusterHas, type ClusterPart } from './cluster-level.ts';
 import { Table, type TableOptions, type TableStorage } from './table.ts';
 

@@ -3,7 +3,7 @@ import type { GroupId, JobId } from '../../base/ids.ts';
 import type { Group } from '../../jobs/group.ts';
 import type { ScheduleOrigin, UnfinishedJob, UnmetJob, WaitingJob } from '../../jobs/job.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
-import { keyOfScoped } from '../../projects/scoped-name.ts';
+import { keyOfScoped } from '../../projects/project-names.ts';
 import { Semaphore } from '../../queue/semaphore.ts';
 import { SortedRun } from '../../queue/sorted-run.ts';
 import type { SemaphoreKey } from './records.ts';

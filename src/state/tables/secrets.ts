@@ -1,8 +1,8 @@
-import type { Job } from '../../jobs/job.ts';
-import { isSecretOfVariable } from '../../pipelines/pipeline-settings.ts';
-import type { JobSpec } from '../../jobs/spec.ts';
+import { type Secret, secretKey } from '../../access/secret.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { type Secret, secretKey } from '../../access/secrets/secret.ts';
+import type { Job } from '../../jobs/job.ts';
+import type { JobSpec } from '../../jobs/spec.ts';
+import { isSecretOfVariable } from '../../pipelines/pipeline-settings.ts';
 import type { ClusterState } from './state.ts';
 
 interface NamedSecret {

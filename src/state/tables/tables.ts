@@ -1,26 +1,28 @@
 import type { AuditEntry } from '../../access/audit/entry.ts';
-import { holderOf } from '../../access/holder.ts';
+import { holderOf } from '../../access/auth.ts';
+import type { Exchange, IdentityProvider } from '../../access/identity-provider.ts';
+import type { Secret } from '../../access/secret.ts';
+import type { SigningKey } from '../../access/signing-key.ts';
 import type { BackupSchedule, LastBackups } from '../../backups/backups.ts';
 import { assert } from '../../base/errors.ts';
 import type { GroupId, NodeId, TokenId } from '../../base/ids.ts';
-import type { Exchange, IdentityProvider } from '../../access/identities/identity-provider.ts';
-import type { SigningKey } from '../../access/identities/signing-key.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { NO_PROJECT } from '../../base/shares.ts';
 import type { Invocation } from '../../invocations/invocation.ts';
 import { expiryOf, type Group } from '../../jobs/group.ts';
 import type { Job } from '../../jobs/job.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { DEFAULT_QUEUE } from '../../jobs/queue-settings.ts';
-import { LIMITS } from '../../base/limits.ts';
 import { type PipelineSettings, sizeOfSettings } from '../../pipelines/pipeline-settings.ts';
 import { expiryOfPipeline, type Pipeline } from '../../pipelines/pipeline.ts';
 import type { Machine } from '../../pools/machine.ts';
 import type { Pool, PoolUse } from '../../pools/pool.ts';
 import type { StoredBytes } from '../../projects/stored-bytes.ts';
 import { nameOfSchedule, type Schedule } from '../../schedules/schedule.ts';
-import type { Secret } from '../../access/secrets/secret.ts';
 import { dueTimeOf, type TestRunRecord } from '../../test-runs/test-run.ts';
 import { AuditReserve } from './audit-reserve.ts';
+import { GitlabTable } from './gitlab-table.ts';
+import { NameTable } from './name-table.ts';
 import { ProjectTable } from './project-table.ts';
 import type {
   ClusterRecord,
@@ -38,8 +40,6 @@ import type {
   RunnerRecord,
   WorkerCredentialRecord,
 } from './records.ts';
-import { GitlabTable } from './gitlab-table.ts';
-import { NameTable } from './name-table.ts';
 import { Table } from './table.ts';
 import { TokenTable } from './token-table.ts';
 

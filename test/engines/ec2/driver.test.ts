@@ -4,7 +4,7 @@ import { pino } from 'pino';
 import { expect, it, vi } from 'vitest';
 import type { Driver } from '../../../node/pools/driver.ts';
 import { openDriver } from '../../../node/pools/ec2/driver.ts';
-import type { Ec2Options } from '../../../src/pools/drivers/ec2.ts';
+import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import type { PoolSettings } from '../../../src/pools/pool.ts';
 import { programFolder } from '../../node/pools/common/program-context.ts';
 import { REGION, ROLE_KEY_ID, serve, TestCloud } from './cloud.ts';

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished } from 'vitest';
 import { ROLES } from '../../../src/access/grants.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
-import type { PoolRequest } from '../../../src/client/resources/pools-client.ts';
+import type { PoolRequest } from '../../../src/client/resources/machine-clients.ts';
 import { startPipeline } from '../../support/pools/scenario.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import type { Release } from './release.ts';

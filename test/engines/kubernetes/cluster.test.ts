@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
-import type { PoolRequest } from '../../../src/client/resources/pools-client.ts';
+import type { PoolRequest } from '../../../src/client/resources/machine-clients.ts';
 import { runScenario, SCENARIO } from '../../support/pools/scenario.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { runBadNeighbours } from './bad-neighbours.ts';

@@ -10,9 +10,8 @@ import { databaseKey, FINAL_JOB_PREFIX, recordOf, TABLE_PREFIXES } from '../../.
 import type { AuditEntry } from '../../../src/access/audit/entry.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
-import { type FinalJob, isFinal, type Job } from '../../../src/jobs/job.ts';
+import { type FinalJob, isFinal, type Job, keptUntil } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
-import { keptUntil } from '../../../src/jobs/retention.ts';
 import { decodeRecord } from '../../../src/state/codec.ts';
 import type { StateRecord, StateTable } from '../../../src/state/tables/tables.ts';
 import { isAmong } from '../../node/server/storage/state-model.ts';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { decide } from '../../../src/pools/decide.ts';
 import type { PoolInput } from '../../../src/pools/decision.ts';
 import { MACHINE_STATES } from '../../../src/pools/machine.ts';
-import { spareAt } from '../../../src/pools/spare-at.ts';
+import { spareAt } from '../../../src/pools/pool-plan.ts';
 import { randomRuns, SEED } from '../../support/random-runs.ts';
 import { cpus, machineOf, poolOf, waitingOf } from './decide-builders.ts';
 

@@ -1,10 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CLAIM_MS } from '../../../src/jobs/claim.ts';
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
-import type { LiveJob, QueuedJob, UnfinishedJob } from '../../../src/jobs/job.ts';
-import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { CLAIM_MS, type LiveJob, type QueuedJob, type UnfinishedJob } from '../../../src/jobs/job.ts';
+import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { placeOne, schedule, scheduleRound } from '../../../src/scheduling/place.ts';
 import { MOST_LOOKED_AT } from '../../../src/scheduling/preemption.ts';

@@ -1,13 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { jobPrincipal, type Principal } from '../../../src/access/auth.ts';
+import { AUDIT_LIMITS, AuditCheck, hashOf } from '../../../src/access/audit/chain.ts';
 import type { AuditEntry } from '../../../src/access/audit/entry.ts';
 import { matchesAudit } from '../../../src/access/audit/filter.ts';
-import { hashOf } from '../../../src/access/audit/hash.ts';
-import { AUDIT_LIMITS, AuditCheck } from '../../../src/access/audit/verify.ts';
+import { jobPrincipal, type Principal } from '../../../src/access/auth.ts';
 import { lineId, type NodeId, type TokenId } from '../../../src/base/ids.ts';
 import { proposedPrincipal } from '../../../src/state/audit-command.ts';
-import type { Command } from '../../../src/state/proposal.ts';
 import { COMMANDS } from '../../../src/state/commands/command.ts';
+import type { Command } from '../../../src/state/proposal.ts';
 import { assign, bearer, createGroup, jobId, setQueue, submit, TestReplica } from '../builders.ts';
 
 const CI: Principal = { ...bearer('ci-id'), address: '10.0.0.7' };

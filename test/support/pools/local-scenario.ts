@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { PoolRequest } from '../../../src/client/resources/pools-client.ts';
+import type { PoolRequest } from '../../../src/client/resources/machine-clients.ts';
 import { isAlive, processesOf } from '../processes.ts';
 import { membersHere } from './members-here.ts';
 import { runScenario } from './scenario.ts';

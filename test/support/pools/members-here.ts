@@ -1,7 +1,7 @@
-import { onTestFailed, onTestFinished } from 'vitest';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { PoolRequest } from '../../../src/client/resources/pools-client.ts';
+import { onTestFailed, onTestFinished } from 'vitest';
+import type { PoolRequest } from '../../../src/client/resources/machine-clients.ts';
 import { TestCluster } from '../nodes/cluster.ts';
 import { projectFolder } from '../workloads/project-folder.ts';
 import type { Stage } from './scenario.ts';

@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest';
+import { AUDIT_LIMITS } from '../../../src/access/audit/chain.ts';
 import { AUDIT_CHAINS } from '../../../src/access/audit/entry.ts';
-import { AUDIT_LIMITS } from '../../../src/access/audit/verify.ts';
 import { LIMITS, type LimitName } from '../../../src/base/limits.ts';
 
 /** The value of a limit while projects compete for it. Filling some of the real ones would take minutes. */

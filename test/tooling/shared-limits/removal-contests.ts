@@ -5,18 +5,18 @@ import type { Replica } from '../../../node/server/replica/replica.ts';
 import { AuditLog } from '../../../node/server/service/access/audit-log.ts';
 import type { StateStore } from '../../../node/server/storage/ports.ts';
 import { openStateStore } from '../../../node/server/storage/state-store.ts';
+import { AuditCheck } from '../../../src/access/audit/chain.ts';
 import { type AuditChain, NO_AUDIT } from '../../../src/access/audit/entry.ts';
-import { AuditCheck } from '../../../src/access/audit/verify.ts';
 import type { Principal } from '../../../src/access/auth.ts';
-import { fromAuditView } from '../../../src/client/resources/verify-audit.ts';
 import type { TokenId } from '../../../src/base/ids.ts';
+import { fromAuditView } from '../../../src/client/resources/verify-audit.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { tempFolder } from '../../node/server/storage/temp-folder.ts';
 import { cancel, createGroup, noteInvocation, submit } from '../../src/builders.ts';
 import { createPipeline, notePipeline, ownSecret } from '../../src/pipeline-builders.ts';
+import { createTestRun } from '../../src/test-run-builders.ts';
 import { type Flood, LIMIT, lower } from './contest.ts';
 import { setSecret, Teams, tokenFor } from './state-contests.ts';
-import { createTestRun } from '../../src/test-run-builders.ts';
 
 /** The replica of the teams with a real database, which gets its records before each read. */
 async function withDatabase({ replica }: Teams): Promise<Replica> {

@@ -1,4 +1,4 @@
-import type { LoginFlow } from '../../../../src/access/identities/identity-provider.ts';
+import type { LoginFlow } from '../../../../src/access/identity-provider.ts';
 import { defineCommand } from '../../flags/define-command.ts';
 import { defineFlags } from '../../flags/define-flags.ts';
 import { atLeastOne, JSON_FLAG, wholeNumber } from '../../flags/options.ts';

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { decodeJwt } from 'jose';
 import { z } from 'zod';
-import type { LoginFlow } from '../../../../src/access/identities/identity-provider.ts';
+import type { LoginFlow } from '../../../../src/access/identity-provider.ts';
 import type { LoginProvider } from '../../../../src/api/endpoints/identity-providers.ts';
 import type { CreatedToken } from '../../../../src/api/views/views.ts';
 import { sleep } from '../../../../src/async/sleep.ts';

@@ -1,4 +1,4 @@
-import type { BackupScheduleView } from '../../../../src/api/backups/backup-view.ts';
+import type { BackupScheduleView } from '../../../../src/api/views/backup-view.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import type { BackupSecrets } from '../../../../src/backups/backups.ts';
 import { parseS3Address } from '../../../../src/backups/s3-address.ts';

@@ -1,4 +1,4 @@
-import type { BackupScheduleView, BackupsView } from '../../../../src/api/backups/backup-view.ts';
+import type { BackupScheduleView, BackupsView } from '../../../../src/api/views/backup-view.ts';
 import { formatAge } from '../../terminal/format-values.ts';
 import { plain } from '../../terminal/plain-text.ts';
 

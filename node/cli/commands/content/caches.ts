@@ -2,7 +2,7 @@ import type { ContentNameView } from '../../../../src/api/views/content-name-vie
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
-import { CACHE_SPACE, CACHE_TTL } from '../../../../src/content/names/content-name.ts';
+import { CACHE_SPACE, CACHE_TTL } from '../../../../src/content/content-name.ts';
 import { formatSize } from '../../../client/format.ts';
 import { StoredFolder } from '../../../client/stored-folder.ts';
 import { connect } from '../../flags/connect.ts';

@@ -1,6 +1,5 @@
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import { JOB_TREE_LIMITS } from '../../../../src/client/job-tree/limits.ts';
-import type { Counts, Folded, TreeNode } from '../../../../src/client/job-tree/tree-node.ts';
+import { type Counts, type Folded, JOB_TREE_LIMITS, type TreeNode } from '../../../../src/client/job-tree/tree-node.ts';
 import { formatDuration } from '../../../client/format.ts';
 import { treeNodeOf } from '../../flags/resolve-id.ts';
 import { plain } from '../../terminal/plain-text.ts';

@@ -1,4 +1,5 @@
 import { type AttemptView, isFinalView, type JobView } from '../../../../src/api/views/views.ts';
+import { describeWait } from '../../../../src/api/wording/describe-explanation.ts';
 import { unreachable } from '../../../../src/base/errors.ts';
 import { formatCommand, formatCount, formatDuration, formatSize } from '../../../client/format.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
@@ -7,7 +8,6 @@ import type { Action } from '../../flags/define-command.ts';
 import { jobIdOf } from '../../flags/resolve-id.ts';
 import { formatLabels } from '../../terminal/format-values.ts';
 import { fields, table } from '../../terminal/table.ts';
-import { describeWait } from '../../../../src/api/wording/describe-wait.ts';
 import type { STATUS } from './job-commands.ts';
 
 export const status: Action<typeof STATUS> = async (context, { id }, options) => {

@@ -3,7 +3,7 @@ import type { Page } from '../../../../src/api/views/views.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { expandSizeUnit, parseSize } from '../../../../src/base/units.ts';
-import type { PoolRequest, PoolsClient } from '../../../../src/client/resources/pools-client.ts';
+import type { PoolRequest, PoolsClient } from '../../../../src/client/resources/machine-clients.ts';
 import { formatCount, formatDuration, formatSize } from '../../../client/format.ts';
 import { nameOf, readText } from '../../../client/read-input.ts';
 import { connect } from '../../flags/connect.ts';

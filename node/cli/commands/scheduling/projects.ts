@@ -1,6 +1,6 @@
 import type { ProjectView } from '../../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import type { ProjectRequest } from '../../../../src/client/resources/projects-client.ts';
+import type { ProjectRequest } from '../../../../src/client/resources/scheduling-clients.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import { formatSize } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';

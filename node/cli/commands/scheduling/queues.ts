@@ -1,5 +1,5 @@
 import type { QueueView } from '../../../../src/api/views/views.ts';
-import type { QueueRequest } from '../../../../src/client/resources/queues-client.ts';
+import type { QueueRequest } from '../../../../src/client/resources/scheduling-clients.ts';
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { type Duration, durationMs } from '@bufbuild/protobuf/wkt';
-import { holderOf } from '../../../../src/access/holder.ts';
+import { holderOf } from '../../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { type Digest, type DigestFunction, formatDigest, parseDigest } from '../../../../src/content/cas/digest.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';

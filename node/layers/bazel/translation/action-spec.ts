@@ -1,13 +1,12 @@
-import { checkInput } from '../../../../src/base/check-input.ts';
-import { compiledWhenBusy } from '../../../../src/base/compiled-when-busy.ts';
+import { checkInput, compiledWhenBusy } from '../../../../src/base/check-input.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/shorten.ts';
 import { type Digest, formatName, isEmptyBlob } from '../../../../src/content/cas/digest.ts';
+import { largeSpecSchema } from '../../../../src/jobs/check-spec.ts';
 import { expectIsolationFits } from '../../../../src/jobs/isolation.ts';
-import { largeSpecSchema } from '../../../../src/jobs/large-spec.ts';
 import { DEFAULT_PRIORITY } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
 import type {
   Action,
   Command,

@@ -1,4 +1,4 @@
-import { exportBlobs, exportKeys } from '../../../../src/api/endpoints/backup-content.ts';
+import { exportBlobs, exportKeys } from '../../../../src/api/endpoints/backups.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
 import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import type { Core } from '../../service/core.ts';

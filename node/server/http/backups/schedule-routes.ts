@@ -1,4 +1,4 @@
-import { backupScheduleIn, setBackupSchedule } from '../../../../src/api/endpoints/backup-schedule.ts';
+import { backupScheduleIn, setBackupSchedule } from '../../../../src/api/endpoints/backups.ts';
 import { BACKUP_SECRETS_NAME, type BackupSecrets } from '../../../../src/backups/backups.ts';
 import { checkEndpoint, checkRegion, parseS3Address } from '../../../../src/backups/s3-address.ts';
 import { Rejection } from '../../../../src/base/errors.ts';

@@ -1,24 +1,23 @@
-import { Semaphore } from '../../../../src/async/semaphore.ts';
-import { newId } from '../../../platform/new-id.ts';
-import { holderOf } from '../../../../src/access/holder.ts';
+import { holderOf } from '../../../../src/access/auth.ts';
 import { submitBatch } from '../../../../src/api/endpoints/jobs.ts';
+import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { batchBase, type JobId, lineId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
+import { newId } from '../../../platform/new-id.ts';
 import { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Core } from '../../service/core.ts';
-import { type BatchDependencies, errorLine, runBatch } from './batch-run.ts';
 import { readChunks } from '../requests/body.ts';
 import type { HttpMetrics } from '../requests/http-metrics.ts';
 import { keyOf } from '../requests/idempotency-key.ts';
-import { LineNames } from './line-names.ts';
-import { refusedRequest } from '../requests/refused-request.ts';
 import { problemOf } from '../requests/problem.ts';
-import { AnswerMemory } from './unread-answers.ts';
-import { handle } from '../requests/route.ts';
-import type { Answer, Route, RouteInput } from '../requests/route.ts';
+import { refusedRequest } from '../requests/refused-request.ts';
+import { type Answer, handle, type Route, type RouteInput } from '../requests/route.ts';
 import type { HttpLogger } from '../requests/serve.ts';
+import { type BatchDependencies, errorLine, runBatch } from './batch-run.ts';
+import { LineNames } from './line-names.ts';
+import { AnswerMemory } from './unread-answers.ts';
 
 /**
  * Jobs that all batches submit at the same time: enough to keep the log busy, and few enough not to delay other

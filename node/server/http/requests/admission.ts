@@ -1,6 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Identity } from '../../../../src/access/auth.ts';
-import { holderOf } from '../../../../src/access/holder.ts';
+import { holderOf, type Identity } from '../../../../src/access/auth.ts';
 import { type Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { SharedLimit } from '../../../platform/shared-limit.ts';

@@ -1,21 +1,18 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { allows, type Identity, type Principal } from '../../../../src/access/auth.ts';
+import { allowsSomewhere } from '../../../../src/access/grants.ts';
+import { expectProjectAccess } from '../../../../src/access/job-access.ts';
+import { fillProjectField, groupId, jobId } from '../../../../src/api/fields/fields.ts';
 import { checkInput } from '../../../../src/base/check-input.ts';
-import { groupId, jobId } from '../../../../src/api/fields/fields.ts';
-import { fillProjectField } from '../../../../src/api/fields/project-field.ts';
-import { allows } from '../../../../src/access/auth.ts';
-import type { Identity, Principal } from '../../../../src/access/auth.ts';
 import { Fault, Rejection, unreachable } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
-import { allowsSomewhere } from '../../../../src/access/grants.ts';
-import { expectProjectAccess } from '../../../../src/access/job-access.ts';
 import { plainAddress } from '../../../platform/net/plain-address.ts';
 import { watchAccess } from '../../identity/watch-access.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { InProject } from '../../service/access/project-access.ts';
 import type { Core } from '../../service/core.ts';
-import { isUpgrade, tokenOfWebSocket } from './web-socket.ts';
 import { Admission } from './admission.ts';
 import { discardAnswer, sendAnswer, sendText } from './answer.ts';
 import { bearerOf } from './bearer.ts';
@@ -26,6 +23,7 @@ import { isInternal, problemHeaders, problemOf } from './problem.ts';
 import { refusedRequest } from './refused-request.ts';
 import { needsQuorum, type Route, type RouteProtocol } from './route.ts';
 import { isSessionKey, tokenOfSession } from './session-cookie.ts';
+import { isUpgrade, tokenOfWebSocket } from './web-socket.ts';
 
 /** What the HTTP edge logs to; pino's Logger is one. */
 export interface HttpLogger {

@@ -1,13 +1,13 @@
-import { holderOf } from '../../../../src/access/holder.ts';
+import { parseAuditPosition } from '../../../../src/access/audit/entry.ts';
+import { holderOf } from '../../../../src/access/auth.ts';
 import { followAudit, listAudit } from '../../../../src/api/endpoints/audit.ts';
-import { parseAuditPosition } from '../../../../src/access/audit/position.ts';
 import { ENDPOINT_NAMES } from '../../../../src/api/endpoints/table.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { SharedLimit } from '../../../platform/shared-limit.ts';
-import type { Core } from '../../service/core.ts';
 import type { AuditItem } from '../../service/access/audit-log.ts';
-import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
+import type { Core } from '../../service/core.ts';
 import { handle, json, type Route } from '../requests/route.ts';
+import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
 
 /** What is recorded without a request to an endpoint. */
 const OTHER_ACTIONS = ['joinCluster', 'recoverCluster', 'several', 'unreadable', 'useSecrets'];

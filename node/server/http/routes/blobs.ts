@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { holderOf } from '../../../../src/access/holder.ts';
+import { holderOf } from '../../../../src/access/auth.ts';
 import {
   findBlob,
   findMissingBlobs,
@@ -8,15 +8,14 @@ import {
   putBlobs,
   readBlob,
 } from '../../../../src/api/endpoints/blobs.ts';
-import { type BlobName, blobName, type Digest, formatName, parseFileName } from '../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { type BlobName, blobName, type Digest, formatName, parseFileName } from '../../../../src/content/cas/digest.ts';
 import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import { readChunks } from '../requests/body.ts';
-import { checkPreconditions, parseRange, rangeOf } from './preconditions.ts';
 import { HttpError } from '../requests/problem.ts';
-import { handle, json } from '../requests/route.ts';
-import type { Answer, Headers, Route, RouteInput } from '../requests/route.ts';
+import { type Answer, handle, type Headers, json, type Route, type RouteInput } from '../requests/route.ts';
+import { checkPreconditions, parseRange, rangeOf } from './preconditions.ts';
 
 /** What the routes need of the blobs. */
 export type ServedBlobs = Pick<BlobStore, 'put' | 'putAll' | 'putPart' | 'open' | 'stat' | 'missing' | 'exportAll'>;

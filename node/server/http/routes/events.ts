@@ -1,18 +1,17 @@
 import type { z } from 'zod';
-import { holderOf } from '../../../../src/access/holder.ts';
+import { allows, holderOf, type Identity, type Scope } from '../../../../src/access/auth.ts';
+import { allowsSomewhere } from '../../../../src/access/grants.ts';
 import { followEvents } from '../../../../src/api/endpoints/events.ts';
 import type { EventFilter } from '../../../../src/api/event-filter.ts';
 import { DEFAULT_EVENT_KINDS, type EventKind, type FeedItem } from '../../../../src/api/views/event-view.ts';
 import { type EventPosition, formatPosition, parsePosition } from '../../../../src/api/views/to-event-view.ts';
-import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
-import { allowsSomewhere } from '../../../../src/access/grants.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { Core } from '../../service/core.ts';
-import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
 import { projectFilter } from '../requests/project-filter.ts';
 import { handle, type Route } from '../requests/route.ts';
+import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
 
 const NEEDED: Readonly<Record<EventKind, Scope>> = {
   job: 'jobs:read',

@@ -1,7 +1,5 @@
 import type { WebSocket } from 'ws';
-import { isDenial } from '../../../../src/access/audit/denial.ts';
-import { Condition } from '../../../../src/async/wait.ts';
-import { checkInput } from '../../../../src/base/check-input.ts';
+import { isDenial } from '../../../../src/access/audit/entry.ts';
 import { execInJob } from '../../../../src/api/endpoints/exec.ts';
 import {
   EXEC_ALIVE_MS,
@@ -11,13 +9,15 @@ import {
   execStart,
   STREAM_BYTES,
 } from '../../../../src/api/exec-messages.ts';
+import { Condition } from '../../../../src/async/wait.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
+import { checkInput } from '../../../../src/base/check-input.ts';
 import { Fault, Rejection, unreachable } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
+import type { FromMachine, ProcessChannel } from '../../../worker/exec/process-channel.ts';
 import { endsAccess } from '../../identity/watch-access.ts';
 import type { Core } from '../../service/core.ts';
-import type { FromMachine, ProcessChannel } from '../../../worker/exec/process-channel.ts';
 import { problemOf } from '../requests/problem.ts';
 import { refusedRequest } from '../requests/refused-request.ts';
 import { handle, type Route } from '../requests/route.ts';

@@ -13,16 +13,16 @@ import {
   submitJob,
   waitForJob,
 } from '../../../../src/api/endpoints/jobs.ts';
-import { toJobTimesView } from '../../../../src/api/job-history/job-times-view.ts';
-import type { Page } from '../../../../src/api/views/views.ts';
+import { toJobTimesView } from '../../../../src/api/views/job-times-view.ts';
 import type { JobView } from '../../../../src/api/views/job-view.ts';
+import { toPlatformView } from '../../../../src/api/views/runner-view.ts';
+import type { Page } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
-import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
-import { withDefaultProject } from '../../../../src/projects/default-project.ts';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
-import { toPlatformView } from '../../../../src/api/views/runner-view.ts';
 import { capacityFor } from '../../../../src/state/admission/capacity-for.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { Core } from '../../service/core.ts';

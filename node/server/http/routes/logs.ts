@@ -1,4 +1,4 @@
-import { holderOf } from '../../../../src/access/holder.ts';
+import { holderOf } from '../../../../src/access/auth.ts';
 import { readLogLines, readLogOutline, readLogs, searchLog } from '../../../../src/api/endpoints/logs.ts';
 import type { LogEvent } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';

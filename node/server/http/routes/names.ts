@@ -1,22 +1,26 @@
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { toContentNameView } from '../../../../src/api/views/content-name-view.ts';
-import { deleteName, findName as findNameEndpoint, setName } from '../../../../src/api/endpoints/names.ts';
 import type { Identity, Scope } from '../../../../src/access/auth.ts';
+import { allowsIn } from '../../../../src/access/grants.ts';
+import { deleteName, findName as findNameEndpoint, setName } from '../../../../src/api/endpoints/names.ts';
+import { toContentNameView } from '../../../../src/api/views/content-name-view.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { type Digest, formatName, parseName, type WantedBlob } from '../../../../src/content/cas/digest.ts';
 import { TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
-import { Rejection } from '../../../../src/base/errors.ts';
-import { allowsIn } from '../../../../src/access/grants.ts';
-import { type NamedContent, nameKey, type NameReference } from '../../../../src/content/names/content-name.ts';
-import { findName } from '../../../../src/content/names/find-name.ts';
-import { permitNames } from '../../../../src/content/names/permit-names.ts';
+import {
+  findName,
+  type NamedContent,
+  nameKey,
+  type NameReference,
+  permitNames,
+} from '../../../../src/content/content-name.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import { readDirectory } from '../../../blobs/trees/read-directory.ts';
-import type { Core } from '../../service/core.ts';
 import { NameUses } from '../../replica/name-uses.ts';
-import type { ServedBlobs } from './blobs.ts';
+import type { Core } from '../../service/core.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 import type { HttpLogger } from '../requests/serve.ts';
+import type { ServedBlobs } from './blobs.ts';
 
 type ReadBlobs = Pick<ServedBlobs, 'open' | 'missing' | 'stat'>;
 

@@ -13,7 +13,7 @@ import {
 import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
-import { defaultProject } from '../../../../src/projects/default-project.ts';
+import { defaultProject } from '../../../../src/projects/project-names.ts';
 import { nameOfSchedule, type Schedule } from '../../../../src/schedules/schedule.ts';
 import { findNamed } from '../../../../src/state/access/find-named.ts';
 import type { FullName } from '../../../../src/state/tables/project-table.ts';

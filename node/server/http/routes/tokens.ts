@@ -1,4 +1,7 @@
+import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
+import { allowsIn } from '../../../../src/access/grants.ts';
 import {
+  admitWorker,
   canI,
   createJoinToken,
   createToken,
@@ -8,15 +11,12 @@ import {
   revokeOwnToken,
   rotateToken,
 } from '../../../../src/api/endpoints/tokens.ts';
-import { admitWorker } from '../../../../src/api/endpoints/workers.ts';
-import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
-import { Rejection } from '../../../../src/base/errors.ts';
-import { allowsIn } from '../../../../src/access/grants.ts';
 import { type TokenUsesView, toTokenUsesView } from '../../../../src/api/views/token-view.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import type { TokenId } from '../../../../src/base/ids.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
-import { defaultProject } from '../../../../src/projects/default-project.ts';
+import { defaultProject } from '../../../../src/projects/project-names.ts';
 import { withCreated } from '../../../../src/state/access/created-tokens.ts';
 import { permitControl } from '../../../../src/state/access/token-control.ts';
 import { usesOf } from '../../../../src/state/access/token-uses.ts';

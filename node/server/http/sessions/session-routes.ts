@@ -12,7 +12,7 @@ import { getOwnToken } from '../../../../src/api/endpoints/tokens.ts';
 import { toTime } from '../../../../src/api/views/job-view.ts';
 import type { CallerView } from '../../../../src/api/views/token-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import { defaultProject } from '../../../../src/projects/default-project.ts';
+import { defaultProject } from '../../../../src/projects/project-names.ts';
 import type { Core } from '../../service/core.ts';
 import { bearerOf } from '../requests/bearer.ts';
 import { expectOwnOrigin } from '../requests/guard.ts';

@@ -1,6 +1,6 @@
 import { extname } from 'node:path';
-import { allowsIn, type Sees } from '../../../../src/access/grants.ts';
 import type { Identity } from '../../../../src/access/auth.ts';
+import { allowsIn, type Sees } from '../../../../src/access/grants.ts';
 import {
   findTestRun,
   getTestHistory,
@@ -12,8 +12,7 @@ import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import type { PastTestCaseView } from '../../../../src/api/views/test-run-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { inertTypeOf } from '../../../../src/test-runs/inert-type.ts';
-import { RESULTS_TREE } from '../../../../src/test-runs/results-tree.ts';
+import { inertTypeOf, RESULTS_TREE } from '../../../../src/test-runs/results-tree.ts';
 import type { Core } from '../../service/core.ts';
 import { handle, type Headers, json, type Route } from '../requests/route.ts';
 import { bytesOf } from '../routes/blobs.ts';

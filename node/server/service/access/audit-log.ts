@@ -1,18 +1,19 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { toAuditView, type AuditEntryView, type AuditPageView } from '../../../../src/api/views/audit-view.ts';
-import type { Consistency } from '../../../../src/api/fields/fields.ts';
+import { AUDIT_LIMITS } from '../../../../src/access/audit/chain.ts';
 import {
   AUDIT_CHAINS,
   type AuditChain,
   type AuditEnds,
   type AuditEntry,
+  type AuditPosition,
   compareEntries,
+  formatAuditPosition,
   NO_AUDIT,
   ofEachChain,
 } from '../../../../src/access/audit/entry.ts';
 import { type AuditFilter, matchesAudit } from '../../../../src/access/audit/filter.ts';
-import { type AuditPosition, formatAuditPosition } from '../../../../src/access/audit/position.ts';
-import { AUDIT_LIMITS } from '../../../../src/access/audit/verify.ts';
+import type { Consistency } from '../../../../src/api/fields/fields.ts';
+import { toAuditView, type AuditEntryView, type AuditPageView } from '../../../../src/api/views/audit-view.ts';
 import { Condition } from '../../../../src/async/wait.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../../src/base/errors.ts';

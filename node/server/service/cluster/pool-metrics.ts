@@ -1,9 +1,8 @@
 import type { Registry } from 'prom-client';
 import { MACHINE_STATES } from '../../../../src/pools/machine.ts';
-import { PROBLEM_KINDS } from '../../../../src/pools/pool.ts';
+import { ageOf, PROBLEM_KINDS } from '../../../../src/pools/pool.ts';
 import { alertOf } from '../../../../src/pools/problem.ts';
 import { loadOfPools } from '../../../../src/scheduling/pool-load.ts';
-import { ageOf } from '../../../../src/pools/machine-hours.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import { collectedMetrics, oncePerScrape, type Sample } from '../../observability/collected-metrics.ts';
 

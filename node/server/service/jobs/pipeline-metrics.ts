@@ -1,5 +1,5 @@
 import type { Registry } from 'prom-client';
-import { PIPELINE_STATUSES } from '../../../../src/pipelines/statuses.ts';
+import { PIPELINE_STATUSES } from '../../../../src/pipelines/pipeline.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import { collectedMetrics } from '../../observability/collected-metrics.ts';
 

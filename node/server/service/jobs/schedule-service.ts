@@ -1,4 +1,4 @@
-import { newId } from '../../../platform/new-id.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
 import type { Sees } from '../../../../src/access/grants.ts';
 import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import {
@@ -8,20 +8,19 @@ import {
   toScheduleView,
 } from '../../../../src/api/views/schedule-view.ts';
 import type { Page } from '../../../../src/api/views/views.ts';
-import type { Identity } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
-import { keyOfScoped, type ScopedName } from '../../../../src/projects/scoped-name.ts';
+import type { Timestamp } from '../../../../src/base/time.ts';
+import { keyOfScoped, type ScopedName, withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { nameOfSchedule, type Schedule, type ScheduleSettings } from '../../../../src/schedules/schedule.ts';
 import { countUnfinished } from '../../../../src/state/jobs/schedules.ts';
 import type { Command, CommandResult, Idempotency } from '../../../../src/state/proposal.ts';
-import { withDefaultProject } from '../../../../src/projects/default-project.ts';
-import type { Timestamp } from '../../../../src/base/time.ts';
 import { type FullName, nameAtLevel } from '../../../../src/state/tables/project-table.ts';
+import { newId } from '../../../platform/new-id.ts';
 import type { CronLines } from '../../cron/cron-line.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { HeapRoom } from '../cluster/heap-room.ts';
 import { throwIfRefused } from '../../replica/throw-if-refused.ts';
+import type { HeapRoom } from '../cluster/heap-room.ts';
 
 export interface ScheduleQuery {
   /** Absent: all projects. */

@@ -1,24 +1,24 @@
 import { isDeepStrictEqual } from 'node:util';
-import { newId } from '../../../platform/new-id.ts';
 import type { Identity } from '../../../../src/access/auth.ts';
 import { batchBase, type JobId } from '../../../../src/base/ids.ts';
 import type { Refusal } from '../../../../src/base/refusal.ts';
 import type { Job, Placement } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { withDefaultProject } from '../../../../src/projects/default-project.ts';
+import { withDefaultProject } from '../../../../src/projects/project-names.ts';
 import type { LoadOf } from '../../../../src/scheduling/measured-load.ts';
 import { placeOne } from '../../../../src/scheduling/place.ts';
-import type { Command, CommandResult, BatchKey, Idempotency } from '../../../../src/state/proposal.ts';
-import { idempotencyKey } from '../../../../src/state/jobs/idempotency.ts';
-import { withoutPools } from '../../../../src/state/admission/limited-jobs.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
+import { withoutPools } from '../../../../src/state/admission/limited-jobs.ts';
+import { idempotencyKey } from '../../../../src/state/jobs/idempotency.ts';
+import type { Command, CommandResult, BatchKey, Idempotency } from '../../../../src/state/proposal.ts';
+import { newId } from '../../../platform/new-id.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Tracer } from '../../traces/tracer.ts';
 import type { HeapRoom } from '../cluster/heap-room.ts';
+import { EndedDependencies, type KnownEnds } from './ended-dependencies.ts';
 import type { JobStore } from './job-store.ts';
 import { SubmissionRounds } from './submission-rounds.ts';
-import { EndedDependencies, type KnownEnds } from './ended-dependencies.ts';
 
 export type SubmitResult =
   | {

@@ -1,5 +1,5 @@
 import { Histogram, type Registry } from 'prom-client';
-import { laneLoads } from '../../../../src/api/load/load-view.ts';
+import { laneLoads } from '../../../../src/api/views/load-view.ts';
 import type { Resources } from '../../../../src/resources/resources.ts';
 import type { ChangeEvent } from '../../../../src/state/apply.ts';
 import { type ClusterState, isLive } from '../../../../src/state/tables/state.ts';

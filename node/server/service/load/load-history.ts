@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import { allowsIn, type Rights } from '../../../../src/access/grants.ts';
-import { laneLoads, type LoadHistoryView } from '../../../../src/api/load/load-view.ts';
+import { laneLoads, type LoadHistoryView } from '../../../../src/api/views/load-view.ts';
 import { seesPool } from '../../../../src/api/views/pool-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { FinalState } from '../../../../src/jobs/job.ts';

@@ -1,4 +1,4 @@
-import type { LogSection } from '../../../../src/api/job-history/log-view.ts';
+import type { LogSection } from '../../../../src/api/views/log-view.ts';
 import { shorten } from '../../../../src/base/shorten.ts';
 import { plainText, SECTION_MARKER, withoutEscapes } from './line-text.ts';
 

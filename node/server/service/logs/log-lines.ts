@@ -1,11 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import type {
-  LogLine,
-  LogLinesView,
-  LogMatchesView,
-  LogOutlineView,
-} from '../../../../src/api/job-history/log-view.ts';
+import type { LogLine, LogLinesView, LogMatchesView, LogOutlineView } from '../../../../src/api/views/log-view.ts';
 import { KeyedLock } from '../../../../src/async/keyed-lock.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { FairTurns } from '../../../platform/fair-turns.ts';

@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { inertTypeOf } from '../../../../src/test-runs/inert-type.ts';
+import { inertTypeOf } from '../../../../src/test-runs/results-tree.ts';
 import type { Attachment } from '../../../../src/testing/test.ts';
 import { formatCount } from '../../../client/format.ts';
 import { type Content, element, type Markup, startTag } from '../../results/markup.ts';

@@ -1,13 +1,12 @@
 import { quote } from '../../../base/quote.ts';
 import type { PlannedCache } from '../caches.ts';
-import { type CiJob, FOLDERS, SCRIPT_TIMED_OUT } from '../ci-job.ts';
+import { type CiJob, FOLDERS, type KeptFiles, SCRIPT_TIMED_OUT } from '../ci-job.ts';
 import type { Settings } from '../settings.ts';
 import { MASKED_VARIABLES } from '../stored-values.ts';
 import type { Variables } from '../variables.ts';
 import { defineVariables } from './define-variables.ts';
 import { FILE_FUNCTIONS } from './file-functions.ts';
 import { getSources } from './get-sources.ts';
-import { keepFiles } from './keep-files.ts';
 import { printWarning, RUN_STEP, shownCommands, wholeScript } from './shell.ts';
 import { TIMER_FUNCTIONS } from './timer-functions.ts';
 
@@ -138,4 +137,38 @@ function runStep(commands: readonly string[], settings: Settings): string {
 
 function startTimer(ms: number): string {
   return `_start_timer ${Math.ceil(ms / 1000)}`;
+}
+
+/** Commands that succeed if nothing is to be kept. */
+const SKIPS = { on_success: '! _continues', on_failure: '_continues', always: 'false' } as const;
+/** References to variables, with the forms for defaults, prefixes and suffixes. Nothing in them runs a command. */
+const REFERENCE = /(\$[A-Za-z_]\w*|\$\{[A-Za-z_]\w*(?:(?::?[-+]|##?|%%?)(?:[^{}$`"'\\]|\$[A-Za-z_])*)?\})/;
+
+/**
+ * A command that copies files of the project to a folder, which stays absent if there are none. It fails if a file
+ * cannot be copied. As with gitlab-runner, paths are expanded only now, so they see the variables of the image and those
+ * in `GITLAB_ENV`.
+ */
+function keepFiles(folder: string, { paths, exclude, untracked, when }: KeptFiles): string {
+  return [
+    `${SKIPS[when]} || (`,
+    '_variables',
+    `PATH=$_tools _to="$_files/.kept"/${quote(folder)} _final="$_root"/${quote(folder)} _batch= _count=0 _parent=`,
+    'mkdir -p "$_to" && cd "$_project" || exit',
+    ...paths.map((path) => `_keep_pattern ${wordOf(path)} || exit`),
+    ...(untracked ? ['_keep_untracked || exit'] : []),
+    'cd "$_to" || exit',
+    '_drop_special',
+    ...exclude.map((path) => `_drop_pattern ${wordOf(path)} || exit`),
+    // Only a complete selection becomes an output: after a failure or a signal, it may still have excluded files.
+    'cd "$_root" && rm -rf "$_final" && mkdir -p "${_final%/*}" || exit',
+    'rmdir "$_to" 2>/dev/null || mv "$_to" "$_final"',
+    ')',
+  ].join('\n');
+}
+
+/** POSIX shells negate a class of characters with `!`. */
+function wordOf(pattern: string): string {
+  const parts = pattern.replaceAll('[^', '[!').split(REFERENCE);
+  return parts.map((part, at) => (at % 2 === 1 ? `"${part}"` : quote(part))).join('');
 }

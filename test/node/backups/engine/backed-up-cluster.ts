@@ -13,7 +13,7 @@ import { placeOf } from '../../../../node/server/storage/state-keys.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { type Digest, formatName, parseName } from '../../../../src/content/cas/digest.ts';
 import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
-import { nameKey } from '../../../../src/content/names/content-name.ts';
+import { nameKey } from '../../../../src/content/content-name.ts';
 import { encodeRecord } from '../../../../src/state/codec.ts';
 import type { StateRecord } from '../../../../src/state/tables/tables.ts';
 import { digestOf } from '../../../support/digest-of.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { backupFinding, clusterFindings } from '../../../../node/doctor/cluster/cluster-findings.ts';
 import type { CheckName } from '../../../../node/doctor/report/finding.ts';
-import type { BackupScheduleView, BackupsView } from '../../../../src/api/backups/backup-view.ts';
+import type { BackupScheduleView, BackupsView } from '../../../../src/api/views/backup-view.ts';
 import type { PoolView } from '../../../../src/api/views/pool-view.ts';
 import type { ClusterView } from '../../../../src/api/views/views.ts';
 import { lineOf } from '../../../support/doctor.ts';

@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { type BackupResult, BackupScheduler } from '../../../../node/layers/backups/backup-scheduler.ts';
 import { environmentFor } from '../../../../node/layers/backups/backup-thread.ts';
 import type { BackupContext } from '../../../../node/server/layer-port.ts';
-import { toBackupsView } from '../../../../src/api/backups/backup-view.ts';
+import { toBackupsView } from '../../../../src/api/views/backup-view.ts';
 import { COMPLETE_BACKUP_MS, ONLY } from '../../../../src/backups/backups.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import type { Command } from '../../../../src/state/proposal.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { formsOf } from '../../../../node/platform/masking/secret-forms.ts';
-import { MASKED_BYTES_MIN } from '../../../../src/access/secrets/secret.ts';
+import { MASKED_BYTES_MIN } from '../../../../src/access/secret.ts';
 
 describe('the masked forms of a secret', () => {
   it('are short enough to hold back, and long enough not to match unrelated text', () => {

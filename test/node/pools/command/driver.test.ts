@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { openDriver } from '../../../../node/pools/command/driver.ts';
 import type { Driver } from '../../../../node/pools/driver.ts';
-import { commandOptions } from '../../../../src/pools/drivers/command.ts';
+import { commandOptions } from '../../../../src/pools/driver-settings.ts';
+import { needs } from '../../../support/needs/needs.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { NEVER, programContext, programFolder, REQUEST } from '../common/program-context.ts';
-import { needs } from '../../../support/needs/needs.ts';
 
 const EXAMPLE = join(import.meta.dirname, '../../../../examples/pool-command/processes.ts');
 

@@ -2,7 +2,7 @@ import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
 import type { Driver, MachineRequest } from '../../../../node/pools/driver.ts';
 import { openDriver } from '../../../../node/pools/ec2/driver.ts';
-import { type Ec2Options, ec2Options } from '../../../../src/pools/drivers/ec2.ts';
+import { type Ec2Options, ec2Options } from '../../../../src/pools/driver-settings.ts';
 import type { PoolSettings } from '../../../../src/pools/pool.ts';
 import { type Ec2Answer, ec2Error, FaultyEc2 } from '../../../support/pools/faulty-ec2.ts';
 

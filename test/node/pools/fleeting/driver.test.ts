@@ -7,7 +7,7 @@ import { openDriver } from '../../../../node/pools/fleeting/driver.ts';
 import { fleetingEngine } from '../../../../node/pools/fleeting/engine.ts';
 import { startPluginProcess } from '../../../../node/pools/fleeting/plugin-process.ts';
 import { quote } from '../../../../src/base/quote.ts';
-import { fleetingOptions } from '../../../../src/pools/drivers/fleeting.ts';
+import { fleetingOptions } from '../../../../src/pools/driver-settings.ts';
 import { isAlive } from '../../../support/processes.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { NEVER, programContext, programFolder, REQUEST } from '../common/program-context.ts';

@@ -11,7 +11,7 @@ import type { Driver } from '../../../../node/pools/driver.ts';
 import { accessOfServiceAccount } from '../../../../node/pools/kubernetes/access.ts';
 import { openDriver } from '../../../../node/pools/kubernetes/driver.ts';
 import type { KubernetesEngine } from '../../../../node/pools/kubernetes/engine.ts';
-import { kubernetesOptions } from '../../../../src/pools/drivers/kubernetes.ts';
+import { kubernetesOptions } from '../../../../src/pools/driver-settings.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
 import { makeCertificate } from '../../../support/certificate.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { missingInJob, registeredJob, variablesInJob, workerJob } from '../../../../node/pools/nomad/worker-job.ts';
-import { nomadOptions } from '../../../../src/pools/drivers/nomad.ts';
+import { nomadOptions } from '../../../../src/pools/driver-settings.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
 
 const TOTAL = { ...ZERO, cpuMilli: 1500, memoryBytes: 2 ** 30, gpu: 1 };

@@ -6,7 +6,7 @@ import { openDriver } from '../../../../node/pools/slurm/driver.ts';
 import { slurmEngine } from '../../../../node/pools/slurm/engine.ts';
 import { sbatchArguments } from '../../../../node/pools/slurm/sbatch-arguments.ts';
 import { quote } from '../../../../src/base/quote.ts';
-import { slurmOptions } from '../../../../src/pools/drivers/slurm.ts';
+import { slurmOptions } from '../../../../src/pools/driver-settings.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
 import { NEVER, programContext, programFolder, REQUEST } from '../common/program-context.ts';
 

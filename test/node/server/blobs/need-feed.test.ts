@@ -1,12 +1,12 @@
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
-import { NeedFeed } from '../../../../node/server/blobs/need-feed.ts';
 import type { Need, NeededChange } from '../../../../node/blobs/needed/needs.ts';
+import { NeedFeed } from '../../../../node/server/blobs/need-feed.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
+import type { ContentName } from '../../../../src/content/content-name.ts';
 import type { Job, JobState, UnfinishedJob } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import type { ContentName } from '../../../../src/content/names/content-name.ts';
 import { NameTable } from '../../../../src/state/tables/name-table.ts';
 import { ClusterState } from '../../../../src/state/tables/state.ts';
 import { ending, jobId } from '../../../src/builders.ts';

@@ -2,18 +2,22 @@ import { HostedRunners } from '../../../../node/server/hosted/hosted-runners.ts'
 import type { RefusedRequest } from '../../../../node/server/identity/access-notes.ts';
 import { JobIdentities } from '../../../../node/server/identity/job-identities.ts';
 import type { StateView } from '../../../../node/server/replica/state-access.ts';
+import type { AuditQuery } from '../../../../node/server/service/access/audit-log.ts';
 import type { Named } from '../../../../node/server/service/access/job-token-access.ts';
 import type { InProject } from '../../../../node/server/service/access/project-access.ts';
-import { toLoadSeries } from '../../../../node/server/service/load/load-series.ts';
 import type { Core } from '../../../../node/server/service/core.ts';
-import type { AuditQuery } from '../../../../node/server/service/access/audit-log.ts';
-import type { SubmitItem, SubmitResult } from '../../../../node/server/service/jobs/submitter.ts';
 import type { ListQuery } from '../../../../node/server/service/jobs/job-store.ts';
 import type { ScheduleQuery } from '../../../../node/server/service/jobs/schedule-service.ts';
+import type { SubmitItem, SubmitResult } from '../../../../node/server/service/jobs/submitter.ts';
+import { toLoadSeries } from '../../../../node/server/service/load/load-series.ts';
 import type { LogQuery } from '../../../../node/server/service/logs/log-service.ts';
-import type { AuditPageView } from '../../../../src/api/views/audit-view.ts';
+import { NO_AUDIT } from '../../../../src/access/audit/entry.ts';
+import type { Identity, Scope } from '../../../../src/access/auth.ts';
+import { allowsIn, type Grant } from '../../../../src/access/grants.ts';
+import type { Secret } from '../../../../src/access/secret.ts';
 import type { StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
 import { findGroup } from '../../../../src/api/endpoints/groups.ts';
+import type { AuditPageView } from '../../../../src/api/views/audit-view.ts';
 import { toGroupView } from '../../../../src/api/views/group-view.ts';
 import {
   type FiringView,
@@ -29,19 +33,15 @@ import type {
   LogEvent,
   Readiness,
 } from '../../../../src/api/views/views.ts';
-import { NO_AUDIT } from '../../../../src/access/audit/entry.ts';
-import type { Identity, Scope } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import { allowsIn, type Grant } from '../../../../src/access/grants.ts';
 import type { GroupId, JobId, NodeId } from '../../../../src/base/ids.ts';
 import type { JobState } from '../../../../src/jobs/job.ts';
 import { nameOfSchedule, type ScheduleSettings } from '../../../../src/schedules/schedule.ts';
-import type { Secret } from '../../../../src/access/secrets/secret.ts';
 import type { Command, Idempotency } from '../../../../src/state/proposal.ts';
 import { type FullName, nameAtLevel } from '../../../../src/state/tables/project-table.ts';
 import { TestReplica } from '../../../src/builders.ts';
-import { type HostedTrees, hostingParts, hostingReplica } from '../hosted/hosting-replica.ts';
 import { queuedExplanation } from '../../../support/command-line/fake-api.ts';
+import { type HostedTrees, hostingParts, hostingReplica } from '../hosted/hosting-replica.ts';
 
 export const BASE = '018f0000-0000-7000-8000-0123456789ab' as JobId;
 export const GROUP = '00000000-0000-7000-9000-000000000001' as GroupId;

@@ -1,11 +1,11 @@
-import { exportJWK, generateKeyPair, type JSONWebKeySet } from 'jose';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { exportJWK, generateKeyPair, type JSONWebKeySet } from 'jose';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { fetchKeys } from '../../../../node/server/identity/fetch-keys.ts';
 import { ProviderKeys } from '../../../../node/server/identity/provider-keys.ts';
+import type { IdentityProvider } from '../../../../src/access/identity-provider.ts';
 import { Fault } from '../../../../src/base/errors.ts';
-import type { IdentityProvider } from '../../../../src/access/identities/identity-provider.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 
 const provider: IdentityProvider = {

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import type { JobsAmong } from '../../../../node/server/storage/ports.ts';
-import { FINAL_STATES, isFinal, type Job } from '../../../../src/jobs/job.ts';
-import { keptUntil } from '../../../../src/jobs/retention.ts';
+import { FINAL_STATES, isFinal, type Job, keptUntil } from '../../../../src/jobs/job.ts';
 import type { StateRecord } from '../../../../src/state/tables/tables.ts';
 import {
   GROUP,

@@ -1,9 +1,13 @@
 import { expect, it } from 'vitest';
 import type { NodeConfig } from '../../../../node/server/config/config.ts';
-import { hasRootJobs, machineResources, workerDisk } from '../../../../node/worker/machine/machine.ts';
-import type { RunnerConfig } from '../../../../node/worker/machine/machine.ts';
+import {
+  hasRootJobs,
+  machineResources,
+  type RunnerConfig,
+  workerDisk,
+} from '../../../../node/worker/machine/machine.ts';
+import { memoryForJobs, withWorkerReserve } from '../../../../src/resources/resource-settings.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
-import { memoryForJobs, withWorkerReserve } from '../../../../src/resources/worker-reserve.ts';
 
 const GIB = 2 ** 30;
 

@@ -5,8 +5,7 @@ import type { TestRunView } from '../../../../src/api/views/test-run-view.ts';
 import type { GroupView, JobView } from '../../../../src/api/views/views.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { JobTreeClient } from '../../../../src/client/job-tree/job-tree-client.ts';
-import { JOB_TREE_LIMITS } from '../../../../src/client/job-tree/limits.ts';
-import type { TreeNode } from '../../../../src/client/job-tree/tree-node.ts';
+import { JOB_TREE_LIMITS, type TreeNode } from '../../../../src/client/job-tree/tree-node.ts';
 import { jobView } from '../../../support/command-line/fake-api.ts';
 import { jobId } from '../../builders.ts';
 

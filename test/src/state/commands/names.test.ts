@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { findName } from '../../../../src/content/names/find-name.ts';
-import { needsRenewal } from '../../../../src/content/names/content-name.ts';
+import { findName, needsRenewal } from '../../../../src/content/content-name.ts';
 import { bearer, changeNames, createToken, START, TestReplica } from '../../builders.ts';
 
 const DAY = 24 * 60 * 60_000;

@@ -1,5 +1,5 @@
 import { assert } from '../../../../src/base/errors.ts';
-import { nameKey } from '../../../../src/content/names/content-name.ts';
+import { nameKey } from '../../../../src/content/content-name.ts';
 import type { Progress } from '../../../../src/state/commands/record-test-run.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { isLive } from '../../../../src/state/tables/state.ts';

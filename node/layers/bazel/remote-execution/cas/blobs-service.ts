@@ -1,5 +1,5 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { holderOf } from '../../../../../src/access/holder.ts';
+import { holderOf } from '../../../../../src/access/auth.ts';
 import { Semaphore } from '../../../../../src/async/semaphore.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';

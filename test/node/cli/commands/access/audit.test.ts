@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { hashOf } from '../../../../../src/access/audit/chain.ts';
 import { type AuditEntry, NO_AUDIT } from '../../../../../src/access/audit/entry.ts';
-import { hashOf } from '../../../../../src/access/audit/hash.ts';
 import { toAuditView } from '../../../../../src/api/views/audit-view.ts';
 import type { TokenId } from '../../../../../src/base/ids.ts';
 import { answerJson } from '../../../../support/command-line/fake-api.ts';

@@ -3,11 +3,11 @@ import { keyOf } from '../../../../../node/layers/bazel/remote-execution/action-
 import { CronLines } from '../../../../../node/server/cron/cron-line.ts';
 import { ScheduleService } from '../../../../../node/server/service/jobs/schedule-service.ts';
 import { type Grant, PROJECT_SCOPES, ROLES } from '../../../../../src/access/grants.ts';
-import { secretKey } from '../../../../../src/access/secrets/secret.ts';
+import { secretKey } from '../../../../../src/access/secret.ts';
 import type { Page } from '../../../../../src/api/fields/fields.ts';
 import type { ScheduleView } from '../../../../../src/api/views/schedule-view.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
-import { nameKey } from '../../../../../src/content/names/content-name.ts';
+import { nameKey } from '../../../../../src/content/content-name.ts';
 import type { ScheduleSettings } from '../../../../../src/schedules/schedule.ts';
 import type { Command } from '../../../../../src/state/proposal.ts';
 import {

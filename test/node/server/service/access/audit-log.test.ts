@@ -1,16 +1,15 @@
 import { expect, it } from 'vitest';
-import { AuditLog } from '../../../../../node/server/service/access/audit-log.ts';
 import type { Replica } from '../../../../../node/server/replica/replica.ts';
+import { AuditLog } from '../../../../../node/server/service/access/audit-log.ts';
 import type { StateStore } from '../../../../../node/server/storage/ports.ts';
 import { createSnapshotInbox } from '../../../../../node/server/storage/snapshot-inbox.ts';
 import { openStateStore } from '../../../../../node/server/storage/state-store.ts';
-import { fromAuditView } from '../../../../../src/client/resources/verify-audit.ts';
-import type { AuditEntry } from '../../../../../src/access/audit/entry.ts';
+import { AuditCheck } from '../../../../../src/access/audit/chain.ts';
+import { type AuditEntry, parseAuditPosition } from '../../../../../src/access/audit/entry.ts';
 import type { AuditFilter } from '../../../../../src/access/audit/filter.ts';
-import { parseAuditPosition } from '../../../../../src/access/audit/position.ts';
-import { AuditCheck } from '../../../../../src/access/audit/verify.ts';
-import { auditKey } from '../../../../../src/state/tables/audit-trail.ts';
+import { fromAuditView } from '../../../../../src/client/resources/verify-audit.ts';
 import type { Command } from '../../../../../src/state/proposal.ts';
+import { auditKey } from '../../../../../src/state/tables/audit-trail.ts';
 import { createGroup, setQueue, TestReplica } from '../../../../src/builders.ts';
 import { tempFolder } from '../../storage/temp-folder.ts';
 

@@ -1,0 +1,92 @@
+import { sha256 } from '@noble/hashes/sha2.js';
+import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
+import { LIMITS } from '../../base/limits.ts';
+import { AUDIT_CHAINS, type AuditChain, type AuditEnd, type AuditEnds, type AuditEntry, ofEachChain } from './entry.ts';
+
+/**
+ * The SHA-256 of an entry with the hash of the one before it, in hex. The bytes are a JSON array without white space, in
+ * UTF-8. Its order must never change.
+ */
+export function hashOf(entry: Omit<AuditEntry, 'hash'>): string {
+  const { previous, chain, number, at, index, principal, token, address } = entry;
+  const { action, kind, objects, through, count, project, refused } = entry;
+  const who = [principal, token, address];
+  const what = [action, kind, objects, through, count, project, refused];
+  return bytesToHex(sha256(utf8ToBytes(JSON.stringify([previous, chain, number, at, index, ...who, ...what]))));
+}
+
+export interface AuditFault {
+  readonly chain: AuditChain;
+  readonly number: number;
+  readonly fault: 'altered' | 'missing';
+}
+
+export const AUDIT_LIMITS: Readonly<Record<AuditChain, number>> = {
+  settings: LIMITS.auditSettings,
+  access: LIMITS.auditAccess,
+  secrets: LIMITS.auditSecrets,
+  activity: LIMITS.auditActivity,
+  refused: LIMITS.auditRefused,
+};
+
+/**
+ * Checks all chains from their ends to their beginnings, so that entries which are added or removed meanwhile do not
+ * matter.
+ */
+export class AuditCheck {
+  readonly #chains: Readonly<Record<AuditChain, ChainCheck>>;
+
+  constructor(ends: AuditEnds) {
+    this.#chains = ofEachChain((chain) => new ChainCheck(ends[chain]));
+  }
+
+  /** @param entry the next one of its chain, newest first */
+  add(entry: AuditEntry): void {
+    this.#chains[entry.chain].add(entry);
+  }
+
+  checked(chain: AuditChain): number {
+    return this.#chains[chain].checked;
+  }
+
+  /**
+   * The oldest fault of each chain, once all entries were added.
+   * @param ends the ends of the chains after that: what the limit has removed by then is not missing
+   */
+  faults(ends: AuditEnds): readonly AuditFault[] {
+    return AUDIT_CHAINS.flatMap((chain) => {
+      const fault = this.#chains[chain].finish(ends[chain].number - AUDIT_LIMITS[chain]);
+      return fault === null ? [] : [{ chain, ...fault }];
+    });
+  }
+}
+
+type ChainFault = Omit<AuditFault, 'chain'>;
+
+class ChainCheck {
+  checked = 0;
+  #oldest: ChainFault | null = null;
+  /** What the next entry must be. The hash is null if the entry after it is missing or altered. */
+  #expected: { readonly number: number; readonly hash: string | null };
+
+  constructor(end: AuditEnd) {
+    this.#expected = end;
+  }
+
+  add(entry: AuditEntry): void {
+    const { number, previous } = entry;
+    this.checked += 1;
+    const isNext = number === this.#expected.number;
+    if (!isNext) this.#oldest = { number: number + 1, fault: 'missing' };
+    const expected = isNext ? this.#expected.hash : null;
+    const isSound = hashOf(entry) === entry.hash;
+    if (!isSound || (expected !== null && expected !== entry.hash)) this.#oldest = { number, fault: 'altered' };
+    this.#expected = { number: number - 1, hash: isSound ? previous : null };
+  }
+
+  /** @param removed the number of the last entry that the limit has removed */
+  finish(removed: number): ChainFault | null {
+    const { number } = this.#expected;
+    return number > Math.max(removed, 0) ? { number, fault: 'missing' } : this.#oldest;
+  }
+}

@@ -1,0 +1,135 @@
+import type { Timestamp } from '../base/time.ts';
+import { type Scope, SCOPES } from './auth.ts';
+import { type Grant, joinGrants } from './grants.ts';
+
+/** Signs identity tokens (OpenID Connect), which clients exchange for tokens of this cluster. */
+export interface IdentityProvider {
+  readonly name: string;
+  /** The `iss` of its tokens. Its keys are found below this URL. */
+  readonly issuer: string;
+  /** The `aud` of the tokens that are meant for this cluster. */
+  readonly audience: string;
+  /** How people log in with it. Absent: they cannot. */
+  readonly login?: LoginSettings;
+  /** Its public keys, a JSON Web Key Set. Absent: they are fetched. */
+  readonly keys?: string;
+  /** The certificates that its server is checked with, in PEM. Absent: those of the system. */
+  readonly ca?: string;
+  /** How long tokens of the cluster are valid. They are valid for longer if the identity token is. */
+  readonly ttlMs: number;
+  readonly rules: readonly IdentityRule[];
+  /** The log index of the entry that last changed it. */
+  readonly index: number;
+}
+
+/** `device`: the user enters a code in any browser. `browser`: one on the same machine is sent back to the program. */
+export const LOGIN_FLOWS = ['device', 'browser'] as const;
+export type LoginFlow = (typeof LOGIN_FLOWS)[number];
+
+/** Anyone can read these settings. The optional ones exist from level 3 on. */
+export interface LoginSettings {
+  /** The id that the provider gave to the program `quorate`. */
+  readonly clientId: string;
+  /** What the provider is asked for, such as `openid groups`. */
+  readonly scope: string;
+  /** Some providers demand one also from programs that cannot keep it secret (RFC 8252, 8.5). */
+  readonly clientSecret?: string;
+  /** Absent: `device` if the provider offers it. */
+  readonly flow?: LoginFlow;
+  /** The address on loopback that the browser is sent back to. */
+  readonly redirectUri?: string;
+}
+
+/** Identities with these claims get these rights. */
+export interface IdentityRule {
+  /** All must match. Key: the name of the claim, or its JSON pointer. Value: a pattern, where `*` stands for any text. */
+  readonly claims: Readonly<Record<string, string>>;
+  readonly scopes: readonly Scope[];
+  readonly grants: readonly Grant[];
+}
+
+/** The values of claims, under the names that rules use. */
+export type Claims = Readonly<Record<string, readonly string[]>>;
+
+/** The rights of all rules that match. */
+export function rightsOf(rules: readonly IdentityRule[], claims: Claims): Pick<IdentityRule, 'scopes' | 'grants'> {
+  const matching = rules.filter((rule) =>
+    Object.entries(rule.claims).every(([name, pattern]) =>
+      valuesOf(claims, name).some((value) => matchesPattern(pattern, value)),
+    ),
+  );
+  return {
+    scopes: SCOPES.filter((scope) => matching.some(({ scopes }) => scopes.includes(scope))),
+    grants: joinGrants(matching.flatMap(({ grants }) => grants)),
+  };
+}
+
+function valuesOf(claims: Claims, name: string): readonly string[] {
+  return Object.hasOwn(claims, name) ? (claims[name] ?? []) : [];
+}
+
+/**
+ * Reads the claims that rules name from an identity token. Values that no rule matches are left out, because the result
+ * is stored in the log and a token can contain personal data.
+ */
+export function claimsOf(rules: readonly IdentityRule[], payload: object): Claims {
+  const patterns = Map.groupBy(
+    rules.flatMap(({ claims }) => Object.entries(claims)),
+    ([name]) => name,
+  );
+  return Object.fromEntries(
+    Array.from(patterns, ([name, wanted]) => [
+      name,
+      textsOf(findClaim(payload, name)).filter((value) => wanted.some(([, pattern]) => matchesPattern(pattern, value))),
+    ]),
+  );
+}
+
+/** Names such as `https://example.com/roles` contain dots and slashes, so only a JSON pointer leads into a claim. */
+function findClaim(payload: object, name: string): unknown {
+  const path = name.startsWith('/') ? name.slice(1).split('/').map(unescapePointer) : [name];
+  return path.reduce<unknown>(
+    (value, key) =>
+      typeof value === 'object' && value !== null && Object.hasOwn(value, key)
+        ? (value as Readonly<Record<string, unknown>>)[key]
+        : undefined,
+    payload,
+  );
+}
+
+/** RFC 6901 */
+function unescapePointer(part: string): string {
+  return part.replaceAll('~1', '/').replaceAll('~0', '~');
+}
+
+function textsOf(value: unknown): readonly string[] {
+  const values: readonly unknown[] = Array.isArray(value) ? value : [value];
+  return values.flatMap((one) =>
+    typeof one === 'string' || typeof one === 'number' || typeof one === 'boolean' ? [String(one)] : [],
+  );
+}
+
+/** `*` stands for any text, also an empty one. */
+export function matchesPattern(pattern: string, value: string): boolean {
+  const [first = '', ...others] = pattern.split('*');
+  const last = others.pop();
+  if (last === undefined) return pattern === value;
+  const end = value.length - last.length;
+  if (!value.startsWith(first) || !value.endsWith(last) || end < first.length) return false;
+  let at = first.length;
+  for (const part of others) {
+    const found = value.indexOf(part, at);
+    if (found === -1 || found + part.length > end) return false;
+    at = found + part.length;
+  }
+  return true;
+}
+
+/** An identity token can be exchanged only once. Kept as long as the provider's signature is accepted. */
+export interface Exchange {
+  /** The hash of the provider and the subject, which are the same for each login of a person or pipeline. */
+  readonly identity: string;
+  /** Whose share of `exchangedTokens` it uses. Absent: it was stored below level 3. */
+  readonly project?: string;
+  readonly until: Timestamp;
+}

@@ -1,0 +1,62 @@
+import { z } from 'zod';
+import { text, variableName } from '../base/fields.ts';
+import { LIMITS } from '../base/limits.ts';
+import type { Timestamp } from '../base/time.ts';
+
+/** A value that jobs of one project get as an environment variable with this name. */
+export interface Secret {
+  readonly project: string;
+  readonly name: string;
+  /**
+   * The value, encrypted by the node that received it. Null: it was encrypted with a key that this cluster does not
+   * have, so it must be set again.
+   */
+  readonly sealed: string | null;
+  /** It holds private variables of one pipeline, or one of the pipeline settings, and changes only with them. */
+  readonly partOf?: 'pipeline' | 'settings';
+  /** An administrator created it in the project of pools. Only they can change it, and no job gets it. */
+  readonly forPools?: true;
+  readonly createdAt: Timestamp;
+  readonly changedAt: Timestamp;
+}
+
+/** A shorter value would often occur in logs by chance. Masking it would hide unrelated text and reveal the value. */
+export const MASKED_BYTES_MIN = 8;
+
+export const secretName = variableName
+  // It is part of paths and lists.
+  .regex(/^[A-Za-z_][A-Za-z0-9_.-]*$/, 'must be a name of letters, digits and ._-')
+  .max(LIMITS.secretNameLength)
+  .refine(
+    (name) => name !== '__proto__' && !name.startsWith('QUORATE_'),
+    'must not be a reserved name: __proto__ or QUORATE_…',
+  );
+
+export const secretNames = z
+  .array(secretName)
+  .max(LIMITS.jobSecrets)
+  .refine((names) => new Set(names).size === names.length, 'must not list a secret twice');
+
+export const secretValue = text
+  .refine(
+    (value) => bytesOf(value) <= LIMITS.secretBytes,
+    `must have at most ${LIMITS.secretBytes} bytes (secretBytes)`,
+  )
+  .refine(
+    (value) => maskedLines(value).length > 0,
+    `must have a line of at least ${MASKED_BYTES_MIN} bytes: a shorter one cannot be masked in logs`,
+  );
+
+/** The lines of a value that are masked wherever they occur in a log. */
+export function maskedLines(value: string): readonly string[] {
+  return value.split(/[\r\n]+/).filter((line) => bytesOf(line) >= MASKED_BYTES_MIN);
+}
+
+/** The key is unique, because neither part contains a space. */
+export function secretKey({ project, name }: Pick<Secret, 'project' | 'name'>): string {
+  return `${project} ${name}`;
+}
+
+function bytesOf(value: string): number {
+  return new TextEncoder().encode(value).length;
+}

@@ -1,0 +1,129 @@
+import { z } from 'zod';
+import { BACKUP_ERROR_LENGTH } from '../../backups/backups.ts';
+import { Rejection } from '../../base/errors.ts';
+import { identifier, shortText, text } from '../../base/fields.ts';
+import { LIMITS } from '../../base/limits.ts';
+import type { ClusterState } from '../../state/tables/state.ts';
+import { readQuery } from '../fields/fields.ts';
+import {
+  backupScheduleView,
+  type BackupScheduleView,
+  backupScope,
+  backupsView,
+  toBackupScheduleView,
+  toBackupsView,
+} from '../views/backup-view.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
+
+const schedule = { 200: { description: 'The schedule.', schema: backupScheduleView } };
+const word = shortText.regex(/^[!-~]+$/, 'must be one word of ASCII');
+
+export const noteBackup = endpoint({
+  method: 'POST',
+  path: '/v1/cluster/backup-results',
+  scope: 'admin',
+  summary: 'Report how a backup has ended, for the status of the cluster and its metrics',
+  body: jsonBody(
+    z.strictObject({
+      scope: backupScope,
+      target: shortText.min(1),
+      id: identifier.optional().describe('Of a full backup that is complete.'),
+      error: text.min(1).max(BACKUP_ERROR_LENGTH).optional(),
+    }),
+  ),
+  responses: { 200: { description: 'The result was recorded.', schema: backupsView } },
+  command: ({ body: { id = null, error = null, ...attempt } }) => ({ kind: 'noteBackup', ...attempt, id, error }),
+  answer: (state) => toBackupsView(state),
+});
+
+export const getBackupSchedule = endpoint({
+  method: 'GET',
+  path: '/v1/cluster/backup-schedule',
+  scope: 'cluster:read',
+  summary: 'Get the schedule for backups and its last result',
+  query: readQuery,
+  responses: schedule,
+  answer: (state) => backupScheduleIn(state),
+});
+
+export const setBackupSchedule = endpoint({
+  method: 'PUT',
+  path: '/v1/cluster/backup-schedule',
+  scope: 'admin',
+  summary: 'Make a full backup now and at the times of a cron expression; replaces all earlier settings',
+  body: jsonBody(
+    z.strictObject({
+      cron: text.min(1).max(LIMITS.cronLength).describe('As for schedules of jobs.'),
+      timeZone: shortText.default('UTC'),
+      target: shortText
+        .regex(/^(\/|s3:\/\/)/, 'must be an absolute path or s3://BUCKET/PREFIX')
+        .describe('`s3://BUCKET/PREFIX`, or the absolute path of a folder that all voters share.'),
+      keep: z.int().positive().optional().describe('How many backups of this cluster are kept. Default: all.'),
+      passphrase: shortText.min(1).optional().describe('Without it, the backups contain no secrets.'),
+      credentials: z
+        .strictObject({
+          accessKeyId: word,
+          secretAccessKey: word,
+          region: word.optional(),
+          endpoint: word.optional().describe('The URL of a service other than AWS.'),
+        })
+        .optional()
+        .describe('For S3. Default: the credentials, region and endpoint that the leader finds on its machine.'),
+    }),
+  ),
+  responses: schedule,
+});
+
+export const deleteBackupSchedule = endpoint({
+  method: 'DELETE',
+  path: '/v1/cluster/backup-schedule',
+  scope: 'admin',
+  summary: 'Delete the schedule for backups and stop a running one; existing backups stay',
+  responses: { 204: { description: 'The schedule was deleted.' } },
+  command: () => ({ kind: 'deleteBackupSchedule' }),
+});
+
+export function backupScheduleIn(state: ClusterState): BackupScheduleView {
+  const view = toBackupScheduleView(state);
+  if (view === null) throw new Rejection('notFound', 'the cluster has no schedule for backups');
+  return view;
+}
+
+export const exportBlobs = endpoint({
+  method: 'POST',
+  path: '/v1/cluster/backup/blobs',
+  scope: 'admin',
+  summary: 'Download many blobs for a complete backup',
+  body: jsonBody(
+    z.strictObject({
+      blobs: z
+        .array(
+          z.strictObject({
+            name: shortText.describe('For example `sha256:…`.'),
+            size: z.int().nonnegative().optional().describe('Saves a lookup if it is known.'),
+          }),
+        )
+        .max(LIMITS.blobNames),
+    }),
+  ),
+  responses: {
+    200: {
+      description:
+        'For each blob in order: a byte, a big-endian unsigned 64-bit length, and that many bytes. After 0 they are the blob; after 1 there are none, because no member has it; after 2 they are the reason why it cannot be read now.',
+      mediaType: 'application/octet-stream',
+    },
+  },
+});
+
+export const exportKeys = endpoint({
+  method: 'POST',
+  path: '/v1/cluster/backup/keys',
+  scope: 'admin',
+  summary: 'Get the keys that decrypt the secrets of a backup',
+  responses: {
+    200: {
+      description: 'The keys. They give no access to the network of the members.',
+      schema: z.object({ keys: z.array(z.string()) }),
+    },
+  },
+});

@@ -1,0 +1,106 @@
+import { z } from 'zod';
+import { allows } from '../../access/auth.ts';
+import { allowsIn, type Rights } from '../../access/grants.ts';
+import { oldestQueued } from '../../state/tables/queries.ts';
+import { type ClusterState, settingsOf } from '../../state/tables/state.ts';
+import { count, time } from '../fields/fields.ts';
+import type { Wire } from '../fields/wire.ts';
+import { toTime } from './job-view.ts';
+import { CONDITIONS, runnerSummary, type RunnerSummary, toRunnerSummary } from './runner-summary.ts';
+
+/** The length of the lists in the view. */
+const EXAMPLES = 8;
+
+const cpu = z.number().describe('The processors that running jobs have requested.');
+
+export const loadView = z.object({
+  running: count.describe('Live attempts.'),
+  queued: count.describe('Jobs that wait for a runner.'),
+  cpu,
+  oldestQueued: z.object({ id: z.string(), name: z.string().nullable(), submittedAt: time }).nullable(),
+  pausedQueues: z
+    .array(z.object({ name: z.string(), queued: count }))
+    .describe(`The ${EXAMPLES} paused queues that hold most of these jobs.`),
+  runners: z
+    .object({
+      counts: z.record(z.enum(CONDITIONS), count),
+      cpu: z.number().describe('The processors of those that are not lost.'),
+      busiest: z
+        .array(runnerSummary)
+        .describe(`The ${EXAMPLES} that have the largest share of their processors in use.`),
+    })
+    .nullable()
+    .describe('Null without the scope `runners:read`.'),
+});
+export type LoadView = Wire<typeof loadView>;
+
+const series = z.array(z.number().nullable());
+
+export const loadHistoryView = z.object({
+  start: time.describe('When the first step begins. The last one contains the present.'),
+  stepMs: count,
+  running: series.describe('Like each series, it has one value for each step: the mean, or null if that is unknown.'),
+  queued: series,
+  cpu: series.describe('The processors that running jobs have requested.'),
+  cpuTotal: series.nullable().describe('The processors of all runners. Null without the scope `runners:read`.'),
+  finished: series.describe('The number of jobs that became final, in any state.'),
+  failed: series.describe('Those of them that neither succeeded nor were cancelled.'),
+  pools: z.array(z.object({ name: z.string(), machines: series })).describe('Those that had machines, by name.'),
+});
+export type LoadHistoryView = Wire<typeof loadHistoryView>;
+
+/** What one project has in one queue. */
+export interface LaneLoad {
+  readonly queue: string;
+  readonly project: string;
+  readonly running: number;
+  readonly queued: number;
+  readonly cpuMilli: number;
+}
+
+/** Reads counters, so it takes no longer with more jobs. */
+export function* laneLoads(state: ClusterState): Generator<LaneLoad> {
+  for (const [queue, { projects }] of state.use.queues) {
+    for (const [project, { use }] of projects) {
+      const queued = state.queue.sizeOfLane(queue, project);
+      yield { queue, project, running: use.running, queued, cpuMilli: use.taken.cpuMilli };
+    }
+  }
+}
+
+export function toLoadView(state: ClusterState, rights: Rights): LoadView {
+  const sees = (project: string): boolean => allowsIn(rights, 'jobs:read', project);
+  const paused = new Map<string, number>();
+  let [running, queued, cpuMilli] = [0, 0, 0];
+  for (const lane of laneLoads(state).filter(({ project }) => sees(project))) {
+    running += lane.running;
+    queued += lane.queued;
+    cpuMilli += lane.cpuMilli;
+    if (lane.queued > 0 && settingsOf(state, lane.queue).state === 'paused') {
+      paused.set(lane.queue, (paused.get(lane.queue) ?? 0) + lane.queued);
+    }
+  }
+  const oldest = oldestQueued(state, sees);
+  const fullest = [...paused].sort(([, a], [, b]) => b - a).slice(0, EXAMPLES);
+  return {
+    running,
+    queued,
+    cpu: cpuMilli / 1000,
+    oldestQueued: oldest && { id: oldest.id, name: oldest.spec.name ?? null, submittedAt: toTime(oldest.submittedAt) },
+    pausedQueues: fullest.map(([name, size]) => ({ name, queued: size })),
+    runners: allows(rights.scopes, 'runners:read') ? runnersOf(state) : null,
+  };
+}
+
+function runnersOf(state: ClusterState): LoadView['runners'] {
+  const all = Array.from(state.runners.values(), (runner) => toRunnerSummary(state, runner));
+  const counts = { busy: 0, idle: 0, draining: 0, stopped: 0, paused: 0, lost: 0 };
+  for (const { condition } of all) counts[condition] += 1;
+  const present = all.filter(({ condition }) => condition !== 'lost');
+  const shareOf = (one: RunnerSummary): number => (one.cpu > 0 ? one.cpuUsed / one.cpu : 0);
+  return {
+    counts,
+    cpu: present.reduce((sum, one) => sum + one.cpu, 0),
+    busiest: present.sort((a, b) => shareOf(b) - shareOf(a) || b.jobs - a.jobs).slice(0, EXAMPLES),
+  };
+}

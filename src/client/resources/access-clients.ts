@@ -1,0 +1,129 @@
+import type { Scope } from '../../access/auth.ts';
+import type { AuditEntryView, AuditPageView } from '../../api/views/audit-view.ts';
+import type { SecretView } from '../../api/views/secret-view.ts';
+import type { CreatedJoinToken, CreatedToken, TokenUsesView, TokenView } from '../../api/views/views.ts';
+import { type BodyOf, type CallOptions, type Calls, type QueryOf, type ReadOptions, toRequest } from '../http/calls.ts';
+import { parseObject } from '../streams/event-connection.ts';
+import { followStream } from '../streams/follow-events.ts';
+
+/** Tokens: they authorize requests. */
+export class TokensClient {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+  }
+
+  /** Lists them without their secrets, which are shown only once. */
+  async list({ signal }: CallOptions = {}): Promise<readonly TokenView[]> {
+    return (await this.#calls.call('GET /v1/tokens', { signal })).items;
+  }
+
+  /** @param request `ttl` is a duration such as `12h`; by default the token does not expire */
+  create(request: BodyOf<'POST /v1/tokens'>, { signal }: CallOptions = {}): Promise<CreatedToken> {
+    return this.#calls.call('POST /v1/tokens', { body: request, signal });
+  }
+
+  /** Whether the token of this client has a scope: in one project, or in the whole cluster when none is given. */
+  async can(scope: Scope, { project, signal }: CallOptions & { readonly project?: string } = {}): Promise<boolean> {
+    return (await this.#calls.call('GET /v1/tokens/can-i', { query: { scope, project }, signal })).allowed;
+  }
+
+  /** Creates a token with which nodes join the cluster. */
+  createForJoining(
+    request: BodyOf<'POST /v1/tokens/join'> = {},
+    { signal }: CallOptions = {},
+  ): Promise<CreatedJoinToken> {
+    return this.#calls.call('POST /v1/tokens/join', { body: request, signal });
+  }
+
+  /**
+   * Replaces a token by one with the same name and rights, which takes over its schedules and connections.
+   * @param request `grace` is how long the old token stays valid; by default it is revoked
+   */
+  rotate(
+    id: string,
+    request: BodyOf<'POST /v1/tokens/:id/rotate'> = {},
+    { signal }: CallOptions = {},
+  ): Promise<CreatedToken> {
+    return this.#calls.call('POST /v1/tokens/:id/rotate', { params: { id }, body: request, signal });
+  }
+
+  /** What `revoke` with the same options would stop. */
+  uses(
+    id: string,
+    { created, signal }: CallOptions & { readonly created?: 'keep' | 'revoke' } = {},
+  ): Promise<TokenUsesView> {
+    return this.#calls.call('GET /v1/tokens/:id/uses', { params: { id }, query: { created }, signal });
+  }
+
+  /** Requests with it are refused from now on. @param options `created`: also tokens that were created with it */
+  async revoke(
+    id: string,
+    { created, signal }: CallOptions & { readonly created?: 'keep' | 'revoke' } = {},
+  ): Promise<void> {
+    await this.#calls.call('DELETE /v1/tokens/:id', { params: { id }, query: { created }, signal });
+  }
+}
+
+/** `project` is `default` when it is left out. */
+export interface SecretReference {
+  readonly name: string;
+  readonly project?: string | undefined;
+}
+
+/** Secrets. Values are only sent to the cluster: no answer contains one. */
+export class SecretsClient {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+  }
+
+  /** Lists those of all projects when none is named. */
+  async list(
+    query: { readonly project?: string | undefined } = {},
+    { consistency, signal }: ReadOptions = {},
+  ): Promise<readonly SecretView[]> {
+    return (await this.#calls.call('GET /v1/secrets', { query: { ...query, consistency }, signal })).items;
+  }
+
+  /** Replaces one of the same name. */
+  set({ name, project }: SecretReference, value: string, { signal }: CallOptions = {}): Promise<SecretView> {
+    return this.#calls.call('POST /v1/secrets', { body: { name, project, value }, repeat: 'always', signal });
+  }
+
+  async delete({ name, project }: SecretReference, { signal }: CallOptions = {}): Promise<void> {
+    await this.#calls.call('DELETE /v1/secrets/:name', { params: { name }, query: { project }, signal });
+  }
+}
+
+/** All that are given must match. */
+export type AuditFilter = QueryOf<'GET /v1/audit/stream'>;
+export type AuditQuery = Omit<QueryOf<'GET /v1/audit'>, 'consistency'>;
+
+/** The audit log: who did what, from where, and whether it was allowed. */
+export class AuditClient {
+  readonly #calls: Calls;
+  readonly #silentMs: number;
+
+  constructor(calls: Calls, { silentMs }: { readonly silentMs: number }) {
+    this.#calls = calls;
+    this.#silentMs = silentMs;
+  }
+
+  /** One page, newest first. */
+  list(query: AuditQuery = {}, { consistency, signal }: ReadOptions = {}): Promise<AuditPageView> {
+    return this.#calls.call('GET /v1/audit', { query: { ...query, consistency }, signal });
+  }
+
+  /** New entries as they are written, each once. Ends with the signal, or when the loop is left. */
+  async *follow(filter: AuditFilter = {}, { signal }: CallOptions = {}): AsyncGenerator<AuditEntryView, void> {
+    const { transport, reconnectMs } = this.#calls;
+    const { path } = toRequest('GET /v1/audit/stream', { query: filter });
+    const stream = { path, name: 'the audit log', after: '', signal };
+    for await (const { event, data } of followStream({ transport, reconnectMs, silentMs: this.#silentMs }, stream)) {
+      if (event === 'entry') yield parseObject(data) as AuditEntryView;
+    }
+  }
+}
