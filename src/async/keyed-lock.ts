@@ -9,6 +9,11 @@ export class KeyedLock<Item> {
     this.#keyOf = keyOf;
   }
 
+  /** The keys for which work runs or waits. */
+  get locked(): Pick<ReadonlySet<string>, 'size' | 'has' | 'keys'> {
+    return this.#tails;
+  }
+
   async run<Result>(item: Item, work: () => Promise<Result>): Promise<Result> {
     return await this.runAll([item], work);
   }

@@ -190,7 +190,7 @@ export class HostedRunners {
   }
 
   /**
-   * Masks and stores output of an attempt that has started at this node, as `HostedLogs.append`. Calls for one attempt
+   * Masks and stores output of an attempt that has started at this node, as `PushedLogs.append`. Calls for one attempt
    * must not overlap. Output that this node cannot mask is dropped, and the end of the attempt says so.
    * @throws Rejection `staleAttempt`
    */

@@ -33,7 +33,7 @@ interface Archived {
 
 /** Stores the logs of attempts before their ends are proposed, so that a result and its log are committed together. */
 export class DurableEnds {
-  readonly #parts: DurableEndsDependencies;
+  readonly #dependencies: DurableEndsDependencies;
   readonly #folder: string;
   /** A report that is repeated does not pack a long log again. */
   readonly #long = createLru<string, Promise<LogPack>>(LOG_ARCHIVE_LIMITS.longLogs);
@@ -41,7 +41,7 @@ export class DurableEnds {
 
   /** @param folder of the logs, in the layout of the runner */
   constructor(dependencies: DurableEndsDependencies, folder: string) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#folder = folder;
   }
 
@@ -59,7 +59,7 @@ export class DurableEnds {
     // A user may cancel a job because its success waits here.
     const ends = commands
       .filter(hasLog)
-      .filter((one) => one.end.outcome !== 'succeeded' || this.#parts.canSucceed(one));
+      .filter((one) => one.end.outcome !== 'succeeded' || this.#dependencies.canSucceed(one));
     if (ends.length === 0) return commands;
     const short = this.#shortLogs(ends);
     const { records, failures } = await this.#archive(ends.filter((end) => !short.has(end)));
@@ -79,7 +79,7 @@ export class DurableEnds {
   #shortLogs(ends: readonly EndedCommand[]): ReadonlyMap<EndedCommand, KeepLogCommand> {
     const { shortLogBytes, shortLogsBytes } = LOG_ARCHIVE_LIMITS;
     const short = new Map<EndedCommand, KeepLogCommand>();
-    let room = levelHas(this.#parts.level(), 'keptLogs') ? shortLogsBytes : 0;
+    let room = levelHas(this.#dependencies.level(), 'keptLogs') ? shortLogsBytes : 0;
     for (const ended of ends) {
       const { job, attempt, end } = ended;
       if ((end.logBytes ?? Infinity) > Math.min(shortLogBytes, room)) continue;
@@ -121,13 +121,13 @@ export class DurableEnds {
     const isTemporary = isUnavailable(error) || (error instanceof Fault && error.code === 'stopping');
     if (end.outcome !== 'succeeded') return noted;
     if (!isTemporary) return { ...noted, outcome: isMachineFault(error) ? 'lost' : 'failed' };
-    if (this.#parts.now() - endedAt < COPIES_WAIT_MS) throw error;
+    if (this.#dependencies.now() - endedAt < COPIES_WAIT_MS) throw error;
     return withoutSuccess(noted);
   }
 
   #packAlone(ending: Ending): Promise<LogPack> {
     const key = `${attemptName(ending)} ${ending.end.logBytes}`;
-    const packing = this.#long.get(key) ?? this.#parts.projectOf(ending).then((of) => this.#pack([ending], of));
+    const packing = this.#long.get(key) ?? this.#dependencies.projectOf(ending).then((of) => this.#pack([ending], of));
     this.#long.set(key, packing);
     packing.catch(() => this.#long.delete(key));
     return packing;
@@ -135,7 +135,7 @@ export class DurableEnds {
 
   #pack(endings: readonly Ending[], project?: string): Promise<LogPack> {
     const attempts = endings.map(({ job, attempt }) => ({ job, attempt }));
-    return this.#parts.packs.packLogs(this.#folder, attempts, project);
+    return this.#dependencies.packs.packLogs(this.#folder, attempts, project);
   }
 }
 

@@ -50,10 +50,10 @@ type Live = AttemptKey & { readonly runner: NodeId };
 /**
  * Copies the logs of jobs that run on other machines and are assigned to this node, so that they can be read if the
  * machine fails. About once a second it asks every machine for new output. A copy is deleted once the log is archived;
- * if its machine is lost, the copy is archived instead.
+ * if its machine is lost, the copy is archived instead. ADR 26 explains why members do not push as workers do.
  */
 export class LogMirror {
-  readonly #parts: LogMirrorDependencies;
+  readonly #dependencies: LogMirrorDependencies;
   readonly #folder: string;
   readonly #limits: LogArchiveLimits;
   readonly #copies = new Map<string, CopiedLog>();
@@ -61,7 +61,7 @@ export class LogMirror {
   #timer: NodeJS.Timeout | null = null;
 
   constructor(dependencies: LogMirrorDependencies, { folder, limits }: LogMirrorOptions) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#folder = folder;
     this.#limits = { ...LOG_ARCHIVE_LIMITS, ...limits };
   }
@@ -72,7 +72,7 @@ export class LogMirror {
 
   stop(): void {
     this.#stopped.abort(new Error('this node is stopping'));
-    this.#parts.archiver.stop();
+    this.#dependencies.archiver.stop();
     if (this.#timer !== null) clearTimeout(this.#timer);
   }
 
@@ -81,7 +81,7 @@ export class LogMirror {
       await task();
     } catch (error) {
       if (!this.#stopped.signal.aborted)
-        this.#parts.logger.warn({ err: error }, 'could not copy the logs of running jobs');
+        this.#dependencies.logger.warn({ err: error }, 'could not copy the logs of running jobs');
     }
     if (this.#stopped.signal.aborted) return;
     this.#timer = setTimeout(() => void this.#work(() => this.#round()), alignedDelayMs(this.#limits.copyEveryMs));
@@ -90,13 +90,13 @@ export class LogMirror {
   /** Finds the copies of an earlier process of this node. */
   async #findCopies(): Promise<void> {
     const names = await readdir(this.#folder).catch(() => []);
-    for (const key of names.flatMap((name) => parseAttemptName(name) ?? [])) await this.#copyOf(key).find();
+    for (const key of names.flatMap((name) => parseAttemptName(name) ?? [])) await this.#openCopy(key).find();
   }
 
   async #round(): Promise<void> {
     const live = await this.#liveElsewhere(Date.now());
     const byRunner = Map.groupBy(live, ({ runner }) => runner);
-    const connected = new Set(this.#parts.network.connected());
+    const connected = new Set(this.#dependencies.network.connected());
     const reachable = [...byRunner].filter(([runner]) => connected.has(runner));
     if (await this.#hasRoom(reachable.length * this.#limits.copyBytes))
       await Promise.all(reachable.map(([runner, attempts]) => this.#copyFrom(runner, attempts)));
@@ -106,7 +106,7 @@ export class LogMirror {
 
   /** Whether there is disk space for copies. The space that blobs leave free is reserved for the consensus log. */
   async #hasRoom(bytes: number): Promise<boolean> {
-    const room = await this.#parts.disk.room(dirname(this.#folder));
+    const room = await this.#dependencies.disk.room(dirname(this.#folder));
     return room.free - bytes >= reserveOf(room, BLOB_LIMITS);
   }
 
@@ -115,7 +115,7 @@ export class LogMirror {
    * out.
    */
   async #liveElsewhere(now: Timestamp): Promise<readonly Live[]> {
-    const { self, state } = this.#parts;
+    const { self, state } = this.#dependencies;
     const { allocationList, jobs, runners, nodes } = state();
     const live: Live[] = [];
     let scanned = 0;
@@ -137,11 +137,11 @@ export class LogMirror {
   }
 
   async #copyFrom(runner: NodeId, attempts: readonly AttemptKey[]): Promise<void> {
-    const { network, logger } = this.#parts;
+    const { network, logger } = this.#dependencies;
     const { copyBytes, copiedLogBytes, copiedBytes, copiesPerRequest, copyMs } = this.#limits;
     const held = [...this.#copies.values()].reduce((sum, { bytes }) => sum + bytes, 0);
     if (held >= copiedBytes) return;
-    const copies = attempts.map((key) => this.#copyOf(key)).filter(({ bytes }) => bytes < copiedLogBytes);
+    const copies = attempts.map((key) => this.#openCopy(key)).filter(({ bytes }) => bytes < copiedLogBytes);
     if (copies.length === 0) return;
     // A random start lets every log be copied, even if one log uses up a whole round.
     const first = Math.floor(Math.random() * copies.length);
@@ -158,7 +158,7 @@ export class LogMirror {
 
   /** Handles a copy whose attempt no longer runs or is no longer copied here. */
   async #settle(name: string, copy: CopiedLog): Promise<void> {
-    const { state, findJob, findLog, archiver } = this.#parts;
+    const { state, findJob, findLog, archiver } = this.#dependencies;
     const job = await findJob(copy.job);
     const attempt = job?.past.find((past) => past.attempt === copy.attempt);
     // The attempt still runs, but another node copies it now or its machine is unreachable.
@@ -172,7 +172,7 @@ export class LogMirror {
     if (isLost || Date.now() - attempt.endedAt > this.#limits.ownMachineMs) archiver.ended(copy);
   }
 
-  #copyOf(key: AttemptKey): CopiedLog {
+  #openCopy(key: AttemptKey): CopiedLog {
     const name = attemptName(key);
     const copy = this.#copies.get(name) ?? new CopiedLog(key, attemptLayout(this.#folder, key));
     this.#copies.set(name, copy);
@@ -196,7 +196,7 @@ export interface GrowingLog extends AttemptKey {
 /** Bytes of one log in a response, limited so that a fast log leaves room for others. */
 const LOG_BYTES = 1024 * 1024;
 
-/** Returns the new output of these logs, in frames. Each frame contains the position of its log in the list. */
+/** Answers the mirror of another member with the new output of these logs. Each frame names its log by position. */
 export async function* readGrowth(
   reader: LogReader,
   logs: readonly GrowingLog[],

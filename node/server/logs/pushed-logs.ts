@@ -25,6 +25,7 @@ import type { LogOffsets, LogPiece, LogReader } from '../../runner/protocol/port
 import { createLogReader } from '../../worker/logs/log-reader.ts';
 import { CopiedLog } from './copied-log.ts';
 import type { LogArchiver, LogArchiverDependencies } from './log-archiver.ts';
+import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 
 /** How often the files of archived logs are removed. */
 const SWEEP_MS = 10 * 60 * 1000;
@@ -58,8 +59,8 @@ export class PushedLogs {
   readonly #logBytes: number;
   readonly #open = new Map<string, CopiedLog>();
   readonly #cuts = new Map<string, Map<keyof LogOffsets, string>>();
-  /** The latest change of each log that is being changed. Changes of one log must not overlap. */
-  readonly #changing = new Map<string, Promise<unknown>>();
+  /** Changes of one log must not overlap. */
+  readonly #changes = new KeyedLock(attemptName);
   /** Ends the reads of a log whose files are removed because another member has it. */
   readonly #moves = new Map<string, Set<AbortController>>();
   #timer: NodeJS.Timeout | null = null;
@@ -89,7 +90,7 @@ export class PushedLogs {
 
   /** Makes the log of an attempt readable, before this node is named as the one that has it. */
   async begin(key: AttemptKey): Promise<void> {
-    await this.#inTurn(key, () => this.#begin(key));
+    await this.#changes.run(key, () => this.#begin(key));
   }
 
   async #begin(key: AttemptKey): Promise<CopiedLog> {
@@ -103,16 +104,6 @@ export class PushedLogs {
     return log;
   }
 
-  #inTurn<Result>(key: AttemptKey, change: () => Promise<Result>): Promise<Result> {
-    const name = attemptName(key);
-    const result = (this.#changing.get(name) ?? Promise.resolve()).then(change);
-    const done: Promise<unknown> = result
-      .catch(() => {})
-      .then(() => this.#changing.get(name) === done && this.#changing.delete(name));
-    this.#changing.set(name, done);
-    return result;
-  }
-
   /**
    * Stores pieces in their order. Bytes that were stored before a restart of this node are skipped, and so are those
    * beyond `logBytes`. An output is cut when the disk has only the space that is reserved for the consensus log:
@@ -121,7 +112,7 @@ export class PushedLogs {
    * @returns `gap`: this node no longer has what came before, because the runner was at another one meanwhile
    */
   append(key: AttemptKey, pieces: readonly LogPiece[], before: LogOffsets): Promise<'stored' | 'gap'> {
-    return this.#inTurn(key, async () => this.#append(await this.#begin(key), pieces, before));
+    return this.#changes.run(key, async () => this.#append(await this.#begin(key), pieces, before));
   }
 
   async #append(log: CopiedLog, pieces: readonly LogPiece[], before: LogOffsets): Promise<'stored' | 'gap'> {
@@ -184,11 +175,13 @@ export class PushedLogs {
 
   /** A snapshot has replaced the state, so no event reports the attempts that have ended or moved meanwhile. */
   restored(): void {
-    const names = new Set([...this.#open.keys(), ...this.#changing.keys(), ...this.#moves.keys()]);
+    const names = new Set([...this.#open.keys(), ...this.#changes.locked.keys(), ...this.#moves.keys()]);
     for (const key of [...names].flatMap((name) => parseAttemptName(name) ?? [])) {
-      this.#inTurn(key, () => this.#closeIfOver(key)).catch((err: unknown) =>
-        this.#dependencies.logger.warn({ err, job: key.job }, 'could not close the log of a hosted runner'),
-      );
+      this.#changes
+        .run(key, () => this.#closeIfOver(key))
+        .catch((err: unknown) =>
+          this.#dependencies.logger.warn({ err, job: key.job }, 'could not close the log of a hosted runner'),
+        );
     }
   }
 
@@ -200,12 +193,12 @@ export class PushedLogs {
   }
 
   #isInUse(key: AttemptKey): boolean {
-    if (this.#open.size + this.#changing.size === 0) return false;
-    return this.#open.has(attemptName(key)) || this.#changing.has(attemptName(key));
+    if (this.#open.size + this.#changes.locked.size === 0) return false;
+    return this.#open.has(attemptName(key)) || this.#changes.locked.has(attemptName(key));
   }
 
   #release(key: AttemptKey, how: 'ended' | 'moved'): void {
-    if (this.#isInUse(key) || this.#has(key)) void this.#inTurn(key, () => this.#close(key, how));
+    if (this.#isInUse(key) || this.#has(key)) void this.#changes.run(key, () => this.#close(key, how));
   }
 
   /** Removes the files of logs that are archived, or that another member has. */

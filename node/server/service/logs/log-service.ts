@@ -40,12 +40,12 @@ type Attempt = LiveAttempt | EndedAttempt;
 
 /** Reads the output of jobs, at whichever node it is. */
 export class LogService {
-  readonly #parts: LogServiceDependencies;
+  readonly #dependencies: LogServiceDependencies;
   readonly #sources: LogSources;
   readonly #shared: SharedLogs;
 
   constructor(dependencies: LogServiceDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     const { blobs, jobs } = dependencies;
     const archive = new ArchivedLogs(blobs);
     this.#sources = new LogSources({
@@ -70,8 +70,8 @@ export class LogService {
    * attempt, following continues through retries until the job is final.
    */
   async read(id: JobId, query: LogQuery, signal: AbortSignal): Promise<AsyncIterable<LogEvent>> {
-    await this.#parts.replica.barrier();
-    const job = await this.#parts.jobs.get(id);
+    await this.#dependencies.replica.barrier();
+    const job = await this.#dependencies.jobs.get(id);
     const wanted = query.from?.attempt ?? query.attempt ?? (lastAttempt(job)?.attempt || 1);
     const attempt = findAttempt(job, wanted);
     if (attempt === null && query.attempt !== null && (isFinal(job) || !query.follow)) {
@@ -84,8 +84,8 @@ export class LogService {
 
   /** The log of an attempt as it is now, for reading parts of it. @param number null for the last attempt */
   async find(id: JobId, number: number | null, signal: AbortSignal): Promise<AttemptLog> {
-    await this.#parts.replica.barrier();
-    const job = await this.#parts.jobs.get(id);
+    await this.#dependencies.replica.barrier();
+    const job = await this.#dependencies.jobs.get(id);
     const wanted = number ?? (lastAttempt(job)?.attempt || 1);
     const attempt = findAttempt(job, wanted);
     if (attempt === null && number !== null) {
@@ -95,7 +95,7 @@ export class LogService {
       job: job.id,
       attempt: wanted,
       hasEnded: attempt === null ? isFinal(job) : attempt.state === 'ended',
-      isArchived: attempt?.state === 'ended' && (await this.#parts.jobs.findWholeLog(id, wanted)) !== null,
+      isArchived: attempt?.state === 'ended' && (await this.#dependencies.jobs.findWholeLog(id, wanted)) !== null,
       hasOutput: attempt !== null && hasOutput(attempt),
       truncated: attempt?.state === 'ended' ? (attempt.cut ?? []) : [],
       read: (stream, range) => {
@@ -145,8 +145,8 @@ export class LogService {
     signal: AbortSignal,
     isReady: (attempt: Attempt) => boolean,
   ): Promise<Attempt | null> {
-    const found = await this.#parts.watch.until<Attempt | 'never'>(id, signal, async (changed) => {
-      const job = changed ?? (await this.#parts.jobs.get(id));
+    const found = await this.#dependencies.watch.until<Attempt | 'never'>(id, signal, async (changed) => {
+      const job = changed ?? (await this.#dependencies.jobs.get(id));
       const attempt = findAttempt(job, number);
       if (attempt !== null && (attempt.state === 'ended' || isReady(attempt))) return attempt;
       return isFinal(job) ? 'never' : undefined;

@@ -38,10 +38,10 @@ type Source = 'machine' | 'archive';
 
 /** Finds a log, and continues at another source when one fails. */
 export class LogSources {
-  readonly #parts: LogSourcesDependencies;
+  readonly #dependencies: LogSourcesDependencies;
 
   constructor(dependencies: LogSourcesDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /**
@@ -93,7 +93,7 @@ export class LogSources {
   /** Fault `logUnavailable` for a log that is gone, and `peerUnreachable` for one that this node cannot reach now. */
   async #errorFor(name: LogName, cause: unknown): Promise<Error> {
     if (isUnreachable(cause)) {
-      const { findLog, isGivenUp } = this.#parts;
+      const { findLog, isGivenUp } = this.#dependencies;
       const isGone = (await findLog(name.job, name.attempt)) === null && (await isGivenUp(name));
       const why = 'the machine that holds this log cannot be reached';
       return new Fault(isGone ? 'logUnavailable' : 'peerUnreachable', why, { cause });
@@ -103,25 +103,25 @@ export class LogSources {
   }
 
   async #locate(name: LogName): Promise<LogName> {
-    return name.canMove === true ? { ...name, runner: (await this.#parts.holderOf(name)) ?? name.runner } : name;
+    return name.canMove === true ? { ...name, runner: (await this.#dependencies.holderOf(name)) ?? name.runner } : name;
   }
 
   /** The previous member may learn of a move before this one, and remove its files. */
   async #hasMoved(name: LogName): Promise<boolean> {
     if (name.canMove !== true) return false;
-    await this.#parts.catchUp().catch(() => {});
+    await this.#dependencies.catchUp().catch(() => {});
     return (await this.#locate(name)).runner !== name.runner;
   }
 
   /** The local disk comes first. Blobs come before another machine, which may be gone and should not be loaded. */
   async #sourcesOf({ runner, job, attempt }: LogName): Promise<readonly Source[]> {
-    if (runner === this.#parts.self) return ['machine', 'archive'];
-    const isArchived = (await this.#parts.findLog(job, attempt)) !== null;
+    if (runner === this.#dependencies.self) return ['machine', 'archive'];
+    const isArchived = (await this.#dependencies.findLog(job, attempt)) !== null;
     return isArchived ? ['archive', 'machine'] : ['machine', 'archive'];
   }
 
   async *#openAt(source: Source, name: LogName, range: LogRange, signal: AbortSignal): AsyncIterable<LogPiece> {
-    const { self, network, reader, archive } = this.#parts;
+    const { self, network, reader, archive } = this.#dependencies;
     const { runner, job, attempt, stream, follow } = name;
     const { from, maxBytes } = range;
     if (source === 'archive') {
@@ -135,7 +135,7 @@ export class LogSources {
   }
 
   async #tailAt(source: Source, name: LogName, lines: number, signal: AbortSignal): Promise<LogOffsets> {
-    const { self, network, reader, archive } = this.#parts;
+    const { self, network, reader, archive } = this.#dependencies;
     const { runner, job, attempt } = name;
     if (source === 'archive') return await archive.tail(await this.#find(name), lines);
     if (runner === self) return await reader.tail({ job, attempt }, lines);
@@ -144,7 +144,7 @@ export class LogSources {
   }
 
   async #find({ job, attempt }: LogName): Promise<LogRecord> {
-    const log = await this.#parts.findLog(job, attempt);
+    const log = await this.#dependencies.findLog(job, attempt);
     if (log === null) throw new NotArchived();
     return log;
   }
