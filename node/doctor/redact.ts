@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseJson } from '../../src/base/parse-json.ts';
-import { MaskedTexts, SecretMask } from '../platform/masking/secret-mask.ts';
+import { MaskedTexts, SecretMask } from '../platform/secret-mask.ts';
 import { SECRET_FILE } from './machine/data-folder.ts';
 
 const MASK = '***';

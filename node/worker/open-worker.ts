@@ -4,9 +4,8 @@ import { roomNow } from '../platform/fs/disk-room.ts';
 import type { NodeWarnings } from '../platform/node-warnings.ts';
 import { RunnerHost, type RunnerHostOptions } from './attempts/runner-host.ts';
 import type { Control } from './control/control.ts';
-import { installCommandLine } from './files/install-command-line.ts';
 import { JobCaches, type JobCachesDependencies } from './files/job-caches.ts';
-import { JobCommandLine } from './files/job-command-line.ts';
+import { installCommandLine, JobCommandLine } from './files/job-command-line.ts';
 import { JobFiles, type JobFilesDependencies } from './files/job-files.ts';
 import { ClusterImages, type ClusterImagesDependencies } from './images/cluster-images.ts';
 import { EngineCheck } from './images/engine-check.ts';
@@ -17,8 +16,8 @@ import { sharedGpus } from './machine/allocated-gpus.ts';
 import { checkSettings } from './machine/check-settings.ts';
 import { MachineOffer } from './machine/machine-offer.ts';
 import { machineLabels, machineResources, type RunnerConfig, type WorkerDisk } from './machine/machine.ts';
-import { createRunnerSupervisor } from './supervisor/supervisor.ts';
 import { whyJobsEnd } from './machine/why-jobs-end.ts';
+import { createRunnerSupervisor } from './supervisor/supervisor.ts';
 
 /** How often it is checked whether images must be removed. */
 const IMAGE_WATCH_MS = 10_000;

@@ -1,8 +1,7 @@
 import { mkdirSync, readFileSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { findGroups } from '../../node/runner/cgroups/find-groups.ts';
-import { GROUP_FILES } from '../../node/runner/cgroups/group-files.ts';
+import { findGroups, GROUP_FILES } from '../../node/runner/cgroups/group-files.ts';
 import { VERSION_2 } from '../../node/runner/cgroups/group-version.ts';
 import { tryGroup } from '../../node/runner/cgroups/open-job-groups.ts';
 import { createPosixSpawnLauncher } from '../../node/runner/launch/launcher-posix-spawn.ts';

@@ -12,7 +12,7 @@ import { parseMarks } from '../../node/platform/attempts/output-times.ts';
 import * as libp2p from '../../node/platform/libp2p/addresses.ts';
 import { parseAddress } from '../../node/platform/net/address.ts';
 import { resolverInside } from '../../node/runner/isolation/network/resolver.ts';
-import { subordinateIdsOf } from '../../node/runner/isolation/users/subordinate-ids.ts';
+import { subordinateIdsOf } from '../../node/runner/isolation/users/user-namespace.ts';
 import { splitLabels } from '../../node/server/config/sources.ts';
 import { CronLines } from '../../node/server/cron/cron-line.ts';
 import { splitBatch } from '../../node/server/http/batch/batch-splitter.ts';

@@ -1,15 +1,15 @@
 import { lstatSync, mkdirSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
-import { formatName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import { formatName } from '../../../src/content/cas/digest.ts';
 import type { Outputs } from '../../../src/jobs/job.ts';
-import { diskUsage } from '../../platform/fs/disk-usage.ts';
+import { diskUsage } from '../../platform/fs/disk-room.ts';
 import { withStorageErrors } from '../../platform/fs/storage-error.ts';
+import type { InputSharing, JobTrees, JobTreesOptions, OutputPlaces, TreeBlobs, TreePart } from '../api/job-trees.ts';
 import { sharingOf } from './file-kinds.ts';
 import { findOutputs, foldersOf } from './find-outputs.ts';
 import { type InputBlobs, InputFiles } from './input-files.ts';
 import { materialise, type TreeSource } from './materialise.ts';
-import type { InputSharing, JobTrees, JobTreesOptions, OutputPlaces, TreeBlobs, TreePart } from '../api/job-trees.ts';
 import { putTree } from './put-tree.ts';
 import { openListed } from './read-directory.ts';
 import { type FolderTree, treeOf } from './tree-of-folder.ts';

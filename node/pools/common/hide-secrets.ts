@@ -1,4 +1,4 @@
-import { MaskedTexts, SecretMask } from '../../platform/masking/secret-mask.ts';
+import { MaskedTexts, SecretMask } from '../../platform/secret-mask.ts';
 
 /** Masks secrets in what an engine says, which reaches logs and the owners of jobs. */
 export function hideSecrets(text: string, secrets: readonly string[]): string {

@@ -1,34 +1,33 @@
 import { existsSync, readdirSync } from 'node:fs';
-import type { Timestamp } from '../../../src/base/time.ts';
 import { Rejection, unreachable } from '../../../src/base/errors.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
-import { createFolder, completeFolder, type FolderState } from '../folders/attempt-folder.ts';
-import { endOf } from './attempt-end.ts';
-import type { EndCause, JobProcess } from './job-process.ts';
-import type { DiskWatch } from './disk-watch.ts';
-import type { MemoryWatch } from './memory-watch.ts';
-import type { ResourceUser } from './resource-users.ts';
-import type { Entrance } from '../exec/exec-processes.ts';
-import { IdleWatch } from '../output/idle-watch.ts';
-import { launchFailed, machineFailed, machineUnable, systemCode } from '../launch/launch-failure.ts';
 import {
   attemptLayout,
   attemptName,
   type AttemptKey,
   type AttemptLayout,
 } from '../../platform/attempts/attempt-layout.ts';
-import type { AttemptEvent } from '../protocol/messages.ts';
+import { OutputTimes, type OutputStream } from '../../platform/attempts/output-times.ts';
+import type { Entrance } from '../exec/exec-processes.ts';
+import { createFolder, completeFolder, type FolderState } from '../folders/attempt-folder.ts';
 import { scheduleMeta } from '../folders/meta-file.ts';
 import { writeOutcome, type Ending } from '../folders/outcome-file.ts';
-import { limitOutput, type OutputSizes } from '../output/output-limit.ts';
-import { OutputTimes, type OutputStream } from '../../platform/attempts/output-times.ts';
-import type { Assignment } from '../protocol/ports.ts';
-import type { RecoveredEnding } from './recover.ts';
 import type { Retention } from '../folders/retention.ts';
 import type { SpareFolders, WorkFolder } from '../folders/spare-folders.ts';
-import { startAttempt, type AttemptResult, type StartDependencies, type StartOptions } from './start-attempt.ts';
+import { launchFailed, machineFailed, machineUnable, systemCode } from '../launch/launch-failure.ts';
+import { IdleWatch, limitOutput, type OutputSizes } from '../output/output-watch.ts';
+import type { AttemptEvent } from '../protocol/messages.ts';
+import type { Assignment } from '../protocol/ports.ts';
+import { endOf } from './attempt-end.ts';
 import { cleanUpAttempt, emptyFolders, giveUpFolder, type CleanUpDependencies } from './clean-up-attempt.ts';
+import type { DiskWatch } from './disk-watch.ts';
+import type { EndCause, JobProcess } from './job-process.ts';
+import type { MemoryWatch } from './memory-watch.ts';
+import type { RecoveredEnding } from './recover.ts';
+import type { ResourceUser } from './resource-users.ts';
+import { startAttempt, type AttemptResult, type StartDependencies, type StartOptions } from './start-attempt.ts';
 
 export interface AttemptsDependencies extends CleanUpDependencies, StartDependencies {
   readonly retention: Retention;

@@ -1,6 +1,5 @@
 import type { Logger } from 'pino';
-import { type DiskShare, type Room, shareOf } from '../../platform/fs/disk-room.ts';
-import type { DiskUnit } from '../../platform/fs/disk-usage.ts';
+import { type DiskShare, type DiskUnit, type Room, shareOf } from '../../platform/fs/disk-room.ts';
 import type { DiskLimit } from './disk-limit.ts';
 import type { EndCause } from './job-process.ts';
 import { inMiB, mostAboveRequest, type ResourceUser, totalOf, type Use } from './resource-users.ts';

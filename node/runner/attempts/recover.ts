@@ -8,18 +8,17 @@ import {
   type AttemptLayout,
   type RunnerLayout,
 } from '../../platform/attempts/attempt-layout.ts';
-import { allPids } from '../processes/all-pids.ts';
 import { endLeftGroups } from '../cgroups/left-groups.ts';
 import { readMeta } from '../folders/meta-file.ts';
 import { markForgotten, readOutcome, type Ending } from '../folders/outcome-file.ts';
-import { signalGroup, signalProcess } from '../processes/process-group.ts';
-import { isAlive } from '../processes/process-identity.ts';
-import { belongsToFolder } from '../processes/processes-in-folder.ts';
 import type { Remover } from '../folders/remover.ts';
 import type { KeptAttempt, Retention } from '../folders/retention.ts';
 import { readRunnerFile } from '../folders/runner-file.ts';
 import { readSilentList } from '../folders/silent-list.ts';
 import { isSpareFolder } from '../folders/spare-folders.ts';
+import { signalGroup, signalProcess } from '../processes/process-group.ts';
+import { allPids, isAlive } from '../processes/process-identity.ts';
+import { belongsToFolder } from '../processes/process-search.ts';
 
 export type RecoveredEnding = AttemptKey & { readonly ending: Ending; readonly bytes: number };
 

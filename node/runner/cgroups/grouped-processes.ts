@@ -1,13 +1,13 @@
 import type { Logger } from 'pino';
+import { type AttemptLimits, type LimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
+import { withVariables } from '../isolation/users/job-account.ts';
 import type { EnteringRequest } from '../launch/enclosure.ts';
 import type { JobProcesses, OutOfMemory, ProcessesReport, CombinedUsage } from '../launch/job-processes.ts';
-import { type AttemptLimits, type LimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
-import { signalProcess } from '../processes/process-group.ts';
 import type { Launcher } from '../launch/launcher.ts';
+import { signalProcess } from '../processes/process-group.ts';
 import type { ControlGroup } from './control-group.ts';
 import type { GroupFiles } from './group-files.ts';
 import { type Counters, NOTHING_COUNTED } from './group-version.ts';
-import { joinGroups } from './join-groups.ts';
 import { exceededLimit } from './measure-processes.ts';
 
 /** Most short jobs end before this delay. Without limits of their own, one hierarchy is enough for them. */
@@ -266,4 +266,32 @@ function usedBetween(before: Counters, after: Counters): CombinedUsage {
 
 function difference(after: number | null, before: number | null): number | null {
   return after === null ? null : after - (before ?? 0);
+}
+
+const SHELL = '/bin/sh';
+/** The files, `--`, then the program and its arguments. 126 is the exit code of shells for what cannot be started. */
+const SCRIPT = `until [ "$1" = -- ]; do
+  { echo 0 > "$1"; } 2> /dev/null || { echo 'quorate: the command cannot enter the control group of the job' >&2; exit 126; }
+  shift
+done
+shift
+exec "$@"`;
+
+/**
+ * Starts a process that moves itself into control groups before it becomes the wanted program. So this process does not
+ * have to enter groups with limits, where the system could kill it for the memory that a job uses.
+ * @param files the `cgroup.procs` of the groups
+ */
+function joinGroups(files: readonly string[], request: EnteringRequest): EnteringRequest {
+  const { executable, argv, env } = request;
+  const program = [executable, ...argv.slice(1)];
+  // Shells do not pass on variables with other names.
+  const isPassedOn = Object.keys(env).every((name) => /^[A-Za-z_]\w*$/.test(name));
+  const started = isPassedOn ? { variables: env, argv: program } : withVariables(program, env, 'asTheyAre');
+  return {
+    ...request,
+    executable: SHELL,
+    argv: [SHELL, '-c', SCRIPT, SHELL, ...files, '--', ...started.argv],
+    env: started.variables,
+  };
 }

@@ -2,11 +2,10 @@ import { dirname } from 'node:path';
 import { type AttemptLimits, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import type { Launcher } from '../launch/launcher.ts';
 import { ControlGroup, type GroupPlace, type Hierarchy } from './control-group.ts';
-import { GROUP_FILES, type GroupFiles } from './group-files.ts';
+import { findGroups, GROUP_FILES, type GroupFiles, type ProcessGroups } from './group-files.ts';
 import { type Controller, CONTROLLERS, VERSION_1, VERSION_2 } from './group-version.ts';
 import { JobGroups, type JobGroupsDependencies } from './job-groups.ts';
 import { newGroupName, recordGroups, removeAbandonedGroups } from './left-groups.ts';
-import { findGroups, type ProcessGroups } from './find-groups.ts';
 import { prepareUnified } from './unified-place.ts';
 
 /** Values that every system accepts. */

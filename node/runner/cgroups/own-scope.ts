@@ -2,8 +2,7 @@ import { execFile } from 'node:child_process';
 import { constants } from 'node:os';
 import { promisify } from 'node:util';
 import { sleep } from '../../../src/async/sleep.ts';
-import { findGroups } from './find-groups.ts';
-import { GROUP_FILES, type GroupFiles } from './group-files.ts';
+import { findGroups, GROUP_FILES, type GroupFiles } from './group-files.ts';
 
 /**
  * systemd signals the groups of a scope in any order. Processes ignore this signal by default, so it interrupts no job

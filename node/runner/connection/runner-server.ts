@@ -1,14 +1,12 @@
 import { chmodSync } from 'node:fs';
-import { createServer } from 'node:net';
-import type { Server, Socket } from 'node:net';
+import { createServer, type Server, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Logger } from 'pino';
 import type { ExecConnection } from '../exec/exec-processes.ts';
 import type { ExecRequest, ToProcess } from '../protocol/exec-messages.ts';
 import { createFrameDecoder, encodeFrame } from '../protocol/frames.ts';
-import { type FromRunner, type ToRunner, PROTOCOL_VERSION } from '../protocol/messages.ts';
+import { type FromRunner, PROTOCOL_VERSION, type ToRunner } from '../protocol/messages.ts';
 import { createOutbox, type Outbox } from './outbox.ts';
-import { createTurns } from './turns.ts';
 
 /** A connection is closed if no `hello` arrives within this time. */
 const HELLO_MS = 10_000;
@@ -140,4 +138,46 @@ function listen(server: Server, path: string): Promise<void> {
       resolve();
     });
   });
+}
+
+export interface Turns {
+  add(message: ToRunner): void;
+  /** Discards waiting messages: their node is gone, and the next one sends its own. */
+  clear(): void;
+}
+
+/**
+ * Processes messages about attempts one at a time and yields to the event loop after each start, since starting a
+ * process blocks it. This lets the node receive ends while further starts are waiting. Other messages are processed at
+ * once, so that a lease does not expire while its renewal waits after starts.
+ */
+export function createTurns(onMessage: (message: ToRunner) => void): Turns {
+  let waiting: ToRunner[] = [];
+  let isWorking = false;
+
+  function work(): void {
+    for (const [at, message] of waiting.entries()) {
+      onMessage(message);
+      if (message.kind !== 'start' || message.after !== undefined) continue;
+      waiting = waiting.slice(at + 1);
+      setImmediate(work);
+      return;
+    }
+    waiting = [];
+    isWorking = false;
+  }
+
+  return {
+    add(message) {
+      if (message.kind === 'hello' || message.kind === 'renew' || message.kind === 'shutdown')
+        return onMessage(message);
+      waiting.push(message);
+      if (isWorking) return;
+      isWorking = true;
+      work();
+    },
+    clear() {
+      waiting = [];
+    },
+  };
 }

@@ -1,16 +1,17 @@
 import type { Duplex } from 'node:stream';
 import { unreachable } from '../../../src/base/errors.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
-import { encodeFrame } from '../protocol/frames.ts';
 import type { EnteringRequest } from '../launch/enclosure.ts';
 import { holdExit, type HoldOptions } from '../launch/exit-hold.ts';
-import type { JoinedOutput } from '../output/job-output.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { systemCode } from '../launch/launch-failure.ts';
 import type { Launcher, ProcessExit } from '../launch/launcher.ts';
-import { EXEC_LIMITS } from './limits.ts';
+import type { JoinedOutput } from '../output/job-output.ts';
+import { signalGroup } from '../processes/process-group.ts';
+import { allPidsIfReadable, readProcessStat } from '../processes/process-identity.ts';
 import type { FromProcess, ToProcess } from '../protocol/exec-messages.ts';
-import { signalSession } from './process-session.ts';
+import { encodeFrame } from '../protocol/frames.ts';
+import { EXEC_LIMITS } from './limits.ts';
 import type { ProcessStreams } from './process-streams.ts';
 
 const NOTHING = new Uint8Array(0);
@@ -223,5 +224,25 @@ export class ExecProcess {
     this.#send({ kind: 'exited', exitCode, signal, ...(jobEnded && { jobEnded }) });
     client.end();
     done();
+  }
+}
+
+/**
+ * Sends a signal to the processes of a session. A shell with a terminal starts each of its commands in a group of its
+ * own, so the group of the first process is not enough.
+ * @param leader the pid of the first process
+ * @param state whether that process has ended and was reaped
+ */
+export function signalSession(leader: number, signal: NodeJS.Signals, state: 'runs' | 'ended'): void {
+  // While a process of the session is left, no other process gets the pid of its leader.
+  if (state === 'ended' && readProcessStat(leader) !== null) return;
+  signalGroup(leader, signal);
+  for (const pid of allPidsIfReadable()) {
+    if (readProcessStat(pid)?.session !== leader) continue;
+    try {
+      process.kill(pid, signal);
+    } catch {
+      // It has ended meanwhile.
+    }
   }
 }

@@ -4,18 +4,17 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
-import { encodeFrame } from '../protocol/frames.ts';
 import type { EnteringProcess, EnteringRequest, Entry } from '../launch/enclosure.ts';
 import type { HoldOptions } from '../launch/exit-hold.ts';
-import type { JobOutput } from '../output/job-output.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { launchFailed } from '../launch/launch-failure.ts';
 import type { Launcher } from '../launch/launcher.ts';
-import { type ExecProcess, type ExecProcessDependencies, startExec } from './exec-process.ts';
-import { EXEC_LIMITS } from './limits.ts';
+import type { JobOutput } from '../output/job-output.ts';
 import type { ExecRequest, FromProcess, Terminal, ToProcess } from '../protocol/exec-messages.ts';
+import { encodeFrame } from '../protocol/frames.ts';
+import { type ExecProcess, type ExecProcessDependencies, startExec } from './exec-process.ts';
+import { EXEC_LIMITS, refusal } from './limits.ts';
 import type { OpenTerminal } from './open-terminal.ts';
-import { refusal } from './refusal.ts';
 import { type Pipes, pipeStreams, type ProcessStreams, type StreamOwner, terminalStreams } from './process-streams.ts';
 
 /** The exit code of a shell for a command that exists and does not start. */

@@ -9,7 +9,7 @@ import type { Removed } from './remover.ts';
 const FILES_TRIES = 100;
 const FILES_PAUSE_MS = 5;
 
-/** While a job starts, this process may open few files for a moment (`open-files-limit.ts`). */
+/** While a job starts, this process may open few files for a moment (`descriptors.ts`). */
 function retryOnEmfile<Result>(action: () => Result): Result {
   for (let tries = 1; ; tries += 1) {
     try {

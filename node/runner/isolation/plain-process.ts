@@ -1,7 +1,17 @@
+import type { Enclose, EnteringProcess, Entry } from '../launch/enclosure.ts';
+import { jobEnvironment } from '../launch/job-environment.ts';
+import { commandNotFound, machineUnable, notExecutable } from '../launch/launch-failure.ts';
 import { findCommand } from '../system/find-command.ts';
-import { commandNotFound, notExecutable } from '../launch/launch-failure.ts';
-import type { Enclose, Entry } from '../launch/enclosure.ts';
-import { userProcess } from './user-process.ts';
+import { accountVariables, becomeUser, findJobAccount, type JobAccount, withVariables } from './users/job-account.ts';
+import {
+  closeAttempt,
+  giveFolders,
+  giveInputs,
+  giveStreams,
+  openAttempt,
+  openPathTo,
+  PASSAGE_MODE,
+} from './users/job-folders.ts';
 
 /** Starts the command itself: the job sees the machine as any process of its user does. */
 export const plainProcess: Enclose = (assignment, layout, wanted) => {
@@ -26,4 +36,36 @@ function find(
   if (found.kind === 'notFound') return { kind: 'refused', end: commandNotFound(program) };
   if (found.kind === 'notExecutable') return { kind: 'refused', end: notExecutable(program) };
   return { kind: 'ready', request: { executable: found.executable, argv: command, env, cwd } };
+}
+
+/** Starts the command as another user, for a node that runs as root. The job sees the machine as that user does. */
+function userProcess(user: string): Enclose {
+  return (assignment, layout, { command, env: { PATH: path = '' }, cwd, stdin }) => {
+    let account: JobAccount;
+    try {
+      account = findJobAccount(user);
+      openPathTo(layout);
+      giveFolders(layout, cwd, account);
+      giveStreams(layout, stdin, account);
+      if (assignment.inputs === undefined) openAttempt(layout);
+    } catch (error) {
+      return { kind: 'refused', end: machineUnable(`this machine could not start it as the user ${user}`, error) };
+    }
+    const env = jobEnvironment(assignment, layout, { path, user: accountVariables(account) });
+    const enter = (wanted: EnteringProcess): Exclude<Entry, { kind: 'notReady' }> => {
+      const { variables, argv } = withVariables(wanted.command, { ...env, ...wanted.env }, 'asTheyAre');
+      const whole = [...becomeUser(account, 'asItsPrograms'), ...argv];
+      return { kind: 'ready', request: { executable: whole[0] ?? '', argv: whole, env: variables, cwd } };
+    };
+    const entry = enter({ command, env: {} });
+    if (entry.kind === 'refused') return entry;
+    const argv = [...giveInputs(layout, assignment, account, PASSAGE_MODE), ...entry.request.argv];
+    return {
+      kind: 'ready',
+      owner: account,
+      request: { ...entry.request, executable: argv[0] ?? '', argv, stdin },
+      enter,
+      release: () => closeAttempt(layout),
+    };
+  };
 }

@@ -3,6 +3,7 @@ import { constants as osConstants } from 'node:os';
 import { getSystemErrorName } from 'node:util';
 import { assert } from '../../../src/base/errors.ts';
 import { alignedDelayMs } from '../../platform/every.ts';
+import { createOpenFilesLimit } from '../system/descriptors.ts';
 import {
   createAllocator,
   createArena,
@@ -20,10 +21,9 @@ import {
   type Libc,
   type Memory,
 } from '../system/libc.ts';
-import { createOpenFilesLimit } from '../system/open-files-limit.ts';
 import { hadTermHandler } from './exit-hold.ts';
-import { adoptOrphans, leaveOrphans } from './orphans.ts';
 import type { Launcher, LaunchListener, LaunchRequest, Orphans, ProcessExit } from './launcher.ts';
+import { adoptOrphans, leaveOrphans } from './orphans.ts';
 
 const { O_APPEND, O_CREAT, O_DIRECTORY, O_RDONLY, O_RDWR, O_WRONLY } = fsConstants;
 

@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import { maskedLines } from '../../../src/access/secret.ts';
 import { type AttemptLayout, FILE_MODE } from '../../platform/attempts/attempt-layout.ts';
 import type { OutputStream } from '../../platform/attempts/output-times.ts';
-import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/masking/secret-mask.ts';
+import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/secret-mask.ts';
 import { systemCode } from '../launch/launch-failure.ts';
 import type { LaunchRequest } from '../launch/launcher.ts';
 import type { Assignment } from '../protocol/ports.ts';

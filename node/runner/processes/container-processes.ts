@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, readlinkSync, statSync } from 'node:fs';
-import { allPidsIfReadable } from './all-pids.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { signalProcess } from './process-group.ts';
+import { allPidsIfReadable } from './process-identity.ts';
 
 /** The name of an attempt's root file system in the list of mounts. */
 export function mountName(attempt: string): string {

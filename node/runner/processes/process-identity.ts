@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 /** Identifies a process even after its pid was reused. */
 export interface ProcessIdentity {
@@ -61,4 +61,22 @@ function parseStat(text: string): ProcessStat {
 function startTimeFromPs(pid: number): string | null {
   const { stdout } = spawnSync('ps', ['-o', 'lstart=', '-p', String(pid)], { encoding: 'utf8', env: { LC_ALL: 'C' } });
   return stdout?.trim() || null;
+}
+
+/**
+ * The pids of all processes; none on other systems than Linux.
+ * @throws a system error, for example when this process has too many open files
+ */
+export function allPids(): readonly number[] {
+  if (process.platform !== 'linux') return [];
+  return readdirSync('/proc').flatMap((name) => (/^[1-9]\d*$/.test(name) ? [Number(name)] : []));
+}
+
+/** As `allPids`, but none if they cannot be read. For callers whose errors would end the runner process. */
+export function allPidsIfReadable(): readonly number[] {
+  try {
+    return allPids();
+  } catch {
+    return [];
+  }
 }

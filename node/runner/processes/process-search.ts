@@ -1,11 +1,11 @@
+import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { type LimitName, limitNames, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import type { EnteringRequest } from '../launch/enclosure.ts';
 import type { JobProcesses, JobProcessesFactory, ProcessesReport } from '../launch/job-processes.ts';
 import type { Launcher } from '../launch/launcher.ts';
+import { isInContainer } from './container-processes.ts';
 import { isGroupLeft, signalGroup, signalProcess } from './process-group.ts';
-import type { ProcessStat } from './process-identity.ts';
-import { type ChildrenOf, openProcessTree, readLiveProcess } from './process-tree.ts';
-import { belongsToFolder } from './processes-in-folder.ts';
+import { allPidsIfReadable, type ProcessStat, readProcessStat } from './process-identity.ts';
 
 /** Processes may fork while they are killed, so the search is repeated. */
 const ROUNDS_MAX = 10;
@@ -124,5 +124,70 @@ function addWithDescendants(
   for (const child of childrenOf(pid)) {
     const next = found.has(child) ? null : readLiveProcess(child);
     if (next !== null) addWithDescendants(found, child, next, childrenOf);
+  }
+}
+
+/** Returns the pids of the children of a process. */
+type ChildrenOf = (pid: number) => readonly number[];
+
+/** Most kernels list the children of a process. Where they do not, all processes are read once. */
+function openProcessTree(): ChildrenOf {
+  return existsSync(childrenFile(process.pid, process.pid)) ? listedChildren : searchedChildren();
+}
+
+/** Null for a process that has ended, also if it was not reaped yet. */
+function readLiveProcess(pid: number): ProcessStat | null {
+  const stat = readProcessStat(pid);
+  return stat === null || stat.state === 'Z' ? null : stat;
+}
+
+/** Children belong to the thread that started them. In this process that is the main thread, which also adopts orphans. */
+function listedChildren(pid: number): readonly number[] {
+  try {
+    const threads = pid === process.pid ? [pid] : readdirSync(`/proc/${pid}/task`);
+    return threads.flatMap((thread) =>
+      readFileSync(childrenFile(pid, thread), 'latin1').split(' ').filter(Boolean).map(Number),
+    );
+  } catch {
+    // The process has ended, and this process has adopted its children.
+    return [];
+  }
+}
+
+function searchedChildren(): ChildrenOf {
+  const children = new Map<number, number[]>();
+  for (const pid of allPidsIfReadable()) {
+    const parent = readProcessStat(pid)?.parent;
+    if (parent !== undefined) children.set(parent, [...(children.get(parent) ?? []), pid]);
+  }
+  return (pid) => children.get(pid) ?? [];
+}
+
+function childrenFile(pid: number, thread: number | string): string {
+  return `/proc/${pid}/task/${thread}/children`;
+}
+
+/**
+ * Most processes of a job have its folder in their environment or as working directory, unless they deliberately changed
+ * both.
+ * @param folder that of an attempt, or of all
+ */
+export function belongsToFolder(pid: number, folder: string): boolean {
+  const mark = `QUORATE_OUTPUTS=${folder}/`;
+  try {
+    if (readlinkSync(`/proc/${pid}/cwd`).startsWith(`${folder}/`)) return true;
+    const environment = environmentOf(pid);
+    return environment.startsWith(mark) || environment.includes(`\0${mark}`) || isInContainer(pid, folder);
+  } catch {
+    return false;
+  }
+}
+
+/** Empty if this process may not read it: users of a container are others to the machine. */
+function environmentOf(pid: number): string {
+  try {
+    return readFileSync(`/proc/${pid}/environ`, 'latin1');
+  } catch {
+    return '';
   }
 }

@@ -14,7 +14,7 @@ import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import type { Arrival, MirroredRegistry, RegistryMirror } from '../../blobs/api/registry-mirror.ts';
 import type { ByteRange } from '../../blobs/bytes/blob-bytes.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
-import { readImageMetadata } from '../../worker/images/read-image-metadata.ts';
+import { readImageMetadata } from '../../worker/images/image-engine.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/throw-if-refused.ts';
 

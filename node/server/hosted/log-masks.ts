@@ -3,7 +3,7 @@ import type { JobId } from '../../../src/base/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/masking/secret-mask.ts';
+import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/secret-mask.ts';
 import type { LogOffsets, LogPiece } from '../../runner/protocol/ports.ts';
 
 /** Pieces of a log, and the size of each output before them. */

@@ -16,7 +16,7 @@ import { BATCH, NO_RECEIPT, tooLargeForNode } from '../../blobs/workers/transfer
 import { createLru } from '../../platform/lru.ts';
 import type { Control } from '../../worker/control/control.ts';
 import { UNNAMED_MS } from '../../worker/files/job-caches.ts';
-import { readImageMetadata } from '../../worker/images/read-image-metadata.ts';
+import { readImageMetadata } from '../../worker/images/image-engine.ts';
 import type { FileAnswer, FileCall, FileRequest, Held, readRequest, UploadOwner } from '../../worker/protocol/files.ts';
 import { type FileMacs, REASONS, reasonsOf, type Right } from './file-rights.ts';
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { MASKED_VARIABLES } from '../../../src/gitlab/job/stored-values.ts';
-import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/masking/secret-mask.ts';
+import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/secret-mask.ts';
 
 /** The secrets that tests may print: those of the workers, and those of the job in which the run was started. */
 export class RunSecrets {

@@ -1,5 +1,5 @@
 import type { CaseReport } from '../../../src/testing/report.ts';
-import { type MaskedTexts, SecretMask } from '../../platform/masking/secret-mask.ts';
+import { type MaskedTexts, SecretMask } from '../../platform/secret-mask.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
 import { type Attributes, readXml, type XmlReader } from '../results/read-xml.ts';
 import type { RunReport } from '../results/run-report.ts';

@@ -13,7 +13,7 @@ import type { TreeEntry } from '../../../src/content/cas/tree.ts';
 import { NO_PROGRESS, type TestRunResult } from '../../../src/test-runs/test-run.ts';
 import { numberRepeated } from '../../../src/testing/verdicts.ts';
 import { putBlob } from '../../client/stored-content.ts';
-import { IDENTITY_TOKEN_START, MaskedTexts } from '../../platform/masking/secret-mask.ts';
+import { IDENTITY_TOKEN_START, MaskedTexts } from '../../platform/secret-mask.ts';
 import { type JunitCase, type JunitRoom, readJunit } from '../results/read-junit.ts';
 import { REPORT_FILES } from '../results/report-files.ts';
 import { maskXml } from './mask-results.ts';

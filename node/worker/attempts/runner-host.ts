@@ -1,7 +1,6 @@
 import type { Logger } from 'pino';
 import { retry } from '../../../src/async/retry.ts';
 import { sleep } from '../../../src/async/sleep.ts';
-import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import { unreachable } from '../../../src/base/errors.ts';
 import { levelHas } from '../../../src/base/features.ts';
 import type { Incarnation, JobId } from '../../../src/base/ids.ts';
@@ -12,9 +11,13 @@ import { cancelGraceMsOf } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { ZERO } from '../../../src/resources/resources.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
+import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import { STOPPED_RUNNER } from '../../runner/attempts/job-process.ts';
 import type { OfferedIsolations, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
 import { attemptOf, type Control, type EndedEvent } from '../control/control.ts';
+import type { JobCommandLine } from '../files/job-command-line.ts';
+import type { JobFiles } from '../files/job-files.ts';
+import type { JobImages } from '../images/images.ts';
 import {
   defaultOf,
   enclosureOf,
@@ -27,17 +30,13 @@ import {
   type RunnerAbilities,
   type WantedIsolation,
 } from '../machine/isolation-here.ts';
-import type { JobImages } from '../images/images.ts';
-import type { JobCommandLine } from '../files/job-command-line.ts';
-import type { JobFiles } from '../files/job-files.ts';
-import type { MachineOffer } from '../machine/machine-offer.ts';
-import { LeaseRenewal } from './lease-renewal.ts';
 import { MachineCheck } from '../machine/machine-check.ts';
+import { type DeclaredResources, type MachineOffer, resourceObstacle } from '../machine/machine-offer.ts';
+import { LeaseRenewal } from './lease-renewal.ts';
 import { PlannedEnd } from './planned-end.ts';
 import { Reports } from './reports.ts';
-import { type DeclaredResources, resourceObstacle } from '../machine/resource-obstacle.ts';
-import { isToStop, Starter } from './starter.ts';
 import { StartQueue } from './start-queue.ts';
+import { isToStop, Starter } from './starter.ts';
 
 /** The connection to a runner process. */
 interface Session {

@@ -1,6 +1,10 @@
-import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { runnerRoot } from '../../platform/attempts/attempt-layout.ts';
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { constants, existsSync, renameSync } from 'node:fs';
+import { chmod, copyFile, cp, link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { OPEN_FOLDER_MODE, OWN_FOLDER_MODE, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { messageOf } from './file-failures.ts';
 
@@ -47,4 +51,92 @@ export class JobCommandLine {
       );
     }
   }
+}
+
+const run = promisify(execFile);
+
+/** A single executable runs a file instead of unpacking itself if it is below `quorate/BUILD/lib` (`executable.ts`). */
+const BUILDS = 'quorate';
+const BUILD_DIGITS = 16;
+const BUNDLE_TIMEOUT_MS = 120_000;
+const [READABLE, EXECUTABLE] = [0o644, 0o755];
+/** Jobs need no console. In a bundle, `node_modules` has only Node's cache of compiled code. */
+const LEFT_OUT: ReadonlySet<string> = new Set(['console.json', 'node_modules']);
+const WITH_CONTENTS = { recursive: true, force: true } as const;
+
+/**
+ * Fills a folder with `bin/quorate`, this program and its Node. Any user can run the command, under any path of the
+ * folder. Each part of an earlier installation is replaced by a rename, because running jobs may use it.
+ * @throws a system error; the error of the bundler
+ */
+export async function installCommandLine(folder: string): Promise<void> {
+  const staging = `${folder}.part`;
+  await rm(staging, WITH_CONTENTS);
+  await mkdir(staging, OWN_FOLDER_MODE);
+  try {
+    const builds = join(folder, BUILDS);
+    for (const path of [folder, join(folder, 'bin'), builds]) {
+      await mkdir(path, { recursive: true });
+      await chmod(path, OPEN_FOLDER_MODE);
+    }
+    const build = await installProgram(builds, staging);
+    await installNode(join(folder, 'node'), staging);
+    await installScript(join(folder, 'bin/quorate'), build, staging);
+    for (const name of await readdir(builds)) if (name !== build) await rm(join(builds, name), WITH_CONTENTS);
+  } finally {
+    await rm(staging, WITH_CONTENTS);
+  }
+}
+
+/** @returns the name of its folder, which depends only on the contents */
+async function installProgram(builds: string, staging: string): Promise<string> {
+  const copy = join(staging, 'program');
+  const filter = (path: string): boolean => !LEFT_OUT.has(basename(path));
+  await cp(await bundledProgram(staging), join(copy, 'lib'), { recursive: true, dereference: true, filter });
+  const hash = createHash('sha256');
+  for (const name of ['.', ...(await readdir(copy, { recursive: true }))].toSorted()) {
+    const path = join(copy, name);
+    const isFolder = (await stat(path)).isDirectory();
+    await chmod(path, isFolder ? OPEN_FOLDER_MODE : READABLE);
+    if (!isFolder) hash.update(name).update(await readFile(path));
+  }
+  const build = hash.digest('hex').slice(0, BUILD_DIGITS);
+  const installed = join(builds, build);
+  // The files are not synced, so those of an earlier start may be incomplete.
+  if (existsSync(installed)) renameSync(installed, join(staging, 'replaced'));
+  renameSync(copy, installed);
+  return build;
+}
+
+/** The folder `lib` of a bundle. A checkout is bundled, which leaves out all that is not part of the program. */
+async function bundledProgram(staging: string): Promise<string> {
+  if (!import.meta.filename.endsWith('.ts')) return dirname(import.meta.dirname);
+  const bundler = join(import.meta.dirname, '../../../scripts/bundle-program.ts');
+  const bundle = join(staging, 'bundle');
+  await run(process.execPath, [bundler, bundle, '--no-console'], { timeout: BUNDLE_TIMEOUT_MS });
+  return join(bundle, 'lib');
+}
+
+/** It is not in `bin`, where jobs would find a `node` that they did not ask for. */
+async function installNode(path: string, staging: string): Promise<void> {
+  const staged = join(staging, 'node');
+  const copy = async (): Promise<void> => {
+    await copyFile(process.execPath, staged, constants.COPYFILE_FICLONE);
+    await chmod(staged, EXECUTABLE);
+  };
+  const { mode } = await stat(process.execPath);
+  // A hard link takes no space, but has the mode of the original and needs the same file system.
+  await ((mode & 0o7777) === EXECUTABLE ? link(process.execPath, staged).catch(copy) : copy());
+  await rename(staged, path);
+}
+
+/** The script uses no other programs, because the PATH of a job may have none. */
+async function installScript(path: string, build: string, staging: string): Promise<void> {
+  const staged = join(staging, 'script');
+  const script = `#!/bin/sh
+exec "\${0%/*}/../node" --disable-sigusr1 "\${0%/*}/../${BUILDS}/${build}/lib/program/main.js" "$@"
+`;
+  await writeFile(staged, script);
+  await chmod(staged, EXECUTABLE);
+  await rename(staged, path);
 }

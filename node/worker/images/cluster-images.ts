@@ -1,7 +1,9 @@
 import { mkdtempDisposable } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import { shorten } from '../../../src/base/shorten.ts';
+import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { clusterImage, mirroredImage, type MirroredReference } from '../../../src/content/images/image-name.ts';
 import {
   type ImageIndex,
@@ -17,12 +19,9 @@ import {
   imagesIn,
   isRunnableType,
 } from '../../../src/content/images/platform.ts';
-import { shorten } from '../../../src/base/shorten.ts';
 import { isDigest } from '../../../src/content/images/repository.ts';
-import { Semaphore } from '../../../src/async/semaphore.ts';
 import type { ImageMirror, ImageNames } from '../control/control.ts';
-import { readImageMetadata } from './read-image-metadata.ts';
-import { fullName } from './image-engine.ts';
+import { fullName, readImageMetadata } from './image-engine.ts';
 import { type LayoutBlobs, type LayoutImage, type RunnableImage, writeImageLayout } from './image-layout.ts';
 
 export interface ClusterImagesDependencies {

@@ -1,11 +1,20 @@
 import { execFile } from 'node:child_process';
-import { rm } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { callsOf, type EngineOptions, inspectImage, PULL_TIMEOUT_MS, withLogin } from './image-calls.ts';
-import { DockerRecords } from './docker-records.ts';
+import { SharedTasks } from '../../../src/async/shared-tasks.ts';
+import {
+  type Call,
+  callsOf,
+  type EngineOptions,
+  fileVersion,
+  inspectImage,
+  PULL_TIMEOUT_MS,
+  withLogin,
+} from './image-calls.ts';
 import { DEFAULT_REGISTRY, fullName, type ImageEngine, nameInRegistry } from './image-engine.ts';
 import { imageFrom, layersOf } from './inspected-image.ts';
-import { UnpackedImages } from './unpacked-images.ts';
 
 const execute = promisify(execFile);
 
@@ -60,4 +69,79 @@ export async function openDocker(options: EngineOptions): Promise<ImageEngine> {
     },
     version: () => records.version(),
   };
+}
+
+/** In the folder of each storage driver: the names of the images, and a folder with a file for each image. */
+const NAMES = 'repositories.json';
+const IMAGES = 'imagedb/content/sha256';
+
+/** The files in which a docker daemon of this machine records its images. They show when these have changed. */
+class DockerRecords {
+  readonly #folder: string;
+  /** Null until an image was found. The daemon may have no such files, as with containerd's storage, or be remote. */
+  #isLocal: boolean | null = null;
+
+  /** @param root the folder of the daemon @param driver the name of its storage driver */
+  constructor({ root, driver }: { readonly root: string; readonly driver: string }) {
+    this.#folder = join(root, 'image', driver);
+  }
+
+  /** @param id an image of the daemon; its file proves that the folder belongs to this daemon */
+  async find(id: string): Promise<void> {
+    this.#isLocal ??= (await fileVersion(join(this.#folder, IMAGES, id))) !== null;
+  }
+
+  /** See `ImageEngine.version`. */
+  async version(): Promise<string | null> {
+    if (this.#isLocal !== true) return null;
+    const versions = await Promise.all([NAMES, IMAGES].map((path) => fileVersion(join(this.#folder, path))));
+    return versions.includes(null) ? null : versions.join('\n');
+  }
+}
+
+/**
+ * Images as folders, for engines whose storage has no folders that could be mounted: docker keeps them in the storage of
+ * containerd since version 29.
+ */
+export class UnpackedImages {
+  readonly #call: Call;
+  readonly #folder: string;
+  readonly #temporary: string;
+  readonly #unpacking = new SharedTasks();
+
+  constructor({ call }: { readonly call: Call }, folders: { readonly folder: string; readonly temporary: string }) {
+    this.#call = call;
+    this.#folder = join(folders.folder, 'unpacked');
+    this.#temporary = folders.temporary;
+  }
+
+  /** The folder with the files of an image, which is complete or does not exist. @throws what failed */
+  async folderOf(id: string): Promise<string> {
+    const path = join(this.#folder, id);
+    if (!existsSync(path)) await this.#unpacking.run(id, () => this.#unpack(id, path));
+    return path;
+  }
+
+  async remove(id: string): Promise<void> {
+    await rm(join(this.#folder, id), { recursive: true, force: true });
+  }
+
+  async #unpack(id: string, path: string): Promise<void> {
+    await mkdir(this.#folder, { recursive: true, mode: 0o700 });
+    // Only the files of a container can be exported. It is never started, so its command does not matter.
+    const container = (await this.#call(['create', id, 'none'])).trim();
+    const folder = await mkdtemp(join(this.#temporary, 'unpack-'));
+    try {
+      const archive = join(folder, 'image.tar');
+      await this.#call(['export', '--output', archive, container], { timeout: PULL_TIMEOUT_MS });
+      await mkdir(join(folder, 'files'), { mode: 0o755 });
+      await execute('tar', ['--extract', '--numeric-owner', '--same-permissions', '--xattrs', '-f', archive], {
+        cwd: join(folder, 'files'),
+      });
+      await rename(join(folder, 'files'), path);
+    } finally {
+      await this.#call(['rm', '--force', container]).catch(() => undefined);
+      await rm(folder, { recursive: true, force: true });
+    }
+  }
 }

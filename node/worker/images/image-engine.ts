@@ -1,7 +1,11 @@
 import { join } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { isRegistry } from '../../../src/content/images/image-name.ts';
 import type { Platform } from '../../../src/content/images/platform.ts';
+import type { BlobStore } from '../../blobs/api/blob-store.ts';
+import { concat } from '../../blobs/bytes/blob-bytes.ts';
 import type { ContainerImage } from '../../runner/protocol/container-image.ts';
 
 export interface StoredImage extends ContainerImage {
@@ -65,4 +69,18 @@ export function imagesFolder(dataDir: string): string {
 /** Emptied at each start of the node. @param images the folder for images */
 export function temporaryImages(images: string): string {
   return join(images, 'tmp');
+}
+
+/**
+ * Reads a manifest or a config of an image. Clients name it by its digest, which may be that of a blob of any size.
+ * @throws as `BlobStore.open`; Rejection `invalidRequest` if it is larger than a manifest may be
+ */
+export async function readImageMetadata(blobs: Pick<BlobStore, 'open'>, name: BlobName): Promise<Uint8Array> {
+  const { manifestBytes } = LIMITS;
+  const { size, stream } = await blobs.open(name, { start: 0, end: manifestBytes });
+  // A stream that is not read keeps its first bytes in memory.
+  const bytes = await concat(stream);
+  if (size <= manifestBytes) return bytes;
+  const text = `${formatName(name)} is not an image manifest or config: it has more than ${manifestBytes} bytes`;
+  throw new Rejection('invalidRequest', text);
 }

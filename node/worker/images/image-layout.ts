@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { type BlobName, type Digest, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { encodeDirectory } from '../../../src/content/cas/directory.ts';
 import { type Descriptor, type ImageManifest, isForeign, mediaTypeOf } from '../../../src/content/images/manifest.ts';
-import { digester } from '../../blobs/bytes/blob-hash.ts';
 import type { BlobStore } from '../../blobs/api/blob-store.ts';
-import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { JobTrees, TreePart } from '../../blobs/api/job-trees.ts';
-import { readImageMetadata } from './read-image-metadata.ts';
+import { digester } from '../../blobs/bytes/blob-hash.ts';
+import { singleChunk } from '../../platform/streams/single-chunk.ts';
+import { readImageMetadata } from './image-engine.ts';
 
 export type RunnableImage = ImageManifest & { readonly config: Descriptor };
 

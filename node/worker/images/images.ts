@@ -3,22 +3,21 @@ import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { SharedTasks } from '../../../src/async/shared-tasks.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import { architectureOf, canRun, formatPlatform } from '../../../src/content/images/platform.ts';
+import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import { attemptName, type AttemptKey, runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import type { Room } from '../../platform/fs/disk-room.ts';
-import type { ContainerImages } from '../../runner/protocol/container-image.ts';
 import { failed, machineFailed, machineUnable, preparationFailed } from '../../runner/launch/launch-failure.ts';
+import type { ContainerImages } from '../../runner/protocol/container-image.ts';
 import { attemptOf, type Secrets } from '../control/control.ts';
-import { PendingPulls } from './pending-pulls.ts';
+import { messageOf } from '../files/file-failures.ts';
 import type { InputWaits } from '../files/input-waits.ts';
 import type { ClusterImages } from './cluster-images.ts';
-import { messageOf } from '../files/file-failures.ts';
 import type { EngineCheck } from './engine-check.ts';
 import { type ImageEngine, imagesFolder, type StoredImage, temporaryImages } from './image-engine.ts';
-import { ImageEviction } from './image-eviction.ts';
+import { ImageEviction, ImageRecords } from './image-records.ts';
 import { type ImageSource, sourcesOf, type WantedImage, wantedBy } from './image-sources.ts';
-import { ImageRecords } from './image-records.ts';
+import { PendingPulls } from './pending-pulls.ts';
 
 export interface JobImagesDependencies {
   /** Called once, for the first job with an image. */

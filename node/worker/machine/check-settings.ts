@@ -4,8 +4,7 @@ import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { howShown, shownFolders } from '../../runner/isolation/sandbox/shown-folders.ts';
-import { findJobAccount } from '../../runner/isolation/users/job-account.ts';
-import { becomeUser } from '../../runner/isolation/users/switch-user.ts';
+import { becomeUser, findJobAccount } from '../../runner/isolation/users/job-account.ts';
 import { messageOf } from '../files/file-failures.ts';
 import type { RunnerConfig } from './machine.ts';
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { signalSession } from '../../../node/runner/exec/process-session.ts';
+import { signalSession } from '../../../node/runner/exec/exec-process.ts';
 import { jobInContainer } from '../../../node/runner/processes/container-processes.ts';
 import { tempFolder } from '../server/storage/temp-folder.ts';
 import { createWithoutFiles } from './without-files.ts';

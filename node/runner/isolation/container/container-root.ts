@@ -1,9 +1,9 @@
-import { type DiskUnit, diskUsage } from '../../../platform/fs/disk-usage.ts';
+import { type DiskUnit, diskUsage } from '../../../platform/fs/disk-room.ts';
 import type { Launcher } from '../../launch/launcher.ts';
+import { createRunHelper, type RunHelper } from '../../launch/run-helper.ts';
 import { chooseMakeInputPipe, chooseMakePipe } from '../../system/make-pipe.ts';
 import { createMakeMemoryFile, type MakeMemoryFile } from '../../system/memory-file.ts';
 import { type HolderDependencies, startHolder } from '../network/namespace-holder.ts';
-import { createRunHelper, type RunHelper } from '../../launch/run-helper.ts';
 import { type Hold, openUserNamespace, type UserNamespace } from '../users/user-namespace.ts';
 
 /** The root of containers, for a runner process without root. */

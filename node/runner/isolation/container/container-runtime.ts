@@ -32,3 +32,17 @@ export function findRuntime(path: string): ContainerRuntime | null {
   if (runc.kind !== 'found') return null;
   return { kind: 'runc', executable: runc.executable, options: ['--rootless=true'], enterMounts, hidden: [] };
 }
+
+/** The program that pulls and stores images. */
+export interface EngineProgram {
+  readonly kind: 'podman' | 'docker';
+  readonly executable: string;
+}
+
+export function findEngine(path: string): EngineProgram | null {
+  for (const kind of ['podman', 'docker'] as const) {
+    const found = findCommand(kind, { path, cwd: '/' });
+    if (found.kind === 'found') return { kind, executable: found.executable };
+  }
+  return null;
+}

@@ -1,11 +1,11 @@
 import { chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { type AttemptLayout, FILE_MODE, OWN_FOLDER_MODE } from '../../../platform/attempts/attempt-layout.ts';
+import { giveFolders } from '../users/job-folders.ts';
 import { type Bundle, bundleOf, makeBundle, type WantedContainer } from './container-bundle.ts';
 import type { ContainerProcess } from './container-config.ts';
 import type { ContainerRuntime } from './container-runtime.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
 import { type MountNamespace, type MountPrivately, mountPoint } from './mount-namespace.ts';
-import { giveFolders } from '../users/give-folders.ts';
 
 export interface StagedContainers {
   readonly job: WantedContainer;

@@ -1,23 +1,22 @@
 import { existsSync, mkdirSync, readFileSync, statfsSync } from 'node:fs';
 import type { Logger } from 'pino';
-import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { Remover } from '../../folders/remover.ts';
+import type { Enclose, TryEnclosure } from '../../launch/enclosure.ts';
+import { tryPromises } from '../../launch/isolation-promises.ts';
+import { DEFAULT_PATH } from '../../launch/job-environment.ts';
+import type { ContainerImages } from '../../protocol/container-image.ts';
 import { createAllocator, createArena, loadLibrary } from '../../system/libc.ts';
+import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
 import { CAPABILITIES, CAPABILITY_BITS } from './container-config.ts';
-import { findRuntime } from './container-runtime.ts';
+import type { ContainerRoot } from './container-root.ts';
+import { findEngine, findRuntime } from './container-runtime.ts';
 import { prepareSeccomp } from './container-seccomp.ts';
 import { createRootStages, type MakeStage } from './container-stage.ts';
 import { type ContainerDependencies, createContainers } from './container.ts';
-import type { Enclose, TryEnclosure } from '../../launch/enclosure.ts';
-import { findEngine } from './find-engine.ts';
 import { GpuPool } from './gpu-devices.ts';
-import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
 import { createMountPrivately, MEMORY } from './mount-namespace.ts';
 import { sealProgram } from './sealed-program.ts';
-import { tryPromises } from '../../launch/isolation-promises.ts';
-import type { ContainerImages } from '../../protocol/container-image.ts';
 import { createUserNamespaceStages } from './user-namespace-stage.ts';
-import type { ContainerRoot } from './container-root.ts';
 
 /** The bit of the capability to mount. */
 const CAP_SYS_ADMIN = 21n;

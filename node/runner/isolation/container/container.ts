@@ -1,4 +1,5 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { constants } from 'node:os';
 import { AssertionError, Rejection } from '../../../../src/base/errors.ts';
 import { shorten } from '../../../../src/base/shorten.ts';
 import { demandFromSpec } from '../../../../src/jobs/demand.ts';
@@ -9,25 +10,24 @@ import {
   FILE_MODE,
   OWN_FOLDER_MODE,
 } from '../../../platform/attempts/attempt-layout.ts';
+import type { Remover } from '../../folders/remover.ts';
+import type { Enclose, EnteringProcess, Preparation, WantedProcess } from '../../launch/enclosure.ts';
 import { DEFAULT_PATH, ownVariables } from '../../launch/job-environment.ts';
 import { failed, machineFailed, machineUnable } from '../../launch/launch-failure.ts';
+import { jobInContainer, killContainer, mountName, type StopSignal } from '../../processes/container-processes.ts';
+import type { ContainerImage, ContainerImages } from '../../protocol/container-image.ts';
 import type { Assignment } from '../../protocol/ports.ts';
-import type { Remover } from '../../folders/remover.ts';
+import { type JobNetwork, type JobNetworks, wantedNetwork, withApi } from '../network/job-networks.ts';
+import { resolverInside } from '../network/resolver.ts';
+import { giveInputs } from '../users/job-folders.ts';
 import type { WantedContainer } from './container-bundle.ts';
 import { commandVariables, type ContainerProcess, processConfig, type SharedPath } from './container-config.ts';
-import type { ContainerImage, ContainerImages } from '../../protocol/container-image.ts';
-import { jobInContainer, killContainer, mountName, type StopSignal } from '../../processes/container-processes.ts';
 import type { ContainerRuntime } from './container-runtime.ts';
 import { hostsFileOf, type Service, servicesOf, startWithServices } from './container-services.ts';
 import { type ContainerStage, folderIn, type MakeStage } from './container-stage.ts';
-import type { Enclose, EnteringProcess, Preparation, WantedProcess } from '../../launch/enclosure.ts';
 import { type GpuDevice, type GpuPool } from './gpu-devices.ts';
-import { giveInputs } from '../users/give-folders.ts';
-import { type JobNetwork, type JobNetworks, wantedNetwork, withApi } from '../network/job-networks.ts';
 import { MEMORY } from './mount-namespace.ts';
-import { resolverInside } from '../network/resolver.ts';
 import type { SealedProgram } from './sealed-program.ts';
-import { stopSignalOf } from './stop-signal.ts';
 
 /** Where a container finds the folders of its job. */
 const WORK = '/quorate/work';
@@ -283,4 +283,27 @@ function readLogLine(text: string): readonly LogLine[] {
   } catch {
     return [];
   }
+}
+
+/** As glibc and container engines number the real-time signals. */
+const [RTMIN, RTMAX] = [34, 64];
+
+/**
+ * The number of the signal that an image wants instead of TERM, or null.
+ * @throws Rejection `invalidRequest`
+ */
+export function stopSignalOf({ stopSignal = '' }: Pick<ContainerImage, 'stopSignal'>): number | null {
+  if (stopSignal === '') return null;
+  const number = numberOf(stopSignal.toUpperCase().replace(/^SIG/, ''));
+  if (number >= 1 && number <= RTMAX) return number === constants.signals.SIGTERM ? null : number;
+  const text = `the StopSignal of the image, "${shorten(stopSignal)}", is not a signal`;
+  throw new Rejection('invalidRequest', text, { field: 'image' });
+}
+
+/** NaN if the name is unknown. */
+function numberOf(name: string): number {
+  if (/^\d+$/.test(name)) return Number(name);
+  if (/^RTMIN(\+\d+)?$/.test(name)) return RTMIN + Number(name.slice('RTMIN'.length));
+  if (/^RTMAX(-\d+)?$/.test(name)) return RTMAX + Number(name.slice('RTMAX'.length));
+  return constants.signals[`SIG${name}` as NodeJS.Signals] ?? NaN;
 }

@@ -1,5 +1,8 @@
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { assert, Fault } from '../../../../src/base/errors.ts';
+import { DEFAULT_PATH } from '../../launch/job-environment.ts';
+import type { RunHelper } from '../../launch/run-helper.ts';
+import { findCommand } from '../../system/find-command.ts';
 import { loadLibc } from '../../system/libc.ts';
 
 const CLONE_NEWNET = 0x40000000;
@@ -35,4 +38,34 @@ export async function createInNetworkOf(): Promise<InNetworkOf> {
       assert(setNamespace(own, CLONE_NEWNET) === 0, 'a thread can return to the network that it came from');
     }
   };
+}
+
+/** Debian's pasta does not know its version. This option was added a few months after the filter. */
+const LATER_OPTION = '--map-host-loopback';
+
+/** pasta's interface is the one with the type `tun`. It has no address of version 6 where that is disabled. */
+const ADD_ROUTES = `set -e
+PATH=${DEFAULT_PATH}
+link=$(ip -brief link show type tun)
+name=\${link%% *}
+ip route add local 127.0.0.0/8 dev "$name" metric 1
+ip route add local ::1 dev "$name" metric 1 || ! grep -qsw -- "$name" /proc/net/if_inet6`;
+
+/**
+ * Keeps packets for loopback addresses inside a network.
+ * @param enter the beginning of a command that runs the rest there
+ * @returns why it failed, or null
+ */
+export type LoopbackGuard = (enter: readonly string[]) => Promise<string | null>;
+
+/**
+ * Before March 2024, pasta delivers such packets to the machine if a job sends them through pasta's interface, which
+ * needs no privilege (`SO_BINDTODEVICE`).
+ * @returns null if this pasta filters them itself; a string describes what is missing
+ */
+export async function findLoopbackGuard(runHelper: RunHelper, pasta: string): Promise<LoopbackGuard | string | null> {
+  const { problem } = await runHelper(['/bin/sh', '-c', `"$0" --help 2>&1 | grep -q -e ${LATER_OPTION}`, pasta]);
+  if (problem === null) return null;
+  if (findCommand('ip', { path: DEFAULT_PATH, cwd: '/' }).kind !== 'found') return 'install iproute2';
+  return async (enter) => (await runHelper([...enter, '/bin/sh', '-c', ADD_ROUTES])).problem;
 }

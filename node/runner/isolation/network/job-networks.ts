@@ -1,12 +1,11 @@
 import { closeSync, readlinkSync, writeSync } from 'node:fs';
 import type { Logger } from 'pino';
-import type { InputPipe } from '../../system/make-pipe.ts';
 import type { Assignment } from '../../protocol/ports.ts';
-import { NSENTER } from '../users/switch-user.ts';
-import { type HolderDependencies, startHolder } from './namespace-holder.ts';
+import type { InputPipe } from '../../system/make-pipe.ts';
+import { NSENTER } from '../users/job-account.ts';
 import type { OpenApiPort } from './api-relay.ts';
-import type { InNetworkOf } from './enter-network.ts';
-import type { LoopbackGuard } from './loopback-guard.ts';
+import type { InNetworkOf, LoopbackGuard } from './enter-network.ts';
+import { type HolderDependencies, startHolder } from './namespace-holder.ts';
 
 const SHELL = '/bin/sh';
 /** Where jobs find a name server that listens on the loopback interface of their machine. */

@@ -1,14 +1,13 @@
 import type { Logger } from 'pino';
-import { findCommand } from '../../system/find-command.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { Launcher } from '../../launch/launcher.ts';
 import { createRunHelper } from '../../launch/run-helper.ts';
+import { findCommand } from '../../system/find-command.ts';
 import { chooseMakeInputPipe, chooseMakePipe } from '../../system/make-pipe.ts';
 import { createMakeMemoryFile } from '../../system/memory-file.ts';
 import { createApiRelays } from './api-relay.ts';
-import { createInNetworkOf } from './enter-network.ts';
+import { createInNetworkOf, findLoopbackGuard } from './enter-network.ts';
 import { JobNetworks } from './job-networks.ts';
-import { findLoopbackGuard } from './loopback-guard.ts';
 
 /**
  * The networks are shared by all ways to isolate jobs. @returns what is missing if there can be none here

@@ -1,9 +1,9 @@
-import { readFileSync } from 'node:fs';
-import type { MemoryFile } from '../../system/memory-file.ts';
+import { closeSync, openSync, readFileSync } from 'node:fs';
+import { Fault } from '../../../../src/base/errors.ts';
 import type { Entry } from '../../launch/enclosure.ts';
-import type { OpenFile, OpenOwner } from './namespace-owner.ts';
-import { CAPABILITIES_TO_SWITCH, type SandboxAccount } from './sandbox-command.ts';
-import { becomeUser, NSENTER, withVariables } from '../users/switch-user.ts';
+import { createAllocator, loadLibc } from '../../system/libc.ts';
+import type { MemoryFile } from '../../system/memory-file.ts';
+import { becomeUser, type JobAccount, NSENTER, withVariables } from '../users/job-account.ts';
 
 const INSIDE = ['--mount', '--pid', '--ipc', '--uts', '--cgroup'];
 const SHELL = '/bin/sh';
@@ -110,4 +110,66 @@ function firstInside(bwrap: number): string | null {
 
 function childOf(pid: number | string): string | null {
   return readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1').split(' ')[0] || null;
+}
+
+/** Capabilities that `setpriv` needs to become the user of the job. It keeps none. */
+const CAPABILITIES_TO_SWITCH = ['CAP_SETUID', 'CAP_SETGID', 'CAP_SETPCAP'].flatMap((name) => ['--cap-add', name]);
+
+/** The user of the job; null for that of this process, which is not root. */
+export type SandboxAccount = JobAccount | null;
+
+export function capabilityOptions(account: SandboxAccount): readonly string[] {
+  if (account !== null) return ['--cap-drop', 'ALL', ...CAPABILITIES_TO_SWITCH];
+  // In the network of a job the user of this process is called root.
+  return ['--unshare-user', '--uid', String(process.getuid?.()), '--gid', String(process.getgid?.())];
+}
+
+interface JobProgram {
+  readonly command: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  /** The descriptors that become its standard streams. */
+  readonly outputs: { readonly stdout: number; readonly stderr: number };
+}
+
+/** What bwrap starts: it becomes the user of the job and starts its program, with `signals: 'blocked'` undone. */
+export function startCommand(
+  account: SandboxAccount,
+  { command, env, outputs: { stdout, stderr } }: JobProgram,
+): { readonly options: readonly string[]; readonly argv: readonly string[] } {
+  const { variables, argv } = withVariables(command, env, 'reset');
+  const options = Object.entries(variables).flatMap(([name, value]) => ['--setenv', name, value]);
+  const redirect = [SHELL, '-c', `exec "$@" >&${stdout} 2>&${stderr} ${stdout}>&- ${stderr}>&-`, SHELL];
+  return { options, argv: [...(account === null ? [] : becomeUser(account, 'none')), ...redirect, ...argv] };
+}
+
+/** A request of ioctl_ns(2), the same on x64 and arm64. */
+const NS_GET_USERNS = 0xb701n;
+
+interface OpenFile {
+  /** The path at which a started process opens it, until `close` is called. */
+  readonly path: string;
+  close(): void;
+}
+
+/**
+ * Opens the user namespace that owns another namespace.
+ * @param namespace its path in /proc
+ * @throws Fault or a system error
+ */
+export type OpenOwner = (namespace: string) => OpenFile;
+
+/** @throws Error where the call is not available */
+export async function createOpenOwner(): Promise<OpenOwner> {
+  const libc = await loadLibc();
+  const unused = (await createAllocator())(8);
+  return (namespace) => {
+    const fd = openSync(namespace, 'r');
+    try {
+      const owner = libc.ioctl(fd, NS_GET_USERNS, unused.address);
+      if (owner < 0) throw new Fault('overloaded', 'the machine of the job cannot enter its sandbox');
+      return { path: `/proc/self/fd/${owner}`, close: () => closeSync(owner) };
+    } finally {
+      closeSync(fd);
+    }
+  };
 }

@@ -1,14 +1,13 @@
-import { findCommand } from '../../system/find-command.ts';
-import { DEFAULT_PATH } from '../../launch/job-environment.ts';
-import { createMakeMemoryFile } from '../../system/memory-file.ts';
 import type { Enclose, TryEnclosure } from '../../launch/enclosure.ts';
-import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
 import { tryPromises } from '../../launch/isolation-promises.ts';
-import { findJobAccount } from '../users/job-account.ts';
-import { createOpenOwner } from './namespace-owner.ts';
+import { DEFAULT_PATH } from '../../launch/job-environment.ts';
+import { findCommand } from '../../system/find-command.ts';
+import { createMakeMemoryFile } from '../../system/memory-file.ts';
+import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
+import { ENV, findJobAccount, SETPRIV } from '../users/job-account.ts';
+import { createOpenOwner } from './enter-sandbox.ts';
 import { seccompProgram } from './sandbox-seccomp.ts';
 import { openSandboxSystem } from './sandbox-system.ts';
-import { ENV, SETPRIV } from '../users/switch-user.ts';
 import { createSandboxes } from './sandbox.ts';
 
 /** Jobs in a sandbox run as this user if the node runs as root. */

@@ -1,18 +1,16 @@
 import { chownSync, existsSync, realpathSync } from 'node:fs';
 import type { AttemptEnd } from '../../../../src/jobs/job.ts';
 import type { AttemptLayout } from '../../../platform/attempts/attempt-layout.ts';
-import { findCommand } from '../../system/find-command.ts';
+import type { Enclose, Preparation } from '../../launch/enclosure.ts';
 import { jobEnvironment } from '../../launch/job-environment.ts';
 import { commandNotFound, machineUnable } from '../../launch/launch-failure.ts';
-import type { MakeMemoryFile, MemoryFile } from '../../system/memory-file.ts';
 import type { Assignment } from '../../protocol/ports.ts';
-import type { Enclose, Preparation } from '../../launch/enclosure.ts';
-import { enterSandbox } from './enter-sandbox.ts';
-import { giveFolders, giveInputs } from '../users/give-folders.ts';
-import { accountVariables, findJobAccount } from '../users/job-account.ts';
-import { capabilityOptions, type SandboxAccount, startCommand } from './sandbox-command.ts';
+import { findCommand } from '../../system/find-command.ts';
+import type { MakeMemoryFile, MemoryFile } from '../../system/memory-file.ts';
 import { type JobNetwork, type JobNetworks, NO_NETWORK, wantedNetwork, withApi } from '../network/job-networks.ts';
-import type { OpenOwner } from './namespace-owner.ts';
+import { accountVariables, findJobAccount } from '../users/job-account.ts';
+import { giveFolders, giveInputs } from '../users/job-folders.ts';
+import { capabilityOptions, enterSandbox, type OpenOwner, type SandboxAccount, startCommand } from './enter-sandbox.ts';
 import { type DescribeSystem, parentFolders, words, type SandboxSystem } from './sandbox-system.ts';
 import { isWithin } from './shown-folders.ts';
 

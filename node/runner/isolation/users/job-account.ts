@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { type ContainerUser, findUser } from './container-user.ts';
 
@@ -26,4 +27,57 @@ export function findJobAccount(user: string): JobAccount {
 /** The variables that name the user of a job. */
 export function accountVariables({ name }: JobAccount): Readonly<Record<string, string>> {
   return name === null ? {} : { USER: name, LOGNAME: name };
+}
+
+/** Since 25.10, Ubuntu's `env` is that of uutils, which does not unblock signals, and in some versions ignores `-S`. */
+const GNU_ENV = '/usr/bin/gnuenv';
+export const ENV = existsSync(GNU_ENV) ? GNU_ENV : '/usr/bin/env';
+export const NSENTER = '/usr/bin/nsenter';
+export const SETPRIV = '/usr/bin/setpriv';
+const SHELL = '/bin/sh';
+
+/**
+ * The beginning of a command that runs the rest as another user.
+ * @param privileges `none`: it can gain none, through `sudo` or otherwise
+ */
+export function becomeUser(
+  { uid, gid, additionalGids }: JobAccount,
+  privileges: 'none' | 'asItsPrograms',
+): readonly string[] {
+  const groups = additionalGids.length === 0 ? '--clear-groups' : `--groups=${additionalGids.join(',')}`;
+  const capabilities = ['--inh-caps=-all', '--ambient-caps=-all'];
+  const never = privileges === 'none' ? ['--bounding-set=-all', '--no-new-privs'] : [];
+  return [SETPRIV, `--reuid=${uid}`, `--regid=${gid}`, groups, ...capabilities, ...never];
+}
+
+/**
+ * A command that starts the program of a job with its variables. They have neutral names until then: some, such as
+ * LD_PRELOAD, would change the programs that run before it as root. Their values are not in the arguments, which other
+ * users can read.
+ * @param signals `reset`: unblocks them
+ * @param cwd where it starts; default: where `env` does
+ */
+export function withVariables(
+  command: readonly string[],
+  env: Readonly<Record<string, string>>,
+  signals: 'reset' | 'asTheyAre',
+  cwd?: string,
+): { readonly variables: Readonly<Record<string, string>>; readonly argv: readonly string[] } {
+  const names = Object.keys(env);
+  const variables = Object.fromEntries(names.map((name, index) => [neutral(index), env[name] ?? '']));
+  const assignments = names.map((name, index) => `${quote(name)}=\${${neutral(index)}}`).join(' ');
+  // `env` would take a program with this character in its name for an assignment.
+  const program = command[0]?.includes('=') === true ? [SHELL, '-c', 'exec "$@"', SHELL, ...command] : command;
+  const reset = signals === 'reset' ? ['--default-signal'] : [];
+  const folder = cwd === undefined ? [] : [`--chdir=${cwd}`];
+  return { variables, argv: [ENV, ...reset, ...folder, '-i', '-S', assignments, ...program] };
+}
+
+function neutral(index: number): string {
+  return `V${index}`;
+}
+
+/** For `env -S`. */
+function quote(text: string): string {
+  return `'${text.replaceAll(/['\\]/g, String.raw`\$&`)}'`;
 }

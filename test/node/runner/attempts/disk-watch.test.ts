@@ -2,7 +2,7 @@ import { linkSync, mkdirSync, readdirSync, realpathSync, writeFileSync } from 'n
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { type DiskUnit, diskUsage } from '../../../../node/platform/fs/disk-usage.ts';
+import { type DiskUnit, diskUsage } from '../../../../node/platform/fs/disk-room.ts';
 import { DiskLimit } from '../../../../node/runner/attempts/disk-limit.ts';
 import { DiskWatch } from '../../../../node/runner/attempts/disk-watch.ts';
 import type { ResourceUser } from '../../../../node/runner/attempts/resource-users.ts';

@@ -3,11 +3,11 @@ import { existsSync, mkdirSync, readFileSync, readlinkSync, rmdirSync, writeFile
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { runnerRoot } from '../../../../node/platform/attempts/attempt-layout.ts';
-import { findGroups } from '../../../../node/runner/cgroups/find-groups.ts';
+import { findGroups } from '../../../../node/runner/cgroups/group-files.ts';
 import { type AttemptLimits, USUAL_LIMITS } from '../../../../src/jobs/attempt-limits.ts';
+import { needs } from '../../../support/needs/needs.ts';
 import { ExecClient } from '../exec/exec-client.ts';
 import { connectNode, pidIn, runs, tempDataDir, until, useSharedNode } from '../support.ts';
-import { needs } from '../../../support/needs/needs.ts';
 
 const MIB = 2 ** 20;
 const sh = (script: string) => ({ command: ['sh', '-c', script] });

@@ -3,23 +3,22 @@ import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { endOf } from '../../../../node/runner/attempts/attempt-end.ts';
+import { type ProcessResult, startProcess } from '../../../../node/runner/attempts/job-process.ts';
 import { ControlGroup, type GroupPlace, killGroup } from '../../../../node/runner/cgroups/control-group.ts';
-import { findGroups } from '../../../../node/runner/cgroups/find-groups.ts';
-import { GROUP_FILES } from '../../../../node/runner/cgroups/group-files.ts';
+import { findGroups, GROUP_FILES } from '../../../../node/runner/cgroups/group-files.ts';
 import { VERSION_2 } from '../../../../node/runner/cgroups/group-version.ts';
 import { JobGroups } from '../../../../node/runner/cgroups/job-groups.ts';
 import { endLeftGroups, recordGroups } from '../../../../node/runner/cgroups/left-groups.ts';
 import { tryGroup, tryLimits } from '../../../../node/runner/cgroups/open-job-groups.ts';
 import { prepareUnified } from '../../../../node/runner/cgroups/unified-place.ts';
+import type { EnteringRequest } from '../../../../node/runner/launch/enclosure.ts';
 import type { JobProcessesFactory } from '../../../../node/runner/launch/job-processes.ts';
+import type { LaunchListener, LaunchRequest } from '../../../../node/runner/launch/launcher.ts';
 import { searchProcesses } from '../../../../node/runner/processes/process-search.ts';
 import { USUAL_LIMITS, type AttemptLimits } from '../../../../src/jobs/attempt-limits.ts';
-import type { EnteringRequest } from '../../../../node/runner/launch/enclosure.ts';
-import { type ProcessResult, startProcess } from '../../../../node/runner/attempts/job-process.ts';
-import type { LaunchListener, LaunchRequest } from '../../../../node/runner/launch/launcher.ts';
+import { needs } from '../../../support/needs/needs.ts';
 import { runs, silent, tempDataDir, until } from '../support.ts';
 import { UnifiedModel } from './unified-model.ts';
-import { needs } from '../../../support/needs/needs.ts';
 
 const SELF = process.pid;
 const NODE = 1_000_001;

@@ -1,7 +1,7 @@
 import { duplexPair } from 'node:stream';
 import { expect, test } from 'vitest';
+import { refusal } from '../../../../node/runner/exec/limits.ts';
 import { encodeFrame } from '../../../../node/runner/protocol/frames.ts';
-import { refusal } from '../../../../node/runner/exec/refusal.ts';
 import { processChannel } from '../../../../node/worker/exec/process-channel.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 

@@ -3,7 +3,7 @@ import { mkdir, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { VERSION } from '../../../../node/platform/version.ts';
-import { installCommandLine } from '../../../../node/worker/files/install-command-line.ts';
+import { installCommandLine } from '../../../../node/worker/files/job-command-line.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
 
 it('installs only the program of a checkout, in place of an earlier one, and it runs anywhere', async () => {

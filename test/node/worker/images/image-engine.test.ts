@@ -3,14 +3,14 @@ import { mkdirSync, mkdtempSync, readdirSync, renameSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { fullName, type ImageEngine } from '../../../../node/worker/images/image-engine.ts';
 import { type Call, callsOf } from '../../../../node/worker/images/image-calls.ts';
-import { UnpackedImages } from '../../../../node/worker/images/unpacked-images.ts';
+import { UnpackedImages } from '../../../../node/worker/images/image-docker.ts';
+import { fullName, type ImageEngine } from '../../../../node/worker/images/image-engine.ts';
 import { openImageEngine, tryImageEngine } from '../../../../node/worker/images/open-image-engine.ts';
 import { imageOf, startImageRegistry } from '../../../support/images/image-registry.ts';
-import { clusterWith } from './cluster-with-image.ts';
-import { removeFolder } from '../../../support/temp-folder.ts';
 import { needs } from '../../../support/needs/needs.ts';
+import { removeFolder } from '../../../support/temp-folder.ts';
+import { clusterWith } from './cluster-with-image.ts';
 
 const pull = { credentials: null, signal: new AbortController().signal };
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { resourceObstacle } from '../../../../node/worker/machine/resource-obstacle.ts';
+import { resourceObstacle } from '../../../../node/worker/machine/machine-offer.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
 
 const declared = {

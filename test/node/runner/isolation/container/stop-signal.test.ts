@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { stopSignalOf } from '../../../../../node/runner/isolation/container/stop-signal.ts';
+import { stopSignalOf } from '../../../../../node/runner/isolation/container/container.ts';
 
 test.each([
   ['', null],

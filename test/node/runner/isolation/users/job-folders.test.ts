@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, linkSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { giveInputs } from '../../../../../node/runner/isolation/users/give-folders.ts';
-import { makeTempFolder } from '../../../../support/temp-folder.ts';
+import { giveInputs } from '../../../../../node/runner/isolation/users/job-folders.ts';
 import { needs } from '../../../../support/needs/needs.ts';
+import { makeTempFolder } from '../../../../support/temp-folder.ts';
 
 const temporary = async (): Promise<string> => {
   const temp = await makeTempFolder('give-folders');

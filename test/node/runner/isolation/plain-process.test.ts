@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { needs } from '../../../support/needs/needs.ts';
 import { ExecClient } from '../exec/exec-client.ts';
 import { pidIn, useSharedNode } from '../support.ts';
-import { needs } from '../../../support/needs/needs.ts';
 
 describe('a job as another user', needs('root'), () => {
   const shared = useSharedNode({ graceMs: 300 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { mappingOf, subordinateIdsOf } from '../../../../../node/runner/isolation/users/subordinate-ids.ts';
+import { mappingOf, subordinateIdsOf } from '../../../../../node/runner/isolation/users/user-namespace.ts';
 
 const OTHER = 'other:100000:65536\n';
 

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../../../node/platform/masking/secret-mask.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
+import { formsOf, IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../../node/platform/secret-mask.ts';
+import { MASKED_BYTES_MIN } from '../../../src/access/secret.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 
 const TOKEN = 'correct horse/battery+staple?';
 
@@ -129,5 +130,17 @@ describe('an output without secrets', () => {
     expect(push('ed?\n')).toBe('corrected?\n');
     expect(push('correct horse')).toBe('');
     expect(masked.end().toString()).toBe('correct horse');
+  });
+});
+
+describe('the masked forms of a secret', () => {
+  it('are short enough to hold back, and long enough not to match unrelated text', () => {
+    const lengths = new Set<number>();
+    for (let length = MASKED_BYTES_MIN; length < 9000; length += length < 300 ? 1 : 61) {
+      const { plain, base64 } = formsOf('k'.repeat(length));
+      for (const text of [...plain, ...base64]) lengths.add(text.length);
+    }
+    expect(Math.min(...lengths)).toBeGreaterThanOrEqual(MASKED_BYTES_MIN);
+    expect(Math.max(...lengths)).toBeLessThanOrEqual(64);
   });
 });

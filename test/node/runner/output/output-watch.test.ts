@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { IdleWatch } from '../../../../node/runner/output/idle-watch.ts';
+import { IdleWatch } from '../../../../node/runner/output/output-watch.ts';
 
 const size = (bytes: number) => ({ bytes, cut: [] });
 

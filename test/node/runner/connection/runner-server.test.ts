@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { createTurns } from '../../../../node/runner/connection/runner-server.ts';
 import type { ToRunner } from '../../../../node/runner/protocol/messages.ts';
-import { createTurns } from '../../../../node/runner/connection/turns.ts';
 import { randomJob } from '../support.ts';
 
 const start = (): ToRunner => {
