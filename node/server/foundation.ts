@@ -1,26 +1,25 @@
 import type { PrivateKey } from '@libp2p/interface';
 import type { Logger } from 'pino';
 import type { Gauge, Registry } from 'prom-client';
-import { NodeWarnings } from '../platform/node-warnings.ts';
-import type { NodeConfig } from './config/config.ts';
-import { findCluster, type Founding, introduce } from './cluster/founding.ts';
-import type { KnownMembers } from './cluster/membership.ts';
-import { createRegistry } from './observability/registry.ts';
-import { registerNodeMetrics } from './observability/node-metrics.ts';
-import { createPeerNetwork } from './p2p/host.ts';
-import { loadNodeKey } from '../platform/libp2p/identity.ts';
 import { runnerLayout, runnerRoot } from '../platform/attempts/attempt-layout.ts';
 import { roomNow } from '../platform/fs/disk-room.ts';
-import type { PeerNetwork } from './p2p/network.ts';
+import { loadNodeKey } from '../platform/libp2p/identity.ts';
+import { NodeWarnings } from '../platform/node-warnings.ts';
+import { removeInterrupted } from '../runner/attempts/recover.ts';
+import { removeFolder } from '../worker/images/own-user-namespace.ts';
+import { findCluster, type Founding, introduce } from './cluster/founding.ts';
+import type { KnownMembers } from './cluster/membership.ts';
 import { expectNotRemoved } from './cluster/removal.ts';
+import type { NodeConfig } from './config/config.ts';
+import { ClusterClock } from './leader/cluster-clock.ts';
+import { createRegistry, registerNodeMetrics } from './observability/registry.ts';
+import { createPeerNetwork } from './p2p/host.ts';
+import type { PeerNetwork } from './p2p/network.ts';
+import { Reactions } from './reactions.ts';
 import { expectNotWrong } from './recovery/wrong-state.ts';
 import { SYSTEM_RUNTIME } from './replica/runtime.ts';
 import { type DataFolder, openDataFolder } from './storage/data-folder.ts';
-import { removeInterrupted } from '../runner/attempts/recover.ts';
-import { removeFolder } from '../worker/images/own-user-namespace.ts';
 import { LogRoom } from './storage/log-room.ts';
-import { ClusterClock } from './leader/cluster-clock.ts';
-import { Reactions } from './reactions.ts';
 import { PREVIOUS_SETTINGS_FILE, type SecretName, SETTINGS_FILE } from './storage/node-files.ts';
 
 /** The dependencies that all parts of a running node share. */

@@ -2,7 +2,7 @@ import { endpoint } from '../../src/api/endpoints/endpoint.ts';
 import { liveJobsOn } from '../../src/state/tables/queries.ts';
 import { MESSAGE_BYTES_MAX, SESSION_PATH, SESSION_PROTOCOL } from '../worker/protocol/connection.ts';
 import type { Foundation } from './foundation.ts';
-import { bearerOf } from './http/requests/bearer.ts';
+import { bearerOf } from './http/requests/guard.ts';
 import { type Route, handle, type RouteProtocol } from './http/requests/route.ts';
 import { acceptWebSocket, endRequest } from './http/requests/web-socket.ts';
 import { findWorker } from './identity/worker-credentials.ts';

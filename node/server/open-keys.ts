@@ -9,7 +9,7 @@ import type { Foundation } from './foundation.ts';
 import type { KeyRequest } from './p2p/dispatch-messages.ts';
 import type { Replica } from './replica/replica.ts';
 import type { createRotation } from './rotation/rotation.ts';
-import type { IssuingKeys } from './secrets/mac-keys.ts';
+import type { IssuingKeys } from './secrets/cluster-keys.ts';
 
 export interface KeyService {
   rotate(principal: Principal): Promise<RotatedKey>;

@@ -8,7 +8,8 @@ import { openDriver } from '../pools/kinds/open-driver.ts';
 import { platformLabels } from '../worker/machine/machine.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { Foundation } from './foundation.ts';
-import { MachineTokens } from './identity/machine-tokens.ts';
+import { MachineTokens } from './identity/worker-credentials.ts';
+import { issuingKeys } from './open-keys.ts';
 import { EngineLink } from './pools/engine-link.ts';
 import { MANAGER_TIMES } from './pools/limits.ts';
 import { LocalLeftovers } from './pools/local-leftovers.ts';
@@ -16,9 +17,7 @@ import { machineRequest } from './pools/machine-request.ts';
 import { PoolChecks } from './pools/pool-checks.ts';
 import { PoolManagers } from './pools/pool-managers.ts';
 import type { Replica } from './replica/replica.ts';
-import { revealPoolSecret } from './secrets/reveal-secret.ts';
-import { issuingKeys } from './open-keys.ts';
-import type { SecretSealer } from './secrets/sealer.ts';
+import { revealPoolSecret, type SecretSealer } from './secrets/sealer.ts';
 
 type Draft = Pick<Pool, 'name' | 'settings'>;
 

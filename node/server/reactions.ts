@@ -8,7 +8,7 @@ import type { BlobClient } from './blobs/blob-client.ts';
 import type { MemberFeed } from './blobs/member-feed.ts';
 import type { NeedFeed } from './blobs/need-feed.ts';
 import type { Membership } from './cluster/membership.ts';
-import type { RemovalWatch } from './cluster/removal-watch.ts';
+import type { RemovalWatch } from './cluster/removal.ts';
 import type { HostedRunners } from './hosted/hosted-runners.ts';
 import type { BackupLayer, PipelineLayer } from './layer-port.ts';
 import type { LeaderDuties } from './leader/duties.ts';

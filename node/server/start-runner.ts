@@ -7,7 +7,7 @@ import { openWorker, whyJobsCannotStay } from '../worker/open-worker.ts';
 import type { Foundation } from './foundation.ts';
 import { assignmentsOf, cacheNamesIn, imageNamesIn, leaseAtLeader, reportsTo } from './replica-control.ts';
 import type { Replica } from './replica/replica.ts';
-import { revealSecret } from './secrets/reveal-secret.ts';
+import { revealSecret } from './secrets/sealer.ts';
 import type { Services } from './services.ts';
 
 /** How long a machine that goes away waits until the logs of its jobs are archived. */

@@ -17,8 +17,8 @@ import {
   REQUESTS_MAX,
   uploadOwner,
 } from '../worker/protocol/files.ts';
-import { bearerOf } from './http/requests/bearer.ts';
 import { readChunks, readText } from './http/requests/body.ts';
+import { bearerOf } from './http/requests/guard.ts';
 import { type Answer, handle, json, type Route, type RouteProtocol } from './http/requests/route.ts';
 import type { WorkerIdentity } from './identity/worker-credentials.ts';
 import type { WorkerFiles } from './workers/worker-files.ts';

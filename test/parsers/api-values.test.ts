@@ -16,10 +16,10 @@ import { subordinateIdsOf } from '../../node/runner/isolation/users/user-namespa
 import { splitLabels } from '../../node/server/config/sources.ts';
 import { CronLines } from '../../node/server/cron/cron-line.ts';
 import { splitBatch } from '../../node/server/http/batch/batch-splitter.ts';
-import { bearerOf } from '../../node/server/http/requests/bearer.ts';
+import { bearerOf } from '../../node/server/http/requests/guard.ts';
 import { keyOf } from '../../node/server/http/requests/idempotency-key.ts';
 import { HttpError } from '../../node/server/http/requests/problem.ts';
-import { checkPreconditions, parseRange } from '../../node/server/http/routes/preconditions.ts';
+import { checkPreconditions, parseRange } from '../../node/server/http/routes/blobs.ts';
 import { JobTokens } from '../../node/server/identity/job-tokens.ts';
 import { formatToken, makeToken, parseToken } from '../../node/server/identity/token-service.ts';
 import { issuerOf } from '../../node/server/identity/verify-identity.ts';

@@ -6,7 +6,7 @@ import { failureOf } from '../../../src/client/http/network-failure.ts';
 import { formatDuration } from '../../client/format.ts';
 import { validityOf } from '../../platform/net/certificate-validity.ts';
 import { KEY_REFUSED } from '../../server/readiness.ts';
-import { CLOCK_WRONG_FROM_MS } from '../../server/service/cluster/clock-warnings.ts';
+import { CLOCK_WRONG_FROM_MS } from '../../server/service/cluster/cluster-warnings.ts';
 import { type AddressOptions, MemberAddress } from '../../worker/remote/link/member-addresses.ts';
 import { asRoot, type Finding, ok, problem, type Repair, repair, skipped, warning, word } from '../report/finding.ts';
 import { ANSWER_MS } from '../report/reach.ts';

@@ -9,7 +9,7 @@ import type { Reused } from '../../backups/engine/reused-packs.ts';
 import { newId } from '../../platform/new-id.ts';
 import { CronLines } from '../../server/cron/cron-line.ts';
 import type { BackupContext, BackupLayer } from '../../server/layer-port.ts';
-import { throwIfRefused } from '../../server/replica/throw-if-refused.ts';
+import { throwIfRefused } from '../../server/replica/state-access.ts';
 
 /** After a failed backup, unless the next one is due earlier. */
 const RETRY = { minMs: 60_000, maxMs: 60 * 60_000 };

@@ -7,7 +7,7 @@ import type { ChangeEvent } from '../../../src/state/apply.ts';
 import type { NotePipelineCommand } from '../../../src/state/commands/note-pipeline.ts';
 import { every, type Repeating } from '../../platform/every.ts';
 import type { PipelineContext } from '../../server/layer-port.ts';
-import { revealSecret } from '../../server/secrets/reveal-secret.ts';
+import { revealSecret } from '../../server/secrets/sealer.ts';
 import { type DriverDependencies, PipelineDriver } from './pipeline-driver.ts';
 import type { ChildSources, NodeCalls } from './thread/calls.ts';
 

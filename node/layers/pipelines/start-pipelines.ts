@@ -4,7 +4,7 @@ import { type PipelineJobsView, type StartedJobsView, toPipelineView } from '../
 import type { GroupId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { PipelineContext, PipelineLayer } from '../../server/layer-port.ts';
-import { throwIfRefused } from '../../server/replica/throw-if-refused.ts';
+import { throwIfRefused } from '../../server/replica/state-access.ts';
 import type { JobsPage, PipelineEvaluation, PipelineAction } from '../../server/service/jobs/pipeline-evaluation.ts';
 import { PipelineDrivers } from './pipeline-drivers.ts';
 import { PipelineThreads } from './pipeline-threads.ts';

@@ -16,7 +16,7 @@ import type { ByteRange } from '../../blobs/bytes/blob-bytes.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { readImageMetadata } from '../../worker/images/image-engine.ts';
 import type { Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { throwIfRefused } from '../replica/state-access.ts';
 
 /**
  * While the mirrored registries have this many names for content, no tag is added: a client that reads many would leave

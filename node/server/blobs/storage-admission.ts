@@ -11,7 +11,7 @@ import { findAbove } from '../../../src/state/placement/project-limits.ts';
 import type { Command, CommandResult } from '../../../src/state/proposal.ts';
 import { type NeededSize, type Precision, refuseOverSpace } from '../../blobs/needed/needs.ts';
 import type { ProposalGate, Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { throwIfRefused } from '../replica/state-access.ts';
 import type { NeedFeed } from './need-feed.ts';
 import { type Claim, claimsOf, keepsContent } from './storage-claims.ts';
 

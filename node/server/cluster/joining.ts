@@ -19,7 +19,7 @@ import { formatOtherKeys, otherKeysSchema } from '../keys/key-ring.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import { checkSuccession } from '../recovery/succession.ts';
 import type { Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { throwIfRefused } from '../replica/state-access.ts';
 import type { ClusterKeys, OtherKey } from '../secrets/cluster-keys.ts';
 import type { KnownMembers } from './membership.ts';
 

@@ -1,7 +1,15 @@
 import type { Logger } from 'pino';
+import { membersOf } from '../../../raft/membership.ts';
+import type { Configuration } from '../../../raft/types.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { every, type Repeating } from '../../platform/every.ts';
+import type { NodeWarnings } from '../../platform/node-warnings.ts';
+import type { PeerNetwork } from '../p2p/network.ts';
+import type { Replica } from '../replica/replica.ts';
 import type { DataFolder } from '../storage/data-folder.ts';
+import { requestStanding } from './joining.ts';
 
 const NOTE = 'removed.json';
 /**
@@ -35,4 +43,116 @@ function memberRemoved(path: string): Rejection {
     'memberRemoved',
     `this node was removed from its cluster, and the id in its data folder ${path} cannot be used again`,
   );
+}
+
+export const REMOVAL_WATCH_TIMES = {
+  reviewMs: 1_000,
+  /** After this time without a reachable leader, the members are asked. It is longer than an election takes. */
+  cutOffMs: 3_000,
+  /** Interval of repeated requests. */
+  pollMs: 5_000,
+} as const;
+
+export interface RemovalWatchDependencies {
+  readonly self: NodeId;
+  readonly replica: Pick<Replica, 'leader'>;
+  readonly network: Pick<PeerNetwork, 'connected' | 'join' | 'refusingKey'>;
+  readonly warnings: Pick<NodeWarnings, 'set'>;
+  /** The known addresses of the members. */
+  readonly addresses: () => readonly string[];
+  readonly logger: Logger;
+}
+
+/**
+ * Detects that this node was removed. The log may contain the removal, but a removed node receives no more entries, and
+ * it may have been offline. So a node that cannot reach a leader asks the members. After a rotation of the key they
+ * cannot answer, and the node only warns.
+ */
+export class RemovalWatch {
+  readonly #parts: RemovalWatchDependencies;
+  readonly #onRemoved: () => void;
+  /**
+   * Whether a committed configuration has contained this node since it started. Configurations from before it joined do
+   * not.
+   */
+  #member: 'never' | 'was' = 'never';
+  #state: 'off' | 'watching' | 'checking' | 'removed' = 'off';
+  #timer: Repeating | null = null;
+  #leaderSeenAt = 0;
+  #checkedAt = Number.NEGATIVE_INFINITY;
+
+  /** @param onRemoved called once */
+  constructor(dependencies: RemovalWatchDependencies, onRemoved: () => void) {
+    this.#parts = dependencies;
+    this.#onRemoved = onRemoved;
+  }
+
+  start(): void {
+    this.#state = 'watching';
+    this.#leaderSeenAt = performance.now();
+    this.#timer ??= every(REMOVAL_WATCH_TIMES.reviewMs, () => void this.#review());
+  }
+
+  stop(): void {
+    this.#timer?.stop();
+    this.#timer = null;
+    this.#state = 'off';
+  }
+
+  /** @param configuration a committed one */
+  configurationChanged(configuration: Configuration): void {
+    if (membersOf(configuration).has(this.#parts.self)) this.#member = 'was';
+    else if (this.#member === 'was') this.#removed();
+  }
+
+  async #review(): Promise<void> {
+    const now = performance.now();
+    if (!this.#isCutOff()) this.#leaderSeenAt = now;
+    const { cutOffMs, pollMs } = REMOVAL_WATCH_TIMES;
+    this.#reportKey(now - this.#leaderSeenAt < cutOffMs ? [] : this.#parts.network.refusingKey());
+    if (this.#state !== 'watching' || now - this.#leaderSeenAt < cutOffMs || now - this.#checkedAt < pollMs) return;
+    this.#checkedAt = now;
+    this.#state = 'checking';
+    const standing = await this.#checkMembership();
+    if (this.#isChecking()) this.#state = 'watching';
+    else return;
+    if (standing === 'none') this.#removed();
+  }
+
+  #reportKey(refusing: readonly NodeId[]): void {
+    const detail =
+      'other members refuse the cluster key of this node, or other programs listen at their addresses. ' +
+      'If the key was rotated without this node, do not recover from it: get a join token with `quorate cluster add` ' +
+      'at another member, stop this node, and run `quorate rejoin --join TOKEN`. If no member can create a token, ' +
+      `the cluster has lost its majority (docs/operations/recovery.md). Refused by ${refusing.join(', ')}`;
+    this.#parts.warnings.set('keyRefused', refusing.length === 0 ? null : detail);
+  }
+
+  /** Whether no leader is reachable. A removed learner may still remember a leader that no longer knows it. */
+  #isCutOff(): boolean {
+    const { replica, network, self } = this.#parts;
+    const { leader } = replica;
+    return leader === null || (leader !== self && !network.connected().includes(leader));
+  }
+
+  #isChecking(): boolean {
+    return this.#state === 'checking';
+  }
+
+  async #checkMembership(): Promise<'member' | 'none' | 'unknown'> {
+    const { network, addresses, logger } = this.#parts;
+    try {
+      return await requestStanding(network, addresses());
+    } catch (error) {
+      logger.debug({ err: error }, 'could not check whether this node is still a member');
+      return 'unknown';
+    }
+  }
+
+  #removed(): void {
+    if (this.#state === 'removed') return;
+    this.stop();
+    this.#state = 'removed';
+    this.#onRemoved();
+  }
 }

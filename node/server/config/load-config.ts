@@ -1,18 +1,16 @@
 import { join, resolve } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
 import { formatAddress, isLoopback, sameAddress, type Address } from '../../platform/net/address.ts';
 import { interfaceAddresses } from '../../platform/net/interface-addresses.ts';
+import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
 import { namedEngines } from '../../pools/kinds/engines.ts';
 import { SETTINGS_FILE } from '../storage/node-files.ts';
 import { DEFAULT_TIMING, type NodeConfig, type SettingsHistory, type TimingConfig, DEFAULT_COPIES } from './config.ts';
-import { withLastSettings } from './last-settings.ts';
-import { readLastStart, resolveAddress, type ServiceName } from './last-start.ts';
+import { readLastStart, resolveAddress, type ServiceName, withLastSettings } from './last-settings.ts';
 import { refuse, runnerOf } from './runner-settings.ts';
 import { FLAG_OF, type RawSettings, type Settings } from './settings.ts';
 import { checkEnvironment, checkFile, checkFlags, mergeSources } from './sources.ts';
-import { traceVariables } from './trace-variables.ts';
 
 export const DEFAULT_ADDRESSES: Readonly<Record<ServiceName, Address>> = {
   http: { host: '127.0.0.1', port: 8750 },
@@ -187,4 +185,19 @@ async function readTls(settings: Settings, service: keyof typeof SETTINGS_OF): P
   if (reading.kind !== 'unusable') return reading.tls;
   const flag = FLAG_OF[names[reading.file]];
   return refuse(flag, `${flag}: ${reading.reason}`);
+}
+
+/**
+ * The OTEL_ variables that are not empty; null unless they ask for traces. They may contain credentials: a map does not
+ * appear in JSON.
+ */
+export function traceVariables(env: Readonly<Record<string, string | undefined>>): ReadonlyMap<string, string> | null {
+  const variables = new Map<string, string>();
+  for (const [name, value = ''] of Object.entries(env)) {
+    if (name.startsWith('OTEL_') && value.trim() !== '') variables.set(name, value.trim());
+  }
+  const is = (name: string, value: string): boolean => variables.get(name)?.toLowerCase() === value;
+  if (is('OTEL_SDK_DISABLED', 'true') || is('OTEL_TRACES_EXPORTER', 'none')) return null;
+  const switches = ['OTEL_EXPORTER_OTLP_ENDPOINT', 'OTEL_EXPORTER_OTLP_TRACES_ENDPOINT', 'OTEL_TRACES_EXPORTER'];
+  return switches.some((name) => variables.has(name)) ? variables : null;
 }

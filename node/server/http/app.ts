@@ -1,4 +1,11 @@
-import { createServer, type RequestListener, type Server, type ServerOptions, type ServerResponse } from 'node:http';
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerOptions,
+  type ServerResponse,
+} from 'node:http';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Logger } from 'pino';
@@ -9,18 +16,16 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { Address } from '../../platform/net/address.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
 import type { Core } from '../service/core.ts';
-import type { ServedBlobs } from './routes/blobs.ts';
-import { shareWithOrigin } from './cors.ts';
-import { createGuard } from './requests/guard.ts';
-import type { Guard } from './requests/guard.ts';
-import { createHttpMetrics } from './requests/http-metrics.ts';
 import { describeEndpoints, type OpenApi } from './openapi.ts';
+import { createGuard, type Guard } from './requests/guard.ts';
+import { createHttpMetrics } from './requests/http-metrics.ts';
 import { problem } from './requests/problem.ts';
 import type { Route } from './requests/route.ts';
 import type { SecureConnections } from './requests/secure-connections.ts';
 import { Serving } from './requests/serve.ts';
 import { isForWebSocket, routeWebSockets } from './requests/web-socket.ts';
 import { createRouter } from './router.ts';
+import type { ServedBlobs } from './routes/blobs.ts';
 import { routeTable } from './table.ts';
 
 export interface HttpDependencies {
@@ -175,4 +180,36 @@ function refuseBrokenHttp(
     `HTTP/1.1 ${answer.status} ${answer.title}\r\ncontent-type: application/problem+json\r\nconnection: close\r\n` +
       `content-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
   );
+}
+
+/**
+ * Lets pages of other origins read answers if the operator has named these origins (Fetch standard, 3.3). The guard
+ * accepts their writes by the same list. Credentials are not allowed: the cookie of a login is only for the console.
+ */
+const PREFLIGHT_HEADERS = {
+  'access-control-allow-methods': 'GET, HEAD, POST, PUT, DELETE',
+  'access-control-allow-headers':
+    'authorization, content-type, idempotency-key, if-match, if-none-match, if-range, last-event-id, range, traceparent, tracestate',
+  /** Seconds. */
+  'access-control-max-age': '600',
+} as const;
+
+const EXPOSED = 'quorate-index, location, retry-after, content-range, etag';
+
+/** @returns `answered` for a preflight, which a browser sends before the request itself */
+function shareWithOrigin(
+  { method, headers }: IncomingMessage,
+  response: ServerResponse,
+  allowed: ReadonlySet<string>,
+): 'answered' | 'continue' {
+  response.setHeader('vary', 'origin');
+  const { origin } = headers;
+  if (origin === undefined || !allowed.has(origin)) return 'continue';
+  response.setHeader('access-control-allow-origin', origin);
+  if (method !== 'OPTIONS' || headers['access-control-request-method'] === undefined) {
+    response.setHeader('access-control-expose-headers', EXPOSED);
+    return 'continue';
+  }
+  response.writeHead(204, PREFLIGHT_HEADERS).end();
+  return 'answered';
 }

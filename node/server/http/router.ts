@@ -2,11 +2,10 @@ import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import findMyWay from 'find-my-way';
 import { Rejection } from '../../../src/base/errors.ts';
-import { ConsoleFiles } from './console/console-files.ts';
-import { consoleRoutes, ENTRANCE, isAtEntrance } from './console/console-routes.ts';
 import { HttpError } from './requests/problem.ts';
 import type { Route, RouteProtocol } from './requests/route.ts';
 import type { Exchange, Serving } from './requests/serve.ts';
+import { ConsoleFiles, consoleRoutes, ENTRANCE, isAtEntrance } from './routes/console.ts';
 
 const MAX_PARAM_LENGTH = 512;
 /** A type and a subtype, before any parameters (RFC 9110, 8.3.1). */

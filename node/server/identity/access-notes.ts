@@ -2,10 +2,10 @@ import type { Logger } from 'pino';
 import { type Principal, SYSTEM } from '../../../src/access/auth.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import type { RejectionCode } from '../../../src/base/errors.ts';
-import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { type Access, ACCESSES_MAX } from '../../../src/state/commands/note-access.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { throwIfRefused } from '../replica/state-access.ts';
 
 /** A request that was answered with 401 or 403, for the audit log. */
 export interface RefusedRequest {

@@ -3,8 +3,7 @@ import type { JobAttempt } from '../../../src/access/auth.ts';
 import { isJobId } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
-import { deriveKey, perKey } from '../secrets/cluster-keys.ts';
-import { type IssuingKeys, keyAt, keysSince } from '../secrets/mac-keys.ts';
+import { deriveKey, type IssuingKeys, keyAt, keysSince, perKey } from '../secrets/cluster-keys.ts';
 
 /** `qjob_` JOB `_` ATTEMPT `_` MAC, and `_` WORKER if it was given to one. */
 const TOKEN = /^qjob_([0-9a-f-]{36})_(\d{1,9})_([A-Za-z0-9_-]{43})(?:_([\w-]{1,64}))?$/;

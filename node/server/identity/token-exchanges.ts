@@ -6,7 +6,7 @@ import { type CreatedToken, toTokenView } from '../../../src/api/views/token-vie
 import { Rejection } from '../../../src/base/errors.ts';
 import type { TokenId } from '../../../src/base/ids.ts';
 import type { Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { throwIfRefused } from '../replica/state-access.ts';
 import { type ClusterKeys, deriveKey } from '../secrets/cluster-keys.ts';
 import { formatToken, hashSecret, type NewToken } from './token-service.ts';
 
@@ -100,7 +100,7 @@ function deriveToken(clusterKey: Uint8Array, signed: string): NewToken {
 async function loadVerifier({ logger }: Pick<TokenExchangesDependencies, 'logger'>) {
   const [{ ProviderKeys }, { fetchKeys }, { issuerOf, verifyIdentity }] = await Promise.all([
     import('./provider-keys.ts'),
-    import('./fetch-keys.ts'),
+    import('./provider-keys.ts'),
     import('./verify-identity.ts'),
   ]);
   const fetch = async (provider: IdentityProvider) => {

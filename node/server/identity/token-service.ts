@@ -1,6 +1,4 @@
 import { hash as hashOf, randomBytes, timingSafeEqual } from 'node:crypto';
-import type { Grant } from '../../../src/access/grants.ts';
-import { type CreatedJoinToken, type CreatedToken, toTokenView } from '../../../src/api/views/token-view.ts';
 import {
   type Identity,
   type JobAttempt,
@@ -11,6 +9,8 @@ import {
   type Scope,
   SCOPES,
 } from '../../../src/access/auth.ts';
+import type { Grant } from '../../../src/access/grants.ts';
+import { type CreatedJoinToken, type CreatedToken, toTokenView } from '../../../src/api/views/token-view.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { TokenId } from '../../../src/base/ids.ts';
 import type { Job, LiveJob } from '../../../src/jobs/job.ts';
@@ -20,8 +20,8 @@ import { rightsOfJob } from '../../../src/state/access/job-rights.ts';
 import type { TokenRecord } from '../../../src/state/tables/records.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import type { Replica } from '../replica/replica.ts';
+import { throwIfRefused } from '../replica/state-access.ts';
 import type { JobTokens, TokenSubject } from './job-tokens.ts';
-import { throwIfRefused } from '../replica/throw-if-refused.ts';
 
 export interface TokenRequest {
   readonly name: string;

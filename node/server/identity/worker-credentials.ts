@@ -1,3 +1,4 @@
+import { createHmac, timingSafeEqual } from 'node:crypto';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { parseWorkerCredential, workerIdOf } from '../../../src/access/worker-credential.ts';
 import type { AdmittedWorker } from '../../../src/api/endpoints/tokens.ts';
@@ -8,8 +9,8 @@ import { MACHINE_TOKEN_PREFIX } from '../../../src/pools/machine.ts';
 import { termsOf } from '../../../src/state/cluster/machines.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../replica/throw-if-refused.ts';
-import type { MachineTokens } from './machine-tokens.ts';
+import { throwIfRefused } from '../replica/state-access.ts';
+import { deriveKey, type IssuingKeys, keyAt, keysSince } from '../secrets/cluster-keys.ts';
 import { isSame, parseToken } from './token-service.ts';
 
 /** A worker that has shown its own credential. It need not have a runner yet. */
@@ -123,5 +124,42 @@ export class WorkerCredentials {
   /** Callers share one barrier that starts after their call, so unknown tokens cannot displace other reads. */
   catchUp(): Promise<unknown> {
     return this.#barriers.add();
+  }
+}
+
+/** `qm_` MACHINE `_` MAC. */
+const TOKEN = /^qm_([a-z0-9-]{1,63})_([0-9a-f]{64})$/;
+
+/**
+ * The tokens with which the machines of pools register their workers. None is stored, so every member can repeat a
+ * request to an engine. The record of the machine decides whether its token is still valid.
+ */
+export class MachineTokens {
+  readonly #keys: IssuingKeys;
+
+  constructor(keys: IssuingKeys) {
+    this.#keys = keys;
+  }
+
+  format(machine: string): string {
+    return `qm_${machine}_${this.#mac(keyAt(this.#keys, this.#requestedAt(machine)), machine).toString('hex')}`;
+  }
+
+  /** The name of the machine that a token was made for; null: this cluster has not made it. */
+  parse(text: string): string | null {
+    const [, machine, mac = ''] = TOKEN.exec(text) ?? [];
+    if (machine === undefined) return null;
+    const keys = keysSince(this.#keys, this.#requestedAt(machine));
+    return keys.some((key) => timingSafeEqual(Buffer.from(mac, 'hex'), this.#mac(key, machine))) ? machine : null;
+  }
+
+  #requestedAt(machine: string): number | undefined {
+    return this.#keys.state?.machines.get(machine)?.requestedAt;
+  }
+
+  #mac(key: Uint8Array, machine: string): Buffer {
+    return createHmac('sha256', deriveKey(key, this.#keys.clusterId, 'quorate machine token 1'))
+      .update(machine)
+      .digest();
   }
 }

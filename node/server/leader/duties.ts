@@ -1,30 +1,28 @@
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import type { RoleChange } from '../../../raft/effects.ts';
-import type { ChangeEvent } from '../../../src/state/apply.ts';
-import type { TimingConfig } from '../config/config.ts';
-import type { MemberReport } from '../p2p/member-messages.ts';
-import type { Replica } from '../replica/replica.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { LoadOf } from '../../../src/scheduling/measured-load.ts';
+import type { ChangeEvent } from '../../../src/state/apply.ts';
+import { every, type Repeating } from '../../platform/every.ts';
+import type { TimingConfig } from '../config/config.ts';
 import { CronLines } from '../cron/cron-line.ts';
-import { createDeadlineTimer } from './deadline-timer.ts';
-import { affectsPlacement } from './affects-placement.ts';
-import type { DueTimer } from './due-timer.ts';
-import { createScheduleTimer, type ScheduleTimerDependencies } from './schedule-timer.ts';
+import type { MemberReport } from '../p2p/member-messages.ts';
+import type { Replica } from '../replica/replica.ts';
 import type { ClusterClock } from './cluster-clock.ts';
+import { createDeadlineTimer, type DueTimer } from './due-timer.ts';
 import { Leases } from './leases.ts';
 import { LEADER_LIMITS, LEADER_TIMES } from './limits.ts';
 import { LogTime } from './log-time.ts';
 import { ManagerChoice } from './manager-choice.ts';
 import { OverdueAttempts } from './overdue-attempts.ts';
-import { Placer } from './placer.ts';
+import { affectsPlacement, Placer } from './placer.ts';
 import { Purger } from './purger.ts';
+import { createScheduleTimer, type ScheduleTimerDependencies } from './schedule-timer.ts';
 import { StateComparer, type StateComparerDependencies } from './state-comparer.ts';
 import { Upgrader, type UpgraderDependencies } from './upgrader.ts';
 import { Voters } from './voters.ts';
-import { every, type Repeating } from '../../platform/every.ts';
 
 export interface LeaderDutiesDependencies {
   readonly self: NodeId;

@@ -2,11 +2,11 @@ import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { restartWait } from '../../../src/jobs/restart-wait.ts';
-import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { WAITS_PER_COMMAND } from '../../../src/state/commands/restart-waits.ts';
 import { SET_BACK_FROM_MS } from '../../../src/state/commands/set-clock.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../replica/throw-if-refused.ts';
+import { throwIfRefused } from '../replica/state-access.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 
 export interface LogTimeDependencies {

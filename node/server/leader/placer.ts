@@ -1,10 +1,12 @@
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleep } from '../../../src/async/sleep.ts';
-import type { Command } from '../../../src/state/proposal.ts';
+import { depthOf } from '../../../src/jobs/nesting.ts';
 import { DeadlockWatch } from '../../../src/scheduling/deadlock-watch.ts';
 import type { LoadOf } from '../../../src/scheduling/measured-load.ts';
 import { scheduleRound } from '../../../src/scheduling/place.ts';
+import type { ChangeEvent } from '../../../src/state/apply.ts';
+import type { Command } from '../../../src/state/proposal.ts';
 import type { Replica } from '../replica/replica.ts';
 import { LEADER_LIMITS, LEADER_TIMES } from './limits.ts';
 
@@ -112,4 +114,19 @@ export class Placer {
       await sleep(LEADER_TIMES.retryPauseMs);
     }
   }
+}
+
+/**
+ * Whether the scheduler may be able to place more jobs after this event: a job was queued, or capacity became free.
+ */
+export function affectsPlacement(event: ChangeEvent): boolean {
+  if (event.kind === 'runner' || event.kind === 'queue' || event.kind === 'project') return true;
+  if (event.kind !== 'job') return false;
+  const { job, before, claim } = event;
+  if (job.state === 'queued' || claim === 'over') return true;
+  if (job.state === 'assigned' || job.state === 'running') return false;
+  // It may borrow a permit, or make a job lend.
+  if (depthOf(job) > 0) return true;
+  // The job used capacity, or capacity may have been reserved for it.
+  return before === 'assigned' || before === 'running' || before === 'queued';
 }

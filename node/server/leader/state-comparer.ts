@@ -5,11 +5,10 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
+import { compareDigests, type StateComparison, type TableDigests } from '../cluster/state-comparison.ts';
 import type { StateDifference } from '../p2p/member-messages.ts';
-import type { StateComparison } from '../cluster/state-comparison.ts';
 import type { Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../replica/throw-if-refused.ts';
-import { compareDigests, type TableDigests } from '../cluster/compare-digests.ts';
+import { throwIfRefused } from '../replica/state-access.ts';
 import { LEADER_TIMES } from './limits.ts';
 
 export interface StateComparerDependencies {

@@ -3,9 +3,8 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import type { Machine } from '../../../src/pools/machine.ts';
 import type { Pool } from '../../../src/pools/pool.ts';
 import { DEADLINE_MARGIN_MS } from '../../worker/remote/worker-config.ts';
-import type { WatchedMachine } from './compare-machines.ts';
+import type { Failure, WatchedMachine } from './compare-machines.ts';
 import { MANAGER_LIMITS } from './limits.ts';
-import type { Failure } from './pool-problem.ts';
 
 /** The machines that have ended under their first jobs since any job finished. */
 interface Series {

@@ -7,10 +7,9 @@ import { NOT_STOPPED } from '../../../src/pools/problem.ts';
 import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
 import type { RunnerRecord } from '../../../src/state/tables/records.ts';
 import type { EngineError, EngineMachine, MachineRequest } from '../../pools/driver.ts';
-import type { Comparison, Listing, MachineNotes, Step } from './compare-machines.ts';
+import type { Comparison, Failure, Listing, MachineNotes, Step } from './compare-machines.ts';
 import type { EngineLink } from './engine-link.ts';
 import { MANAGER_LIMITS, MANAGER_TIMES, PAUSES, REPEATS } from './limits.ts';
-import type { Failure } from './pool-problem.ts';
 
 export interface EngineCallsDependencies {
   readonly link: () => EngineLink;

@@ -6,12 +6,11 @@ import type { Entry, Index, Message, RequestId, SnapshotMeta, Term } from '../..
 import { Fault } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { TimingConfig } from '../config/config.ts';
-import { decodeMessage, encodeMessage } from '../p2p/raft-codec.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
+import { decodeMessage, encodeMessage } from '../p2p/raft-codec.ts';
 import type { LogStore } from '../storage/ports.ts';
 import type { Runtime } from './runtime.ts';
-import { TickClock } from './tick-clock.ts';
-import { TickWatch } from './tick-watch.ts';
+import { TickClock, TickWatch } from './tick-clock.ts';
 
 /** The part of the election timeout that may pass after a message of the leader before a follower wakes up. */
 const UNWATCHED_SHARE = 0.6;

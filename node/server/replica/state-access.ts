@@ -1,7 +1,8 @@
 import type { Identity } from '../../../src/access/auth.ts';
 import type { StateMoment } from '../../../src/api/endpoints/endpoint.ts';
 import type { Consistency } from '../../../src/api/fields/fields.ts';
-import type { Command } from '../../../src/state/proposal.ts';
+import { toRejection } from '../../../src/base/refusal.ts';
+import type { Command, CommandResult } from '../../../src/state/proposal.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 
 export type StateView<Value> = (state: ClusterState, moment: StateMoment) => Value;
@@ -15,4 +16,11 @@ export interface StateAccess {
    * @throws Rejection if `apply` refuses the command; what `view` throws
    */
   propose<Value>(identity: Identity, command: Command, view: StateView<Value>): Promise<Value>;
+}
+
+/** @throws Rejection with the reason, if apply refused a command */
+export function throwIfRefused(results: readonly CommandResult[]): void {
+  for (const result of results) {
+    if (!result.ok) throw toRejection(result);
+  }
 }

@@ -1,20 +1,22 @@
+import { setImmediate } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { membersOf } from '../../../raft/membership.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { Fault, unreachable } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { RotationStep } from '../../../src/state/commands/advance-key-rotation.ts';
+import type { ResealCommand } from '../../../src/state/commands/reseal.ts';
 import { isNeeded, keysOf } from '../../../src/state/keys/rotation.ts';
+import { sealedTexts, tagOf } from '../../../src/state/keys/sealed-texts.ts';
 import type { KeysRecord } from '../../../src/state/tables/records.ts';
 import { createClusterKey } from '../../platform/libp2p/cluster-key.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { SigningKeys } from '../identity/signing-keys.ts';
 import type { KeyRequest } from '../p2p/dispatch-messages.ts';
 import type { Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../replica/throw-if-refused.ts';
-import { keyIdOf } from '../secrets/cluster-keys.ts';
-import { type IssuingKeys, keyAt } from '../secrets/mac-keys.ts';
-import { resealAll } from './reseal-all.ts';
+import { throwIfRefused } from '../replica/state-access.ts';
+import { type ClusterKeys, type IssuingKeys, keyAt, keyIdOf } from '../secrets/cluster-keys.ts';
+import { SecretSealer } from '../secrets/sealer.ts';
 
 /** How often the leader looks for retired keys to forget, and for members that still have them. */
 const TIDY_MS = 60_000;
@@ -133,4 +135,29 @@ export class KeyRotator {
   async #propose({ rotations: rotation }: KeysRecord, step: RotationStep): Promise<void> {
     throwIfRefused(await this.#parts.replica.propose(SYSTEM, [{ kind: 'advanceKeyRotation', rotation, step }]));
   }
+}
+
+/** What is decrypted before the event loop may run, and proposed together. */
+const BATCH = { texts: 128, length: 256 * 1024 } as const;
+
+/** Encrypts with the current key everything in the state that another key of the ring can read. @throws as `propose` */
+async function resealAll(replica: Pick<Replica, 'state' | 'propose'>, keys: ClusterKeys): Promise<void> {
+  const [sealer, signingKeys] = [new SecretSealer(keys), new SigningKeys(keys)];
+  let commands: ResealCommand[] = [];
+  let [count, length] = [0, 0];
+  const flush = async (): Promise<void> => {
+    if (commands.length > 0) throwIfRefused(await replica.propose(SYSTEM, commands));
+    else await setImmediate();
+    [commands, count, length] = [[], 0, 0];
+  };
+  // A copy, because the state changes meanwhile.
+  const texts = [...sealedTexts(replica.state)];
+  for (const { table, key, name, sealed: old } of texts) {
+    if (count >= BATCH.texts || length + old.length > BATCH.length) await flush();
+    count += 1;
+    length += old.length;
+    const sealed = name === null ? signingKeys.renew(key, old) : sealer.renew(name, old);
+    if (sealed !== null) commands.push({ kind: 'reseal', table, key, tag: tagOf(old), sealed });
+  }
+  await flush();
 }

@@ -1,11 +1,19 @@
 import type { Principal } from '../../../src/access/auth.ts';
+import type { RotatedKey } from '../../../src/api/endpoints/cluster.ts';
+import { sleep } from '../../../src/async/sleep.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { FEATURES } from '../../../src/base/features.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { keysOf } from '../../../src/state/keys/rotation.ts';
+import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
+import type { MemberInquiry } from '../cluster/member-inquiry.ts';
 import { dispatch, type KeyRequest } from '../p2p/dispatch-messages.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
-import { KeyRotator, type KeyRotatorDependencies } from './key-rotator.ts';
+import type { Replica } from '../replica/replica.ts';
+import { throwIfRefused } from '../replica/state-access.ts';
+import { keyHolders, KeyRotator, type KeyRotatorDependencies } from './key-rotator.ts';
 import { MemberKeys, type MemberKeysDependencies } from './member-keys.ts';
-import { requestRotation, type RotationRequestDependencies } from './request-rotation.ts';
 
 /** A member catches up and writes to its disk first. */
 const UPDATE_MS = 10_000;
@@ -23,4 +31,55 @@ export function createRotation(parts: RotationDependencies) {
   };
   const request = (principal: Principal) => requestRotation(parts, principal, LIMITS.keyRotationWaitMs);
   return { request, leader: new KeyRotator({ ...parts, ask }), member };
+}
+
+const POLL_MS = 50;
+
+interface RotationRequestDependencies {
+  readonly self: NodeId;
+  readonly replica: Pick<Replica, 'state' | 'barrier' | 'propose' | 'consensus'>;
+  readonly inquiry: Pick<MemberInquiry, 'positions'>;
+}
+
+/**
+ * Begins a rotation and waits for its end.
+ * @throws Rejection `needsUpgrade`, `memberUnreachable`, `changeInProgress`; as `propose`
+ */
+export async function requestRotation(
+  parts: RotationRequestDependencies,
+  principal: Principal,
+  waitMs: number,
+): Promise<RotatedKey> {
+  const { replica } = parts;
+  await replica.barrier();
+  const tooOld = refuseBelow(FEATURES.keyRotation, replica.state);
+  if (tooOld !== null) throw new Rejection(tooOld.code, tooOld.message);
+  await expectAllMembers(parts);
+  throwIfRefused(await replica.propose(principal, [{ kind: 'rotateKey' }]));
+  for (const end = performance.now() + waitMs; performance.now() < end; await sleep(POLL_MS)) {
+    const { phase, keyId = '' } = keysOf(replica.state);
+    if (phase === 'done') return { keyId, members: keyHolders(replica).toSorted() };
+  }
+  const next = 'it continues by itself, and quorate cluster status shows what it waits for';
+  throw new Rejection(
+    'changeInProgress',
+    `the rotation has begun but not ended, so the old key may still work: ${next}`,
+  );
+}
+
+async function expectAllMembers({ self, replica, inquiry }: RotationRequestDependencies): Promise<void> {
+  const members = keyHolders(replica);
+  const leaving = members.filter((id) => replica.state.nodes.get(id)?.desiredRole === 'leave');
+  if (leaving.length > 0) {
+    const message = `these members would receive the new key: ${leaving.join(', ')}; wait until their removal has ended`;
+    throw new Rejection('changeInProgress', message);
+  }
+  const others = members.filter((id) => id !== self);
+  const answered = await inquiry.positions(others);
+  const silent = others.filter((id) => !answered.has(id));
+  if (silent.length === 0) return;
+  throw new Rejection(
+    'memberUnreachable',
+    `a rotation needs all members, and these are unreachable: ${silent.join(', ')}; start them, or use quorate cluster remove ID`,
+  );
 }

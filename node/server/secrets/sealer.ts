@@ -1,5 +1,8 @@
 import { type Secret, secretKey } from '../../../src/access/secret.ts';
 import { Fault } from '../../../src/base/errors.ts';
+import { POOL_SECRETS_PROJECT } from '../../../src/pools/pool.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
+import type { RevealedSecret } from '../../worker/control/control.ts';
 import type { ClusterKeys } from './cluster-keys.ts';
 import { TextCipher, textKeysOf } from './text-cipher.ts';
 
@@ -35,5 +38,40 @@ export class SecretSealer {
     if (value !== null) return value;
     const { project, name } = secret;
     throw new Fault('corrupt', `the secret ${name} of the project ${project} cannot be read: set it again`);
+  }
+}
+
+export interface RevealDependencies {
+  readonly state: Pick<ClusterState, 'secrets'>;
+  readonly sealer: Pick<SecretSealer, 'open'>;
+}
+
+/** For a job, which never gets a secret of pools, even if it has named that before it was set. */
+export function revealSecret(
+  dependencies: RevealDependencies,
+  secret: Pick<Secret, 'project' | 'name'>,
+): RevealedSecret {
+  return reveal(dependencies, secret, 'jobs');
+}
+
+/** For the driver of a pool. */
+export function revealPoolSecret(dependencies: RevealDependencies, name: string): RevealedSecret {
+  return reveal(dependencies, { project: POOL_SECRETS_PROJECT, name }, 'pools');
+}
+
+function reveal(
+  { state, sealer }: RevealDependencies,
+  { project, name }: Pick<Secret, 'project' | 'name'>,
+  user: 'jobs' | 'pools',
+): RevealedSecret {
+  const { sealed = null, forPools } = state.secrets.get(secretKey({ project, name })) ?? {};
+  if (sealed !== null && user !== (forPools ? 'pools' : 'jobs'))
+    return { kind: 'missing', reason: `the secret ${name} of the project ${project} is not for ${user}` };
+  if (sealed === null) return { kind: 'missing', reason: `the project ${project} has no secret ${name} any more` };
+  try {
+    return { kind: 'ready', value: sealer.open({ project, name }, sealed) };
+  } catch (error) {
+    if (error instanceof Fault) return { kind: 'missing', reason: error.message };
+    throw error;
   }
 }

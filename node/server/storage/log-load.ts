@@ -1,23 +1,23 @@
-import { Fault } from '../../../src/base/errors.ts';
 import type { Configuration, Entry, Index, SnapshotMeta } from '../../../raft/types.ts';
-import { decodeBlock } from './block-codec.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import type { Database } from '../../platform/fs/database.ts';
-import type { Head } from './log-layout.ts';
+import { decodeBlock } from './block-codec.ts';
 import {
+  type Ballot,
+  blockKey,
   BLOCKS_END,
+  configurationKey,
   CONFIGURATIONS_END,
   CONFIGURATIONS_START,
-  EMPTY_HEAD,
-  HEAD_KEY,
-  SNAPSHOT_KEY,
-  blockKey,
-  configurationKey,
   decodeHead,
   decodeSnapshot,
+  EMPTY_HEAD,
   encodeConfigurationRecord,
+  type Head,
+  HEAD_KEY,
   indexOfKey,
+  SNAPSHOT_KEY,
 } from './log-layout.ts';
-import type { Ballot } from './vote-file.ts';
 
 export interface Block {
   readonly first: Index;

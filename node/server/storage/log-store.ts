@@ -1,26 +1,20 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { Batcher, oldestWithin } from '../../../src/async/batcher.ts';
-import { AssertionError, Fault } from '../../../src/base/errors.ts';
 import type { PersistRequest } from '../../../raft/effects.ts';
 import type { SnapshotMeta } from '../../../raft/types.ts';
-import type { Database } from '../../platform/fs/database.ts';
-import { openDatabase } from '../../platform/fs/database.ts';
+import { Batcher, oldestWithin } from '../../../src/async/batcher.ts';
+import { AssertionError, Fault } from '../../../src/base/errors.ts';
+import { type Database, openDatabase } from '../../platform/fs/database.ts';
 import { removeTemporaryFiles, syncFolder } from '../../platform/fs/durable-file.ts';
-import { buildChange, settle } from './log-change.ts';
-import type { Log, LogChange } from './log-change.ts';
-import type { LoadedLog } from './log-load.ts';
-import { loadLog } from './log-load.ts';
-import type { LogWrite } from './log-plan.ts';
-import { planWrites, writeBytes } from './log-plan.ts';
-import { ANY_ROOM, type EnsureRoom } from './log-room.ts';
-import { createPurge } from './log-purge.ts';
-import type { Purge } from './log-purge.ts';
-import type { LogStore } from './ports.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
-import type { VoteFile } from './vote-file.ts';
-import { voteFileAt } from './vote-file.ts';
+import { buildChange, type Log, type LogChange, settle } from './log-change.ts';
+import { type VoteFile, voteFileAt } from './log-layout.ts';
+import { type LoadedLog, loadLog } from './log-load.ts';
+import { type LogWrite, planWrites, writeBytes } from './log-plan.ts';
+import { createPurge, type Purge } from './log-purge.ts';
+import { ANY_ROOM, type EnsureRoom } from './log-room.ts';
+import type { LogStore } from './ports.ts';
 
 export interface LogStoreOptions {
   /** Waiting writes are combined into one batch up to this many bytes of entries. */

@@ -8,7 +8,6 @@ import type { StateRecord } from '../../../src/state/tables/tables.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { encodeDump } from './dump-codec.ts';
 import { jobsAmong, liveJobIds, mergedJobs } from './job-listing.ts';
-import { withoutOrphans } from './log-records.ts';
 import { ANY_ROOM, type EnsureRoom } from './log-room.ts';
 import type { KeptJob, StateStore } from './ports.ts';
 import {
@@ -26,6 +25,7 @@ import {
   readRows,
   type Snapshot,
   type StateDatabase,
+  withoutOrphans,
 } from './state-database.ts';
 import { digestRows } from './state-digest.ts';
 import { findLiveState, finishSwitch, removeOtherStates } from './state-folder.ts';

@@ -9,7 +9,7 @@ import { wantedBy } from '../../worker/images/image-sources.ts';
 import type { AssignedJob, AssignmentChange, AssignmentUpdate } from '../../worker/protocol/core.ts';
 import type { JobTokens } from '../identity/job-tokens.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
-import { type RevealDependencies, revealSecret } from '../secrets/reveal-secret.ts';
+import { type RevealDependencies, revealSecret } from '../secrets/sealer.ts';
 
 export interface FeedDependencies {
   readonly replica: { readonly state: ClusterState; readonly applier: { readonly applied: number } };

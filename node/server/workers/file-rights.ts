@@ -5,8 +5,7 @@ import type { LiveJob } from '../../../src/jobs/job.ts';
 import { fullName } from '../../worker/images/image-engine.ts';
 import { wantedBy } from '../../worker/images/image-sources.ts';
 import type { Held, Sealed, TicketKind, UploadOwner } from '../../worker/protocol/files.ts';
-import { deriveKey, perKey } from '../secrets/cluster-keys.ts';
-import { type IssuingKeys, keyAt, keysSince } from '../secrets/mac-keys.ts';
+import { deriveKey, type IssuingKeys, keyAt, keysSince, perKey } from '../secrets/cluster-keys.ts';
 
 /** The reasons for which a job may read blobs. */
 export const REASONS = {

@@ -1,8 +1,8 @@
 import type { Logger } from 'pino';
-import { affectsPlacement } from '../../../node/server/leader/affects-placement.ts';
 import { LeaseBatcher } from '../../../node/server/leader/lease-batcher.ts';
 import { Leases } from '../../../node/server/leader/leases.ts';
 import { LEADER_LIMITS, LEADER_TIMES } from '../../../node/server/leader/limits.ts';
+import { affectsPlacement } from '../../../node/server/leader/placer.ts';
 import { decodeDispatchRequest, encodeDispatchAnswer } from '../../../node/server/p2p/dispatch-messages.ts';
 import type { Replica } from '../../../node/server/replica/replica.ts';
 import type { Timer } from '../../../node/server/replica/runtime.ts';

@@ -4,24 +4,25 @@ import { NETWORK_LIMITS } from '../../../node/platform/libp2p/limits.ts';
 import { RpcMetrics } from '../../../node/platform/libp2p/rpc-channel.ts';
 import { TrafficMeter } from '../../../node/platform/libp2p/traffic.ts';
 import { registerBlobMetrics } from '../../../node/server/blobs/blob-metrics.ts';
-import { registerLogMetrics } from '../../../node/server/logs/log-archiver.ts';
-import { registerNodeMetrics } from '../../../node/server/observability/node-metrics.ts';
-import { createSupervisorMetrics } from '../../../node/worker/supervisor/supervisor-metrics.ts';
 import { createHttpMetrics } from '../../../node/server/http/requests/http-metrics.ts';
 import { createComparisonCounter } from '../../../node/server/leader/state-comparer.ts';
-import { createRegistry } from '../../../node/server/observability/registry.ts';
+import { registerLogMetrics } from '../../../node/server/logs/log-archiver.ts';
+import { createRegistry, registerNodeMetrics } from '../../../node/server/observability/registry.ts';
 import { LinkMetrics } from '../../../node/server/p2p/link-metrics.ts';
 import { registerReplicaMetrics } from '../../../node/server/replica/metrics.ts';
 import type { Replica } from '../../../node/server/replica/replica.ts';
-import { JobMetrics } from '../../../node/server/service/jobs/job-metrics.ts';
-import { registerClusterMetrics } from '../../../node/server/service/cluster/cluster-metrics.ts';
-import { registerPoolMetrics } from '../../../node/server/service/cluster/pool-metrics.ts';
 import { QuorumWatch } from '../../../node/server/service/cluster/quorum-watch.ts';
-import { registerPipelineMetrics } from '../../../node/server/service/jobs/pipeline-metrics.ts';
-import { registerScheduleMetrics } from '../../../node/server/service/jobs/schedule-metrics.ts';
+import {
+  registerClusterMetrics,
+  registerPipelineMetrics,
+  registerPoolMetrics,
+  registerScheduleMetrics,
+} from '../../../node/server/service/cluster/state-metrics.ts';
+import { JobMetrics } from '../../../node/server/service/jobs/job-metrics.ts';
 import type { LogStore } from '../../../node/server/storage/ports.ts';
 import { createSpanCounter } from '../../../node/server/traces/span-queue.ts';
 import { GatewayMetrics } from '../../../node/server/workers/gateway-metrics.ts';
+import { createSupervisorMetrics } from '../../../node/worker/supervisor/supervisor-metrics.ts';
 import { markdownTable } from './markdown-table.ts';
 
 interface Metric {

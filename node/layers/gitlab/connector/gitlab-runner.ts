@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
-import { newId } from '../../../platform/new-id.ts';
 import { SYSTEM } from '../../../../src/access/auth.ts';
 import { sleep, sleepOrAbort } from '../../../../src/async/sleep.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { backoffMs } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import type { JobId } from '../../../../src/base/ids.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/shorten.ts';
 import {
   type GitlabConnection,
@@ -13,22 +14,21 @@ import {
   jobFactsName,
   runnerTokenName,
 } from '../../../../src/gitlab/connection.ts';
-import type { JobId } from '../../../../src/base/ids.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
 import { whyInfeasible } from '../../../../src/matching/infeasible.ts';
-import type { ReceiveGitlabJobCommand } from '../../../../src/state/commands/receive-gitlab-job.ts';
-import { demandOverLimit } from '../../../../src/state/admission/demand-over-limit.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
+import { demandOverLimit } from '../../../../src/state/admission/demand-over-limit.ts';
+import type { ReceiveGitlabJobCommand } from '../../../../src/state/commands/receive-gitlab-job.ts';
+import { every, type Repeating } from '../../../platform/every.ts';
+import { newId } from '../../../platform/new-id.ts';
 import { VERSION } from '../../../platform/version.ts';
 import type { WorkContext } from '../../../server/layer-port.ts';
-import { throwIfRefused } from '../../../server/replica/throw-if-refused.ts';
-import { GITLAB_TIMES, type GitlabTimes } from './times.ts';
+import { throwIfRefused } from '../../../server/replica/state-access.ts';
 import { GitlabClient, GitlabUnavailable } from './gitlab-client.ts';
 import { JobCalls, JobGone } from './job-calls.ts';
 import { JobReport } from './job-report.ts';
 import { hasRoomForJob, usualPlanOf } from './room-for-job.ts';
+import { GITLAB_TIMES, type GitlabTimes } from './times.ts';
 import { jobHandle } from './translation/received-job.ts';
-import { every, type Repeating } from '../../../platform/every.ts';
 
 /** GitLab fails a job that needs a feature which its runner does not name, instead of running it wrongly. */
 const FEATURES = {

@@ -5,7 +5,7 @@ import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import type { GitlabJob, LogStart } from '../../../../src/gitlab/connection.ts';
 import type { WorkContext } from '../../../server/layer-port.ts';
-import { throwIfRefused } from '../../../server/replica/throw-if-refused.ts';
+import { throwIfRefused } from '../../../server/replica/state-access.ts';
 import { type JobCalls, JobGone } from './job-calls.ts';
 import type { GitlabTimes } from './times.ts';
 import { inBatches, LogLost, type Trace } from './trace.ts';

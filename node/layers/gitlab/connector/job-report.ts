@@ -6,7 +6,7 @@ import { SCRIPT_TIMED_OUT } from '../../../../src/gitlab/job/ci-job.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { WorkContext } from '../../../server/layer-port.ts';
-import { throwIfRefused } from '../../../server/replica/throw-if-refused.ts';
+import { throwIfRefused } from '../../../server/replica/state-access.ts';
 import { type ArtifactPlan, entriesOf, uploadOf } from './artifacts.ts';
 import { fetchDependencies, hasRoom } from './dependencies.ts';
 import { GitlabClient } from './gitlab-client.ts';

@@ -4,17 +4,15 @@ import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { toUtf8 } from '../../../../src/base/decode-text.ts';
 import { assert, Rejection, unreachable } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
-import { refOfLine } from '../../../../src/jobs/batch-line.ts';
-import { checkBatchLine } from '../../../../src/jobs/check-spec.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
+import { refOfLine } from '../../../../src/jobs/batch-line.ts';
+import { checkBatchLine } from '../../../../src/jobs/check-spec.ts';
 import type { BatchKey } from '../../../../src/state/proposal.ts';
 import type { SubmitItem, SubmitResult } from '../../service/jobs/submitter.ts';
-import { type ChunkLine, settleLine, submitChunk } from './batch-chunk.ts';
-import { splitBatch } from './batch-splitter.ts';
-import type { BatchText, LineError } from './batch-splitter.ts';
-import type { LineNames, NamedLine } from './line-names.ts';
 import { problem, problemOf } from '../requests/problem.ts';
+import { type ChunkLine, type LineNames, type NamedLine, settleLine, submitChunk } from './batch-chunk.ts';
+import { type BatchText, type LineError, splitBatch } from './batch-splitter.ts';
 import { type AnswerMemory, UnreadAnswers } from './unread-answers.ts';
 
 /** Chunks of one batch that are being submitted or wait for that: enough to keep the log busy while it is read. */

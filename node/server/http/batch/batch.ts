@@ -15,8 +15,8 @@ import { problemOf } from '../requests/problem.ts';
 import { refusedRequest } from '../requests/refused-request.ts';
 import { type Answer, handle, type Route, type RouteInput } from '../requests/route.ts';
 import type { HttpLogger } from '../requests/serve.ts';
+import { LineNames } from './batch-chunk.ts';
 import { type BatchDependencies, errorLine, runBatch } from './batch-run.ts';
-import { LineNames } from './line-names.ts';
 import { AnswerMemory } from './unread-answers.ts';
 
 /**

@@ -15,7 +15,6 @@ import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import { readChunks } from '../requests/body.ts';
 import { HttpError } from '../requests/problem.ts';
 import { type Answer, handle, type Headers, json, type Route, type RouteInput } from '../requests/route.ts';
-import { checkPreconditions, parseRange, rangeOf } from './preconditions.ts';
 
 /** What the routes need of the blobs. */
 export type ServedBlobs = Pick<BlobStore, 'put' | 'putAll' | 'putPart' | 'open' | 'stat' | 'missing' | 'exportAll'>;
@@ -129,4 +128,57 @@ function blobHeaders(name: BlobName): Headers & { readonly etag: string } {
     'accept-ranges': 'bytes',
     etag: `"${formatName(name)}"`,
   };
+}
+
+export type Precondition = 'holds' | 'notModified' | 'failed';
+
+/**
+ * `If-Match` and `If-None-Match` (RFC 9110 §13) of a request that reads a file. Files have a strong entity tag and no
+ * date of change, so the conditions with a date are ignored.
+ * @param etag with its quotes
+ */
+export function checkPreconditions(headers: IncomingHttpHeaders, etag: string): Precondition {
+  const { 'if-match': match, 'if-none-match': noneMatch } = headers;
+  if (match !== undefined && !names(match, etag)) return 'failed';
+  // If-None-Match uses weak comparison: a compressing proxy marks the tag as weak.
+  if (noneMatch !== undefined && names(noneMatch.replaceAll('W/"', '"'), etag)) return 'notModified';
+  return 'holds';
+}
+
+/**
+ * The range to send. One that continues a download of another file, as `If-Range` shows, is ignored: the client then
+ * gets the whole file instead of a part that does not fit.
+ */
+function rangeOf({ range, 'if-range': ifRange }: IncomingHttpHeaders, etag: string): string | undefined {
+  return ifRange === undefined || ifRange === etag ? range : undefined;
+}
+
+/** @param list tags separated by commas, or `*` for any file */
+function names(list: string, etag: string): boolean {
+  return list.trim() === '*' || [...list.matchAll(/(?:W\/)?"[^"]*"/g)].some(([tag]) => tag === etag);
+}
+
+export type ByteRange =
+  | { readonly kind: 'whole' }
+  /** `end` is the last byte. */
+  | { readonly kind: 'part'; readonly start: number; readonly end: number }
+  | { readonly kind: 'unsatisfiable' };
+
+const WHOLE: ByteRange = { kind: 'whole' };
+
+/** The Range header of RFC 9110 §14. Several ranges and other units are ignored, as it allows. */
+export function parseRange(header: string | undefined, size: number): ByteRange {
+  const match = /^bytes=(\d{0,15})-(\d{0,15})$/.exec(header?.trim() ?? '');
+  const [, first = '', last = ''] = match ?? [];
+  if (first === '' && last === '') return WHOLE;
+  if (first === '') return suffix(Number(last), size);
+  const start = Number(first);
+  const end = last === '' ? size - 1 : Math.min(Number(last), size - 1);
+  if (last !== '' && Number(last) < start) return WHOLE;
+  return start >= size ? { kind: 'unsatisfiable' } : { kind: 'part', start, end };
+}
+
+function suffix(length: number, size: number): ByteRange {
+  if (length === 0 || size === 0) return { kind: 'unsatisfiable' };
+  return { kind: 'part', start: Math.max(0, size - length), end: size - 1 };
 }

@@ -1,3 +1,4 @@
+import type { Registry } from 'prom-client';
 import {
   addMember,
   getCluster,
@@ -8,6 +9,9 @@ import {
   transferLeadership,
   upgradeCluster,
 } from '../../../../src/api/endpoints/cluster.ts';
+import { checkHealth, checkReadiness, getOpenApi, readMetrics } from '../../../../src/api/endpoints/health.ts';
+import { getLoadHistory } from '../../../../src/api/endpoints/load.ts';
+import { checkPool } from '../../../../src/api/endpoints/pools.ts';
 import type { ChangeMode } from '../../service/cluster/member-service.ts';
 import type { Core } from '../../service/core.ts';
 import { handle, json, type Route } from '../requests/route.ts';
@@ -49,4 +53,43 @@ export function clusterRoutes(core: Core): readonly Route[] {
 
 function modeOf(forced: boolean): ChangeMode {
   return forced ? 'force' : 'safely';
+}
+
+export interface HealthDependencies {
+  readonly core: Core;
+  readonly registry: Registry;
+  readonly openApi: () => { readonly openapi: string };
+}
+
+export function healthRoutes({ core, registry, openApi }: HealthDependencies): readonly Route[] {
+  return [
+    handle(checkHealth, async () => ({
+      kind: 'text',
+      status: 200,
+      text: 'ok\n',
+      mediaType: 'text/plain; charset=utf-8',
+    })),
+    handle(checkReadiness, async () => {
+      const own = core.readiness();
+      // A learner that is cut off still knows a leader.
+      const loss = own.ready ? core.quorum.loss() : null;
+      const readiness = loss === null ? own : { ready: false, missing: [loss.message] };
+      return { kind: 'json', status: readiness.ready ? 200 : 503, body: readiness };
+    }),
+    handle(readMetrics, async () => ({
+      kind: 'text',
+      status: 200,
+      text: await registry.metrics(),
+      mediaType: registry.contentType,
+    })),
+    handle(getOpenApi, async () => json(openApi())),
+  ];
+}
+
+export function loadRoutes(core: Pick<Core, 'load'>): readonly Route[] {
+  return [handle(getLoadHistory, async ({ identity, query }) => json(await core.load.read(identity, query)))];
+}
+
+export function poolRoutes(core: Core): readonly Route[] {
+  return [handle(checkPool, async ({ params, body }) => json(await core.pools.check(params.name, body)))];
 }

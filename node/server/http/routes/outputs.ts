@@ -1,18 +1,18 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { createTarPacker } from 'modern-tar';
 import { listOutputs, readOutput } from '../../../../src/api/endpoints/outputs.ts';
 import type { OutputItem } from '../../../../src/api/views/outputs-view.ts';
 import type { AttemptView, JobView } from '../../../../src/api/views/views.ts';
-import { type BlobName, parseName } from '../../../../src/content/cas/digest.ts';
-import type { Directory, FileNode } from '../../../../src/content/cas/directory.ts';
-import { type TreeEntry, TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
+import { type BlobName, type Digest, parseName } from '../../../../src/content/cas/digest.ts';
+import type { Directory, FileNode } from '../../../../src/content/cas/directory.ts';
+import { type TreeEntry, TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
 import type { Outputs } from '../../../../src/jobs/job.ts';
 import { readDirectory } from '../../../blobs/trees/read-directory.ts';
 import type { Core } from '../../service/core.ts';
-import { bytesOf, type ServedBlobs } from './blobs.ts';
 import { type Answer, handle, json, type Route } from '../requests/route.ts';
-import { tarOf } from './tar.ts';
+import { bytesOf, type ServedBlobs } from './blobs.ts';
 import { throwGone } from './throw-gone.ts';
 
 /** Folders and entries that are read before the event loop may serve other requests. */
@@ -126,4 +126,46 @@ function toItem(entry: TreeEntry): OutputItem {
   const { path, kind, digest, executable, mode } = entry;
   const item = { path, kind, size: digest.size, hash: digest.hash, executable };
   return mode === null ? item : { ...item, mode: mode.toString(8) };
+}
+
+/** Every file gets this time: a tree has no times, and equal trees must give equal archives. */
+const MADE_AT = new Date(0);
+
+/**
+ * A tree as an archive (POSIX.1-2001 pax), written while it is read. @param open returns the bytes of a file
+ * @throws what `open` and the entries throw; the archive has no end then
+ */
+async function* tarOf(
+  entries: AsyncIterable<TreeEntry>,
+  open: (digest: Digest) => Promise<AsyncIterable<Uint8Array>>,
+): AsyncGenerator<Uint8Array, void> {
+  const { readable, controller } = createTarPacker();
+  const packed = (async () => {
+    for await (const entry of entries) {
+      const body = controller.add(headerOf(entry));
+      if (entry.kind === 'file') await ReadableStream.from(await open(entry.digest)).pipeTo(body);
+      else await body.close();
+    }
+    controller.finalize();
+  })().catch((error: unknown) => controller.error(error));
+  try {
+    yield* readable;
+  } finally {
+    // Packing ends when the reader stops.
+    await packed;
+  }
+}
+
+function headerOf(entry: TreeEntry) {
+  const common = { name: entry.path, size: 0, mtime: MADE_AT };
+  switch (entry.kind) {
+    case 'file': {
+      const mode = entry.mode ?? (entry.executable ? 0o755 : 0o644);
+      return { ...common, type: 'file', size: entry.digest.size, mode } as const;
+    }
+    case 'directory':
+      return { ...common, name: `${entry.path}/`, type: 'directory', mode: 0o755 } as const;
+    case 'symlink':
+      return { ...common, type: 'symlink', linkname: entry.target } as const;
+  }
 }

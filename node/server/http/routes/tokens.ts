@@ -1,5 +1,12 @@
 import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
 import { allowsIn } from '../../../../src/access/grants.ts';
+import type { AnswerBody } from '../../../../src/api/endpoints/endpoint.ts';
+import { listLogins } from '../../../../src/api/endpoints/identity-providers.ts';
+import {
+  createIdentityToken,
+  getIdentityKeys,
+  getOpenIdConfiguration,
+} from '../../../../src/api/endpoints/identity-tokens.ts';
 import {
   admitWorker,
   canI,
@@ -12,6 +19,7 @@ import {
   rotateToken,
 } from '../../../../src/api/endpoints/tokens.ts';
 import { type TokenUsesView, toTokenUsesView } from '../../../../src/api/views/token-view.ts';
+import { valuesByKey } from '../../../../src/base/by-key.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { TokenId } from '../../../../src/base/ids.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
@@ -22,7 +30,7 @@ import { permitControl } from '../../../../src/state/access/token-control.ts';
 import { usesOf } from '../../../../src/state/access/token-uses.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { Core } from '../../service/core.ts';
-import { bearerOf } from '../requests/bearer.ts';
+import { bearerOf } from '../requests/guard.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 
 export function tokenRoutes(core: Core): readonly Route[] {
@@ -99,4 +107,22 @@ function expectNarrowing(identity: Identity, scopes: readonly Scope[]): void {
   if (wider !== undefined) {
     throw new Rejection('forbidden', `a token without the scope ${wider} cannot grant it`, { field: 'scopes' });
   }
+}
+
+export function identityTokenRoutes(core: Core): readonly Route[] {
+  const { identities } = core;
+  return [
+    // The route is public, so it must not cause requests to other members.
+    handle(listLogins, async () => json(await core.state.read('stale', loginsOf))),
+    handle(createIdentityToken, async ({ body, identity }) => json(await identities.issue(identity, body.audience))),
+    handle(getOpenIdConfiguration, async () => json(identities.configuration())),
+    handle(getIdentityKeys, async () => json(identities.keys)),
+  ];
+}
+
+function loginsOf({ identityProviders }: ClusterState): AnswerBody<(typeof listLogins)['responses']> {
+  const items = valuesByKey(identityProviders).flatMap(({ name, issuer, login }) =>
+    login === undefined ? [] : [{ name, issuer, ...login }],
+  );
+  return { items, nextCursor: null };
 }

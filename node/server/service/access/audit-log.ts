@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { AUDIT_LIMITS } from '../../../../src/access/audit/chain.ts';
 import {
   AUDIT_CHAINS,
+  AUDIT_OBJECTS_MAX,
   type AuditChain,
   type AuditEnds,
   type AuditEntry,
@@ -18,9 +19,18 @@ import { Condition } from '../../../../src/async/wait.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import {
+  type ChecksOf,
+  isCount,
+  isString,
+  isTime,
+  listOf,
+  oneOf,
+  orNull,
+  shape,
+} from '../../../../src/state/checks/checks.ts';
 import { auditKey } from '../../../../src/state/tables/audit-trail.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { toEntry } from './audit-record.ts';
 
 export interface AuditQuery {
   readonly filter: AuditFilter;
@@ -215,4 +225,35 @@ async function* merge(
     yield first.entry;
     heads[first.at] = (await chains[first.at]?.next()) ?? { done: true, value: undefined };
   }
+}
+
+const isEntry = shape({
+  principal: isString,
+  token: orNull(isString),
+  address: orNull(isString),
+  action: isString,
+  kind: isString,
+  objects: listOf(AUDIT_OBJECTS_MAX, isString),
+  through: orNull(isString),
+  count: isCount,
+  project: orNull(isString),
+  refused: orNull(isString),
+  chain: oneOf(...AUDIT_CHAINS),
+  number: isCount,
+  at: isTime,
+  index: isCount,
+  previous: isString,
+  hash: isString,
+} satisfies ChecksOf<AuditEntry>);
+
+/**
+ * A record may have been altered in the database so that it cannot be shown, or names another place. Then its hash is
+ * empty, so that `verify` reports it.
+ */
+function toEntry(record: AuditEntry, place: Pick<AuditEntry, 'chain' | 'number'>): AuditEntry {
+  if (isEntry(record) && record.chain === place.chain && record.number === place.number) return record;
+  const what = { action: 'unreadable', kind: '', objects: [], through: null, count: 0, project: null, refused: null };
+  const by = { principal: '', token: null, address: null };
+  const entry = isEntry(record) ? record : { ...by, ...what, at: 0, index: 0, previous: '' };
+  return { ...entry, ...place, hash: '' };
 }

@@ -5,7 +5,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import { isSignedBy } from '../../../platform/libp2p/identity.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { throwIfRefused } from '../../replica/throw-if-refused.ts';
+import { throwIfRefused } from '../../replica/state-access.ts';
 
 /** A token that its owner has created. The secret does not leave the command line. */
 export interface RecoveryRequest {

@@ -12,9 +12,13 @@ import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { NodeWarning } from '../../../platform/node-warnings.ts';
 import type { MemberPosition, MemberReport } from '../../p2p/member-messages.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { clockWarnings } from './clock-warnings.ts';
-import { clusterWarnings, faultTolerance, type MemberPicture } from './cluster-warnings.ts';
-import { teamWarnings } from './team-warnings.ts';
+import {
+  clockWarnings,
+  clusterWarnings,
+  faultTolerance,
+  type MemberPicture,
+  teamWarnings,
+} from './cluster-warnings.ts';
 
 export interface ClusterSources {
   readonly self: NodeId;

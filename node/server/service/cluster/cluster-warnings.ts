@@ -1,10 +1,22 @@
 import type { Configuration } from '../../../../raft/types.ts';
+import { allows } from '../../../../src/access/auth.ts';
+import { type Grant, isAmong, SEPARATED } from '../../../../src/access/grants.ts';
 import type { WarningView } from '../../../../src/api/views/views.ts';
+import { formatCount } from '../../../../src/api/wording/format.ts';
+import { byKey } from '../../../../src/base/by-key.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
+import type { Timestamp } from '../../../../src/base/time.ts';
+import { formatDuration } from '../../../../src/base/units.ts';
+import { type Isolation, isolationLabel, OFFERED } from '../../../../src/jobs/isolation.ts';
+import { declaredBy, poolsServing } from '../../../../src/matching/pool-fit.ts';
+import { POOL_LABEL } from '../../../../src/matching/worker.ts';
+import { SET_BACK_FROM_MS } from '../../../../src/state/commands/set-clock.ts';
 import type { DesiredRole } from '../../../../src/state/tables/records.ts';
+import type { ClusterState } from '../../../../src/state/tables/state.ts';
+import type { NodeWarning } from '../../../platform/node-warnings.ts';
+import { quorumMargin } from '../../cluster/quorum-margin.ts';
 import type { StateDifference } from '../../p2p/member-messages.ts';
 import { tablesText } from '../../recovery/wrong-state.ts';
-import { quorumMargin } from '../../cluster/quorum-margin.ts';
 
 /** The members as one node sees them now. */
 export interface MemberPicture {
@@ -113,4 +125,85 @@ function roomWarnings({ isHeldByParents }: MemberPicture): WarningView[] {
   const detail =
     'jobs hold resources that their children need: if these jobs wait for their children, they are deadlocked; run quorate explain for a child, and cancel some or let them request less';
   return [{ code: 'heldByParents', detail, member: null }];
+}
+
+interface Offer {
+  readonly pool: string | undefined;
+  /** Undefined: all. */
+  readonly projects: readonly string[] | undefined;
+}
+
+/**
+ * Warns if the jobs of a team's token need an isolation that no runner or pool offers to them. It names no tokens or
+ * projects, because the right to read the cluster's status does not include them.
+ */
+export function teamWarnings(state: ClusterState, now: Timestamp): NodeWarning[] {
+  const tokens = [...state.tokens.values()].filter(
+    ({ scopes, expiresAt }) => !allows(scopes, 'jobs:write') && (expiresAt ?? Infinity) > now,
+  );
+  return SEPARATED.flatMap((isolation) => {
+    const offers = offersOf(state, isolation);
+    const lacks = (grant: Grant): boolean => neededBy(grant) === isolation && !offers.some((one) => serves(one, grant));
+    const count = tokens.filter(({ grants = [] }) => grants.some(lacks)).length;
+    if (count === 0) return [];
+    const where = offers.length === 0 ? '' : ' for their projects and pools';
+    const detail = `the jobs of teams (${formatCount(count, 'token')}) need the isolation "${isolation}", and no runner or pool offers it${where}: set it up on a machine, see docs/operations/isolation-setup.md`;
+    return [{ code: 'noMachineForTeams', detail }];
+  });
+}
+
+/** A job that chooses no isolation gets a sandbox, unless it may be a plain process. */
+function neededBy({ scopes, isolation = SEPARATED }: Grant): Isolation | null {
+  if (!scopes.includes('jobs:write') || isolation.includes('process')) return null;
+  return SEPARATED.find((one) => isolation.includes(one)) ?? null;
+}
+
+/** Without duplicates, since thousands of workers may be alike. */
+function offersOf({ runners, pools }: ClusterState, isolation: Isolation): readonly Offer[] {
+  const machines = [
+    ...[...runners.values()].filter(({ state }) => state !== 'lost'),
+    ...poolsServing(pools.values(), undefined).map((pool) => ({ ...declaredBy(pool), worker: pool.settings })),
+  ];
+  const offers = machines
+    .filter(({ labels }) => labels[isolationLabel(isolation)] === OFFERED)
+    .map(({ labels, worker }) => ({ pool: labels[POOL_LABEL], projects: worker?.projects }));
+  return [...new Map(offers.map((offer) => [JSON.stringify(offer), offer])).values()];
+}
+
+/** Both sides may have patterns. One common project is enough. */
+function serves({ pool, projects }: Offer, grant: Grant): boolean {
+  if (grant.pools !== undefined && (pool === undefined || !grant.pools.includes(pool))) return false;
+  if (projects === undefined) return true;
+  return grant.projects.some((one) => isAmong(projects, one)) || projects.some((one) => isAmong(grant.projects, one));
+}
+
+/** Smaller differences are not reported. */
+export const CLOCK_WRONG_FROM_MS = 5_000;
+
+/**
+ * Warns of clocks that differ from those of most members, and of a time in the log that is ahead of the clocks.
+ * @param clocks what the clocks of the members show now
+ * @param logged the time of the last log entry
+ */
+export function clockWarnings(clocks: ReadonlyMap<NodeId, Timestamp>, logged: Timestamp): readonly WarningView[] {
+  const inOrder = [...clocks.values()].toSorted((a, b) => a - b);
+  const usual = inOrder[(inOrder.length - 1) >> 1];
+  if (usual === undefined) return [];
+  const warnings: WarningView[] = [];
+  for (const [member, shown] of [...clocks].toSorted(byKey)) {
+    const difference = shown - usual;
+    if (Math.abs(difference) < CLOCK_WRONG_FROM_MS) continue;
+    const detail = `the clock of ${member} is ${describe(difference)} those of other members: synchronise the clocks, for example with NTP`;
+    warnings.push({ code: 'clockWrong', detail, member });
+  }
+  if (logged - usual > SET_BACK_FROM_MS) {
+    const detail = `the time of the cluster is ${describe(logged - usual)} the clocks of its members, because one was wrong: schedules and jobs with notBefore start early`;
+    warnings.push({ code: 'clockWrong', detail, member: null });
+  }
+  return warnings;
+}
+
+function describe(difference: number): string {
+  const seconds = Math.round(Math.abs(difference) / 1000);
+  return `${formatDuration(seconds * 1000)} ${difference > 0 ? 'ahead of' : 'behind'}`;
 }

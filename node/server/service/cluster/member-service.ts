@@ -4,13 +4,13 @@ import { allows, type Identity } from '../../../../src/access/auth.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
-import type { DesiredRole } from '../../../../src/state/tables/records.ts';
 import { voterPolicyOf } from '../../../../src/state/cluster/voter-policy.ts';
-import type { MemberReport } from '../../p2p/member-messages.ts';
-import { marginAfter } from '../../cluster/quorum-margin.ts';
-import type { Replica } from '../../replica/replica.ts';
+import type { DesiredRole } from '../../../../src/state/tables/records.ts';
 import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
-import { throwIfRefused } from '../../replica/throw-if-refused.ts';
+import { marginAfter } from '../../cluster/quorum-margin.ts';
+import type { MemberReport } from '../../p2p/member-messages.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { throwIfRefused } from '../../replica/state-access.ts';
 
 /** `safely`: a change that would leave no majority of live voters is refused. */
 export type ChangeMode = 'safely' | 'force';

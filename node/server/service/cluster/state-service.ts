@@ -1,11 +1,10 @@
-import type { StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
 import type { Identity } from '../../../../src/access/auth.ts';
+import type { StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
 import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { StateView, StateAccess } from '../../replica/state-access.ts';
+import { type StateAccess, type StateView, throwIfRefused } from '../../replica/state-access.ts';
 import type { CapacityView } from './capacity.ts';
-import { throwIfRefused } from '../../replica/throw-if-refused.ts';
 
 export interface StateServiceDependencies {
   readonly replica: Pick<Replica, 'state' | 'applier' | 'propose' | 'barrier'>;

@@ -1,17 +1,21 @@
+import type { Identity, Principal } from '../../../../src/access/auth.ts';
 import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import { toExplanationView } from '../../../../src/api/views/explanation-view.ts';
 import { toJobView } from '../../../../src/api/views/job-view.ts';
 import type { ExplanationView, JobView, Page } from '../../../../src/api/views/views.ts';
-import type { Identity } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { levelHas } from '../../../../src/base/features.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
-import { isFinal, type Job, type JobState } from '../../../../src/jobs/job.ts';
+import { type FinalJob, isFinal, type Job, type JobState } from '../../../../src/jobs/job.ts';
+import { purgedJob } from '../../../../src/state/commands/purge.ts';
+import type { DependencyOutcome } from '../../../../src/state/commands/retry.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
+import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
 import type { Replica } from '../../replica/replica.ts';
+import { throwIfRefused } from '../../replica/state-access.ts';
 import type { JobStore, ListQuery } from './job-store.ts';
 import type { JobWatch } from './job-watch.ts';
-import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
-import { deleteJob, retryJob } from './final-jobs.ts';
-import { throwIfRefused } from '../../replica/throw-if-refused.ts';
 
 /** A job as returned to callers that wait for its changes. */
 export interface FollowedJob extends JobView {
@@ -139,4 +143,69 @@ export class JobService {
 function toFollowedJob(job: Job): FollowedJob {
   const isSilent = isFinal(job) && job.past.at(-1)?.silent === true;
   return { ...toJobView(job), ...(isSilent && { isSilent }), ...(job.shared && { isShared: true }) };
+}
+
+export interface FinalJobDependencies {
+  readonly replica: Replica;
+  readonly jobs: JobStore;
+}
+
+/** How often a command is proposed again because other jobs were purged while its job was read. */
+const PURGE_CONFLICTS = 10;
+
+/**
+ * Gives a final job another attempt. The command names how the dependencies of the job ended, and is proposed again if
+ * one of them ends in the same moment.
+ * @throws Rejection `notFound`, `wrongState`
+ */
+function retryJob(parts: FinalJobDependencies, by: Principal, id: JobId): Promise<void> {
+  return proposeAbout(parts, by, id, 'retried', async (record, readAt) => {
+    const level = levelOf(parts.replica.state);
+    const outcomes = levelHas(level, 'retryWithDependencies') && { outcomes: await outcomesFor(record, parts) };
+    return { kind: 'retry', job: id, record, ...outcomes, ...(levelHas(level, 'jobDeletion') && { readAt }) };
+  });
+}
+
+/** @throws Rejection `notFound`, `wrongState`, `needsUpgrade` */
+function deleteJob(parts: FinalJobDependencies, by: Principal, id: JobId): Promise<void> {
+  return proposeAbout(parts, by, id, 'deleted', (record, readAt) => ({
+    kind: 'deleteJob',
+    purged: purgedJob(record, record),
+    readAt,
+  }));
+}
+
+/** Apply cannot read final jobs, so a command carries what was read here. It is refused as `conflict` if that is outdated. */
+async function proposeAbout(
+  { replica, jobs }: FinalJobDependencies,
+  by: Principal,
+  id: JobId,
+  participle: 'retried' | 'deleted',
+  commandOf: (record: FinalJob, readAt: number) => Command | Promise<Command>,
+): Promise<void> {
+  await replica.barrier();
+  for (let conflicts = 0; ; conflicts += 1) {
+    const readAt = replica.applier.applied;
+    const record = await jobs.get(id);
+    if (!isFinal(record))
+      throw new Rejection('wrongState', `the job is ${record.state}: only a final job can be ${participle}`);
+    const results = await replica.propose(by, [await commandOf(record, readAt)]);
+    const isConflict = results.some((result) => !result.ok && result.code === 'conflict');
+    if (isConflict && conflicts < record.plan.dependsOn.length + PURGE_CONFLICTS) continue;
+    return throwIfRefused(results);
+  }
+}
+
+async function outcomesFor(
+  { plan }: FinalJob,
+  { replica, jobs }: FinalJobDependencies,
+): Promise<readonly DependencyOutcome[]> {
+  const outcomes: DependencyOutcome[] = [];
+  for (const { job: id } of plan.dependsOn) {
+    if (replica.state.jobs.has(id)) continue;
+    const job = await jobs.find(id);
+    if (job === null) outcomes.push({ job: id, state: null });
+    else if (isFinal(job)) outcomes.push({ job: id, state: job.state });
+  }
+  return outcomes;
 }

@@ -19,7 +19,7 @@ import { type FullName, nameAtLevel } from '../../../../src/state/tables/project
 import { newId } from '../../../platform/new-id.ts';
 import type { CronLines } from '../../cron/cron-line.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { throwIfRefused } from '../../replica/throw-if-refused.ts';
+import { throwIfRefused } from '../../replica/state-access.ts';
 import type { HeapRoom } from '../cluster/heap-room.ts';
 
 export interface ScheduleQuery {

@@ -6,8 +6,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { FinalState } from '../../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../../src/state/apply.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { LoadFiles } from './load-files.ts';
-import { addFigures, DAY_MS, type LoadMinute, MINUTE_MS, noFigures } from './load-minute.ts';
+import { addFigures, DAY_MS, type LoadFiles, type LoadMinute, MINUTE_MS, noFigures } from './load-files.ts';
 import { type SeriesRequest, toLoadSeries } from './load-series.ts';
 
 const SAMPLE_MS = 5000;

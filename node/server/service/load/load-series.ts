@@ -1,7 +1,7 @@
 import { allows } from '../../../../src/access/auth.ts';
 import { allowsIn, type Rights } from '../../../../src/access/grants.ts';
 import type { LoadHistoryView } from '../../../../src/api/views/load-view.ts';
-import { addFigures, type Figure, FIGURES, type LoadMinute, MINUTE_MS, noFigures } from './load-minute.ts';
+import { addFigures, type Figure, FIGURES, type LoadMinute, MINUTE_MS, noFigures } from './load-files.ts';
 
 const PERIODS = { hour: { steps: 60, stepMs: MINUTE_MS }, day: { steps: 144, stepMs: 10 * MINUTE_MS } };
 

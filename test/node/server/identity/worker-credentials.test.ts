@@ -1,7 +1,7 @@
-import { expect, test } from 'vitest';
+import { expect, it, test } from 'vitest';
 import type { JobTokens } from '../../../../node/server/identity/job-tokens.ts';
 import { TokenService } from '../../../../node/server/identity/token-service.ts';
-import { WorkerCredentials } from '../../../../node/server/identity/worker-credentials.ts';
+import { MachineTokens, WorkerCredentials } from '../../../../node/server/identity/worker-credentials.ts';
 import type { Principal } from '../../../../src/access/auth.ts';
 import { makeWorkerCredential } from '../../../../src/access/worker-credential.ts';
 import { Fault } from '../../../../src/base/errors.ts';
@@ -59,4 +59,12 @@ test('unknown workers share one barrier, and a node without a leader does not re
   const tried = await Promise.allSettled(Array.from({ length: 100 }, () => workers.authenticate(OWN.token)));
   expect(tried).toMatchObject(Array<object>(100).fill({ reason: { code: 'noLeader' } }));
   expect(barriers).toBe(1);
+});
+
+const tokensOf = (clusterId: string) => new MachineTokens({ clusterKey: new Uint8Array(32), clusterId });
+
+it('accepts a token at every member of its cluster, and only for its own machine', () => {
+  const token = tokensOf('one').format('ci-a');
+  const tried = [token, token.replace('ci-a', 'ci-b'), token.slice(0, -1), tokensOf('other').format('ci-a')];
+  expect(tried.map((text) => tokensOf('one').parse(text))).toEqual(['ci-a', null, null, null]);
 });

@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
-import type { TableDigests } from '../../../../node/server/cluster/compare-digests.ts';
+import type { TableDigests } from '../../../../node/server/cluster/state-comparison.ts';
 import { StateComparer } from '../../../../node/server/leader/state-comparer.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';

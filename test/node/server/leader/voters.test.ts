@@ -1,6 +1,6 @@
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
-import { Voters, type VotersDependencies } from '../../../../node/server/leader/voters.ts';
+import { MemberWatch, Voters, type VotersDependencies } from '../../../../node/server/leader/voters.ts';
 import { leaveJoint, planChange } from '../../../../raft/membership.ts';
 import type { Configuration, MembershipChange } from '../../../../raft/types.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
@@ -312,4 +312,21 @@ describe('the report', () => {
       { id: 'c', isAlive: false, heardMsAgo: 5_000 },
     ]);
   });
+});
+
+const B = 'b' as NodeId;
+
+function progress(liveness: 'alive' | 'silent') {
+  const isAlive = liveness === 'alive';
+  const peer = { peer: B, matchIndex: 1, nextIndex: 2, state: 'replicate', recentActive: isAlive, caughtUp: isAlive };
+  return [peer] as unknown as Parameters<MemberWatch['review']>[0];
+}
+
+it('forgets a removed member, and starts from zero when the same ID returns', () => {
+  const watch = new MemberWatch();
+  watch.review(progress('alive'), 0);
+  watch.review([], 1);
+  expect(watch.heardMsAgo(B, 5)).toBe(null);
+  watch.review(progress('silent'), 10);
+  expect([watch.heardMsAgo(B, 15), watch.silentMs(B, 15)]).toEqual([null, 5]);
 });

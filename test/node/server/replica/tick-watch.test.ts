@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { TickWatch } from '../../../../node/server/replica/tick-watch.ts';
+import { TickWatch } from '../../../../node/server/replica/tick-clock.ts';
 
 const TICK_MS = 10;
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { JobTokens } from '../../../../node/server/identity/job-tokens.ts';
-import { MachineTokens } from '../../../../node/server/identity/machine-tokens.ts';
 import { SigningKeys } from '../../../../node/server/identity/signing-keys.ts';
+import { MachineTokens } from '../../../../node/server/identity/worker-credentials.ts';
 import { addRestoredKeys, KeyRing } from '../../../../node/server/keys/key-ring.ts';
 import { issuingKeys } from '../../../../node/server/open-keys.ts';
 import { KeyRotator } from '../../../../node/server/rotation/key-rotator.ts';
 import { MemberKeys } from '../../../../node/server/rotation/member-keys.ts';
-import { requestRotation } from '../../../../node/server/rotation/request-rotation.ts';
+import { requestRotation } from '../../../../node/server/rotation/rotation.ts';
 import { SecretSealer } from '../../../../node/server/secrets/sealer.ts';
 import { FileMacs } from '../../../../node/server/workers/file-rights.ts';
 import type { Principal } from '../../../../src/access/auth.ts';

@@ -1,14 +1,13 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { PersistRequest } from '../../../../raft/effects.ts';
-import type { Entry } from '../../../../raft/types.ts';
-import { blockKey } from '../../../../node/server/storage/log-layout.ts';
 import { openDatabase } from '../../../../node/platform/fs/database.ts';
+import { blockKey, voteFileAt } from '../../../../node/server/storage/log-layout.ts';
 import { loadLog } from '../../../../node/server/storage/log-load.ts';
 import { createLogStore, openLogStore } from '../../../../node/server/storage/log-store.ts';
 import type { LogStore } from '../../../../node/server/storage/ports.ts';
-import { voteFileAt } from '../../../../node/server/storage/vote-file.ts';
+import type { PersistRequest } from '../../../../raft/effects.ts';
+import type { Entry } from '../../../../raft/types.ts';
 import { NODE, OTHER, configuration, data, hardState, meta, range, request } from './log-builders.ts';
 import { tempFolder } from './temp-folder.ts';
 

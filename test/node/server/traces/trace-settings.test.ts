@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { traceVariables } from '../../../../node/server/config/trace-variables.ts';
+import { traceVariables } from '../../../../node/server/config/load-config.ts';
 import { readTraceSettings } from '../../../../node/server/traces/trace-settings.ts';
 
 const ON = { OTEL_EXPORTER_OTLP_ENDPOINT: 'https://collector.example/otlp/' };

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { assignmentsOf } from '../../../../node/server/replica-control.ts';
-import { revealSecret } from '../../../../node/server/secrets/reveal-secret.ts';
-import { isolationLabels } from '../../../../node/worker/machine/isolation-here.ts';
-import type { PreparedImages } from '../../../../node/worker/images/images.ts';
-import type { Prepared } from '../../../../node/worker/files/job-files.ts';
 import type { InputSharing } from '../../../../node/blobs/api/job-trees.ts';
-import { inputSharingOf, Starter, type StarterOptions } from '../../../../node/worker/attempts/starter.ts';
 import type { Assignment, RunnerEvent } from '../../../../node/runner/protocol/ports.ts';
+import { assignmentsOf } from '../../../../node/server/replica-control.ts';
+import { revealSecret } from '../../../../node/server/secrets/sealer.ts';
+import { inputSharingOf, Starter, type StarterOptions } from '../../../../node/worker/attempts/starter.ts';
+import type { Prepared } from '../../../../node/worker/files/job-files.ts';
+import type { PreparedImages } from '../../../../node/worker/images/images.ts';
+import { isolationLabels } from '../../../../node/worker/machine/isolation-here.ts';
 import type { Incarnation } from '../../../../src/base/ids.ts';
 import type { Job, LiveJob } from '../../../../src/jobs/job.ts';
 import { amounts, assign, FAILED, I1, R1, register, submit, TestReplica } from '../../../src/builders.ts';

@@ -1,13 +1,13 @@
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { withManager } from '../../../../../node/cli/commands/pools/pools.ts';
+import { registerPoolMetrics } from '../../../../../node/server/service/cluster/state-metrics.ts';
+import { toExplanationView } from '../../../../../src/api/views/explanation-view.ts';
 import { toPoolView } from '../../../../../src/api/views/pool-view.ts';
 import { describeExplanation } from '../../../../../src/api/wording/describe-explanation.ts';
-import { registerPoolMetrics } from '../../../../../node/server/service/cluster/pool-metrics.ts';
-import { toExplanationView } from '../../../../../src/api/views/explanation-view.ts';
+import { planOf } from '../../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import { whyInfeasible } from '../../../../../src/matching/infeasible.ts';
-import { planOf } from '../../../../../src/jobs/plan.ts';
 import type { Pool, PoolSettings } from '../../../../../src/pools/pool.ts';
 import type { Caller } from '../../../../../src/state/access/permissions.ts';
 import { capacityFor } from '../../../../../src/state/admission/capacity-for.ts';

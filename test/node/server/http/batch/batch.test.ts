@@ -1,8 +1,8 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { describe, expect, it, vi } from 'vitest';
 import { SharedLimit } from '../../../../../node/platform/shared-limit.ts';
+import { LineNames } from '../../../../../node/server/http/batch/batch-chunk.ts';
 import { runBatch } from '../../../../../node/server/http/batch/batch-run.ts';
-import { LineNames } from '../../../../../node/server/http/batch/line-names.ts';
 import { AnswerMemory } from '../../../../../node/server/http/batch/unread-answers.ts';
 import type { SubmitItem, SubmitResult } from '../../../../../node/server/service/jobs/submitter.ts';
 import type { BatchLine } from '../../../../../src/api/views/views.ts';
@@ -10,8 +10,7 @@ import { Fault } from '../../../../../src/base/errors.ts';
 import { type JobId, lineId } from '../../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import { BASE, FakeCore } from '../fake-core.ts';
-import { linesOf, responseTo, serve } from '../serving.ts';
-import type { Served } from '../serving.ts';
+import { linesOf, responseTo, serve, type Served } from '../serving.ts';
 
 const PATH = '/v1/jobs/batch';
 const NDJSON = { 'content-type': 'application/x-ndjson' };

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { joinFrames } from '../../../../../node/platform/libp2p/framing.ts';
-import { parseRange } from '../../../../../node/server/http/routes/preconditions.ts';
-import { formatName } from '../../../../../src/content/cas/digest.ts';
+import { parseRange } from '../../../../../node/server/http/routes/blobs.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
+import { formatName } from '../../../../../src/content/cas/digest.ts';
 import { nameOf } from '../../../blobs/support.ts';
 import { FakeBlobs } from '../fake-blobs.ts';
 import { FakeCore } from '../fake-core.ts';

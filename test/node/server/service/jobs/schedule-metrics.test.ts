@@ -1,6 +1,6 @@
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
-import { registerScheduleMetrics } from '../../../../../node/server/service/jobs/schedule-metrics.ts';
+import { registerScheduleMetrics } from '../../../../../node/server/service/cluster/state-metrics.ts';
 import { createSchedule, fireSchedule, planSchedule, START, TestReplica } from '../../../../src/builders.ts';
 
 it('existing schedules are counted by state, and their firings by outcome', async () => {

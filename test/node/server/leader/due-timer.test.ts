@@ -1,7 +1,6 @@
 import { pino } from 'pino';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { createDeadlineTimer } from '../../../../node/server/leader/deadline-timer.ts';
-import type { DueTimer } from '../../../../node/server/leader/due-timer.ts';
+import { createDeadlineTimer, type DueTimer } from '../../../../node/server/leader/due-timer.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { ClusterState } from '../../../../src/state/tables/state.ts';
 

@@ -1,7 +1,9 @@
-import { backupScheduleIn, setBackupSchedule } from '../../../../src/api/endpoints/backups.ts';
+import { backupScheduleIn, exportBlobs, exportKeys, setBackupSchedule } from '../../../../src/api/endpoints/backups.ts';
 import { BACKUP_SECRETS_NAME, type BackupSecrets } from '../../../../src/backups/backups.ts';
 import { checkEndpoint, checkRegion, parseS3Address } from '../../../../src/backups/s3-address.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { parseName } from '../../../../src/content/cas/digest.ts';
+import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import { CronLines } from '../../cron/cron-line.ts';
 import type { Core } from '../../service/core.ts';
 import { handle, json, type Route } from '../requests/route.ts';
@@ -31,4 +33,16 @@ function checkTarget(target: string, credentials: BackupSecrets['credentials']):
   if (isFolder) throw new Rejection('invalidRequest', 'credentials: a folder needs none', { field: 'credentials' });
   if (credentials.region !== undefined) checkRegion(credentials.region);
   if (credentials.endpoint !== undefined) checkEndpoint(credentials.endpoint);
+}
+
+/** What a complete backup needs besides the state. */
+export function backupContentRoutes(core: Core, blobs: Pick<BlobStore, 'exportAll'>): readonly Route[] {
+  return [
+    handle(exportBlobs, async ({ body }) => {
+      const wanted = body.blobs.map(({ name, size }) => ({ ...parseName(name), ...(size !== undefined && { size }) }));
+      const headers = { 'content-type': 'application/octet-stream', 'content-disposition': 'attachment' };
+      return { kind: 'stream', status: 200, headers, pieces: await blobs.exportAll(wanted) };
+    }),
+    handle(exportKeys, async ({ identity }) => json({ keys: await core.cluster.exportKeys(identity) })),
+  ];
 }

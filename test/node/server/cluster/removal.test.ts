@@ -1,8 +1,8 @@
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { REMOVAL_WATCH_TIMES, RemovalWatch } from '../../../../node/server/cluster/removal-watch.ts';
 import { encodeVersioned } from '../../../../node/platform/messages/versioned.ts';
 import { NodeWarnings } from '../../../../node/platform/node-warnings.ts';
+import { REMOVAL_WATCH_TIMES, RemovalWatch } from '../../../../node/server/cluster/removal.ts';
 import type { Configuration } from '../../../../raft/types.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';

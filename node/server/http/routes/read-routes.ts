@@ -15,7 +15,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { inertTypeOf, RESULTS_TREE } from '../../../../src/test-runs/results-tree.ts';
 import type { Core } from '../../service/core.ts';
 import { handle, type Headers, json, type Route } from '../requests/route.ts';
-import { bytesOf } from '../routes/blobs.ts';
+import { bytesOf } from './blobs.ts';
 import type { StoredCases } from './stored-cases.ts';
 
 /**

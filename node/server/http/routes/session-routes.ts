@@ -14,8 +14,7 @@ import type { CallerView } from '../../../../src/api/views/token-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { defaultProject } from '../../../../src/projects/project-names.ts';
 import type { Core } from '../../service/core.ts';
-import { bearerOf } from '../requests/bearer.ts';
-import { expectOwnOrigin } from '../requests/guard.ts';
+import { bearerOf, expectOwnOrigin } from '../requests/guard.ts';
 import { type Answer, handle, json, type Route } from '../requests/route.ts';
 import type { HttpLogger } from '../requests/serve.ts';
 import {

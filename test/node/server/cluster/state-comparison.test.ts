@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { compareDigests } from '../../../../node/server/cluster/compare-digests.ts';
+import { compareDigests } from '../../../../node/server/cluster/state-comparison.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 
 const ids = (names: string): NodeId[] => Array.from(names) as NodeId[];

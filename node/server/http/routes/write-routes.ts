@@ -1,4 +1,3 @@
-import { newId } from '../../../platform/new-id.ts';
 import type { Identity } from '../../../../src/access/auth.ts';
 import { allowsIn, isVisibleTo } from '../../../../src/access/grants.ts';
 import {
@@ -17,10 +16,11 @@ import { type Progress, testRunWithKey } from '../../../../src/state/commands/re
 import type { Command } from '../../../../src/state/proposal.ts';
 import { RESULTS_TREE } from '../../../../src/test-runs/results-tree.ts';
 import type { StoredResults, TestRunOrigin } from '../../../../src/test-runs/test-run.ts';
+import { newId } from '../../../platform/new-id.ts';
 import type { Core } from '../../service/core.ts';
 import { handle, json, type Route } from '../requests/route.ts';
-import type { ServedBlobs } from '../routes/blobs.ts';
-import { expectContent } from '../routes/names.ts';
+import type { ServedBlobs } from './blobs.ts';
+import { expectContent } from './names.ts';
 import type { StoredCases } from './stored-cases.ts';
 
 /** Recording and cancelling test runs. */

@@ -1,10 +1,69 @@
 import type { Registry } from 'prom-client';
+import { PIPELINE_STATUSES } from '../../../../src/pipelines/pipeline.ts';
 import { MACHINE_STATES } from '../../../../src/pools/machine.ts';
 import { ageOf, PROBLEM_KINDS } from '../../../../src/pools/pool.ts';
 import { alertOf } from '../../../../src/pools/problem.ts';
 import { loadOfPools } from '../../../../src/scheduling/pool-load.ts';
+import { lastBackupsOf } from '../../../../src/state/cluster/backups.ts';
+import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import { collectedMetrics, oncePerScrape, type Sample } from '../../observability/collected-metrics.ts';
+
+export function registerClusterMetrics(registry: Registry, state: () => ClusterState): void {
+  const { gauge } = collectedMetrics(registry);
+  gauge('quorate_cluster_level', 'The level of the cluster.', () => levelOf(state()));
+  gauge(
+    'quorate_backup_last_success_timestamp_seconds',
+    'When the last backup succeeded; 0 if none has. One without content counts only if no complete ones are made.',
+    () => (lastBackupsOf(state()).success?.at ?? 0) / 1000,
+  );
+  gauge(
+    'quorate_backup_last_failure_timestamp_seconds',
+    'When the last backup failed; 0 if none has.',
+    () => (lastBackupsOf(state()).failure?.at ?? 0) / 1000,
+  );
+}
+
+/** Metrics of schedules by the replicated state, which are the same at every node. */
+export function registerScheduleMetrics(registry: Registry, state: () => ClusterState): void {
+  const { gaugeBy } = collectedMetrics(registry);
+  gaugeBy('state', 'quorate_schedules', 'Schedules, by state.', () => {
+    const counts = { active: 0, paused: 0, over: 0 };
+    for (const { timing } of state().schedules.values()) {
+      counts[timing.state === 'paused' || timing.state === 'over' ? timing.state : 'active'] += 1;
+    }
+    return Object.entries(counts);
+  });
+  gaugeBy(
+    'outcome',
+    'quorate_schedule_firings',
+    'Firings of existing schedules since their creation, by outcome.',
+    () => {
+      const sums = { fired: 0, skipped: 0, missed: 0, refused: 0 };
+      for (const { counts } of state().schedules.values()) {
+        sums.fired += counts.fired;
+        sums.skipped += counts.skipped;
+        sums.missed += counts.missed;
+        sums.refused += counts.refused;
+      }
+      return Object.entries(sums);
+    },
+  );
+}
+
+/** Metrics of pipelines by the replicated state, which are the same at every node. */
+export function registerPipelineMetrics(registry: Registry, state: () => ClusterState): void {
+  const { gauge, gaugeBy } = collectedMetrics(registry);
+  gaugeBy('status', 'quorate_pipelines', 'Pipelines that the cluster keeps, by status.', () => {
+    const byStatus = Map.groupBy(state().pipelines.values(), ({ status }) => status);
+    return PIPELINE_STATUSES.map((status) => [status, byStatus.get(status)?.length ?? 0]);
+  });
+  gauge('quorate_pipelines_with_problem', 'Pipelines that cannot advance; `quorate pipeline list` shows them.', () =>
+    state()
+      .pipelines.values()
+      .reduce((sum, { problem }) => sum + Number(problem !== null), 0),
+  );
+}
 
 const LOADS = [
   { name: 'quorate_pool_jobs', what: 'Jobs', field: 'jobs', perUnit: 1 },
