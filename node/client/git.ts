@@ -1,5 +1,5 @@
-import { execFile } from 'node:child_process';
 import { Rejection } from '../../src/base/errors.ts';
+import { runTool } from '../platform/run-tool.ts';
 
 const OUTPUT_BYTES = 256 * 1024 * 1024;
 /** Git sets them for its hooks. They would direct commands for a temporary repository to that of the user. */
@@ -13,30 +13,19 @@ export interface GitOptions {
 }
 
 /** Runs git in a folder and returns its output. @throws Rejection `invalidRequest` with the message of git */
-export function git(
+export async function git(
   folder: string,
   args: readonly string[],
-  { signal, input = '', env: own }: GitOptions = {},
+  { signal, input, env: own }: GitOptions = {},
 ): Promise<Buffer> {
-  const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
   const env: NodeJS.ProcessEnv = { ...process.env, GIT_TERMINAL_PROMPT: '0', GIT_OPTIONAL_LOCKS: '0', LC_ALL: 'C' };
   // Replacements are not pushed, so nobody else sees them.
   env['GIT_NO_REPLACE_OBJECTS'] = '1';
   for (const name of LOCATIONS) delete env[name];
-  const options = {
-    cwd: folder,
-    env: { ...env, ...own },
-    signal,
-    encoding: 'buffer',
-    maxBuffer: OUTPUT_BYTES,
-  } as const;
-  const child = execFile('git', args, options, (error, stdout, stderr) => {
-    if (error === null) resolve(stdout);
-    else reject(new Rejection('invalidRequest', `git: ${stderr.toString().trim() || error.message}`));
-  });
-  // Git may end without reading; its exit code says why.
-  child.stdin?.on('error', () => undefined).end(input);
-  return promise;
+  const options = { cwd: folder, env: { ...env, ...own }, input, signal, outputBytes: OUTPUT_BYTES };
+  const { error, stdout, stderr } = await runTool(['git', ...args], options);
+  if (error !== null) throw new Rejection('invalidRequest', `git: ${stderr.trim() || error.message}`);
+  return stdout;
 }
 
 /** Asks git for something that may not exist, such as a remote. Null: it does not, or there is no repository. */

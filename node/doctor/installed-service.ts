@@ -1,7 +1,7 @@
-import { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { parseEnv, promisify } from 'node:util';
+import { parseEnv } from 'node:util';
+import { readTool } from '../platform/run-tool.ts';
 import { defaultDataDir } from '../server/config/default-data-dir.ts';
 import { SETTING_NAMES, variableOf } from '../server/config/settings.ts';
 
@@ -74,7 +74,7 @@ export function variablesOf({ settings }: InstalledService): Record<string, stri
 /** @returns the standard output @throws Error with the message of systemctl */
 export async function systemctl(args: readonly string[], signal?: AbortSignal): Promise<string> {
   const env = { PATH: process.env['PATH'] };
-  return (await promisify(execFile)('systemctl', args, { env, signal, timeout: SYSTEMCTL_MS })).stdout;
+  return await readTool(['systemctl', ...args], { env, signal, timeoutMs: SYSTEMCTL_MS });
 }
 
 /** Flags that are not settings of a node or worker. */

@@ -1,11 +1,10 @@
-import { execFile } from 'node:child_process';
 import { lstat, open, readdir, readFile } from 'node:fs/promises';
 import { cpus, freemem, loadavg, release, totalmem, uptime } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import type { PoolView } from '../../src/api/views/pool-view.ts';
 import { UsageError } from '../client/usage-error.ts';
 import { runnerLayout, runnerRoot } from '../platform/attempts/attempt-layout.ts';
+import { readTool } from '../platform/run-tool.ts';
 import { VERSION } from '../platform/version.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { createRedact, knownSecrets, type SecretSources } from './redact.ts';
@@ -69,8 +68,8 @@ function poolPart({ name, state, manager, problem, mismatch, machines, settings 
 async function describeSystem(): Promise<object> {
   const linesOf = (path: string) => orError(readFile(path, 'utf8').then((text) => text.trim().split('\n')));
   const versionOf = async (program: string) => {
-    const run = promisify(execFile)(program, ['--version'], { timeout: ANSWER_MS });
-    return [program, await orError(run.then(({ stdout }) => stdout.split('\n')[0]))] as const;
+    const run = readTool([program, '--version'], { timeoutMs: ANSWER_MS });
+    return [program, await orError(run.then((stdout) => stdout.split('\n')[0]))] as const;
   };
   return {
     platform: `${process.platform} ${release()} ${process.arch}`,

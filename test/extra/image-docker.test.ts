@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { callsOf } from '../../node/worker/images/image-calls.ts';
+import { bindEngineCall } from '../../node/worker/images/image-calls.ts';
 import { openDocker } from '../../node/worker/images/image-docker.ts';
 import { startImageRegistry } from '../support/images/image-registry.ts';
 import { removeFolder } from '../support/temp-folder.ts';
@@ -26,7 +26,7 @@ async function startDaemon() {
   const env = { ...process.env, DOCKER_HOST: host, DOCKER_CONFIG: join(folder, 'config') };
   const options = { executable: 'docker', env, folder: join(folder, 'images'), temporary: join(folder, 'tmp') };
   mkdirSync(options.temporary);
-  const docker = callsOf(options, []);
+  const docker = bindEngineCall(options, []);
   const answers = () =>
     docker(['version']).then(
       () => true,

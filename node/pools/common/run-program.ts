@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { runTool, type ToolOptions } from '../../platform/run-tool.ts';
 import { EngineError } from '../driver.ts';
 import { lastLines } from './last-lines.ts';
 
@@ -6,13 +6,8 @@ const OUTPUT_BYTES = 8 * 1024 * 1024;
 const ERROR_LENGTH = 2000;
 const RUN_MS = 60_000;
 
-export interface ProgramOptions {
+export interface ProgramOptions extends Pick<ToolOptions, 'input' | 'env' | 'cwd' | 'timeoutMs'> {
   readonly signal: AbortSignal;
-  readonly input?: string;
-  /** The whole environment. Default: `programEnvironment()`. */
-  readonly env?: Readonly<Record<string, string | undefined>>;
-  readonly cwd?: string;
-  readonly timeoutMs?: number;
 }
 
 export interface ProgramResult {
@@ -28,57 +23,25 @@ export function programEnvironment(): Record<string, string | undefined> {
 }
 
 /**
- * Runs a program without a shell until it has exited and its outputs are closed. Any exit code is a result.
+ * Runs a program of an engine, by default with `programEnvironment()`. Any exit code is a result.
  * @throws EngineError `refused` if it cannot be started. `unreachable` if a signal ends it, or if it is aborted, takes
  * too long or prints too much; its process group is then killed.
  */
-export function runProgram(command: readonly string[], options: ProgramOptions): Promise<ProgramResult> {
-  const { signal, input = '', env = programEnvironment(), cwd, timeoutMs = RUN_MS } = options;
-  const [program = '', ...args] = command;
-  if (signal.aborted) return Promise.reject(new EngineError('unreachable', `${program} was not started in time`));
-  const { promise, resolve, reject } = Promise.withResolvers<ProgramResult>();
-  const child = spawn(program, args, { env, cwd, detached: true });
-  const output: Buffer[] = [];
-  let outputBytes = 0;
-  let stderr = '';
-
-  const kill = (why: string): void => {
-    reject(new EngineError('unreachable', `${program} ${why}${stderr === '' ? '' : `: ${lastLines(stderr)}`}`));
-    if (child.pid !== undefined) killGroup(child.pid);
-    child.stdout.destroy();
-    child.stderr.destroy();
-  };
-  const onAbort = (): void => kill('did not answer in time');
-  const timer = setTimeout(() => kill(`did not answer within ${timeoutMs / 1000} s`), timeoutMs);
-  signal.addEventListener('abort', onAbort);
-
-  child.on('error', (cause) =>
-    reject(new EngineError('refused', `cannot run ${program}: ${cause.message}`, { cause })),
-  );
-  child.on('close', (exitCode, endedBy) => {
-    if (exitCode === null) reject(new EngineError('unreachable', `${program} was ended by ${endedBy}`));
-    else resolve({ exitCode, stdout: Buffer.concat(output).toString(), stderr: stderr.trim() });
-  });
-  child.stdout.on('data', (chunk: Buffer) => {
-    outputBytes += chunk.length;
-    if (outputBytes > OUTPUT_BYTES) kill(`printed more than ${OUTPUT_BYTES} bytes`);
-    else output.push(chunk);
-  });
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr = (stderr + text).slice(-ERROR_LENGTH)));
-  // A program may end without reading; its exit code says why.
-  child.stdin.on('error', () => undefined).end(input);
-
-  return promise.finally(() => {
-    clearTimeout(timer);
-    signal.removeEventListener('abort', onAbort);
-  });
-}
-
-/** Kills the process group of a child that was started with `detached`. */
-export function killGroup(pid: number): void {
-  try {
-    process.kill(-pid, 'SIGKILL');
-  } catch {
-    // All of its processes have ended.
-  }
+export async function runProgram(command: readonly string[], options: ProgramOptions): Promise<ProgramResult> {
+  const { signal, env = programEnvironment(), timeoutMs = RUN_MS } = options;
+  const [program] = command;
+  if (signal.aborted) throw new EngineError('unreachable', `${program} was not started in time`);
+  const result = await runTool(command, { ...options, env, timeoutMs, outputBytes: OUTPUT_BYTES, stop: 'killGroup' });
+  const { end, stdout } = result;
+  const stderr = result.stderr.slice(-ERROR_LENGTH);
+  if (end.kind === 'exited') return { exitCode: end.exitCode, stdout: stdout.toString(), stderr: stderr.trim() };
+  if (end.kind === 'signalled') throw new EngineError('unreachable', `${program} was ended by ${end.signal}`);
+  if (end.kind === 'notStarted')
+    throw new EngineError('refused', `cannot run ${program}: ${end.cause.message}`, { cause: end.cause });
+  const why = {
+    aborted: 'did not answer in time',
+    timedOut: `did not answer within ${timeoutMs / 1000} s`,
+    tooMuchOutput: `printed more than ${OUTPUT_BYTES} bytes`,
+  }[end.kind];
+  throw new EngineError('unreachable', `${program} ${why}${stderr === '' ? '' : `: ${lastLines(stderr)}`}`);
 }

@@ -6,8 +6,8 @@ import type { Readable } from 'node:stream';
 import type { Logger } from 'pino';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { LineSplitter } from '../../../src/base/line-splitter.ts';
+import { killGroup } from '../../platform/run-tool.ts';
 import { hideSecrets } from '../common/hide-secrets.ts';
-import { killGroup } from '../common/run-program.ts';
 import { EngineError } from '../driver.ts';
 
 const HANDSHAKE_MS = 30_000;

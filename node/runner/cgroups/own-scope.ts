@@ -1,7 +1,6 @@
-import { execFile } from 'node:child_process';
 import { constants } from 'node:os';
-import { promisify } from 'node:util';
 import { sleep } from '../../../src/async/sleep.ts';
+import { readTool } from '../../platform/run-tool.ts';
 import { findGroups, GROUP_FILES, type GroupFiles } from './group-files.ts';
 
 /**
@@ -29,7 +28,7 @@ export async function enterOwnScope(): Promise<void> {
   if (request === null) return;
   const signal = AbortSignal.timeout(SCOPE_MS);
   const env = { PATH: process.env['PATH'], XDG_RUNTIME_DIR: `/run/user/${uid}` };
-  await promisify(execFile)('busctl', request, { env, signal });
+  await readTool(['busctl', ...request], { env, signal });
   // systemd answers before it has moved the process.
   while (findGroups('self').unified === group) {
     signal.throwIfAborted();

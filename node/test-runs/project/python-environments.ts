@@ -1,6 +1,6 @@
-import { execFile } from 'node:child_process';
 import { existsSync, globSync } from 'node:fs';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
+import { runTool } from '../../platform/run-tool.ts';
 import { foldersFrom, isWithin } from './places.ts';
 
 export const PYTHON = /^(?:python|pypy)[\d.]*$/;
@@ -49,13 +49,12 @@ export function pythonOf(command: readonly string[]): string {
 }
 
 /** Where the Python of a command finds modules, apart from PYTHONPATH. Nothing if it cannot be started. */
-export function importPathsOf(
+export async function importPathsOf(
   command: readonly string[],
   cwd: string,
   env: NodeJS.ProcessEnv,
 ): Promise<readonly string[]> {
-  const options = { cwd, env: { ...env, PYTHONPATH: '' }, timeout: ASK_TIMEOUT_MS };
-  return new Promise((done) => {
-    execFile(pythonOf(command), ['-c', IMPORT_PATHS], options, (_, output) => done(output.split('\n').filter(Boolean)));
-  });
+  const options = { cwd, env: { ...env, PYTHONPATH: '' }, timeoutMs: ASK_TIMEOUT_MS };
+  const { stdout } = await runTool([pythonOf(command), '-c', IMPORT_PATHS], options);
+  return stdout.toString().split('\n').filter(Boolean);
 }

@@ -1,5 +1,5 @@
-import { execFile } from 'node:child_process';
 import { quote } from '../../../src/base/quote.ts';
+import { runTool } from '../../platform/run-tool.ts';
 import { uses } from './languages.ts';
 import { copyOf } from './places.ts';
 import type { ProjectFiles } from './project-files.ts';
@@ -40,14 +40,9 @@ export class ToolVersions {
     const program = quote(isPython ? pythonOf(command) : (tool?.program ?? ''));
     this.script = `date +%z${this.#tool ? `; command -v ${program} && ${program} ${this.#tool.args} 2>&1` : ''}`;
     this.#request = request;
-    this.#here = new Promise((resolve) => {
-      const options = {
-        cwd,
-        env: { ...env, ...(files.env['TZ'] && { TZ: files.env['TZ'] }) },
-        timeout: ASK_TIMEOUT_MS,
-      };
-      execFile('/bin/sh', ['-c', this.script], options, (_, output) => resolve(output));
-    });
+    const zone = files.env['TZ'] && { TZ: files.env['TZ'] };
+    const options = { cwd, env: { ...env, ...zone }, timeoutMs: ASK_TIMEOUT_MS };
+    this.#here = runTool(['/bin/sh', '-c', this.script], options).then(({ stdout }) => stdout.toString());
   }
 
   /** @param output what `script` has printed on the machine */

@@ -1,11 +1,10 @@
-import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { constants, existsSync, renameSync } from 'node:fs';
 import { chmod, copyFile, cp, link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { promisify } from 'node:util';
 import { OPEN_FOLDER_MODE, OWN_FOLDER_MODE, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
+import { readTool } from '../../platform/run-tool.ts';
 import { messageOf } from './file-failures.ts';
 
 export interface JobCommandLineDependencies {
@@ -52,8 +51,6 @@ export class JobCommandLine {
     }
   }
 }
-
-const run = promisify(execFile);
 
 /** A single executable runs a file instead of unpacking itself if it is below `quorate/BUILD/lib` (`executable.ts`). */
 const BUILDS = 'quorate';
@@ -113,7 +110,7 @@ async function bundledProgram(staging: string): Promise<string> {
   if (!import.meta.filename.endsWith('.ts')) return dirname(import.meta.dirname);
   const bundler = join(import.meta.dirname, '../../../scripts/bundle-program.ts');
   const bundle = join(staging, 'bundle');
-  await run(process.execPath, [bundler, bundle, '--no-console'], { timeout: BUNDLE_TIMEOUT_MS });
+  await readTool([process.execPath, bundler, bundle, '--no-console'], { timeoutMs: BUNDLE_TIMEOUT_MS });
   return join(bundle, 'lib');
 }
 

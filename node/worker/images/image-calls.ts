@@ -1,13 +1,10 @@
-import { execFile } from 'node:child_process';
 import { mkdtempDisposable, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { runTool, type ToolOptions, type ToolResult } from '../../platform/run-tool.ts';
 import type { InspectedImage } from './inspected-image.ts';
 
 /** What podman and docker have in common. */
-
-const execute = promisify(execFile);
 
 const CALL_TIMEOUT_MS = 5 * 60_000;
 /** Pulling a large image over a slow connection takes long; after this time its registry is considered stuck. */
@@ -28,12 +25,7 @@ export interface EngineOptions {
   readonly timeoutMs?: number;
 }
 
-export interface CallOptions {
-  readonly cwd?: string;
-  readonly env?: NodeJS.ProcessEnv;
-  readonly signal?: AbortSignal;
-  readonly timeout?: number;
-}
+type CallOptions = Pick<ToolOptions, 'cwd' | 'env' | 'signal' | 'timeoutMs'>;
 
 /**
  * Returns the standard output of a command.
@@ -41,7 +33,7 @@ export interface CallOptions {
  */
 export type Call = (args: readonly string[], options?: CallOptions) => Promise<string>;
 
-export function callsOf(
+export function bindEngineCall(
   {
     executable,
     within = [],
@@ -50,19 +42,12 @@ export function callsOf(
   }: Pick<EngineOptions, 'executable' | 'within' | 'env' | 'timeoutMs'>,
   first: readonly string[],
 ): Call {
-  const [program = '', ...before] = [...within, executable, ...first];
+  const defaults = { env, timeoutMs, outputBytes: OUTPUT_BYTES_MAX };
   return async (args, options = {}) => {
-    const limits = { env, timeout: timeoutMs, maxBuffer: OUTPUT_BYTES_MAX };
-    try {
-      const running = execute(program, [...before, ...args], { ...limits, ...options });
-      const { stdout, stderr } = await running;
-      // Podman 4 exits with 0 when it receives TERM.
-      if (running.child.killed) throw Object.assign(new Error('it was stopped'), { stderr, killed: true });
-      return stdout;
-    } catch (error) {
-      options.signal?.throwIfAborted();
-      throw errorOf(error);
-    }
+    const result = await runTool([...within, executable, ...first, ...args], { ...defaults, ...options });
+    if (result.error === null) return result.stdout.toString();
+    options.signal?.throwIfAborted();
+    throw classifyFailure(result);
   };
 }
 
@@ -82,11 +67,10 @@ const REFUSALS = [
 ];
 
 /** The last line has the error; podman and docker write what they try before it. */
-function errorOf(error: unknown): Rejection | Fault {
-  const { stderr = '', killed = false } = error as { readonly stderr?: string; readonly killed?: boolean };
+function classifyFailure({ end, error, stderr }: ToolResult): Rejection | Fault {
   const lastLine = (stderr.trim().split('\n').at(-1) ?? '').replace(/^Error: /, '');
   const message = (lastLine || String(error)).slice(0, MESSAGE_CHARACTERS_MAX).toWellFormed();
-  if (killed) return new Fault('timedOut', `podman or docker did not finish in time: ${message}`);
+  if (end.kind === 'timedOut') return new Fault('timedOut', `podman or docker did not finish in time: ${message}`);
   return REFUSALS.some((refusal) => refusal.test(lastLine))
     ? new Rejection('invalidRequest', message, { field: 'image' })
     : new Fault('blobUnavailable', message);

@@ -1,12 +1,11 @@
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { SharedTasks } from '../../../src/async/shared-tasks.ts';
+import { readTool } from '../../platform/run-tool.ts';
 import {
   type Call,
-  callsOf,
+  bindEngineCall,
   type EngineOptions,
   fileVersion,
   inspectImage,
@@ -16,8 +15,6 @@ import {
 import { DEFAULT_REGISTRY, fullName, type ImageEngine, nameInRegistry } from './image-engine.ts';
 import { imageFrom, layersOf } from './inspected-image.ts';
 
-const execute = promisify(execFile);
-
 /** The name of Docker Hub in its files. */
 const HUB = 'https://index.docker.io/v1/';
 /** The storage driver whose layers need no copy. */
@@ -25,7 +22,7 @@ const MOUNTABLE = 'overlay2';
 
 /** The docker daemon of the machine, whose images are shared with its other users. */
 export async function openDocker(options: EngineOptions): Promise<ImageEngine> {
-  const call = callsOf(options, []);
+  const call = bindEngineCall(options, []);
   const about = await call(['info', '--format', '{{.Driver}} {{.DockerRootDir}}']);
   const [, driver = '', root = ''] = /^(\S*) (.*)/.exec(about) ?? [];
   const unpacked = new UnpackedImages({ call }, options);
@@ -42,7 +39,7 @@ export async function openDocker(options: EngineOptions): Promise<ImageEngine> {
     },
     async pull(name, { credentials, signal }) {
       const full = nameInRegistry(name);
-      const limits = { signal, timeout: PULL_TIMEOUT_MS };
+      const limits = { signal, timeoutMs: PULL_TIMEOUT_MS };
       if (credentials === null) return void (await call(['pull', '--quiet', full], limits));
       const [registry = ''] = full.split('/', 1);
       const registries = [registry === DEFAULT_REGISTRY ? HUB : registry];
@@ -52,8 +49,8 @@ export async function openDocker(options: EngineOptions): Promise<ImageEngine> {
     },
     async load(_name, folder, signal) {
       const archive = `${folder}.tar`;
-      const limits = { signal, timeout: PULL_TIMEOUT_MS };
-      await execute('tar', ['--create', '--file', archive, '--directory', folder, '.'], limits);
+      const limits = { signal, timeoutMs: PULL_TIMEOUT_MS };
+      await readTool(['tar', '--create', '--file', archive, '--directory', folder, '.'], limits);
       try {
         await call(['load', '--quiet', '--input', archive], limits);
       } finally {
@@ -133,9 +130,9 @@ export class UnpackedImages {
     const folder = await mkdtemp(join(this.#temporary, 'unpack-'));
     try {
       const archive = join(folder, 'image.tar');
-      await this.#call(['export', '--output', archive, container], { timeout: PULL_TIMEOUT_MS });
+      await this.#call(['export', '--output', archive, container], { timeoutMs: PULL_TIMEOUT_MS });
       await mkdir(join(folder, 'files'), { mode: 0o755 });
-      await execute('tar', ['--extract', '--numeric-owner', '--same-permissions', '--xattrs', '-f', archive], {
+      await readTool(['tar', '--extract', '--numeric-owner', '--same-permissions', '--xattrs', '-f', archive], {
         cwd: join(folder, 'files'),
       });
       await rename(join(folder, 'files'), path);

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { Fault } from '../../../src/base/errors.ts';
 import {
   type Call,
-  callsOf,
+  bindEngineCall,
   type EngineOptions,
   fileVersion,
   inspectImage,
@@ -63,7 +63,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
       const full = nameInRegistry(name);
       const pull = (more: readonly string[]) =>
         leftoverLayers.after(() =>
-          call(['pull', '--quiet', ...more, `docker://${full}`], { signal, timeout: PULL_TIMEOUT_MS }),
+          call(['pull', '--quiet', ...more, `docker://${full}`], { signal, timeoutMs: PULL_TIMEOUT_MS }),
         );
       if (credentials === null) return void (await pull([]));
       const registries = full.split('/', 1);
@@ -75,7 +75,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
       // Before version 5, podman names the image after the path, which must not contain a colon in any version.
       const path = join(dirname(folder), LOADING);
       await rename(folder, path);
-      const limits = { cwd: dirname(folder), signal, timeout: PULL_TIMEOUT_MS };
+      const limits = { cwd: dirname(folder), signal, timeoutMs: PULL_TIMEOUT_MS };
       await leftoverLayers.after(async () => {
         const id = (await call(['pull', '--quiet', `oci:${LOADING}:${name}`], limits)).trim();
         await call(['tag', id, name]);
@@ -121,7 +121,7 @@ function storageCalls(options: EngineOptions, runRoot: string): Call {
 }
 
 function podmanCalls(options: EngineOptions, first: readonly string[]): Call {
-  return callsOf({ ...options, env: { ...options.env, TMPDIR: options.temporary } }, first);
+  return bindEngineCall({ ...options, env: { ...options.env, TMPDIR: options.temporary } }, first);
 }
 
 function ignoreExisting(error: unknown): void {

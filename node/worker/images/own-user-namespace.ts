@@ -1,8 +1,8 @@
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
-import { promisify } from 'node:util';
+import { readTool } from '../../platform/run-tool.ts';
 import { type Hold, openUserNamespace } from '../../runner/isolation/users/user-namespace.ts';
 import { DEFAULT_PATH } from '../../runner/launch/job-environment.ts';
 import { removeReadOnly } from '../../runner/folders/remove-read-only.ts';
@@ -65,6 +65,5 @@ async function removeForbidden(folder: string): Promise<void> {
   } catch {
     // The rest belongs to other ids.
   }
-  const [program = '', ...args] = await asContainerRoot();
-  await promisify(execFile)(program, [...args, 'rm', '-rf', '--', folder]);
+  await readTool([...(await asContainerRoot()), 'rm', '-rf', '--', folder]);
 }

@@ -1,11 +1,9 @@
-import { execFile } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { promisify } from 'node:util';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
+import { runTool } from '../../platform/run-tool.ts';
 import { howShown, shownFolders } from '../../runner/isolation/sandbox/shown-folders.ts';
 import { becomeUser, findJobAccount } from '../../runner/isolation/users/job-account.ts';
-import { messageOf } from '../files/file-failures.ts';
 import type { RunnerConfig } from './machine.ts';
 
 const TRIAL_MS = 10_000;
@@ -40,12 +38,9 @@ export async function checkSettings(
 /** The runner process opens the data folder itself to that user, but not the folders above it. */
 async function tryJobUser(user: string, dataDir: string): Promise<string | null> {
   const above = dirname(realpathSync(dataDir));
-  const [program, ...args] = [...becomeUser(findJobAccount(user), 'asItsPrograms'), '/bin/sh', '-c', 'cd "$0"', above];
-  try {
-    await promisify(execFile)(program, args, { env: {}, timeout: TRIAL_MS });
-    return null;
-  } catch (error) {
-    const reason = (error as { readonly stderr?: string }).stderr?.trim() || messageOf(error);
-    return `jobs of --job-user ${user} cannot reach their folders (${reason}): every folder above the data folder needs chmod o+x`;
-  }
+  const command = [...becomeUser(findJobAccount(user), 'asItsPrograms'), '/bin/sh', '-c', 'cd "$0"', above];
+  const { error, stderr } = await runTool(command, { env: {}, timeoutMs: TRIAL_MS });
+  if (error === null) return null;
+  const reason = stderr.trim() || error.message;
+  return `jobs of --job-user ${user} cannot reach their folders (${reason}): every folder above the data folder needs chmod o+x`;
 }

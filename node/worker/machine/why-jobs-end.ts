@@ -1,6 +1,6 @@
-import { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { runTool } from '../../platform/run-tool.ts';
 
 /** Programs that start one command as the first process of a container, and exit with it. */
 const CONTAINER_INITS = /^(tini(-static)?|dumb-init|docker-init|podman-init|catatonit)$/;
@@ -50,10 +50,8 @@ async function killingUnit(surroundings: Surroundings): Promise<string | null> {
 }
 
 /** The exit code is ignored: `is-system-running` answers with 1 while the system stops. */
-function systemctl(...args: readonly string[]): Promise<string> {
-  return new Promise((resolve) => {
-    execFile('systemctl', args, { timeout: SYSTEMCTL_MS, killSignal: 'SIGKILL' }, (_error, stdout) => resolve(stdout));
-  });
+async function systemctl(...args: readonly string[]): Promise<string> {
+  return (await runTool(['systemctl', ...args], { timeoutMs: SYSTEMCTL_MS, stop: 'killGroup' })).stdout.toString();
 }
 
 /** Other systems than Linux do not have these files. */

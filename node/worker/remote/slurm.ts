@@ -1,6 +1,5 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import type { Logger } from 'pino';
+import { readTool } from '../../platform/run-tool.ts';
 import type { ProcessLimits } from '../../runner/cgroups/process-limits.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -26,7 +25,7 @@ export async function slurmTimeLeft(env: Environment, logger: Logger): Promise<n
   if (!/^\d+$/.test(id)) return null;
   try {
     // Only some versions set SLURM_JOB_END_TIME, and it stays as it is when the limit is changed.
-    const { stdout } = await promisify(execFile)('squeue', ['-h', '-j', id, '-o', '%L'], { env, timeout: SQUEUE_MS });
+    const stdout = await readTool(['squeue', '-h', '-j', id, '-o', '%L'], { env, timeoutMs: SQUEUE_MS });
     const left = timeLeftOf(stdout.trim());
     if (left === null && stdout.trim() !== 'UNLIMITED') throw new Error(`squeue printed "${stdout.slice(0, 80)}"`);
     return left;

@@ -1,4 +1,3 @@
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
@@ -8,6 +7,7 @@ import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
 import { z } from 'zod';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { readTool } from '../../../platform/run-tool.ts';
 import type { Answer, Headers, Route } from '../requests/route.ts';
 
 const ROOT = '/ui/';
@@ -102,7 +102,7 @@ const INDEX = 'index.html';
 /** Null in a bundle of the program. */
 const CHECKOUT = import.meta.filename.endsWith('.ts') ? join(import.meta.dirname, '../../../..') : null;
 const SOURCES = ['console', 'src'];
-const BUNDLER_OPTIONS = { timeout: 120_000, maxBuffer: 64 * 2 ** 20 } as const;
+const BUNDLER_OPTIONS = { timeoutMs: 120_000, outputBytes: 64 * 2 ** 20 } as const;
 
 /** Reads nothing until the first request. A node that runs from the sources bundles them, and again after a change. */
 export class ConsoleFiles {
@@ -149,7 +149,7 @@ async function readBundle(): Promise<string> {
 
 async function runBundler(checkout: string): Promise<string> {
   const bundler = join(checkout, 'scripts/bundle-console.ts');
-  return (await promisify(execFile)(process.execPath, [bundler], BUNDLER_OPTIONS)).stdout;
+  return await readTool([process.execPath, bundler], BUNDLER_OPTIONS);
 }
 
 /** The time of the last change. That of a folder changes when a file is added to it or removed. */

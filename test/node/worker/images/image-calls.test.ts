@@ -1,9 +1,12 @@
 import { expect, it } from 'vitest';
-import { callsOf } from '../../../../node/worker/images/image-calls.ts';
+import { bindEngineCall } from '../../../../node/worker/images/image-calls.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 
 /** A program that fails with a message, as podman and docker do. */
-const call = callsOf({ executable: '/bin/sh', env: {} }, ['-c', 'exec >&2; echo Trying; echo "Error: $0"; exit 125']);
+const call = bindEngineCall({ executable: '/bin/sh', env: {} }, [
+  '-c',
+  'exec >&2; echo Trying; echo "Error: $0"; exit 125',
+]);
 
 it.each([
   'initializing source docker://127.0.0.1/app:1: reading manifest 1 in 127.0.0.1/app: manifest unknown',
@@ -28,11 +31,14 @@ it.each([
 });
 
 it('a program that does not end in time is a fault', async () => {
-  const sleep = callsOf({ executable: '/bin/sleep', env: {} }, []);
-  await expect(sleep(['60'], { timeout: 1 })).rejects.toThrow('did not finish in time');
+  const sleep = bindEngineCall({ executable: '/bin/sleep', env: {} }, []);
+  await expect(sleep(['60'], { timeoutMs: 1 })).rejects.toThrow('did not finish in time');
 });
 
 it('a program that exits with 0 when its time is over has not succeeded', async () => {
-  const polite = callsOf({ executable: '/bin/sh', env: {} }, ['-c', 'trap "exit 0" TERM; read -r never']);
-  await expect(polite([], { timeout: 200 })).rejects.toMatchObject({ code: 'timedOut' });
+  const polite = bindEngineCall({ executable: '/bin/sh', env: {} }, [
+    '-c',
+    'trap "exit 0" TERM; while :; do sleep 0.05; done',
+  ]);
+  await expect(polite([], { timeoutMs: 200 })).rejects.toMatchObject({ code: 'timedOut' });
 });

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, renameSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type Call, callsOf } from '../../../../node/worker/images/image-calls.ts';
+import { type Call, bindEngineCall } from '../../../../node/worker/images/image-calls.ts';
 import { UnpackedImages } from '../../../../node/worker/images/image-docker.ts';
 import { fullName, type ImageEngine } from '../../../../node/worker/images/image-engine.ts';
 import { openImageEngine, tryImageEngine } from '../../../../node/worker/images/open-image-engine.ts';
@@ -66,7 +66,7 @@ async function setUp(layers: 'forSystem' | 'forFuse' = 'forSystem', name = 'imag
 function callOf(images: string): Call {
   const storage = ['--root', join(images, 'storage'), '--runroot', join(images, 'run'), '--storage-driver', 'overlay'];
   const options = ['--storage-opt', 'overlay.skip_mount_home=true'];
-  return callsOf({ executable: 'podman', env: process.env }, [...storage, ...options]);
+  return bindEngineCall({ executable: 'podman', env: process.env }, [...storage, ...options]);
 }
 
 it.each([
