@@ -16,12 +16,10 @@ import {
   encodeHead as encodeBlobHead,
 } from '../../node/blobs/peers/bulk-messages.ts';
 import {
-  decodeAssignment,
   decodeResult,
   decodeShort,
   decodeShortBlob,
   decodeShortBlobs,
-  encodeAssignment,
   encodeResult,
   encodeShort,
   encodeShortBlob,
@@ -297,11 +295,6 @@ describeParsers([
     name: 'a short request for a blob',
     samples: [encodeShort({ kind: 'read', name: BLOB, start: 0, end: 9 })],
     parse: decodeShort,
-  },
-  {
-    name: 'an assignment of pieces',
-    samples: [encodeAssignment({ assigned: [{ piece: 1, from: NODE }], receivers: 2 })],
-    parse: decodeAssignment,
   },
   { name: 'a short blob', samples: [encodeShortBlob({ size: 1, bytes: Buffer.from('x') })], parse: decodeShortBlob },
   { name: 'short blobs', samples: [encodeShortBlobs([Buffer.from('x'), null])], parse: decodeShortBlobs },

@@ -50,8 +50,7 @@ export interface Disk {
 export interface OpenFile {
   /** In bytes. */
   readonly size: number;
-  /** @param position by default after the bytes that were written last */
-  write(bytes: Uint8Array, position?: number): Promise<void>;
+  write(bytes: Uint8Array): Promise<void>;
   /** Like `write` for each part in turn, with fewer calls. */
   writeAll(parts: readonly Uint8Array[]): Promise<void>;
   /** Returns fewer bytes than requested at the end of the file. */
@@ -167,11 +166,10 @@ interface FileParts {
 function openFile(handle: FileHandle, { size, path, guarded }: FileParts): OpenFile {
   return {
     size,
-    write: (bytes, position) =>
+    write: (bytes) =>
       guarded(`writing ${path}`, async () => {
         for (let at = 0; at < bytes.length;) {
-          const place = position === undefined ? null : position + at;
-          at += (await handle.write(bytes, at, bytes.length - at, place)).bytesWritten;
+          at += (await handle.write(bytes, at, bytes.length - at)).bytesWritten;
         }
       }),
     writeAll: (parts) =>

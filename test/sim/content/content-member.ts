@@ -64,13 +64,13 @@ export class ContentMember {
       admits: (peer) => this.view.members.includes(peer),
       handlers: {
         open: (from, body) => replication.answers.answer(from, body),
-        request: (from, body) => replication.answers.answerShort(from, body),
+        request: (_from, body) => replication.answers.answerShort(body),
       },
     });
     const replication: Replication = new Replication(
       {
         self: this.id,
-        // The rest is for pieces, mirrors and files, which no client of the simulation asks for.
+        // The rest is for mirrors and files, which no client of the simulation asks for.
         local: store as unknown as LocalStore,
         network: opener,
         results: () => Promise.reject(new Error('the action cache is not simulated')),
@@ -78,7 +78,7 @@ export class ContentMember {
         clock: () => process.now(),
         now: () => process.date(),
       },
-      { copies: profile.copies, capacityBytes: 0, mirrors: [], limits: profile.limits },
+      { copies: profile.copies, mirrors: [], limits: profile.limits },
     );
     replication.peers.allowBatches();
     this.#running = { process, store, replication, links: new Map(), crash: Promise.withResolvers() };

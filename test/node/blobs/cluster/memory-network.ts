@@ -9,8 +9,6 @@ export type Intercept = (from: NodeId, to: NodeId, body: Uint8Array) => void | P
 /** The bulk network of several blob stores in one process. */
 export class MemoryNetwork {
   intercept: Intercept = () => {};
-  /** Called before a member sends a chunk. */
-  onChunk: (sender: NodeId, receiver: NodeId) => void | Promise<void> = () => {};
   readonly #handlers = new Map<NodeId, BulkHandlers>();
 
   /** Fails all requests to and from the member. */
@@ -43,7 +41,6 @@ export class MemoryNetwork {
     // A receiver that leaves stops the sender, also while it does not read.
     signal.addEventListener('abort', () => void chunks.return?.());
     for await (const chunk of { [Symbol.asyncIterator]: () => chunks }) {
-      await this.onChunk(to, from);
       signal.throwIfAborted();
       this.#handlersOf(from, to);
       yield new Uint8Array(chunk);
