@@ -1,55 +1,87 @@
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import type { NodeId } from '../../src/base/ids.ts';
-import { type BlobName, type Digest, formatName, type WantedBlob } from '../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../src/base/errors.ts';
 import { levelHas } from '../../src/base/features.ts';
-import type { LogCall } from './api/log-packs.ts';
-import type { BulkHandlers } from './network/bulk-network.ts';
+import type { NodeId } from '../../src/base/ids.ts';
+import { LIMITS } from '../../src/base/limits.ts';
+import { type BlobName, type Digest, formatName, type WantedBlob } from '../../src/content/cas/digest.ts';
+import type { MirroredRepository } from '../../src/content/images/image-name.ts';
+import type { Outputs } from '../../src/jobs/job.ts';
+import type { AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import type { NetworkKeys } from '../platform/libp2p/cluster-key.ts';
-import { type BlobNetwork, type StartNetwork, startNetwork } from './network/start-network.ts';
-import type { BlobCall, BlobResults, BlobThreadData, UploadCall } from './thread-messages.ts';
-import type { TreeCall } from './api/job-trees.ts';
-import type { WorkerBlobCall } from './api/worker-blobs.ts';
-import { FolderCache } from './trees/folder-cache.ts';
-import { readDirectory, readListed } from './trees/read-directory.ts';
-import { Replication } from './replication.ts';
+import { gathered } from '../platform/threads/thread-streams.ts';
+import type {
+  BlobFigures,
+  BlobPart,
+  BlobStore,
+  BulkAddresses,
+  HandOver,
+  PartResult,
+  PutResult,
+} from './api/blob-store.ts';
+import type { InputSharing, JobTrees, JobTreesOptions, OutputPlaces, TreeBlobs, TreePart } from './api/job-trees.ts';
+import type { LogPack, LogPacks } from './api/log-packs.ts';
+import type { Arrival, MirroredContent, MirroredRegistry, RegistryMirror } from './api/registry-mirror.ts';
+import type { CheckedTree, ClaimedTree, ProvenRead, Receipt, WorkerBlobs, WorkerPut } from './api/worker-blobs.ts';
 import type { ByteRange } from './bytes/blob-bytes.ts';
-import { checkDisk } from './local/check-disk.ts';
+import { BLOB_LIMITS, type BlobLimits } from './bytes/limits.ts';
 import type { ClusterStore } from './cluster/cluster-store.ts';
 import { SmallReads } from './cluster/small-reads.ts';
+import { exportBlobs, type ExportedStore } from './export/export-blobs.ts';
+import { checkDisk } from './local/check-disk.ts';
 import { FolderCheck } from './local/folder-check.ts';
-import type { BlobMember, BlobMembers, Holders } from './peers/holders.ts';
-import { BLOB_LIMITS, type BlobLimits } from './bytes/limits.ts';
-import type { ExportedStore } from './export/export-blobs.ts';
-import type { BatchOptions, HeldBlob, LocalStore, OpenBlob, PutOptions, Stored } from './local/local-store.ts';
+import { reportsOf } from './local/kept-shares.ts';
+import type {
+  Acknowledge,
+  BatchOptions,
+  HeldBlob,
+  LocalStore,
+  OpenBlob,
+  PutOptions,
+  Stored,
+} from './local/local-store.ts';
 import { openLocalStore } from './local/open-local-store.ts';
+import { Scrubber } from './local/scrubber.ts';
 import { NeededBlobs } from './needed/needed-blobs.ts';
-import type { BlobFigures, PutResult, BulkAddresses } from './api/blob-store.ts';
-import type { Arrival } from './api/registry-mirror.ts';
+import type { NeededChange, NeededSize, Precision } from './needed/needs.ts';
+import type { BulkHandlers } from './network/bulk-network.ts';
+import { type BlobNetwork, type BulkSettings, type StartNetwork, startNetwork } from './network/start-network.ts';
+import { packLogs } from './pack-logs.ts';
+import type { BlobMember, BlobMembers, Holders } from './peers/holders.ts';
+import { putAll } from './put-all.ts';
+import { Replication } from './replication.ts';
 import { ResultTable } from './results/result-table.ts';
 import { Results } from './results/results.ts';
-import { Scrubber } from './local/scrubber.ts';
-import type { PartUploads } from './part-uploads.ts';
+import { FolderCache } from './trees/folder-cache.ts';
+import { DiskJobTrees } from './trees/job-trees.ts';
+import { readDirectory, readListed } from './trees/read-directory.ts';
 import type { Uploads } from './uploads.ts';
+import { ProvenReads } from './workers/proven-reads.ts';
+import { checkTree, putForWorker } from './workers/receipts.ts';
 
 const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 
-type OtherCall = Exclude<
-  BlobCall,
-  | { readonly method: 'put' | 'putAll' | 'putPart' | 'open' | 'openArrival' | 'exportAll' | 'serveGrpc' | 'close' }
-  | UploadCall
-  | TreeCall
-  | WorkerBlobCall
-  | LogCall
->;
+export interface BlobHostOptions {
+  readonly folder: string;
+  readonly capacityBytes: number;
+  /** The number of nodes that should have each blob. */
+  readonly copies: number;
+  readonly trees: Omit<JobTreesOptions, 'outputBytes'>;
+  readonly network: BulkSettings;
+  /** Other registries whose content may be fetched; default: none. */
+  readonly mirrors?: readonly MirroredRegistry[];
+  /** Overrides for tests. */
+  readonly limits?: Partial<BlobLimits>;
+}
 
-/** The composition root of the blob store, in the blob thread. */
-export class BlobHost {
+/**
+ * The blob store of a node: it connects the parts, and has a method for each request. It lives in the blob thread, where
+ * the gRPC layers call it directly. The main thread calls it through `BlobClient`.
+ */
+export class BlobHost implements BlobStore, JobTrees, LogPacks, RegistryMirror, WorkerBlobs {
   /** Folders of trees: the jobs of a graph share most of them, and the outputs of one job are soon read by the next. */
   readonly folders: FolderCache;
   readonly uploads: Uploads;
-  readonly partUploads: PartUploads;
   readonly #local: LocalStore;
   readonly #cluster: ClusterStore;
   readonly #small: SmallReads;
@@ -60,10 +92,13 @@ export class BlobHost {
   readonly #scrubber: Scrubber;
   readonly #checked: Promise<void>;
   readonly #running: Promise<unknown>;
-  readonly #data: BlobThreadData;
+  readonly #options: BlobHostOptions;
   readonly #limits: BlobLimits;
   readonly #logger: Logger;
   readonly #startNetwork: StartNetwork;
+  readonly #proven = new ProvenReads(this.#treeBlobs());
+  /** Set by `open`. */
+  #trees!: JobTrees;
   #network: Promise<BlobNetwork> | null = null;
   #listening: BlobNetwork | null = null;
   #results: Promise<ResultTable> | null = null;
@@ -71,46 +106,45 @@ export class BlobHost {
   #keys: NetworkKeys;
 
   /** @param network replaced in tests. @throws Fault `diskFull`, `diskFailed` */
-  static async open(data: BlobThreadData, logger: Logger, network: StartNetwork = startNetwork): Promise<BlobHost> {
-    const limits = { ...BLOB_LIMITS, ...data.limits };
-    const local = await openLocalStore(data.folder, { capacityBytes: data.capacityBytes, limits });
-    const host = new BlobHost(local, { data, limits, network }, logger);
+  static async open(options: BlobHostOptions, logger: Logger, network: StartNetwork = startNetwork): Promise<BlobHost> {
+    const limits = { ...BLOB_LIMITS, ...options.limits };
+    const local = await openLocalStore(options.folder, { capacityBytes: options.capacityBytes, limits });
+    const host = new BlobHost(local, { options, limits, network }, logger);
     await host.#replication.resumeLeaving();
+    host.#trees = await DiskJobTrees.open(host.#treeBlobs(), { ...options.trees, outputBytes: options.capacityBytes });
     return host;
   }
 
   private constructor(
     local: LocalStore,
-    { data, limits, network }: { data: BlobThreadData; limits: BlobLimits; network: StartNetwork },
+    { options, limits, network }: { options: BlobHostOptions; limits: BlobLimits; network: StartNetwork },
     logger: Logger,
   ) {
-    const { copies } = data;
-    const { self, clusterKey } = data.network;
+    const { copies } = options;
+    const { self, clusterKey } = options.network;
     this.#keys = typeof clusterKey === 'function' ? clusterKey() : [clusterKey];
     this.#startNetwork = network;
     this.#local = local;
-    this.#data = data;
+    this.#options = options;
     this.#limits = limits;
     this.#logger = logger;
     const clock = (): number => performance.now();
     const opener = {
       open: (to: NodeId, body: Uint8Array, signal: AbortSignal, stallMs: number) =>
-        this.#open(to, body, signal, stallMs),
+        this.#openStream(to, body, signal, stallMs),
       request: async (to: NodeId, body: Uint8Array, timeoutMs: number) =>
         await (await this.#listen()).request(to, body, timeoutMs),
     };
     this.#replication = new Replication(
       { self, local, network: opener, results: () => this.#openResults(), logger, clock, now: Date.now },
-      { copies, mirrors: data.mirrors ?? [], limits },
+      { copies, mirrors: options.mirrors ?? [], limits },
     );
     const { cluster, holders, peers, repair } = this.#replication;
     this.uploads = this.#replication.uploads;
-    this.partUploads = this.#replication.partUploads;
     this.#holders = holders;
     this.#cluster = cluster;
-    const whole = { open: (name: BlobName) => cluster.read(name, WHOLE) };
-    this.#small = new SmallReads({ local, peers, holders, readOne: (digest) => readListed(whole, digest) });
-    this.folders = new FolderCache((name) => readDirectory(whole, name), {
+    this.#small = new SmallReads({ local, peers, holders, readOne: (digest) => readListed(this, digest) });
+    this.folders = new FolderCache((name) => readDirectory(this, name), {
       maxBytes: limits.folderBytes,
     });
     const space = (): number => local.space.bytes * Math.max(1, (this.#holders.members.length + 1) / copies);
@@ -139,13 +173,22 @@ export class BlobHost {
     const table = await this.#openResults();
     const { peers, holders, durability } = this.#replication;
     return (this.#actionCache ??= new Results(
-      { self: this.#data.network.self, peers, holders, durability, table, logger: this.#logger },
-      { ...this.#limits, copies: this.#data.copies },
+      { self: this.#options.network.self, peers, holders, durability, table, logger: this.#logger },
+      { ...this.#limits, copies: this.#options.copies },
     ));
   }
 
-  async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: PutOptions): Promise<PutResult> {
-    return await this.#cluster.put(name, source, options);
+  async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: Partial<PutOptions> = {}): Promise<PutResult> {
+    const { size = null, keepUntil = null } = options;
+    return await this.#cluster.put(name, source, { ...options, size, keepUntil });
+  }
+
+  async putAll(source: AsyncIterable<Uint8Array>): Promise<readonly string[]> {
+    return await putAll(source, (blobs) => this.putMany(blobs, { keepUntil: null }));
+  }
+
+  async putPart(part: BlobPart, source: AsyncIterable<Uint8Array>): Promise<PartResult> {
+    return await this.#replication.partUploads.put(part, source);
   }
 
   /** As `ClusterStore.putMany`. */
@@ -153,7 +196,7 @@ export class BlobHost {
     return await this.#cluster.putMany(blobs, options);
   }
 
-  async read(name: BlobName, range: ByteRange): Promise<OpenBlob> {
+  async open(name: BlobName, range: ByteRange = WHOLE): Promise<OpenBlob> {
     return await this.#cluster.read(name, range);
   }
 
@@ -162,11 +205,20 @@ export class BlobHost {
     return await this.#small.read(digests);
   }
 
-  exported(): ExportedStore {
-    return {
+  async stat(name: BlobName): Promise<{ readonly size: number } | null> {
+    return await this.#cluster.stat(name);
+  }
+
+  /** The result contains the given objects, not copies. */
+  async missing(names: readonly WantedBlob[], acknowledge: Acknowledge = 'durable'): Promise<readonly WantedBlob[]> {
+    return await this.#cluster.missing(names, acknowledge);
+  }
+
+  async exportAll(names: readonly WantedBlob[]): Promise<OpenBlob['stream']> {
+    const store: ExportedStore = {
       stat: (name) => this.#cluster.stat(name),
       readSmall: (digests) => this.#small.readFound(digests),
-      open: (name) => this.#cluster.read(name, WHOLE),
+      open: (name) => this.open(name),
       expectAllAsked: () => {
         // A member that no longer counts as a holder can still have the only copy, for example soon after a restore.
         if (this.#holders.reachable().length === this.#holders.members.length) return;
@@ -174,73 +226,130 @@ export class BlobHost {
         throw new Fault('blobUnavailable', `a member that may have it is unreachable: ${next}`);
       },
     };
+    return gathered(exportBlobs(store, names));
   }
 
   async areHere(names: readonly BlobName[]): Promise<readonly boolean[]> {
     return (await this.#local.sizes(names)).map((size) => size !== null);
   }
 
-  async openArrival(arrival: Arrival, range: ByteRange): Promise<OpenBlob['stream']> {
+  async materialise(
+    parts: readonly TreePart[],
+    folder: string,
+    signal: AbortSignal,
+    sharing?: InputSharing,
+  ): Promise<void> {
+    await this.#trees.materialise(parts, folder, signal, sharing);
+  }
+
+  async keep(places: OutputPlaces): Promise<Outputs | null> {
+    return await this.#trees.keep(places);
+  }
+
+  async checkDisk(removable?: readonly string[]): Promise<number> {
+    return await this.#trees.checkDisk(removable);
+  }
+
+  async packLogs(folder: string, attempts: readonly AttemptKey[], project?: string): Promise<LogPack> {
+    return await packLogs(folder, attempts, (digest, bytes) => {
+      const keepUntil = Date.now() + LIMITS.retentionMs;
+      return this.put(digest, bytes, { size: digest.size, keepUntil, project: reportsOf(project) });
+    });
+  }
+
+  async readProven(read: ProvenRead): Promise<OpenBlob['stream']> {
+    return gathered(await this.#proven.read(read));
+  }
+
+  async putForWorker(source: AsyncIterable<Uint8Array>, put: WorkerPut): Promise<Receipt> {
+    return await putForWorker(source, this.#cluster, put);
+  }
+
+  async checkTree(tree: ClaimedTree): Promise<CheckedTree | null> {
+    return await checkTree({ readFolder: (name) => this.folders.read(name) }, tree);
+  }
+
+  async resolveTag(repository: MirroredRepository, tag: string): Promise<BlobName> {
+    return await this.#replication.mirror.resolveTag(repository, tag);
+  }
+
+  async provide(content: MirroredContent, project?: string): Promise<void> {
+    await this.#replication.mirror.provide(content, project);
+  }
+
+  async beginFetch(content: MirroredContent, project?: string): Promise<Arrival | null> {
+    return await this.#replication.mirror.beginFetch(content, project);
+  }
+
+  async openArrival(arrival: Arrival, range?: ByteRange): Promise<OpenBlob['stream']> {
     return await this.#replication.mirror.openArrival(arrival, range);
   }
 
-  /** @throws as `checkDisk` */
-  async checkDisk(removable: number): Promise<void> {
-    await checkDisk(this.#local, this.#limits, removable);
+  /** Reports which trees unfinished jobs need. Their blobs are not evicted. */
+  need(change: NeededChange): void {
+    this.#needed.change(change);
   }
 
-  async call(call: OtherCall): Promise<BlobResults[OtherCall['method']]> {
-    switch (call.method) {
-      case 'putFile':
-        return await this.#cluster.putFile(call.name, call.path, call);
-      case 'stat':
-        return await this.#cluster.stat(call.name);
-      case 'missing':
-        return await this.#cluster.missing(call.names, call.acknowledge ?? 'durable');
-      case 'missingAt': {
-        const names = call.functions.map((by, at): WantedBlob => {
-          const [hash = '', size = null] = [call.hashes[at], call.sizes[at]];
-          return size === null ? { function: by, hash } : { function: by, hash, size };
-        });
-        const missing = new Set(await this.#cluster.missing(names, 'durable'));
-        return names.flatMap((name, at) => (missing.has(name) ? [at] : []));
-      }
-      case 'need':
-        this.#needed.change(call.change);
-        return null;
-      case 'measure':
-        return await this.#needed.measure(call.project, call.precision);
-      case 'members':
-        await this.#setMembers(call);
-        return null;
-      case 'level':
-        if (!levelHas(call.level, 'packs')) return null;
-        this.#local.allowPacks();
-        this.#replication.peers.allowBatches();
-        return null;
-      case 'keys':
-        this.#keys = call.keys;
-        // This closes the connections of nodes that are not members.
-        this.#listening?.setMembers(membersFor(this.#holders.members));
-        return null;
-      case 'bulkAddresses':
-        return await this.#bulkAddresses();
-      case 'handOver':
-        // Until then, the index may lack blobs.
-        await this.#checked;
-        return { left: await this.#replication.handOver() };
-      case 'figures':
-        return this.#figures();
-      case 'resolveTag':
-        return await this.#replication.mirror.resolveTag(call.repository, call.tag);
-      case 'beginFetch':
-        return await this.#replication.mirror.beginFetch(call.content, call.project);
-      case 'provide':
-        await this.#replication.mirror.provide(call.content, call.project);
-        return null;
-      default:
-        return call satisfies never;
+  /** What the top-level project of this project keeps from eviction, by the reports of `need`. */
+  async measure(project: string, precision: Precision): Promise<NeededSize> {
+    return await this.#needed.measure(project, precision);
+  }
+
+  async setMembers(known: BlobMembers): Promise<void> {
+    const { members } = known;
+    const gone = this.#holders.members.filter(
+      ({ id, connected }) => connected && members.find((member) => member.id === id)?.connected === false,
+    );
+    if (members.length !== this.#holders.members.length) this.#needed.budgetsChanged();
+    this.#listening?.setMembers(addressesByMember(members));
+    this.#replication.setMembers(known);
+    if (members.length > 0 || this.#network !== null) {
+      const network = await this.#listen();
+      for (const { id } of gone) network.drop(id);
     }
+  }
+
+  /** @param level of the cluster, once the data folder is prepared for it */
+  async setLevel(level: number): Promise<void> {
+    if (!levelHas(level, 'packs')) return;
+    this.#local.allowPacks();
+    this.#replication.peers.allowBatches();
+  }
+
+  async setKeys(keys: NetworkKeys): Promise<void> {
+    this.#keys = keys;
+    // This closes the connections of nodes that are not members.
+    this.#listening?.setMembers(addressesByMember(this.#holders.members));
+  }
+
+  /** Returns the address at which this node accepts blobs, and starts to listen there. */
+  async bulkAddresses(): Promise<BulkAddresses> {
+    const network = await this.#listen();
+    return { addresses: network.addresses(), store: this.#local.index.storeId };
+  }
+
+  /** Copies blobs, for a limited time, to the members that should hold them once this node has left. */
+  async handOver(): Promise<HandOver> {
+    // Until then, the index may lack blobs.
+    await this.#checked;
+    return { left: await this.#replication.handOver() };
+  }
+
+  async figures(): Promise<BlobFigures> {
+    const { index, eviction, damaged } = this.#local;
+    return {
+      blobs: index.blobs,
+      bytes: index.bytes,
+      capacityBytes: this.#options.capacityBytes,
+      evicted: eviction.evicted,
+      damaged,
+      scrubbedBytes: this.#scrubber.scrubbedBytes,
+      ...this.#cluster.figures,
+      readElsewhere: this.#cluster.figures.readElsewhere + this.#small.readElsewhere,
+      ...this.#replication.repair.figures,
+      bytesSent: this.#listening?.bytesSent ?? 0,
+      bytesReceived: this.#listening?.bytesReceived ?? 0,
+    };
   }
 
   async close(): Promise<void> {
@@ -256,18 +365,20 @@ export class BlobHost {
     await this.#local.close();
   }
 
-  async #setMembers(known: BlobMembers): Promise<void> {
-    const { members } = known;
-    const gone = this.#holders.members.filter(
-      ({ id, connected }) => connected && members.find((member) => member.id === id)?.connected === false,
-    );
-    if (members.length !== this.#holders.members.length) this.#needed.budgetsChanged();
-    this.#listening?.setMembers(membersFor(members));
-    this.#replication.setMembers(known);
-    if (members.length > 0 || this.#network !== null) {
-      const network = await this.#listen();
-      for (const { id } of gone) network.drop(id);
-    }
+  #treeBlobs(): TreeBlobs & Pick<BlobStore, 'open'> {
+    return {
+      open: (name: BlobName, range?: ByteRange) => this.open(name, range),
+      readMany: (digests) => this.readMany(digests),
+      areHere: (digests) => this.areHere(digests),
+      prefetchFolders: (digests) => this.folders.prefetch(digests, (missing) => this.readMany(missing)),
+      readFolder: (name) => this.folders.read(name),
+      putMany: async (blobs, options) => {
+        await this.putMany(blobs, options);
+        for (const { name, bytes, kind } of blobs) if (kind === 'folder') this.folders.remember(name, bytes);
+      },
+      putFile: (name, path, options) => this.#cluster.putFile(name, path, options),
+      checkDisk: (removable) => checkDisk(this.#local, this.#limits, removable),
+    };
   }
 
   /** While a holder is unreachable, a missing folder's contents are unknown. */
@@ -290,17 +401,17 @@ export class BlobHost {
 
   #openResults(): Promise<ResultTable> {
     const { results: max, resultBytes: maxBytes, touchEveryMs } = this.#limits;
-    const location = join(this.#data.folder, 'results');
+    const location = join(this.#options.folder, 'results');
     const onLost = (err: unknown): void => this.#logger.warn({ err }, 'results of actions could not be written');
     return (this.#results ??= ResultTable.open(location, { max, maxBytes, touchEveryMs, now: Date.now, onLost }));
   }
 
-  async #bulkAddresses(): Promise<BulkAddresses> {
-    const network = await this.#listen();
-    return { addresses: network.addresses(), store: this.#local.index.storeId };
-  }
-
-  async *#open(to: NodeId, body: Uint8Array, signal: AbortSignal, stallMs: number): AsyncGenerator<Uint8Array, void> {
+  async *#openStream(
+    to: NodeId,
+    body: Uint8Array,
+    signal: AbortSignal,
+    stallMs: number,
+  ): AsyncGenerator<Uint8Array, void> {
     yield* (await this.#listen()).open(to, body, signal, stallMs);
   }
 
@@ -311,35 +422,18 @@ export class BlobHost {
       open: (from, body) => answers.answer(from, body),
       request: (_from, body) => answers.answerShort(body),
     };
-    const settings = { ...this.#data.network, clusterKey: () => this.#keys };
+    const settings = { ...this.#options.network, clusterKey: () => this.#keys };
     this.#network ??= this.#startNetwork(settings, this.#logger, handlers).catch((error: unknown) => {
       // The next caller tries again.
       this.#network = null;
       throw error;
     });
     const network = await this.#network;
-    if (this.#listening === null) network.setMembers(membersFor(this.#holders.members));
+    if (this.#listening === null) network.setMembers(addressesByMember(this.#holders.members));
     return (this.#listening = network);
-  }
-
-  #figures(): BlobFigures {
-    const { index, eviction, damaged } = this.#local;
-    return {
-      blobs: index.blobs,
-      bytes: index.bytes,
-      capacityBytes: this.#data.capacityBytes,
-      evicted: eviction.evicted,
-      damaged,
-      scrubbedBytes: this.#scrubber.scrubbedBytes,
-      ...this.#cluster.figures,
-      readElsewhere: this.#cluster.figures.readElsewhere + this.#small.readElsewhere,
-      ...this.#replication.repair.figures,
-      bytesSent: this.#listening?.bytesSent ?? 0,
-      bytesReceived: this.#listening?.bytesReceived ?? 0,
-    };
   }
 }
 
-function membersFor(members: readonly BlobMember[]): ReadonlyMap<NodeId, readonly string[]> {
+function addressesByMember(members: readonly BlobMember[]): ReadonlyMap<NodeId, readonly string[]> {
   return new Map(members.map(({ id, addresses }) => [id, addresses ?? []]));
 }

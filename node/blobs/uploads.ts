@@ -95,7 +95,11 @@ export class Uploads {
     return upload.size;
   }
 
-  async finish(id: string, name: BlobName, options: Omit<PutOptions, 'size'>): Promise<PutResult> {
+  async finish(
+    id: string,
+    name: BlobName,
+    options: Omit<PutOptions, 'size'> = { keepUntil: null },
+  ): Promise<PutResult> {
     const store = () =>
       this.#use(id, async (upload) => {
         // From here on the upload cannot be resumed, whatever the outcome.

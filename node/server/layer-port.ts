@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import type { NodeId } from '../../src/base/ids.ts';
 import type { ChangeEvent } from '../../src/state/apply.ts';
 import type { BlobStore } from '../blobs/api/blob-store.ts';
-import type { GrpcEdgeOptions } from '../blobs/thread-messages.ts';
+import type { GrpcEdgeOptions } from '../blobs/blob-thread.ts';
 import type { Address } from '../platform/net/address.ts';
 import type { ReportCertificate } from '../platform/net/certificate-watch.ts';
 import type { BlobClient } from './blobs/blob-client.ts';

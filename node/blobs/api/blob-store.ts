@@ -22,12 +22,6 @@ export interface BlobStore {
    */
   putPart(part: BlobPart, source: AsyncIterable<Uint8Array>): Promise<PartResult>;
   /**
-   * Accepts a file of this machine that is no longer written to, without copying its bytes where it is on the same
-   * disk. The file stays.
-   * @throws as `put`; Rejection `notFound`
-   */
-  putFile(name: BlobName, path: string, options?: Pick<PutRequest, 'keepUntil'>): Promise<PutResult>;
-  /**
    * `end` of the range is exclusive, and the range is clamped to the size. A blob that is read completely is verified:
    * the stream ends normally only if the hash matches.
    * @throws Rejection `notFound`, `invalidRequest`; while reading Fault `corrupt`, `diskFailed`
@@ -68,7 +62,7 @@ export interface BlobUploads {
    * Makes the upload a blob, like `put`. The upload has ended then, also when this fails.
    * @throws Rejection `hashMismatch`, `notFound`, `conflict`
    */
-  finish(id: string, name: BlobName, options?: Pick<PutRequest, 'keepUntil'>): Promise<PutResult>;
+  finish(id: string, name: BlobName): Promise<PutResult>;
   /** Removes the upload. @throws Rejection `notFound` */
   drop(id: string): Promise<void>;
 }

@@ -103,22 +103,3 @@ export interface JobTreesOptions {
   /** Maximum total size of the outputs of one job: the blob capacity of this node. */
   readonly outputBytes: number;
 }
-
-/** The same calls as messages from another thread. `abandon` aborts the `materialise` call with that id. */
-export type TreeCall =
-  | {
-      readonly method: 'materialise';
-      readonly parts: readonly TreePart[];
-      readonly folder: string;
-      readonly sharing: InputSharing;
-    }
-  | { readonly method: 'abandon'; readonly call: number }
-  | { readonly method: 'keep'; readonly places: OutputPlaces }
-  | { readonly method: 'checkDisk'; readonly removable: readonly string[] };
-
-export interface TreeResults {
-  readonly materialise: null;
-  readonly abandon: null;
-  readonly keep: Outputs | null;
-  readonly checkDisk: number;
-}

@@ -24,11 +24,3 @@ export interface LogPack {
   /** Too large to share a pack; request each of them alone. */
   readonly large: readonly AttemptKey[];
 }
-
-/** The same call as a message from another thread. */
-export interface LogCall {
-  readonly method: 'packLogs';
-  readonly folder: string;
-  readonly attempts: readonly AttemptKey[];
-  readonly project: string | undefined;
-}

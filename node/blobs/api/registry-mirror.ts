@@ -46,10 +46,3 @@ export interface RegistryMirror {
   /** The bytes while they arrive. The last one of the content follows only if its hash is right. */
   openArrival(arrival: Arrival, range?: ByteRange): Promise<AsyncIterable<Uint8Array>>;
 }
-
-export type MirrorCall =
-  | { readonly method: 'resolveTag'; readonly repository: MirroredRepository; readonly tag: string }
-  | { readonly method: 'provide'; readonly content: MirroredContent; readonly project: string | undefined }
-  | { readonly method: 'beginFetch'; readonly content: MirroredContent; readonly project: string | undefined }
-  /** The bytes are returned in the stream with the id of the call. */
-  | { readonly method: 'openArrival'; readonly arrival: Arrival; readonly range: ByteRange };

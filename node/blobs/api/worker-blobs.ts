@@ -54,9 +54,3 @@ export interface WorkerBlobs {
   /** Null: the tree has no folder at the path. @throws Rejection `forbidden` if a blob has no receipt; as `walkTree` */
   checkTree(tree: ClaimedTree): Promise<CheckedTree | null>;
 }
-
-/** The bytes are in the stream with the id of the call. */
-export type WorkerBlobCall =
-  | { readonly method: 'readProven'; readonly read: ProvenRead }
-  | { readonly method: 'putForWorker'; readonly put: WorkerPut }
-  | { readonly method: 'checkTree'; readonly tree: ClaimedTree };

@@ -1,15 +1,15 @@
-import { Worker } from 'node:worker_threads';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { BACKUP_SECRETS_NAME, type BackupSchedule, type BackupSecrets } from '../../../src/backups/backups.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { createFolder } from '../../platform/fs/create-folder.ts';
+import { Thread, withoutProxies } from '../../platform/threads/thread.ts';
 import type { BackupContext } from '../../server/layer-port.ts';
 import type { BackupResult } from './backup-scheduler.ts';
 
 /** How long a stopped backup may take to release its lock. */
 const STOP_MS = 3000;
 
-export interface BackupThreadData {
+export interface BackupRequest {
   readonly url: string;
   readonly token: string;
   readonly target: string;
@@ -19,6 +19,10 @@ export interface BackupThreadData {
   readonly tempDir: string;
   /** For the target. */
   readonly env: NodeJS.ProcessEnv;
+}
+
+export interface BackupCalls {
+  backUp(request: BackupRequest, signal: AbortSignal): Promise<BackupResult>;
 }
 
 /** Each backup has a thread of its own, which returns its memory when it ends. */
@@ -32,35 +36,17 @@ export async function backUpInThread(
   signal.throwIfAborted();
   using lent = tokens.lendForBackup();
   const env = environmentFor(credentials, process.env);
-  const thread = new Worker(new URL('./thread-main.ts', import.meta.url), {
-    name: 'backup',
-    workerData: {
-      url,
-      token: lent.token,
-      target,
-      keep,
-      hasBackup,
-      passphrase,
-      tempDir: folder,
-      env,
-    } satisfies BackupThreadData,
-    // Its requests to this node must not go through a proxy.
-    env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !/_proxy$/i.test(name))),
-  });
-  const { promise, resolve, reject } = Promise.withResolvers<BackupResult>();
+  const request = { url, token: lent.token, target, keep, hasBackup, passphrase, tempDir: folder, env };
+  const entry = new URL('./thread-main.ts', import.meta.url);
+  const thread = new Thread<BackupCalls>(entry, { name: 'backups', env: withoutProxies(process.env) });
   const ended = new AbortController();
-  const stop = (): void => {
-    thread.postMessage('stop', []);
-    void sleepOrAbort(STOP_MS, { signal: ended.signal }).then(() => thread.terminate());
-  };
-  signal.addEventListener('abort', stop, { signal: ended.signal });
-  thread.on('message', resolve).on('error', reject);
-  thread.on('exit', () => reject(new Error('the thread of the backup has ended without a result')));
+  const stopSoon = (): void => void sleepOrAbort(STOP_MS, { signal: ended.signal }).then(() => thread.stop());
+  signal.addEventListener('abort', stopSoon, { signal: ended.signal });
   try {
-    return await promise;
+    return await thread.remote.backUp(request, signal);
   } finally {
     ended.abort();
-    await thread.terminate();
+    await thread.stop();
   }
 }
 

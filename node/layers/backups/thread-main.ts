@@ -1,4 +1,3 @@
-import { parentPort, workerData } from 'node:worker_threads';
 import { Rejection } from '../../../src/base/errors.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import { expectRepository } from '../../backups/format/repository.ts';
@@ -6,13 +5,14 @@ import { backUp } from '../../backups/retention/back-up.ts';
 import { openTarget } from '../../backups/targets/open-target.ts';
 import type { Target } from '../../backups/targets/target.ts';
 import { createLightFetch } from '../../client/light-fetch.ts';
+import { connectToParent } from '../../platform/threads/thread-calls.ts';
 import type { BackupResult } from './backup-scheduler.ts';
-import type { BackupThreadData } from './backup-thread.ts';
+import type { BackupCalls, BackupRequest } from './backup-thread.ts';
 
 // The entry file of the thread of a scheduled backup. It is a client of its node's HTTP API, as the command is.
 
 async function run(
-  { url, token, target: name, hasBackup, env, ...options }: BackupThreadData,
+  { url, token, target: name, hasBackup, env, ...options }: BackupRequest,
   signal: AbortSignal,
 ): Promise<BackupResult> {
   const client = new QuorateClient({ urls: [url], token, fetch: createLightFetch({}), onWarning() {} });
@@ -34,8 +34,7 @@ async function expectSameTarget(target: Target): Promise<void> {
   }
 }
 
-const stopping = new AbortController();
-parentPort?.once('message', () => stopping.abort());
-void run(workerData as BackupThreadData, stopping.signal)
-  .catch((error: unknown): BackupResult => ({ id: null, error: (error as Error).message }))
-  .then((result) => parentPort?.postMessage(result, []));
+connectToParent().serve<BackupCalls>({
+  backUp: (request, signal) =>
+    run(request, signal).catch((error: unknown): BackupResult => ({ id: null, error: (error as Error).message })),
+});

@@ -3,7 +3,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { formatAddress, type Address } from '../../platform/net/address.ts';
 import { listenError } from '../../platform/net/listen-error.ts';
 import { isOnLoopback } from '../../platform/net/loopback.ts';
-import { answerThread } from '../../platform/threads/thread-calls.ts';
+import { ThreadConnection } from '../../platform/threads/thread-calls.ts';
 import type { GrpcEdgeDependencies, GrpcOptions } from '../../server/layer-port.ts';
 import { answerCoreCalls } from './answer-core-calls.ts';
 import type { EdgeCalls } from './core-calls.ts';
@@ -33,7 +33,7 @@ export async function openGrpcEdge(
     );
   }
   const channel = new MessageChannel();
-  answerThread<EdgeCalls>(channel.port1, {
+  new ThreadConnection(channel.port1).serve<EdgeCalls>({
     ...answerCoreCalls(core),
     reportCertificate: async (problem, expiresAt) => reportCertificate(problem, expiresAt),
   });

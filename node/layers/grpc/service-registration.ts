@@ -3,7 +3,7 @@ import type { GenService, GenServiceMethods } from '@bufbuild/protobuf/codegenv2
 import type { Scope } from '../../../src/access/auth.ts';
 import type { Logger } from 'pino';
 import type { BlobHost } from '../../blobs/blob-host.ts';
-import type { LayerSettings } from '../../blobs/thread-messages.ts';
+import type { LayerSettings } from '../../blobs/blob-thread.ts';
 import type { CoreCalls } from './core-calls.ts';
 import type { ProjectRule } from './projects.ts';
 import type { Handlers } from './service.ts';

@@ -1,6 +1,6 @@
 import type { MessagePort } from 'node:worker_threads';
-import type { GrpcEdgeOptions } from '../../blobs/thread-messages.ts';
-import { threadCaller } from '../../platform/threads/thread-calls.ts';
+import type { GrpcEdgeOptions } from '../../blobs/blob-thread.ts';
+import { ThreadConnection } from '../../platform/threads/thread-calls.ts';
 import type { RefusedRequest } from '../../server/identity/access-notes.ts';
 import type { CoreCalls, EdgeCalls } from './core-calls.ts';
 import { createCallGuard } from './guard.ts';
@@ -20,7 +20,7 @@ export async function startGrpcEdge(
   port: MessagePort,
   options: GrpcEdgeOptions,
 ): Promise<GrpcServer> {
-  const core = threadCaller<EdgeCalls>(port);
+  const core = new ThreadConnection<EdgeCalls>(port).remote;
   const { identityMs: forMs, identities: max } = GRPC_LIMITS;
   const authenticate = rememberIdentities((bearer) => core.authenticate(bearer), {
     forMs,

@@ -66,7 +66,8 @@ export class PipelineDriver {
       if (job.plan.parent !== null || (isOnItsWay && job.spec.labels?.[CHILD_LABEL] === undefined)) return;
     }
     this.#changedAt = index;
-    void this.#task?.calls.changed(this.#task.number, change.kind === 'job' ? change.job.id : null, index);
+    // If the thread has ended, the task fails too, and the next one reads the current state.
+    this.#task?.calls.changed(this.#task.number, change.kind === 'job' ? change.job.id : null, index).catch(() => {});
   }
 
   /** A pipeline that waits for its jobs makes no request by which it would notice that its token has ended. */

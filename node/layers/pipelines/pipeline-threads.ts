@@ -100,7 +100,7 @@ export class PipelineThreads {
     this.#threads.set(name, thread);
     if (work.activity !== undefined) work.activity.isWaiting = false;
     try {
-      return await work.run(thread.calls, signal);
+      return await thread.use((calls) => work.run(calls, signal));
     } catch (error) {
       this.#expectRunning();
       throw error;

@@ -19,7 +19,7 @@ export type StreamMessage =
 
 type Post = (message: StreamMessage, transfer: ArrayBuffer[]) => void;
 
-/** The streams at one side of a port. An id identifies one stream in each direction. */
+/** The streams at one side of a port. Each side chooses the ids of the streams that it sends. */
 export class ThreadStreams {
   readonly #post: Post;
   readonly #sending = new Map<number, Sending>();
@@ -32,10 +32,11 @@ export class ThreadStreams {
   /**
    * Sends the chunks of the source, limited by the speed of the receiver.
    * @param source every chunk must have an ArrayBuffer of its own, which is transferred
+   * @param onLeave called if the stream is closed before its end
    * @returns null when the stream has ended or the receiver closed it, or the error of the source. Never rejects
    */
-  async send(stream: number, source: AsyncIterable<Uint8Array<ArrayBuffer>>): Promise<unknown> {
-    const sending = new Sending();
+  async send(stream: number, source: AsyncIterable<Uint8Array<ArrayBuffer>>, onLeave = () => {}): Promise<unknown> {
+    const sending = new Sending(onLeave);
     this.#sending.set(stream, sending);
     let failure: unknown = null;
     try {
@@ -54,11 +55,14 @@ export class ThreadStreams {
     return failure;
   }
 
-  /** Must be called before the other side sends. Leaving the loop early closes the stream. */
-  receive(stream: number): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  /**
+   * Must be called before the first chunk arrives. Leaving the loop early closes the stream.
+   * @param onEnd called when the reader has finished or left
+   */
+  receive(stream: number, onEnd = () => {}): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
     const receiving = new Receiving();
     this.#receiving.set(stream, receiving);
-    return this.#take(stream, receiving);
+    return this.#take(stream, receiving, onEnd);
   }
 
   /** Closes a stream that will not be read, and notifies the sender. */
@@ -66,9 +70,8 @@ export class ThreadStreams {
     if (this.#receiving.delete(stream)) this.#post({ kind: 'leave', stream }, []);
   }
 
-  /** Discards a stream on which nothing will arrive. */
-  forget(stream: number): void {
-    this.#receiving.delete(stream);
+  stopSending(stream: number): void {
+    this.#sending.get(stream)?.leave();
   }
 
   onMessage(message: StreamMessage): void {
@@ -83,7 +86,7 @@ export class ThreadStreams {
         this.#sending.get(message.stream)?.taken(message.bytes);
         return;
       case 'leave':
-        this.#sending.get(message.stream)?.leave();
+        this.stopSending(message.stream);
         return;
       default:
         message satisfies never;
@@ -96,7 +99,7 @@ export class ThreadStreams {
     for (const sending of this.#sending.values()) sending.leave();
   }
 
-  async *#take(stream: number, receiving: Receiving): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  async *#take(stream: number, receiving: Receiving, onEnd: () => void): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
     try {
       for (;;) {
         const bytes = await receiving.next();
@@ -105,6 +108,7 @@ export class ThreadStreams {
         yield bytes;
       }
     } finally {
+      onEnd();
       if (this.#receiving.delete(stream) && !receiving.ended) this.#post({ kind: 'leave', stream }, []);
     }
   }
@@ -115,6 +119,11 @@ class Sending {
   #inTransit = 0;
   #isRead = false;
   #wake: () => void = () => {};
+  readonly #onLeave: () => void;
+
+  constructor(onLeave: () => void) {
+    this.#onLeave = onLeave;
+  }
 
   async sent(bytes: number): Promise<'open' | 'left'> {
     this.#inTransit += bytes;
@@ -130,6 +139,7 @@ class Sending {
 
   leave(): void {
     this.left = true;
+    this.#onLeave();
     this.#wake();
   }
 

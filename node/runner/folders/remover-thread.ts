@@ -1,10 +1,9 @@
 import type { Dirent } from 'node:fs';
 import { readdirSync, rmdirSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { parentPort } from 'node:worker_threads';
-import { assert } from '../../../src/base/errors.ts';
+import { connectToParent } from '../../platform/threads/thread-calls.ts';
 import { removeReadOnly } from './remove-read-only.ts';
-import type { Removed } from './remover.ts';
+import type { RemoverCalls } from './remover.ts';
 
 const FILES_TRIES = 100;
 const FILES_PAUSE_MS = 5;
@@ -21,7 +20,6 @@ function retryOnEmfile<Result>(action: () => Result): Result {
   }
 }
 
-/** An uncaught error would end the thread, and the queued removals would be lost. */
 function tryRemove(folder: string): readonly Error[] {
   try {
     return removeGathered(folder);
@@ -56,8 +54,4 @@ function removeEntry(folder: string, entry: Dirent): void {
   rmdirSync(path);
 }
 
-const port = parentPort;
-assert(port !== null, 'this module runs in a worker thread');
-port.on('message', (folder: string) => {
-  port.postMessage({ folder, errors: tryRemove(folder) } satisfies Removed);
-});
+connectToParent().serve<RemoverCalls>({ remove: async (folder) => tryRemove(folder) });

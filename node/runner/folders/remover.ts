@@ -1,8 +1,8 @@
 import { chmodSync, lstatSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { randomBytes } from 'node:crypto';
-import { Worker } from 'node:worker_threads';
 import type { Logger } from 'pino';
 import { OWN_FOLDER_MODE } from '../../platform/attempts/attempt-layout.ts';
+import { Thread } from '../../platform/threads/thread.ts';
 import { removeReadOnly } from './remove-read-only.ts';
 
 /** Maximum number of pending removals. Beyond it, folders are removed synchronously, which slows down the caller. */
@@ -21,11 +21,9 @@ export interface Remover {
   remove(path: string): boolean;
 }
 
-/** The answer of the thread for one folder: the errors of all entries that could not be removed. */
-export interface Removed {
-  /** It is left if there are errors. */
-  readonly folder: string;
-  readonly errors: readonly Error[];
+export interface RemoverCalls {
+  /** @returns the errors of the entries that could not be removed; the folder stays if there are any */
+  remove(folder: string): Promise<readonly Error[]>;
 }
 
 interface Gathered {
@@ -33,8 +31,8 @@ interface Gathered {
   entries: number;
 }
 
-function createThread(): Worker {
-  return new Worker(new URL('./remover-thread.ts', import.meta.url), { name: 'remover' });
+function createThread(): Thread<RemoverCalls> {
+  return new Thread(new URL('./remover-thread.ts', import.meta.url), { name: 'remover' });
 }
 
 interface RemoverDependencies {
@@ -45,7 +43,7 @@ interface RemoverDependencies {
    */
   readonly removeForeign?: (folder: string) => Promise<string | null>;
   /** By default it runs `remover-thread.ts`. @throws Error when the system has no free thread */
-  readonly createThread?: () => Worker;
+  readonly createThread?: () => Thread<RemoverCalls>;
 }
 
 /** @param folder an otherwise unused folder on the file system of the jobs' folders @throws a system error */
@@ -54,35 +52,25 @@ export function createRemover(
   { folder, threadIdleMs = THREAD_IDLE_MS }: { readonly folder: string; readonly threadIdleMs?: number },
 ): Remover {
   const prefix = randomBytes(4).toString('hex');
-  const underWay: number[] = [];
   /** Those that the thread did not get yet; empty while it runs. */
   const waiting: Gathered[] = [];
-  let thread: Worker | null = null;
+  let thread: Thread<RemoverCalls> | null = null;
   let gathered: Gathered | null = null;
   let made = 0;
+  let underWay = 0;
   let backlog = 0;
   let idle: NodeJS.Timeout | undefined;
 
-  function startThread(): Worker {
-    const started = create();
-    started.unref();
-    started.on('message', ({ folder: left, errors }: Removed) => {
-      backlog -= underWay.shift() ?? 0;
-      if (underWay.length === 0) idle = setTimeout(endThread, threadIdleMs).unref();
-      void finish(left, errors);
-    });
-    started.on('error', (err) => {
+  async function removeInThread({ remote }: Thread<RemoverCalls>, { path, entries }: Gathered): Promise<void> {
+    underWay += 1;
+    const errors = await remote.remove(path).catch((err: unknown) => {
       logger.error({ err }, 'the thread that removes folders has failed; it is restarted for the next removal');
-      underWay.length = 0;
-      backlog = gathered?.entries ?? 0;
-      thread = null;
+      return [];
     });
-    return started;
-  }
-
-  function endThread(): void {
-    void thread?.terminate();
-    thread = null;
+    backlog -= entries;
+    underWay -= 1;
+    if (underWay === 0) idle = setTimeout(() => void thread?.stop(), threadIdleMs).unref();
+    await finish(path, errors);
   }
 
   async function finish(left: string, errors: readonly Error[]): Promise<void> {
@@ -96,15 +84,13 @@ export function createRemover(
     if (waiting.length === 0) return;
     clearTimeout(idle);
     try {
-      thread ??= startThread();
+      if (thread === null || thread.isClosed) thread = create();
     } catch (err) {
       logger.error({ err }, 'the thread that removes folders could not be started; the next removal will retry');
       return;
     }
-    for (const { path, entries } of waiting.splice(0)) {
-      underWay.push(entries);
-      thread.postMessage(path);
-    }
+    thread.unref();
+    for (const batch of waiting.splice(0)) void removeInThread(thread, batch);
   }
 
   function gather(): Gathered {

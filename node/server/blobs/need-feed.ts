@@ -19,7 +19,7 @@ export interface NeedFeedDependencies {
   };
   /** Finds a job, unfinished or final. @returns null when there is none with this ID */
   readonly findJob: (id: JobId) => Promise<Job | null>;
-  readonly blobs: { need(change: NeededChange): Promise<void> };
+  readonly blobs: { need(change: NeededChange): void };
   readonly logger: Logger;
 }
 
@@ -215,7 +215,7 @@ export class NeedFeed {
     const { state } = this.#dependencies.replica;
     const limits = storageLimitsOf(state);
     this.#reportedFor = { exempt: limits.exempt, providers: state.identityProviders.size };
-    this.#send({ kind: 'limits', limits });
+    this.#dependencies.blobs.need({ kind: 'limits', limits });
   }
 
   #report(): void {
@@ -223,18 +223,12 @@ export class NeedFeed {
     if (this.#state === 'counting') {
       if (this.#unknown.size > 0) return;
       this.#state = 'reporting';
-      this.#send(this.#needed.takeAll());
+      this.#dependencies.blobs.need(this.#needed.takeAll());
       this.#reported.resolve();
     } else {
       const change = this.#needed.take();
-      if (change !== null) this.#send(change);
+      if (change !== null) this.#dependencies.blobs.need(change);
     }
-  }
-
-  #send(change: NeededChange): void {
-    this.#dependencies.blobs.need(change).catch((err: unknown) => {
-      if (!this.#stopped) this.#dependencies.logger.error({ err }, 'could not report which blobs are needed');
-    });
   }
 
   /** Jobs are looked up one after another, because there may be many after a start. */

@@ -11,7 +11,7 @@ import type { KeyRing } from '../keys/key-ring.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { DataFolder } from '../storage/data-folder.ts';
-import { BlobClient } from './blob-client.ts';
+import { type BlobClient, startBlobClient } from './blob-client.ts';
 import { registerBlobMetrics } from './blob-metrics.ts';
 import { checkBulkPort } from './check-bulk-port.ts';
 import { CopiesWarning } from './copies-warning.ts';
@@ -47,16 +47,17 @@ export interface OpenedBlobs {
   readonly storage: StorageAdmission;
 }
 
-/** @throws as `BlobClient.start` */
+/** @throws as `startBlobClient` */
 export async function openBlobs(
   dependencies: OpenBlobsDependencies,
   shutdown: AsyncDisposableStack,
 ): Promise<OpenedBlobs> {
   const { config, parts, network, membership, isLeaving, onFatal, logger, registry, replica, findJob } = dependencies;
   const { self } = network;
+  const warning = new CopiesWarning(dependencies.warnings);
   const blobs = shutdown.adopt(
-    await BlobClient.start(
-      { entry: dependencies.blobThread, logger, onFatal },
+    await startBlobClient(
+      { entry: dependencies.blobThread, logger, onFatal, onJobWrite: (write) => warning.observe(write) },
       {
         folder: parts.blobs,
         capacityBytes: config.blobs.spaceBytes,
@@ -77,8 +78,6 @@ export async function openBlobs(
   );
   await blobs.setKeys(dependencies.keys.networkKeys());
   registerBlobMetrics(registry, blobs);
-  const warning = new CopiesWarning(dependencies.warnings);
-  blobs.onJobWrite = (write) => warning.observe(write);
   const setMembers: BlobClient['setMembers'] = async (known) => {
     await blobs.setMembers(known);
     if (known.members.length > 0) await checkBulkPort({ ...dependencies, blobs }, config.bulk.port);

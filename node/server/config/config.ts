@@ -1,4 +1,4 @@
-import type { LayerSettings } from '../../blobs/thread-messages.ts';
+import type { LayerSettings } from '../../blobs/blob-thread.ts';
 import type { Address } from '../../platform/net/address.ts';
 import type { MirroredRegistry } from '../../blobs/api/registry-mirror.ts';
 import type { TlsConfig } from '../../platform/net/tls-config.ts';

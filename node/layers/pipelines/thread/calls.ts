@@ -4,13 +4,9 @@ import type { JobsPage, PipelineAction } from '../../../server/service/jobs/pipe
 
 /** What the main thread and the pipeline thread ask of each other. */
 
-export interface ThreadData<Port> {
+export interface ThreadData {
   /** Of this node's HTTP API. */
   readonly url: string;
-  /** For `NodeCalls`. */
-  readonly toNode: Port;
-  /** For `ThreadCalls`. */
-  readonly fromNode: Port;
   /** With the proxy variables, which only includes may use. */
   readonly env: NodeJS.ProcessEnv;
 }

@@ -1,4 +1,4 @@
-import { type MessagePort, workerData } from 'node:worker_threads';
+import { workerData } from 'node:worker_threads';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { Fault, Rejection, type RejectionCode } from '../../../../src/base/errors.ts';
 import { QuorateClient } from '../../../../src/client/client.ts';
@@ -10,7 +10,7 @@ import { decidePlay, decideRetry, playableJobs } from '../../../pipelines/run/de
 import { LABELS, storeRecord } from '../../../pipelines/run/record.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
 import { subjectOf } from '../../../pipelines/start-pipeline.ts';
-import { answerThread, threadCaller } from '../../../platform/threads/thread-calls.ts';
+import { connectToParent } from '../../../platform/threads/thread-calls.ts';
 import type { PipelineAction } from '../../../server/service/jobs/pipeline-evaluation.ts';
 import type { Access, NodeCalls, StoredDecisions, ThreadCalls, ThreadData } from './calls.ts';
 import { Drive } from './drive.ts';
@@ -43,15 +43,16 @@ export async function decide(client: QuorateClient, id: string, action: Pipeline
 /** For all pipelines together, so that their requests do not pile up in the thread of consensus. */
 const MAX_CONCURRENT_REQUESTS = 64;
 
-const { url, toNode, fromNode, env } = workerData as ThreadData<MessagePort>;
-const node = threadCaller<NodeCalls>(toNode);
+const { url, env } = workerData as ThreadData;
+const parent = connectToParent<NodeCalls>();
+const node = parent.remote;
 const drives = new Map<number, Drive>();
 const lists = new JobLists();
 const requests = new Semaphore(MAX_CONCURRENT_REQUESTS);
 const send = createLightFetch({});
 const limited: Fetch = (address, init) => requests.run(() => send(address, init));
 
-answerThread<ThreadCalls>(fromNode, {
+parent.serve<ThreadCalls>({
   ping: async () => undefined,
   async drive(access, driving, signal) {
     const drive = new Drive({ node, client: clientFor(access), env }, { ...driving, id: access.pipeline, signal });

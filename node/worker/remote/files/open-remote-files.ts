@@ -1,15 +1,17 @@
 import type { Logger } from 'pino';
+import { Fault } from '../../../../src/base/errors.ts';
 import { type BlobName, formatName, parseName } from '../../../../src/content/cas/digest.ts';
 import { parseManifest } from '../../../../src/content/images/manifest.ts';
 import { isDigest } from '../../../../src/content/images/repository.ts';
 import { concat } from '../../../blobs/bytes/blob-bytes.ts';
 import { createLru } from '../../../platform/lru.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
+import { Thread } from '../../../platform/threads/thread.ts';
+import { forwardCalls } from '../../../platform/threads/thread-calls.ts';
 import type { CacheNames, Control, ImageMirror, EndedEvent } from '../../control/control.ts';
 import type { WorkerDependencies } from '../../open-worker.ts';
 import type { FileCall, FileRequest, FileValues, Held, UploadOwner } from '../../protocol/files.ts';
-import type { FileTransfers } from './file-transfers.ts';
-import { FilesThread, type FilesThreadDependencies, type FilesThreadOptions } from './files-thread.ts';
+import type { FileTransfers, FileTransfersOptions } from './file-transfers.ts';
 
 /** What `openWorker` and its `Control` need for files and images. */
 export interface RemoteFiles
@@ -18,7 +20,11 @@ export interface RemoteFiles
   readonly withSeal: (event: EndedEvent) => EndedEvent & { readonly seal?: string };
 }
 
-type Use = <Result>(action: (transfers: FileTransfers) => Promise<Result>) => Promise<Result>;
+interface RemoteFilesDependencies {
+  readonly logger: Logger;
+  /** Called if the thread for files crashes, which is a bug. */
+  readonly onFatal: (error: Error) => void;
+}
 
 /** A seal is needed until the end of its job is reported. */
 const SEALS_MAX = 10_000;
@@ -27,12 +33,11 @@ const MIRROR_PATIENCE_MS = 10 * 60_000;
 
 /** Gives a worker the files and images of its jobs. It uses HTTP requests of its own, and not the session. */
 export function openRemoteFiles(
-  dependencies: FilesThreadDependencies,
-  options: FilesThreadOptions,
+  dependencies: RemoteFilesDependencies,
+  options: FileTransfersOptions,
   shutdown: AsyncDisposableStack,
 ): RemoteFiles {
-  const thread = shutdown.adopt(new FilesThread(dependencies, options), (started) => started.close());
-  const remote = new Remote((action) => thread.use(action));
+  const remote = new Remote(transferInThread(dependencies, options, shutdown));
   return {
     blobs: remoteBlobs(remote),
     caches: remoteCaches(remote, dependencies.logger),
@@ -56,12 +61,38 @@ export function openRemoteFiles(
   };
 }
 
+/** The thread starts when a job first needs it, because many workers never do. */
+function transferInThread(
+  { onFatal }: RemoteFilesDependencies,
+  { urls, token, ca, dataDir, cacheBytes, spaceBytes, patienceMs }: FileTransfersOptions,
+  shutdown: AsyncDisposableStack,
+): FileTransfers {
+  const data = { urls, token, ca, dataDir, cacheBytes, spaceBytes, patienceMs };
+  let thread: Thread<FileTransfers> | null = null;
+  let stopped: Fault | null = null;
+  const stop = async (): Promise<void> => {
+    // The job is not at fault, so it must not fail.
+    stopped = new Fault('stopping', 'this worker is stopping', { causedBy: 'machine' });
+    await thread?.stop(stopped);
+  };
+  const onEnd = (error: Error | null): void => {
+    if (error !== null) onFatal(error);
+    void stop();
+  };
+  shutdown.defer(stop);
+  return forwardCalls<FileTransfers>(async (method, args) => {
+    if (stopped !== null) throw stopped;
+    thread ??= new Thread(new URL('./transfer-thread.ts', import.meta.url), { name: 'files', data, onEnd });
+    return await thread.call(method, args);
+  });
+}
+
 class Remote {
-  readonly use: Use;
+  readonly transfers: FileTransfers;
   readonly seals = createLru<string, string>(SEALS_MAX);
 
-  constructor(use: Use) {
-    this.use = use;
+  constructor(transfers: FileTransfers) {
+    this.transfers = transfers;
   }
 
   async call<Name extends FileCall>(
@@ -69,11 +100,11 @@ class Remote {
     request: FileRequest<Name>,
     patienceMs?: number,
   ): Promise<FileValues[Name]> {
-    return (await this.use((transfers) => transfers.call(name, request, patienceMs))) as FileValues[Name];
+    return (await this.transfers.call(name, request, patienceMs)) as FileValues[Name];
   }
 
   held(name: BlobName): Promise<Held> {
-    return this.use((transfers) => transfers.held(formatName(name)));
+    return this.transfers.held(formatName(name));
   }
 }
 
@@ -82,23 +113,22 @@ function sealKey({ job, kind }: UploadOwner, root: string): string {
 }
 
 function remoteBlobs(remote: Remote): RemoteFiles['blobs'] {
-  const { use } = remote;
+  const { transfers } = remote;
   return {
-    materialise: (parts, folder, signal, sharing = 'shared') =>
-      use((transfers) => transfers.materialise(parts, folder, sharing, signal)),
+    materialise: (parts, folder, signal, sharing = 'shared') => transfers.materialise(parts, folder, sharing, signal),
     async keep(places) {
-      const kept = await use((transfers) => transfers.keep(places));
+      const kept = await transfers.keep(places);
       if (kept?.sealed && places.owner) remote.seals.set(sealKey(places.owner, kept.sealed.root), kept.sealed.seal);
       return kept?.outputs ?? null;
     },
-    checkDisk: (removable = []) => use((transfers) => transfers.checkDisk(removable)),
+    checkDisk: (removable = []) => transfers.checkDisk(removable),
     async open(name) {
-      const bytes = await use((transfers) => transfers.read(name));
+      const bytes = await transfers.read(name);
       return { size: bytes.length, stream: singleChunk(bytes) };
     },
     async put(name, source) {
       const bytes = await concat(source);
-      await use((transfers) => transfers.putOwn(name, bytes));
+      await transfers.putOwn(name, bytes);
       return { size: bytes.length, existed: false, copies: 1 };
     },
     async missing(names) {

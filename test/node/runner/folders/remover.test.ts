@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Worker } from 'node:worker_threads';
 import { pino } from 'pino';
 import { expect, test, vi } from 'vitest';
-import { createRemover } from '../../../../node/runner/folders/remover.ts';
+import { Thread } from '../../../../node/platform/threads/thread.ts';
+import { createRemover, type RemoverCalls } from '../../../../node/runner/folders/remover.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
 
 test('removals of an earlier process are completed, also next to unrelated files', async () => {
@@ -28,7 +28,7 @@ test('without a free thread, folders are removed together with the next ones', a
   mkdirSync(join(folder, 'earlier'));
   const program = new URL('../../../../node/runner/folders/remover-thread.ts', import.meta.url);
   const createThread = vi
-    .fn(() => new Worker(program))
+    .fn(() => new Thread<RemoverCalls>(program, { name: 'remover' }))
     .mockImplementationOnce(noThread)
     .mockImplementationOnce(noThread);
   const remover = createRemover({ logger: pino({ level: 'silent' }), createThread }, { folder });
@@ -43,13 +43,12 @@ test('without a free thread, folders are removed together with the next ones', a
 test('an idle thread ends, and the next removal starts another', async () => {
   const [folder, jobs] = [await tempFolder(), await tempFolder()];
   const program = new URL('../../../../node/runner/folders/remover-thread.ts', import.meta.url);
-  let ended = 0;
-  const createThread = () => new Worker(program).once('exit', () => (ended += 1));
+  const createThread = vi.fn(() => new Thread<RemoverCalls>(program, { name: 'remover' }));
   const remover = createRemover({ logger: pino({ level: 'silent' }), createThread }, { folder, threadIdleMs: 1 });
-  for (const round of [1, 2]) {
+  for (const round of [0, 1]) {
     mkdirSync(join(jobs, 'work'));
     remover.remove(join(jobs, 'work'));
-    await expect.poll(() => ended).toBe(round);
+    await expect.poll(() => createThread.mock.results[round]?.value.isClosed).toBe(true);
     expect(readdirSync(folder)).toEqual([]);
   }
 });

@@ -1,0 +1,63 @@
+import { getCompileCacheDir } from 'node:module';
+import { Worker } from 'node:worker_threads';
+import { Fault } from '../../../src/base/errors.ts';
+import { ThreadConnection } from './thread-calls.ts';
+
+export interface ThreadOptions {
+  readonly name: string;
+  /** The thread reads it as `workerData`. */
+  readonly data?: unknown;
+  /** Default: that of this thread. */
+  readonly env?: NodeJS.ProcessEnv;
+  /**
+   * Called if the thread ends without `stop`, with its uncaught error or null. Calls then fail with that error or with
+   * Fault `stopping`, unless this function passes another reason to `stop`.
+   */
+  readonly onEnd?: (error: Error | null) => void;
+}
+
+/** A thread, and the connection to it. Its entry file calls `connectToParent`. */
+export class Thread<Remote extends object> extends ThreadConnection<Remote> {
+  readonly #handle: Worker;
+  readonly #name: string;
+
+  /** @throws Error if the system has no free thread */
+  constructor(entry: URL, { name, data, env = process.env, onEnd }: ThreadOptions) {
+    // A thread uses the cache of compiled code only if its environment names it.
+    const cache = getCompileCacheDir();
+    const withCache = { ...(cache !== undefined && { NODE_COMPILE_CACHE: cache }), ...env };
+    const handle = new Worker(entry, { name, workerData: data, env: withCache });
+    super(handle);
+    this.#handle = handle;
+    this.#name = name;
+    const end = (error: Error | null): void => {
+      if (this.isClosed) return;
+      onEnd?.(error);
+      void this.stop(error ?? undefined);
+    };
+    handle.on('error', (error) => end(error instanceof Error ? error : new Error(String(error))));
+    handle.on('exit', () => end(null));
+  }
+
+  /** Ends the thread without waiting for its work. Pending and later calls fail with the reason. */
+  async stop(reason: Error = new Fault('stopping', `the thread for ${this.#name} has ended`)): Promise<void> {
+    this.close(reason);
+    await this.#handle.terminate();
+  }
+
+  /** Lets the process exit while the thread runs. */
+  unref(): void {
+    this.#handle.unref();
+  }
+
+  /** The bytes of its heap and buffers; null while it is not running. */
+  async measureMemory(): Promise<number | null> {
+    const heap = await this.#handle.getHeapStatistics().catch(() => null);
+    return heap === null ? null : heap.used_heap_size + heap.external_memory;
+  }
+}
+
+/** For a thread that is a client of its own node, which it must reach directly. */
+export function withoutProxies(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !/_proxy$/i.test(name)));
+}
