@@ -1,6 +1,3 @@
-import { once } from 'node:events';
-import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
-import { TLSSocket } from 'node:tls';
 import { readiness } from '../../../src/api/views/cluster-view.ts';
 import { failureOf } from '../../../src/client/http/network-failure.ts';
 import { formatDuration } from '../../client/format.ts';
@@ -75,22 +72,20 @@ export async function checkPoolToken(url: string, token: string, options: UrlOpt
   return problem('token', status === 200 ? 'the token is for clients, not for a pool' : detail, remedy);
 }
 
-async function ask(url: string, path: string, options: UrlOptions, sent: OutgoingHttpHeaders = {}): Promise<Answer> {
+async function ask(url: string, path: string, options: UrlOptions, sent: Record<string, string> = {}): Promise<Answer> {
   const address = new MemberAddress(url, options);
   const signal = AbortSignal.timeout(ANSWER_MS);
   try {
-    const request = address.open(path, { headers: sent, signal }).on('error', () => {});
-    const [message] = (await once(request.end(), 'response', { signal })) as [IncomingMessage];
-    const { socket, statusCode: status = 0, headers } = message;
-    const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate()?.toString() : undefined;
-    const body: unknown = await address
-      .answerOf(message)
+    const answer = await address.send(path, { headers: sent, signal });
+    const { status, headers, certificate } = answer;
+    const body: unknown = await answer
       .bytes(ANSWER_BYTES_MAX)
       .then((bytes) => JSON.parse(bytes.toString()) as unknown)
       .catch(() => null);
-    return { status, body, date: Date.parse(headers.date ?? ''), certificate };
+    return { status, body, date: Date.parse(headers['date'] ?? ''), certificate };
   } catch (error) {
-    throw signal.aborted ? signal.reason : error;
+    // The repair depends on the code of the system's error.
+    throw (error as Error).cause ?? error;
   } finally {
     address.agent.destroy();
   }

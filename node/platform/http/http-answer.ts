@@ -1,15 +1,9 @@
-import type { IncomingHttpHeaders } from 'node:http';
-import type { Readable } from 'node:stream';
+import type { IncomingMessage } from 'node:http';
+import { TLSSocket } from 'node:tls';
 import { Fault } from '../../../src/base/errors.ts';
 
 /** Reading this much costs less than a new connection. */
 const DISCARDED_BYTES = 64 * 1024;
-
-interface ReceivedAnswer {
-  readonly statusCode: number;
-  readonly headers: IncomingHttpHeaders;
-  readonly body: Readable & { dump(options: { readonly limit: number }): unknown };
-}
 
 /** The answer of another system. Its body must be read or discarded. */
 export class HttpAnswer {
@@ -18,16 +12,25 @@ export class HttpAnswer {
   readonly status: number;
   /** By names in lower case. The values of a repeated header are joined by commas. */
   readonly headers: Readonly<Record<string, string | undefined>>;
-  readonly #body: ReceivedAnswer['body'];
+  readonly #message: IncomingMessage;
+  readonly #stallMs: number;
 
-  constructor(url: URL, { statusCode, headers, body }: ReceivedAnswer) {
+  /** @param stallMs how long a reader may wait for the next bytes */
+  constructor(url: URL, message: IncomingMessage, stallMs: number) {
     this.url = url;
-    this.status = statusCode;
+    this.status = message.statusCode ?? 0;
     this.headers = Object.fromEntries(
-      Object.entries(headers).map(([name, value]) => [name, [value].flat().join(', ')]),
+      Object.entries(message.headersDistinct).map(([name, values]) => [name, values?.join(', ')]),
     );
     // An error between reads is thrown to the next reader.
-    this.#body = body.on('error', () => {});
+    this.#message = message.on('error', () => {});
+    this.#stallMs = stallMs;
+  }
+
+  /** That of the host, in PEM. It is known only before the body is read. */
+  get certificate(): string | undefined {
+    const { socket } = this.#message;
+    return socket instanceof TLSSocket ? socket.getPeerX509Certificate()?.toString() : undefined;
   }
 
   get isRedirect(): boolean {
@@ -56,15 +59,22 @@ export class HttpAnswer {
    * @throws Fault `peerUnreachable` if they are cut short or more than `maxBytes`
    */
   async *body(maxBytes: number): AsyncGenerator<Uint8Array, void> {
+    const startTimer = () => setTimeout(() => this.#message.destroy(stallError()), this.#stallMs);
+    let timer = startTimer();
     let size = 0;
     try {
-      for await (const bytes of this.#body as AsyncIterable<Buffer>) {
+      for await (const bytes of this.#message as AsyncIterable<Buffer>) {
+        // The time that a slow reader takes is no stall.
+        clearTimeout(timer);
         size += bytes.length;
         if (size > maxBytes) throw new Error(`it sent more than ${maxBytes} bytes`);
         yield bytes;
+        timer = startTimer();
       }
     } catch (cause) {
       throw unreachableHost(this.url, cause);
+    } finally {
+      clearTimeout(timer);
     }
   }
 
@@ -75,19 +85,24 @@ export class HttpAnswer {
 
   /** Leaves out the body. The connection stays open for the next request, unless the body is long. */
   discard(): void {
-    void this.#body.dump({ limit: DISCARDED_BYTES });
+    this.bytes(DISCARDED_BYTES).catch(() => {});
   }
+}
+
+export function stallError(): Error {
+  return new Error('nothing arrived in time');
 }
 
 export function unreachableHost({ host }: URL, cause: unknown, proxy: URL | null = null): Fault {
   const route = proxy === null ? '' : ` through the proxy ${proxy.host}`;
-  return new Fault('peerUnreachable', `${host} does not answer${route}${reasonOf(cause)}`, { cause });
+  return new Fault('peerUnreachable', `${host} does not answer${route}${describeCause(cause)}`, { cause });
 }
 
-function reasonOf(cause: unknown): string {
+function describeCause(cause: unknown): string {
   if (!(cause instanceof Error)) return '';
   const { message, code = '' } = cause as NodeJS.ErrnoException;
-  if (/^UND_ERR_.*_TIMEOUT$/.test(code)) return ': nothing arrived in time';
+  // Node's message for a body that was cut is only "aborted".
+  if (cause.message === 'aborted') return ': the connection was closed';
   // The error for a host with several addresses has no message.
   const reason = message || code;
   return reason === '' ? '' : `: ${reason}`;

@@ -1,9 +1,7 @@
 import { lookup as systemLookup } from 'node:dns/promises';
-import { Readable } from 'node:stream';
-import type { Dispatcher } from 'undici';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { VERSION } from '../version.ts';
-import { HttpAnswer, unreachableHost } from './http-answer.ts';
+import { type HttpAnswer, unreachableHost } from './http-answer.ts';
+import { type HttpRequest, HttpTransport } from './http-transport.ts';
 import { proxyFor } from './proxy-for.ts';
 import { expectPublicName, expectPublicUrl, type Lookup, lookupPublic } from './public-hosts.ts';
 
@@ -27,16 +25,6 @@ export interface HttpClientOptions {
   readonly lookup?: Lookup;
 }
 
-export interface HttpRequest {
-  /** Default: GET. */
-  readonly method?: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
-  /** With names in lower case. */
-  readonly headers?: Headers;
-  readonly body?: Uint8Array | AsyncIterable<Uint8Array>;
-  /** Also ends the answer. */
-  readonly signal: AbortSignal;
-}
-
 export interface FollowedRequest extends Omit<HttpRequest, 'method' | 'body'> {
   readonly method?: 'GET' | 'HEAD';
   /** Headers that only the origin of the first URL gets. */
@@ -47,22 +35,22 @@ export interface FollowedRequest extends Omit<HttpRequest, 'method' | 'body'> {
   readonly check?: (next: URL, from: URL) => void;
 }
 
-/** Firewalls refuse requests without the first two. Bodies are passed on as they are, because most have a checksum. */
-const DEFAULT_HEADERS = { 'user-agent': `quorate/${VERSION}`, accept: '*/*', 'accept-encoding': 'identity' };
+/** Firewalls refuse requests without the first. Bodies are passed on as they are, because most have a checksum. */
+const DEFAULT_HEADERS = { accept: '*/*', 'accept-encoding': 'identity' };
 /** Some headers come from users. With these, a request could reach another site than the one that was checked. */
 const CONNECTION_HEADERS = /^(?:host|connection|keep-alive|proxy-.*|te|transfer-encoding|upgrade|expect)$/i;
-const IDLE_CONNECTION_MAX_MS = 30_000;
+/** Many servers close an idle connection after five seconds. */
+const IDLE_MS = 4_000;
+const PROBE_MS = 60_000;
 const REDIRECTS_MAX = 10;
 const RESENDS_MAX = 2;
-/** The library notices the progress of an upload only between writes, so no write may be larger. */
-const WRITE_BYTES_MAX = 64 * 1024;
 
 /** Sends all requests to other systems, directly or through the proxy that the environment names. */
 export class HttpClient {
   readonly #options: HttpClientOptions;
   readonly #lookup: Lookup;
-  /** By trust and proxy, so that a connection is only used again under the rules by which it was made. */
-  readonly #dispatchers = new Map<string, Promise<Dispatcher>>();
+  /** By trust, protocol and proxy, so that a connection is only used again under the rules by which it was made. */
+  readonly #transports = new Map<string, HttpTransport>();
 
   constructor(options: HttpClientOptions) {
     this.#options = options;
@@ -80,9 +68,9 @@ export class HttpClient {
     const proxy = proxyFor(url, env);
     try {
       if (reach === 'public' && proxy !== null) await expectPublicName(url, this.#lookup, request.signal);
-      const key = `${reach} ${proxy?.href}`;
-      const dispatcher = await this.#dispatchers.getOrInsertComputed(key, () => this.#openDispatcher(reach, proxy));
-      return new HttpAnswer(url, await exchange(dispatcher, url, request));
+      const key = `${reach} ${url.protocol} ${proxy?.href}`;
+      const transport = this.#transports.getOrInsertComputed(key, () => this.#openTransport(reach, url, proxy));
+      return await sendWithResends(transport, url, request);
     } catch (cause) {
       throw cause instanceof Rejection ? cause : unreachableHost(url, cause, proxy);
     }
@@ -109,27 +97,18 @@ export class HttpClient {
     }
   }
 
-  /** Most nodes never send a request, so they start without the library. */
-  async #openDispatcher(reach: 'anywhere' | 'public', proxy: URL | null): Promise<Dispatcher> {
-    const { Agent, Pool, ProxyAgent } = await import('undici');
+  #openTransport(reach: 'anywhere' | 'public', { protocol }: URL, proxy: URL | null): HttpTransport {
     const { stallMs, ca, clientCertificate } = this.#options;
-    const times = {
-      connectTimeout: stallMs,
-      headersTimeout: stallMs,
-      bodyTimeout: stallMs,
-      keepAliveMaxTimeout: IDLE_CONNECTION_MAX_MS,
-    };
-    // With HTTP/2, all downloads from a host would share the bandwidth and the failures of one connection.
-    const common = { ...times, allowH2: false };
-    const tls = reach === 'anywhere' ? { ...(ca !== undefined && { ca }), ...clientCertificate } : {};
-    if (proxy === null) {
-      return new Agent({ ...common, connect: reach === 'public' ? { lookup: lookupPublic(this.#lookup) } : tls });
-    }
-    return new ProxyAgent({
-      ...common,
-      uri: proxy.href,
-      requestTls: tls,
-      clientFactory: (origin, options) => new Pool(origin, { ...options, ...common }),
+    return new HttpTransport({
+      protocol,
+      // Proxies often allow tunnels only to the port of HTTPS.
+      proxy: proxy && { url: proxy, mode: protocol === 'https:' ? 'tunnel' : 'forward' },
+      certificates: reach === 'anywhere' ? { ca, ...clientCertificate } : {},
+      lookup: reach === 'public' ? lookupPublic(this.#lookup) : undefined,
+      connectMs: stallMs,
+      stallMs,
+      idleMs: IDLE_MS,
+      probeMs: PROBE_MS,
     });
   }
 }
@@ -141,39 +120,16 @@ export function resolveUrl(text: string, base: URL): URL {
   throw new Fault('peerUnreachable', `${base.host} returned a URL that is neither HTTP nor HTTPS`);
 }
 
-async function exchange(dispatcher: Dispatcher, url: URL, request: HttpRequest): Promise<Dispatcher.ResponseData> {
-  const { method = 'GET', headers = {}, body = null, signal } = request;
+async function sendWithResends(transport: HttpTransport, url: URL, request: HttpRequest): Promise<HttpAnswer> {
+  const { method = 'GET', headers = {} } = request;
   const given = Object.entries(headers).filter(([name]) => !CONNECTION_HEADERS.test(name));
-  const isOneWrite = body === null || (body instanceof Uint8Array && body.length <= WRITE_BYTES_MAX);
-  if (!isOneWrite && body instanceof Uint8Array) given.push(['content-length', String(body.length)]);
   for (let resends = 0; ; resends += 1) {
     try {
-      return await dispatcher.request({
-        origin: url.origin,
-        path: url.pathname + url.search,
-        method,
-        headers: { ...DEFAULT_HEADERS, ...authorizationIn(url), ...Object.fromEntries(given) },
-        body: isOneWrite ? body : Readable.from(writesOf(body), { objectMode: false }),
-        signal,
-      });
+      return await transport.send(url, { ...request, headers: { ...DEFAULT_HEADERS, ...Object.fromEntries(given) } });
     } catch (error) {
       // The host may have closed an idle connection in the moment in which it was used again.
       const isRead = method === 'GET' || method === 'HEAD';
-      if (!isRead || !isClosedConnection(error) || resends === RESENDS_MAX) throw error;
+      if (!isRead || (error as NodeJS.ErrnoException).code !== 'ECONNRESET' || resends === RESENDS_MAX) throw error;
     }
   }
-}
-
-async function* writesOf(body: Uint8Array | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
-  for await (const chunk of body instanceof Uint8Array ? [body] : body)
-    for (let at = 0; at < chunk.length; at += WRITE_BYTES_MAX) yield chunk.subarray(at, at + WRITE_BYTES_MAX);
-}
-
-function authorizationIn({ username, password }: URL): Headers {
-  if (username === '' && password === '') return {};
-  return { authorization: `Basic ${Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64')}` };
-}
-
-function isClosedConnection(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && (error.code === 'ECONNRESET' || error.code === 'UND_ERR_SOCKET');
 }

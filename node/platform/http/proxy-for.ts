@@ -5,7 +5,6 @@ import { hostOf, isLoopback } from '../net/address.ts';
 /**
  * The proxy for a URL, or null. The variables are read as Docker, containerd and gitlab-runner read them, because they
  * are usually set once for all of these: this machine is never reached through a proxy, and NO_PROXY may list networks.
- * The rules of undici differ in both.
  * @throws Fault `peerUnreachable` if the variable is malformed
  */
 export function proxyFor(url: URL, env: NodeJS.ProcessEnv): URL | null {

@@ -2,8 +2,8 @@ import { AwsV4Signer } from 'aws4fetch';
 import type { sleep } from '../../../src/async/sleep.ts';
 import { Backoff, type BackoffLimits } from '../../../src/base/backoff.ts';
 import { awsHost } from '../../platform/http/aws-host.ts';
-import { HttpClient } from '../../platform/http/http-client.ts';
 import { elementAt, rootOf, textAt, type XmlElement } from '../../platform/http/xml-answer.ts';
+import { EngineHttp } from '../common/engine-http.ts';
 import { hideSecrets } from '../common/hide-secrets.ts';
 import { EngineError } from '../driver.ts';
 import type { FindCredentials } from './credentials.ts';
@@ -29,8 +29,8 @@ interface Ec2ApiDependencies extends Clock {
 
 /** The Query API of EC2 in one region. It repeats only requests that were throttled. */
 export class Ec2Api {
-  readonly #http = new HttpClient({ trusts: () => true, stallMs: STALL_MS });
-  readonly #parts: Ec2ApiDependencies;
+  readonly #http = new EngineHttp({ stallMs: STALL_MS, answerBytes: ANSWER_BYTES });
+  readonly #dependencies: Ec2ApiDependencies;
   readonly #region: string;
   readonly #url: URL;
 
@@ -38,7 +38,7 @@ export class Ec2Api {
     dependencies: Ec2ApiDependencies,
     { region, endpoint }: { region: string; endpoint: string | undefined },
   ) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#region = region;
     this.#url = new URL(endpoint ?? `https://${awsHost('ec2', region)}`);
   }
@@ -51,13 +51,13 @@ export class Ec2Api {
         return await this.#callOnce(action, parameters, signal);
       } catch (error) {
         if (!(error instanceof Ec2Error && error.isThrottled) || backoff.failures >= THROTTLED_RETRIES) throw error;
-        await this.#parts.sleep(backoff.nextDelayMs(), { signal });
+        await this.#dependencies.sleep(backoff.nextDelayMs(), { signal });
       }
     }
   }
 
   async #callOnce(action: string, parameters: Ec2Parameters, signal: AbortSignal): Promise<XmlElement> {
-    const credentials = await this.#parts.findCredentials(signal);
+    const credentials = await this.#dependencies.findCredentials(signal);
     const form = new URLSearchParams({ Action: action, Version: API_VERSION });
     for (const [name, value] of Object.entries(parameters)) if (value !== undefined) form.set(name, value);
     const body = form.toString();
@@ -72,7 +72,8 @@ export class Ec2Api {
       headers: { 'content-type': 'application/x-www-form-urlencoded; charset=utf-8' },
       body,
     }).sign();
-    const { status, text } = await this.#post(Object.fromEntries(headers), body, signal);
+    const request = { method: 'POST', headers: Object.fromEntries(headers), body: Buffer.from(body), signal } as const;
+    const { status, text } = await this.#http.send(this.#url, request);
 
     const root = rootOf(text);
     if (status === 200 && root?.name === `${action}Response`) return root;
@@ -84,18 +85,5 @@ export class Ec2Api {
     // Messages may quote the request.
     const secrets = [credentials.sessionToken, parameters['UserData']].filter((secret) => secret !== undefined);
     throw new Ec2Error(status, code, hideSecrets(textAt(error, 'Message') ?? '', secrets).slice(0, MESSAGE_LENGTH));
-  }
-
-  async #post(
-    headers: Readonly<Record<string, string>>,
-    body: string,
-    signal: AbortSignal,
-  ): Promise<{ status: number; text: string }> {
-    try {
-      const answer = await this.#http.send(this.#url, { method: 'POST', headers, body: Buffer.from(body), signal });
-      return { status: answer.status, text: (await answer.bytes(ANSWER_BYTES)).toString() };
-    } catch (cause) {
-      throw new EngineError('unreachable', cause instanceof Error ? cause.message : String(cause), { cause });
-    }
   }
 }

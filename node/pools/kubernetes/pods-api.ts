@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { HttpClient } from '../../platform/http/http-client.ts';
+import { EngineHttp } from '../common/engine-http.ts';
 import { EngineError } from '../driver.ts';
 import type { Access, AccessSource } from './access.ts';
 
@@ -24,7 +24,7 @@ interface PodsRequest {
 export class PodsApi {
   readonly #source: AccessSource;
   readonly #namespace: string | undefined;
-  #connection: { readonly key: string; readonly client: HttpClient } | null = null;
+  readonly #http = new EngineHttp({ stallMs: STALL_MS, answerBytes: ANSWER_BYTES });
 
   constructor(source: AccessSource, namespace: string | undefined) {
     this.#source = source;
@@ -46,7 +46,7 @@ export class PodsApi {
     if (request.expected?.includes(reason)) return null;
     const words = request.hidden === undefined ? message : message.replaceAll(request.hidden, '***');
     const text = `${host} answered with ${status}${words === '' ? '' : `: ${words.slice(0, MESSAGE_LENGTH)}`}`;
-    throw new EngineError(kindOf(status, message), text);
+    throw new EngineError(classifyFailure(status, message), text);
   }
 
   async #exchange(access: Access, request: PodsRequest, signal: AbortSignal) {
@@ -61,35 +61,24 @@ export class PodsApi {
       ...(body && { 'content-type': 'application/json' }),
       ...(access.token && { authorization: `Bearer ${access.token}` }),
     };
-    try {
-      const content = body && { body: Buffer.from(JSON.stringify(body)) };
-      const answer = await this.#clientFor(access).send(url, { method, headers, signal, ...content });
-      return { status: answer.status, json: jsonOf(await answer.bytes(ANSWER_BYTES)) };
-    } catch (cause) {
-      throw new EngineError('unreachable', (cause as Error).message, { cause });
-    }
-  }
-
-  #clientFor({ ca, clientCertificate, isDirect }: Access): HttpClient {
-    const key = JSON.stringify([ca, clientCertificate]);
-    if (this.#connection?.key !== key) {
-      const options = { trusts: () => true, stallMs: STALL_MS, ca, clientCertificate, ...(isDirect && { env: {} }) };
-      this.#connection = { key, client: new HttpClient(options) };
-    }
-    return this.#connection.client;
+    const content = body && { body: Buffer.from(JSON.stringify(body)) };
+    const { ca, clientCertificate, isDirect } = access;
+    const connection = { ca, clientCertificate, ...(isDirect && { env: {} }) };
+    const { status, text } = await this.#http.send(url, { method, headers, signal, ...content }, connection);
+    return { status, json: parseJsonOrNull(text) };
   }
 }
 
-function kindOf(status: number, message: string): EngineError['kind'] {
+function classifyFailure(status: number, message: string): EngineError['kind'] {
   // An exhausted quota has the same status and reason as missing rights.
   if (status === 403 && message.includes('exceeded quota')) return 'shortage';
   // Concurrent requests can conflict while they update the usage of a quota.
   return status >= 500 || [408, 409, 429].includes(status) ? 'unreachable' : 'refused';
 }
 
-function jsonOf(bytes: Buffer): unknown {
+function parseJsonOrNull(text: string): unknown {
   try {
-    return JSON.parse(bytes.toString());
+    return JSON.parse(text);
   } catch {
     return null;
   }

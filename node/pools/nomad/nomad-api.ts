@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { z } from 'zod';
 import type { NomadOptions } from '../../../src/pools/driver-settings.ts';
-import { HttpClient } from '../../platform/http/http-client.ts';
+import { EngineHttp } from '../common/engine-http.ts';
 import { type DriverContext, EngineError } from '../driver.ts';
 import type { NomadEngine } from './engine.ts';
 
@@ -10,7 +10,7 @@ const ANSWER_BYTES = 32 * 1024 * 1024;
 const ERROR_LENGTH = 600;
 
 export interface NomadRequest {
-  readonly method?: 'POST' | 'DELETE';
+  readonly method?: 'GET' | 'POST' | 'DELETE';
   /** After `/v1/`. */
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
@@ -22,8 +22,7 @@ type Context = Pick<DriverContext<NomadOptions, NomadEngine>, 'options' | 'engin
 /** The HTTP API of Nomad, in the namespace and region of one pool. Every failure is an `EngineError`. */
 export class NomadApi {
   readonly #context: Context;
-  /** Replaced when the files of its certificates change. */
-  #client: { readonly key: string; readonly http: HttpClient } | null = null;
+  readonly #http = new EngineHttp({ stallMs: STALL_MS, answerBytes: ANSWER_BYTES });
 
   constructor(context: Context) {
     this.#context = context;
@@ -38,28 +37,17 @@ export class NomadApi {
     }
   }
 
-  async text({ method, path, query, body }: NomadRequest, signal: AbortSignal): Promise<string> {
+  async text({ method = 'GET', path, query, body }: NomadRequest, signal: AbortSignal): Promise<string> {
     const { namespace = 'default', region } = this.#context.options;
     const url = new URL(`${this.#context.engine.address.replace(/\/$/, '')}/v1/${path}`);
     url.search = new URLSearchParams({ ...query, namespace, ...(region !== undefined && { region }) }).toString();
-    const [http, token] = await Promise.all([this.#http(), this.#token()]);
-    let status: number;
-    let text: string;
-    try {
-      const answer = await http.send(url, {
-        method: method ?? 'GET',
-        headers: token === undefined ? {} : { 'x-nomad-token': token },
-        ...(body !== undefined && { body: Buffer.from(JSON.stringify(body)) }),
-        signal,
-      });
-      status = answer.status;
-      text = (await answer.bytes(ANSWER_BYTES)).toString();
-    } catch (cause) {
-      throw new EngineError('unreachable', cause instanceof Error ? cause.message : String(cause), { cause });
-    }
+    const [certificates, token] = await Promise.all([this.#readCertificates(), this.#token()]);
+    const headers = token === undefined ? {} : { 'x-nomad-token': token };
+    const content = body && { body: Buffer.from(JSON.stringify(body)) };
+    const { status, text } = await this.#http.send(url, { method, headers, signal, ...content }, certificates);
     if (status === 200) return text;
     const words = text.slice(0, ERROR_LENGTH).replaceAll(/\s+/g, ' ').trim();
-    throw new EngineError(kindOf(status, words), `Nomad answered with ${status}: ${words}`);
+    throw new EngineError(classifyFailure(status, words), `Nomad answered with ${status}: ${words}`);
   }
 
   async #token(): Promise<string | undefined> {
@@ -68,20 +56,15 @@ export class NomadApi {
     return (await (tokenSecret === undefined ? read(engine.tokenFile) : this.#context.secret(tokenSecret)))?.trim();
   }
 
-  async #http(): Promise<HttpClient> {
+  async #readCertificates() {
     const { caFile, certFile, keyFile } = this.#context.engine;
-    const [ca, cert, privateKey] = await Promise.all([caFile, certFile, keyFile].map(read));
-    const key = `${ca}${cert}`;
-    if (this.#client?.key !== key) {
-      const clientCertificate = cert === undefined || privateKey === undefined ? undefined : { cert, key: privateKey };
-      this.#client = { key, http: new HttpClient({ trusts: () => true, stallMs: STALL_MS, ca, clientCertificate }) };
-    }
-    return this.#client.http;
+    const [ca, cert, key] = await Promise.all([caFile, certFile, keyFile].map(read));
+    return { ca, clientCertificate: cert === undefined || key === undefined ? undefined : { cert, key } };
   }
 }
 
 /** Nomad reports many faults of a request with 500. */
-function kindOf(status: number, words: string): EngineError['kind'] {
+function classifyFailure(status: number, words: string): EngineError['kind'] {
   if (status === 429 || /quota/i.test(words)) return 'shortage';
   const isRefusal = status < 500 || /errors? occurred|nonexistent|no path to region|permission denied/i.test(words);
   return isRefusal ? 'refused' : 'unreachable';

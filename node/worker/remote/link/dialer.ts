@@ -141,7 +141,7 @@ export async function openSocket<Result>(
   socket.on('error', fail);
   socket.once('unexpected-response', (_, message) => {
     const seconds = message.statusCode === 429 ? Number(message.headers['retry-after']) : 0;
-    const answer = address.answerOf(message);
+    const answer = address.toAnswer(message);
     void answerError(answer).then((error) => {
       if (seconds >= 1) return reject(new MemberBusy(error.message, seconds));
       // A member finds the request invalid if a proxy has removed the headers of the upgrade.

@@ -1,13 +1,10 @@
-import http from 'node:http';
-import https from 'node:https';
-import { pipeline, Readable } from 'node:stream';
+import type { Agent, ClientRequest, IncomingMessage } from 'node:http';
 import { assert, type Fault } from '../../../../src/base/errors.ts';
+import { ProxyError } from '../../../platform/http/connection-agent.ts';
 import { HttpAnswer, unreachableHost } from '../../../platform/http/http-answer.ts';
-import type { HttpRequest } from '../../../platform/http/http-client.ts';
+import { type HttpRequest, HttpTransport, type RequestHead } from '../../../platform/http/http-transport.ts';
 import { proxyFor } from '../../../platform/http/proxy-for.ts';
-import { VERSION } from '../../../platform/version.ts';
 import { ProxyRefusal } from './answer-error.ts';
-import { memberAgent } from './member-agent.ts';
 
 export interface AddressOptions {
   /** At least one, each as `baseUrl` returns it. */
@@ -20,11 +17,15 @@ export interface AddressOptions {
 
 /** A request fails when the member neither sends nor receives anything for this long. */
 const STALL_MS = 60_000;
+const CONNECT_MS = 5_000;
+/** Load balancers close idle connections after a minute or so, and a request that crosses the close fails. */
+const IDLE_MS = 20_000;
 
 /** A member, or a load balancer in front of several. */
 export class MemberAddress {
   readonly base: string;
-  readonly agent: http.Agent;
+  readonly agent: Agent;
+  readonly #transport: HttpTransport;
   readonly #url: URL;
   readonly #proxy: URL | null;
 
@@ -33,40 +34,41 @@ export class MemberAddress {
     this.base = base;
     this.#url = new URL(base);
     this.#proxy = proxyFor(this.#url, env);
-    this.agent = memberAgent(this.#url, { proxy: this.#proxy, ca });
+    this.#transport = new HttpTransport({
+      protocol: this.#url.protocol,
+      proxy: this.#proxy && { url: this.#proxy, mode: 'tunnel' },
+      certificates: { ca },
+      connectMs: CONNECT_MS,
+      stallMs: STALL_MS,
+      idleMs: IDLE_MS,
+    });
+    this.agent = this.#transport.agent;
   }
 
   /** Begins a request. The path is sent as it is. */
-  open(path: string, options: Pick<http.RequestOptions, 'method' | 'headers' | 'signal'>): http.ClientRequest {
-    const { protocol, pathname } = this.#url;
-    const whole = `${pathname === '/' ? '' : pathname}${path}`;
-    return (protocol === 'https:' ? https : http).request(this.#url, { ...options, path: whole, agent: this.agent });
+  open(path: string, head: RequestHead): ClientRequest {
+    return this.#transport.open(this.#url, this.#withPrefix(path), head);
   }
 
   /** Returns the answer whatever its status. @throws Fault `peerUnreachable`, also when the signal aborts */
-  send(path: string, { method = 'GET', headers, body, signal }: HttpRequest): Promise<HttpAnswer> {
-    return new Promise((resolve, reject) => {
-      const request = this.open(path, { method, headers: { 'user-agent': `quorate/${VERSION}`, ...headers }, signal });
-      request.setTimeout(STALL_MS, () => request.destroy(new Error('nothing arrived in time')));
-      request.on('error', (cause) => reject(this.unreachable(cause)));
-      request.once('response', (message) => resolve(this.answerOf(message)));
-      if (body === undefined || body instanceof Uint8Array) request.end(body);
-      else
-        pipeline(
-          Readable.from(body, { objectMode: false }),
-          request,
-          (cause) => cause && reject(this.unreachable(cause)),
-        );
-    });
+  async send(path: string, request: HttpRequest): Promise<HttpAnswer> {
+    try {
+      return await this.#transport.send(new URL(this.#url.origin + this.#withPrefix(path)), request);
+    } catch (cause) {
+      throw this.unreachable(cause);
+    }
   }
 
-  answerOf(message: http.IncomingMessage): HttpAnswer {
-    const body = Object.assign(message, { dump: () => message.resume() });
-    return new HttpAnswer(this.#url, { statusCode: message.statusCode ?? 0, headers: message.headers, body });
+  toAnswer(message: IncomingMessage): HttpAnswer {
+    return new HttpAnswer(this.#url, message, STALL_MS);
   }
 
   unreachable(cause: unknown): Fault {
-    return cause instanceof ProxyRefusal ? cause : unreachableHost(this.#url, cause, this.#proxy);
+    return cause instanceof ProxyError ? new ProxyRefusal(cause) : unreachableHost(this.#url, cause, this.#proxy);
+  }
+
+  #withPrefix(path: string): string {
+    return this.#url.pathname === '/' ? path : this.#url.pathname + path;
   }
 }
 

@@ -1,9 +1,8 @@
-import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
+import { ClientRequest, createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import { type AddressInfo, connect, type Socket } from 'node:net';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HttpClient, type HttpClientOptions } from '../../../../node/platform/http/http-client.ts';
 import { VERSION } from '../../../../node/platform/version.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
@@ -106,16 +105,66 @@ describe('a request', () => {
   });
 
   it('sends a large body in small writes, each of which counts as progress', async () => {
-    const writes: number[] = [];
-    const note = (message: unknown): void => void writes.push((message as { chunk: Buffer }).chunk.length);
-    subscribe('undici:request:bodyChunkSent', note);
-    onTestFinished(() => void unsubscribe('undici:request:bodyChunkSent', note));
+    const write = vi.spyOn(ClientRequest.prototype, 'write');
+    onTestFinished(() => write.mockRestore());
     const { url, requests } = await listen((request, response) => request.resume().on('end', () => response.end()));
     const bytes = Buffer.alloc(65_537);
     for (const body of [bytes, singleChunk(bytes)])
       (await clientWith().send(url, { method: 'PUT', body, signal })).discard();
-    expect(writes).toEqual([65_536, 1, 65_536, 1]);
+    expect(write.mock.calls.map(([chunk]) => (chunk as Buffer).length)).toEqual([65_536, 1, 65_536, 1]);
     expect(requests[0]?.headers['content-length']).toBe('65537');
+  });
+
+  it('never announces another length than that of its body', async () => {
+    const { url, requests } = await listen((request, answer) => request.resume().on('end', () => answer.end()));
+    const request = { headers: { 'content-length': '2' }, signal };
+    (await clientWith().send(url, request)).discard();
+    (await clientWith().send(url, { method: 'DELETE', body: Buffer.from('abc'), signal })).discard();
+    expect(requests.map(({ headers }) => Number(headers['content-length'] ?? 0))).toEqual([0, 3]);
+    for (const text of ['a', 'abc']) {
+      const sending = clientWith().send(url, { ...request, method: 'PUT', body: singleChunk(Buffer.from(text)) });
+      await expect(sending).rejects.toThrow('content-length');
+    }
+  });
+
+  it('stops its upload when the host refuses it or stops reading', async () => {
+    const { url } = await listen(({ url: path }, answer) => path === '/' && answer.writeHead(413).end('no'));
+    let closed = 0;
+    async function* endless(): AsyncGenerator<Uint8Array> {
+      try {
+        for (;;) yield Buffer.alloc(65_536);
+      } finally {
+        closed += 1;
+      }
+    }
+    const answer = await clientWith().send(url, { method: 'PUT', body: endless(), signal });
+    expect([answer.status, String(await answer.bytes(2))]).toEqual([413, 'no']);
+    const stalled = clientWith({ stallMs: 50 }).send(new URL('/deaf', url), { method: 'PUT', body: endless(), signal });
+    await expect(stalled).rejects.toThrow('in time');
+    await expect.poll(() => closed).toBe(2);
+  });
+
+  it('does not take an aborted answer without a length for complete', async () => {
+    const { url } = await listen(({ socket }) => socket.write('HTTP/1.0 200 OK\r\n\r\nbegun'));
+    const abort = new AbortController();
+    const reading = (await clientWith().send(url, { signal: abort.signal })).bytes(100);
+    abort.abort();
+    await expect(reading).rejects.toMatchObject({ code: 'peerUnreachable' });
+  });
+
+  it('counts only the time in which its reader waits as a stall', async () => {
+    const { url, sockets } = await listen((_, answer) => answer.writeHead(200, { 'content-length': 3 }).write('a'));
+    const chunks = (await clientWith().send(url, { signal })).body(3);
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    await chunks.next();
+    vi.advanceTimersByTime(60_000);
+    sockets[0]?.write('b');
+    expect((await chunks.next()).value).toEqual(Buffer.from('b'));
+    await Promise.all([
+      expect(chunks.next()).rejects.toThrow('nothing arrived in time'),
+      vi.advanceTimersByTimeAsync(60_000),
+    ]);
   });
 
   it('fails if the answer is too long, cut short or silent', async () => {
@@ -128,7 +177,9 @@ describe('a request', () => {
     await expect(read('/begun', 4)).rejects.toThrow('more than 4 bytes');
     await expect(read('/cut', 100)).rejects.toMatchObject({ code: 'peerUnreachable' });
     await Promise.all(
-      ['/', '/begun'].map((path) => expect(read(path, 100, 20)).rejects.toThrow('nothing arrived in time')),
+      ['/', '/begun'].map((path) =>
+        expect(read(path, 100, 20)).rejects.toThrow(/(nothing arrived|no connection) in time/),
+      ),
     );
   });
 });
@@ -174,13 +225,18 @@ describe('a proxy', () => {
     for (const { headers } of requests) expect(headers['proxy-authorization']).toBe(`Basic ${btoa('ann:p@ss')}`);
   });
 
+  it('that refuses its login is not taken for the host', async () => {
+    const { env } = await startProxy((_, answer) => answer.writeHead(407).end());
+    await expect(clientWith({ env }).send(new URL('http://site.example/'), { signal })).rejects.toThrow(/proxy.*407/);
+  });
+
   it('leads only to a host with a valid certificate; an own authority counts only for trusted ones', async () => {
     const { certificate: ca, key } = makeCertificate(await tempFolder(), { hosts: ['site.example'] });
     const site = await listen((_, answer) => answer.end('text'), createSecureServer({ cert: ca, key }));
     const { env, seen } = await startProxy((_, answer) => answer.end(), site.port);
     const get = (host: string, options: Partial<HttpClientOptions>) =>
       clientWith({ env, ca, ...options }).send(new URL(`https://${host}/`), { signal });
-    await expect(get('other.example', {})).rejects.toThrow(/altnames|Secure Proxy/);
+    await expect(get('other.example', {})).rejects.toThrow(/altnames/);
     await expect(get('site.example', { trusts: () => false, lookup: resolvesTo() })).rejects.toThrow(/self-signed/);
     expect(String(await (await get('site.example', {})).bytes(4))).toBe('text');
     expect(seen()).toEqual(['CONNECT other.example:443', 'CONNECT site.example:443', 'CONNECT site.example:443']);

@@ -1,10 +1,8 @@
-import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import { connect, type Socket } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type AgentOptions, memberAgent } from '../../../../../node/worker/remote/link/member-agent.ts';
+import { MemberAddress } from '../../../../../node/worker/remote/link/member-addresses.ts';
 import { makeCertificate } from '../../../../support/certificate.ts';
 import { makeTempFolder } from '../../../../support/temp-folder.ts';
 import { listen } from '../listen.ts';
@@ -27,14 +25,15 @@ async function memberBehindProxy() {
   return { ca: certificate, port: member.port, tunnels, proxy: new URL(`http://me:p%40ss@127.0.0.1:${port}`) };
 }
 
-async function get(url: string, options: AgentOptions): Promise<string> {
-  const agent = memberAgent(new URL(url), options);
-  onTestFinished(() => agent.destroy());
-  const [response] = (await once(https.get(url, { agent }), 'response')) as [IncomingMessage];
-  return text(response);
+async function get(url: string, { proxy, ca }: { proxy: URL | null; ca: string | undefined }): Promise<string> {
+  const address = new MemberAddress(url, { ca, env: { HTTPS_PROXY: proxy?.href, HTTP_PROXY: proxy?.href } });
+  onTestFinished(() => address.agent.destroy());
+  const answer = await address.send('/', { signal: new AbortController().signal });
+  expect(answer.certificate?.trim()).toBe(ca?.trim());
+  return String(await answer.bytes(100));
 }
 
-describe('the agent of a worker', () => {
+describe('the address of a member', () => {
   it('trusts a member only with its certificate', async () => {
     const { ca, port } = await memberBehindProxy();
     const url = `https://127.0.0.1:${port}`;
@@ -47,6 +46,10 @@ describe('the agent of a worker', () => {
     expect(await get('https://member.test', { proxy, ca })).toBe('member');
     expect(tunnels).toEqual(['member.test:443']);
     await expect(get('https://other.test', { proxy, ca })).rejects.toThrow(/does not match/);
-    await expect(get('https://member.test', { proxy: new URL(proxy.origin), ca })).rejects.toThrow(/with 407/);
+    await expect(get('https://member.test', { proxy: new URL(proxy.origin), ca })).rejects.toThrow(
+      /with 407 instead of a node/,
+    );
+    await expect(get('http://member.test', { proxy, ca })).rejects.toThrow('through the proxy');
+    expect(tunnels.at(-1)).toBe('member.test:80');
   });
 });

@@ -1,0 +1,125 @@
+import { addAbortListener } from 'node:events';
+import http, { type ClientRequest, type IncomingMessage } from 'node:http';
+import https from 'node:https';
+import { VERSION } from '../version.ts';
+import { type ConnectionOptions, createConnectionAgent, ProxyError, proxyLogin } from './connection-agent.ts';
+import { HttpAnswer, stallError } from './http-answer.ts';
+
+export interface TransportOptions extends ConnectionOptions {
+  /** A request fails when it waits this long for the host to send or receive anything. */
+  readonly stallMs: number;
+}
+
+export interface HttpRequest {
+  /** Default: GET. */
+  readonly method?: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+  /** With names in lower case. */
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: Uint8Array | AsyncIterable<Uint8Array>;
+  /** Also ends the answer. */
+  readonly signal: AbortSignal;
+}
+
+export interface RequestHead {
+  readonly method?: string | undefined;
+  readonly headers: http.OutgoingHttpHeaders;
+}
+
+/** Over TLS, the progress of an upload shows only between writes, so no write may be larger. */
+const WRITE_BYTES_MAX = 64 * 1024;
+
+/** Sends requests over connections of one kind. It chooses no proxy, follows no redirect and repeats nothing. */
+export class HttpTransport {
+  readonly agent: http.Agent;
+  readonly #options: TransportOptions;
+
+  constructor(options: TransportOptions) {
+    this.agent = createConnectionAgent(options);
+    this.#options = options;
+  }
+
+  /** Begins a request, without a limit on its time. The path replaces that of the URL, and is sent as it is. */
+  open(url: URL, path: string, { method, headers }: RequestHead): ClientRequest {
+    const { protocol, proxy } = this.#options;
+    const head =
+      proxy?.mode === 'forward'
+        ? { path: url.origin + path, headers: { ...headers, ...proxyLogin(proxy.url) } }
+        : { path, headers };
+    return (protocol === 'https:' ? https : http).request(url, { ...head, method, agent: this.agent });
+  }
+
+  /**
+   * Returns the answer whatever its status, also if it arrives before the whole body was sent.
+   * @throws ProxyError, a system error, that of the body, or the reason of the signal
+   */
+  async send(url: URL, { method = 'GET', headers, body, signal }: HttpRequest): Promise<HttpAnswer> {
+    const { proxy, stallMs } = this.#options;
+    signal.throwIfAborted();
+    const head = { method, headers: { 'user-agent': `quorate/${VERSION}`, ...headers } };
+    const request = this.open(url, url.pathname + url.search, head);
+    const answer = new HttpAnswer(url, await exchange(request, body, signal, stallMs), stallMs);
+    if (proxy?.mode !== 'forward' || answer.status !== 407) return answer;
+    answer.discard();
+    throw new ProxyError(proxy.url, answer.status);
+  }
+}
+
+function exchange(
+  request: ClientRequest,
+  body: HttpRequest['body'],
+  signal: AbortSignal,
+  stallMs: number,
+): Promise<IncomingMessage> {
+  const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
+  let response: IncomingMessage | undefined;
+  // Node drops the rest of the response to a destroyed request, and may then end it as if it were whole.
+  const fail = (cause: unknown): void => {
+    reject(cause);
+    response?.destroy(cause as Error);
+    request.destroy();
+  };
+  const abort = addAbortListener(signal, () => fail(signal.reason));
+  request.once('close', () => {
+    abort[Symbol.dispose]();
+    if (response === undefined) reject(new Error('the connection was closed'));
+  });
+  request.on('error', (error: NodeJS.ErrnoException) => {
+    // Some servers end a body without a length by a reset. Node itself reports any other body that a reset cuts.
+    if (response === undefined || !(response.complete || error.code === 'ECONNRESET')) fail(error);
+  });
+  request.once('socket', (socket) => {
+    const onSilence = (): void => {
+      const waitsForHost = request.writableEnded || request.writableLength > 0;
+      if (response === undefined && waitsForHost) fail(stallError());
+      // An answer that is never read must not keep its connection.
+      else if (response?.complete) socket.destroy();
+    };
+    socket.setTimeout(stallMs).on('timeout', onSilence);
+    request.once('close', () => socket.off('timeout', onSilence));
+  });
+  request.once('response', (message) => {
+    response = message;
+    // A host that has answered needs no more of the body.
+    message.once('close', () => request.writableFinished || request.destroy());
+    resolve(message);
+  });
+  writeBody(request, body).catch(fail);
+  return promise;
+}
+
+async function writeBody(request: ClientRequest, body: HttpRequest['body']): Promise<void> {
+  // With a wrong length, the host would misread the next request on this connection.
+  Object.assign(request, { strictContentLength: true });
+  if (body instanceof Uint8Array) request.setHeader('content-length', body.length);
+  else if (body === undefined && request.hasHeader('content-length')) request.setHeader('content-length', 0);
+  let resume = (): void => {};
+  request.on('drain', () => resume()).once('close', () => resume());
+  for await (const chunk of body instanceof Uint8Array ? [body] : (body ?? [])) {
+    for (let at = 0; at < chunk.length; at += WRITE_BYTES_MAX) {
+      if (request.writableNeedDrain) await new Promise<void>((resolve) => (resume = resolve));
+      if (request.destroyed) return;
+      request.write(chunk.subarray(at, at + WRITE_BYTES_MAX));
+    }
+  }
+  request.end();
+}
