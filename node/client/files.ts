@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import type { CallOptions, QuorateClient } from '../../src/client/index.ts';
 import { scanFolder } from '../blobs/trees/scan-folder.ts';
 import { uploadTree } from './upload-tree.ts';
-import { writeOutputs } from './write-outputs.ts';
+import { writeOutputs } from './write-tree.ts';
 import { makeWhole } from './write-whole.ts';
 
 export interface UploadOptions extends CallOptions {

@@ -1,10 +1,11 @@
 import { createHash, hash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
 import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
-import { type BlobName, formatName, isEmptyBlob } from '../../src/content/cas/digest.ts';
+import type { QuorateClient } from '../../src/client/client.ts';
 import type { CallOptions } from '../../src/client/http/calls.ts';
 import { UnreachableError } from '../../src/client/http/client-error.ts';
-import type { QuorateClient } from '../../src/client/client.ts';
+import { type BlobName, formatName, isEmptyBlob } from '../../src/content/cas/digest.ts';
 import { concat } from '../blobs/bytes/blob-bytes.ts';
 
 /** In a row without a new byte: one more than the members in the minority of seven voters. */
@@ -51,4 +52,11 @@ export async function* download(
   }
   if (hasher.digest('hex') !== expected)
     throw new Rejection('hashMismatch', 'the received bytes do not match the hash');
+}
+
+/** The SHA-256 of a file of any size, in hexadecimal. */
+export async function hashFile(path: string): Promise<string> {
+  const hasher = createHash('sha256');
+  for await (const chunk of createReadStream(path, { highWaterMark: 1024 * 1024 })) hasher.update(chunk as Buffer);
+  return hasher.digest('hex');
 }

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Driver, EngineMachine } from '../../node/pools/driver.ts';
-import { NEVER } from '../node/pools/common/program-context.ts';
+import { NEVER } from '../node/pools/program-context.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 /** A program for an engine. It writes its token, arguments and variables to `started`, and `ended` a while after TERM. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { parsePoolFile } from '../../node/cli/commands/pools/pool-file.ts';
-import { parseRemote } from '../../node/client/git-remote.ts';
+import { parseRemote } from '../../node/client/git.ts';
 import * as framed from '../../node/layers/gitlab/runner-api/translation/framed-log.ts';
 import { BEGINNING, readLog, readLogEnd } from '../../node/layers/gitlab/runner-api/translation/log-lines.ts';
 import { unzip, writeZip } from '../../node/layers/gitlab/zip.ts';

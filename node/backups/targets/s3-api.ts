@@ -5,10 +5,9 @@ import type { S3Address } from '../../../src/backups/s3-address.ts';
 import { backoffMs, type BackoffLimits, withJitter } from '../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { shorten } from '../../../src/base/shorten.ts';
-import { awsHost } from '../../platform/http/aws-host.ts';
+import { awsHost, readXmlRoot, textAt, type XmlElement } from '../../platform/http/aws-protocol.ts';
 import type { HttpAnswer } from '../../platform/http/http-answer.ts';
 import { HttpClient } from '../../platform/http/http-client.ts';
-import { rootOf, textAt, type XmlElement } from '../../platform/http/xml-answer.ts';
 import type { S3Credentials, S3Settings } from './s3-settings.ts';
 
 const STALL_MS = 60_000;
@@ -173,5 +172,5 @@ function adviceFor({ method, headers = {}, query }: S3Request, reason: string): 
 }
 
 async function readDocument(answer: HttpAnswer): Promise<XmlElement | undefined> {
-  return rootOf((await answer.bytes(DOCUMENT_BYTES)).toString());
+  return readXmlRoot((await answer.bytes(DOCUMENT_BYTES)).toString());
 }

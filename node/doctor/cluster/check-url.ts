@@ -1,7 +1,7 @@
 import { readiness } from '../../../src/api/views/cluster-view.ts';
 import { failureOf } from '../../../src/client/http/network-failure.ts';
 import { formatDuration } from '../../client/format.ts';
-import { validityOf } from '../../platform/net/certificate-validity.ts';
+import { validityOf } from '../../platform/net/tls-config.ts';
 import { KEY_REFUSED } from '../../server/readiness.ts';
 import { CLOCK_WRONG_FROM_MS } from '../../server/service/cluster/cluster-warnings.ts';
 import { type AddressOptions, MemberAddress } from '../../worker/remote/link/member-addresses.ts';

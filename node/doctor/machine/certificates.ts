@@ -1,8 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { hostOf, isLoopback } from '../../platform/net/address.ts';
-import { validityOf } from '../../platform/net/certificate-validity.ts';
-import type { TlsConfig } from '../../platform/net/tls-config.ts';
+import { type TlsConfig, validityOf } from '../../platform/net/tls-config.ts';
 import type { NodeConfig } from '../../server/config/config.ts';
 import { type Finding, ok, problem, type Repair, repair, skipped, warning, word } from '../report/finding.ts';
 

@@ -1,7 +1,6 @@
 import { basename, posix } from 'node:path';
-import { NO_REMOTE, type Remote } from '../../client/git-remote.ts';
 import { slugOf } from '../../../src/gitlab/job/variables.ts';
-import { askGit } from '../../client/git.ts';
+import { askGit, NO_REMOTE, type Remote } from '../../client/git.ts';
 import type { Checkout } from './checkout.ts';
 
 /** What GitLab would know about the push or merge request, found in git or given by the user. */

@@ -1,12 +1,12 @@
 import { posix, relative, resolve } from 'node:path';
-import type { Remote } from '../../client/git-remote.ts';
+import type { Variable } from '../../../src/gitlab/job/variables.ts';
 import { folderRepository } from '../../client/folder-repository.ts';
+import type { Remote } from '../../client/git.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
 import type { PlanRequest } from '../plan/plan.ts';
 import { variableOfSecret } from '../variables/private-variables.ts';
 import type { ProjectVariable, VariablesFile } from '../variables/variables-file.ts';
-import type { Variable } from '../../../src/gitlab/job/variables.ts';
 import { Checkout, CONFIG_FILE, findProject } from './checkout.ts';
 import { asksToSkip, changesOf, eventVariables, EVENT_VARIABLE, type Values } from './event-variables.ts';
 import { openOtherSources } from './other-sources.ts';

@@ -1,6 +1,5 @@
 import type { Logger } from 'pino';
-import { expiryOf, validityOf } from './certificate-validity.ts';
-import { readTlsFiles, type TlsConfig } from './tls-config.ts';
+import { expiryOf, readTlsFiles, type TlsConfig, validityOf } from './tls-config.ts';
 
 /**
  * Called after each review.

@@ -62,3 +62,55 @@ function expectPair({ certificate, key }: Pick<TlsConfig, 'certificate' | 'key'>
 function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
+
+const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+/** Extended key usages of RFC 5280, 4.2.1.12: id-kp-serverAuth and anyExtendedKeyUsage. */
+const FOR_SERVERS = new Set(['1.3.6.1.5.5.7.3.1', '2.5.29.37.0']);
+/**
+ * A certificate expires soon in the last fifth of its life, but no earlier than two weeks before. Tools usually renew it
+ * when a third is left.
+ */
+const SOON = { share: 1 / 5, mostMs: 14 * 24 * 60 * 60 * 1000 };
+
+/** The reason continues "the certificate …". */
+export type Validity =
+  | { readonly kind: 'valid' }
+  | { readonly kind: 'expiresSoon' | 'refused'; readonly reason: string };
+
+/**
+ * Whether clients accept a certificate at this time, as far as that depends neither on whom they trust nor on the name
+ * that they use.
+ * @param chain in PEM, as `readTlsFiles` has accepted it
+ */
+export function validityOf(chain: string, now: number): Validity {
+  const own = new X509Certificate(chain);
+  const usages: readonly string[] | undefined = own.keyUsage;
+  if (usages?.some((usage) => FOR_SERVERS.has(usage)) === false) {
+    return { kind: 'refused', reason: 'is not for servers: its extended key usage lacks serverAuth' };
+  }
+  const all = [
+    periodOf(own, now, ''),
+    ...intermediatesOf(chain).map((one) => periodOf(one, now, 'has an intermediate certificate that ')),
+  ];
+  return all.find(({ kind }) => kind === 'refused') ?? all.find(({ kind }) => kind !== 'valid') ?? { kind: 'valid' };
+}
+
+/** The earliest time at which a certificate of the chain expires, in milliseconds since the epoch. */
+export function expiryOf(chain: string): number {
+  const all = [new X509Certificate(chain), ...intermediatesOf(chain)];
+  return Math.min(...all.map(({ validToDate }) => validToDate.getTime()));
+}
+
+function intermediatesOf(chain: string): readonly X509Certificate[] {
+  const further = (chain.match(PEM) ?? []).slice(1).map((pem) => new X509Certificate(pem));
+  // Clients use their own copy of a root.
+  return further.filter(({ subject, issuer }) => subject !== issuer);
+}
+
+function periodOf({ validFromDate: from, validToDate: to }: X509Certificate, now: number, prefix: string): Validity {
+  if (now < from.getTime()) return { kind: 'refused', reason: `${prefix}is not valid before ${from.toISOString()}` };
+  if (now > to.getTime()) return { kind: 'refused', reason: `${prefix}expired at ${to.toISOString()}` };
+  const soonMs = Math.min(SOON.mostMs, SOON.share * (to.getTime() - from.getTime()));
+  if (now > to.getTime() - soonMs) return { kind: 'expiresSoon', reason: `${prefix}expires at ${to.toISOString()}` };
+  return { kind: 'valid' };
+}

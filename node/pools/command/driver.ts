@@ -1,13 +1,12 @@
-import type { z } from 'zod';
+import { z } from 'zod';
 import { checkInput } from '../../../src/base/check-input.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { parseJson } from '../../../src/base/parse-json.ts';
 import type { CommandOptions } from '../../../src/pools/driver-settings.ts';
-import { hideSecrets } from '../common/hide-secrets.ts';
-import { programEnvironment, runProgram } from '../common/run-program.ts';
 import { type Driver, type DriverContext, EngineError } from '../driver.ts';
-import { errorAnswer, listAnswer, startAnswer, stopAnswer } from './answers.ts';
-import type { CommandEngine } from './engine.ts';
+import { hideSecrets } from '../engine-output.ts';
+import type { CommandEngine } from '../engines.ts';
+import { programEnvironment, runProgram } from '../run-program.ts';
 
 type Context = DriverContext<CommandOptions, CommandEngine>;
 
@@ -77,3 +76,33 @@ async function call<Answer>(context: Context, request: Call<Answer>, signal: Abo
   }
   throw unknownOutcome(`exited with ${exitCode}${stderr === '' ? '' : `: ${stderr}`}`);
 }
+
+const ID_LENGTH = 256;
+const MESSAGE_LENGTH = 2000;
+
+const id = z.string().min(1).max(ID_LENGTH);
+const message = z.string().max(MESSAGE_LENGTH);
+
+const machine = z.strictObject({
+  id,
+  name: id,
+  state: z.enum(['pending', 'running', 'stopping', 'ended']),
+  message: message.optional(),
+});
+
+const listAnswer = z.strictObject({
+  machines: z
+    .array(machine)
+    .refine((all) => new Set(all.map((one) => one.id)).size === all.length, 'two machines have the same id'),
+  /** Only from a program that knows dry runs. */
+  checked: message.optional(),
+});
+
+const startAnswer = z.strictObject({ id: id.optional() });
+
+const stopAnswer = z.strictObject({});
+
+/** The program has done nothing. */
+const errorAnswer = z.strictObject({
+  error: z.strictObject({ kind: z.enum(['shortage', 'refused']), message }),
+});

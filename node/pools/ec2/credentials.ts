@@ -1,6 +1,6 @@
 import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import { type DriverContext, EngineError } from '../driver.ts';
-import type { Ec2Engine } from './engine.ts';
+import type { Ec2Engine } from '../engines.ts';
 
 export interface Credentials {
   readonly accessKeyId: string;
@@ -14,7 +14,7 @@ export type FindCredentials = (signal: AbortSignal) => Promise<Credentials>;
 type Context = Pick<DriverContext<Ec2Options, Ec2Engine>, 'options' | 'engine' | 'secret'>;
 
 /** The secrets that the pool names, or else what AWS's own tools would find on this member. */
-export function credentialsOf(context: Context): FindCredentials {
+export function chooseCredentials(context: Context): FindCredentials {
   const find = fromSecrets(context) ?? fromMember(context);
   return async (signal) => {
     // The library accepts no signal.

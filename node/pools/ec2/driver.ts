@@ -1,9 +1,9 @@
 import { sleep } from '../../../src/async/sleep.ts';
 import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import { type Driver, type DriverContext, EngineError } from '../driver.ts';
-import { credentialsOf } from './credentials.ts';
+import type { Ec2Engine } from '../engines.ts';
+import { chooseCredentials } from './credentials.ts';
 import { type Clock, Ec2Api } from './ec2-api.ts';
-import type { Ec2Engine } from './engine.ts';
 import { Instances } from './instances.ts';
 import { Inventory } from './inventory.ts';
 import { describePlacement, Launcher } from './launcher.ts';
@@ -18,7 +18,7 @@ export function openDriver(
 ): Driver {
   const { options, engine } = context;
   const api = new Ec2Api(
-    { ...clock, findCredentials: credentialsOf(context) },
+    { ...clock, findCredentials: chooseCredentials(context) },
     { region: options.region, endpoint: engine.endpoint },
   );
   const instances = new Instances(api, context);

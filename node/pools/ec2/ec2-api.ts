@@ -1,13 +1,11 @@
 import { AwsV4Signer } from 'aws4fetch';
 import type { sleep } from '../../../src/async/sleep.ts';
 import { Backoff, type BackoffLimits } from '../../../src/base/backoff.ts';
-import { awsHost } from '../../platform/http/aws-host.ts';
-import { elementAt, rootOf, textAt, type XmlElement } from '../../platform/http/xml-answer.ts';
-import { EngineHttp } from '../common/engine-http.ts';
-import { hideSecrets } from '../common/hide-secrets.ts';
+import { awsHost, elementAt, readXmlRoot, textAt, type XmlElement } from '../../platform/http/aws-protocol.ts';
 import { EngineError } from '../driver.ts';
+import { EngineHttp } from '../engine-http.ts';
+import { hideSecrets } from '../engine-output.ts';
 import type { FindCredentials } from './credentials.ts';
-import { Ec2Error } from './errors.ts';
 
 const API_VERSION = '2016-11-15';
 const STALL_MS = 20_000;
@@ -75,7 +73,7 @@ export class Ec2Api {
     const request = { method: 'POST', headers: Object.fromEntries(headers), body: Buffer.from(body), signal } as const;
     const { status, text } = await this.#http.send(this.#url, request);
 
-    const root = rootOf(text);
+    const root = readXmlRoot(text);
     if (status === 200 && root?.name === `${action}Response`) return root;
     const error = elementAt(root, 'Errors', 'Error') ?? elementAt(root, 'Error');
     const code = textAt(error, 'Code');
@@ -86,4 +84,56 @@ export class Ec2Api {
     const secrets = [credentials.sessionToken, parameters['UserData']].filter((secret) => secret !== undefined);
     throw new Ec2Error(status, code, hideSecrets(textAt(error, 'Message') ?? '', secrets).slice(0, MESSAGE_LENGTH));
   }
+}
+
+/** Another instance type or zone may still work. Quotas apply to families of types. */
+const SHORTAGES = new Set([
+  'InsufficientInstanceCapacity',
+  'InsufficientCapacity',
+  'InsufficientHostCapacity',
+  'InsufficientReservedInstanceCapacity',
+  'InsufficientVolumeCapacity',
+  'InsufficientFreeAddressesInSubnet',
+  'ReservationCapacityExceeded',
+  'UnfulfillableCapacity',
+  'SpotMaxPriceTooLow',
+  'InstanceLimitExceeded',
+  'VcpuLimitExceeded',
+  'MaxSpotInstanceCountExceeded',
+  'VolumeLimitExceeded',
+  'MaxIOPSLimitExceeded',
+  'NetworkInterfaceLimitExceeded',
+  // A zone does not offer the type.
+  'Unsupported',
+]);
+const THROTTLES = new Set([
+  'RequestLimitExceeded',
+  'RequestResourceCountExceeded',
+  'Throttling',
+  'ThrottlingException',
+]);
+
+/** An error that EC2 itself has reported. */
+export class Ec2Error extends EngineError {
+  readonly code: string;
+
+  constructor(status: number, code: string, message: string) {
+    super(kindOf(status, code), `${code}: ${message}`);
+    this.code = code;
+  }
+
+  /** Such a request has had no effect, but is worth repeating. */
+  get isThrottled(): boolean {
+    return THROTTLES.has(this.code);
+  }
+}
+
+/** The code comes first, because EC2 reports a lack of capacity with status 500. */
+function kindOf(status: number, code: string): EngineError['kind'] {
+  if (SHORTAGES.has(code) || THROTTLES.has(code)) return 'shortage';
+  return status < 400 || status >= 500 || status === 408 ? 'unreachable' : 'refused';
+}
+
+export function hasCode(error: unknown, code: string): boolean {
+  return error instanceof Ec2Error && error.code === code;
 }

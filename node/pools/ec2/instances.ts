@@ -1,9 +1,8 @@
 import { createHash } from 'node:crypto';
 import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
-import { elementAt, textAt, type XmlElement } from '../../platform/http/xml-answer.ts';
+import { elementAt, textAt, type XmlElement } from '../../platform/http/aws-protocol.ts';
 import { type EngineMachine, EngineError, type MachineRequest } from '../driver.ts';
-import type { Ec2Api, Ec2Parameters } from './ec2-api.ts';
-import { hasCode } from './errors.ts';
+import { type Ec2Api, type Ec2Parameters, hasCode } from './ec2-api.ts';
 import { userData } from './user-data.ts';
 
 const PAGE_LENGTH = 500;

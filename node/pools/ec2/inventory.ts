@@ -1,5 +1,5 @@
 import type { EngineMachine } from '../driver.ts';
-import { Ec2Error } from './errors.ts';
+import { Ec2Error } from './ec2-api.ts';
 import type { Instance, Instances } from './instances.ts';
 
 /** How long a new instance may be missing from EC2's list. */

@@ -3,8 +3,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import { RateLimiter } from '../../platform/rate-limiter.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
-import type { Clock } from './ec2-api.ts';
-import { Ec2Error } from './errors.ts';
+import { type Clock, Ec2Error } from './ec2-api.ts';
 import type { Instance, Instances, Placement } from './instances.ts';
 import { type Inventory, LISTED_WITHIN_MS } from './inventory.ts';
 

@@ -1,8 +1,7 @@
 import { quote } from '../../../src/base/quote.ts';
 import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
-import { FIND_SCOPE } from '../common/own-scope.ts';
-import { workerScript } from '../common/worker-script.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
+import { FIND_SCOPE, workerScript } from '../worker-script.ts';
 
 /** The limit of EC2, before the encoding. */
 const USER_DATA_BYTES = 16 * 1024;

@@ -7,8 +7,8 @@ import type { Logger } from 'pino';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { LineSplitter } from '../../../src/base/line-splitter.ts';
 import { killGroup } from '../../platform/run-tool.ts';
-import { hideSecrets } from '../common/hide-secrets.ts';
 import { EngineError } from '../driver.ts';
+import { hideSecrets } from '../engine-output.ts';
 
 const HANDSHAKE_MS = 30_000;
 const LINE_LENGTH = 1000;

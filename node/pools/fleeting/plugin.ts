@@ -8,8 +8,8 @@ import {
   toBinary,
 } from '@bufbuild/protobuf';
 import { Client, credentials, type ServiceError, status } from '@grpc/grpc-js';
-import { hideSecrets } from '../common/hide-secrets.ts';
 import { EngineError } from '../driver.ts';
+import { hideSecrets } from '../engine-output.ts';
 import { type PluginLaunch, type PluginProcess, startPluginProcess } from './plugin-process.ts';
 import { type Group, InstanceGroup, type SetupSchema } from './protocol/gen/instance_group_pb.js';
 

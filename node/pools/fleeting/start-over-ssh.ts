@@ -1,12 +1,11 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { quote } from '../../../src/base/quote.ts';
-import { hideSecrets } from '../common/hide-secrets.ts';
-import { FIND_SCOPE } from '../common/own-scope.ts';
-import { runProgram } from '../common/run-program.ts';
-import { workerScript } from '../common/worker-script.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
-import type { FleetingEngine } from './engine.ts';
+import { hideSecrets } from '../engine-output.ts';
+import type { FleetingEngine } from '../engines.ts';
+import { runProgram } from '../run-program.ts';
+import { FIND_SCOPE, workerScript } from '../worker-script.ts';
 import type { Access } from './protocol/gen/instance_group_pb.js';
 
 /** A plugin does not know the host keys of its machines, whose addresses are used again. */

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import type { KubernetesOptions } from '../../../src/pools/driver-settings.ts';
 import { type Driver, type DriverContext, EngineError, type EngineMachine, type MachineRequest } from '../driver.ts';
+import type { KubernetesEngine } from '../engines.ts';
 import { accessOfPool, accessOfServiceAccount, type AccessSource } from './access.ts';
-import type { KubernetesEngine } from './engine.ts';
 import { Kubeconfig } from './kubeconfig.ts';
 import { machineOf, pod } from './pod-status.ts';
 import { PodsApi } from './pods-api.ts';

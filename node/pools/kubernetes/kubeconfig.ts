@@ -1,8 +1,8 @@
 import { dirname, resolve } from 'node:path';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { programEnvironment, runProgram } from '../common/run-program.ts';
 import { EngineError } from '../driver.ts';
+import { programEnvironment, runProgram } from '../run-program.ts';
 import { type Access, type AccessSource, readCredentialFile } from './access.ts';
 
 const PLUGIN_MS = 20_000;

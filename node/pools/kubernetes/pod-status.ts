@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { lastError } from '../common/last-lines.ts';
 import type { EngineMachine } from '../driver.ts';
+import { lastError } from '../engine-output.ts';
 import { WORKER_CONTAINER } from './worker-pod.ts';
 
 const MESSAGE_LENGTH = 1000;

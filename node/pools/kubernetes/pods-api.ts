@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { EngineHttp } from '../common/engine-http.ts';
 import { EngineError } from '../driver.ts';
+import { EngineHttp } from '../engine-http.ts';
 import type { Access, AccessSource } from './access.ts';
 
 const STALL_MS = 30_000;

@@ -5,9 +5,9 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { howShown, shownFolders } from '../../runner/isolation/sandbox/shown-folders.ts';
 import { identifyProcess } from '../../runner/processes/process-identity.ts';
-import { workerScript } from '../common/worker-script.ts';
 import { type Driver, type DriverContext, EngineError, type MachineRequest } from '../driver.ts';
-import type { LocalEngine } from './engine.ts';
+import type { LocalEngine } from '../engines.ts';
+import { workerScript } from '../worker-script.ts';
 import { MachineFolders } from './machine-folders.ts';
 
 /** The member's other variables may hold credentials, or settings that are not meant for a worker. */

@@ -7,8 +7,8 @@ import { readIfPresent } from '../../platform/fs/durable-file.ts';
 import { readRunnerFile } from '../../runner/folders/runner-file.ts';
 import { isAlive, type ProcessIdentity } from '../../runner/processes/process-identity.ts';
 import { removeFolder } from '../../worker/images/own-user-namespace.ts';
-import { lastErrorInFile } from '../common/last-lines.ts';
 import type { EngineMachine } from '../driver.ts';
+import { lastErrorInFile } from '../engine-output.ts';
 
 const PROCESS_FILE = 'process.json';
 const LOG_FILE = 'worker.log';

@@ -2,13 +2,49 @@ import { z } from 'zod';
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import type { NomadOptions } from '../../../src/pools/driver-settings.ts';
 import type { VariableSources } from '../../../src/pools/job-variables.ts';
-import { lastError, lastLines, OUTPUT_END_BYTES } from '../common/last-lines.ts';
-import { workerScript } from '../common/worker-script.ts';
 import { type Driver, type DriverContext, EngineError, type EngineMachine, type MachineRequest } from '../driver.ts';
-import type { NomadEngine } from './engine.ts';
+import { lastError, lastLines, OUTPUT_END_BYTES } from '../engine-output.ts';
+import type { NomadEngine } from '../engines.ts';
+import { workerScript } from '../worker-script.ts';
 import { NomadApi } from './nomad-api.ts';
-import { failedAllocations, placementFailure, waitsForRoom } from './placement-failure.ts';
 import { MACHINE_KEY, missingInJob, registeredJob, variablesInJob, workerJob } from './worker-job.ts';
+
+const countsByReason = z.record(z.string(), z.number()).nullish();
+
+/** By task group, in a plan or an evaluation. */
+const failedAllocations = z
+  .record(
+    z.string(),
+    z.object({
+      NodesEvaluated: z.number(),
+      ConstraintFiltered: countsByReason,
+      DimensionExhausted: countsByReason,
+      QuotaExhausted: z.array(z.string()).nullish(),
+    }),
+  )
+  .nullish();
+
+/** Why Nomad places no allocation; null if it does. */
+function placementFailure(failed: z.output<typeof failedAllocations>): string | null {
+  const [group] = Object.values(failed ?? {});
+  if (group === undefined) return null;
+  const reasons = [
+    ...(group.NodesEvaluated === 0 ? ['no node is available in its datacenters and node pool'] : []),
+    ...Object.entries(group.ConstraintFiltered ?? {}).map(([what, nodes]) => `"${what}" excludes ${nodesOf(nodes)}`),
+    ...Object.entries(group.DimensionExhausted ?? {}).map(([what, nodes]) => `${what} exhausted on ${nodesOf(nodes)}`),
+    ...(group.QuotaExhausted ?? []).map((what) => `quota exhausted: ${what}`),
+  ];
+  return reasons.join('; ') || 'no node fits';
+}
+
+/** Whether a node would take the allocation if it had room. */
+function waitsForRoom(failed: z.output<typeof failedAllocations>): boolean {
+  return Object.values(failed ?? {}).every((group) => Object.keys(group.DimensionExhausted ?? {}).length > 0);
+}
+
+function nodesOf(count: number): string {
+  return count === 1 ? '1 node' : `${count} nodes`;
+}
 
 type Context = DriverContext<NomadOptions, NomadEngine>;
 type Explanation = Pick<EngineMachine, 'message' | 'problem'>;

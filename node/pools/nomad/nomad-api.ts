@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import type { z } from 'zod';
 import type { NomadOptions } from '../../../src/pools/driver-settings.ts';
-import { EngineHttp } from '../common/engine-http.ts';
 import { type DriverContext, EngineError } from '../driver.ts';
-import type { NomadEngine } from './engine.ts';
+import { EngineHttp } from '../engine-http.ts';
+import type { NomadEngine } from '../engines.ts';
 
 const STALL_MS = 30_000;
 const ANSWER_BYTES = 32 * 1024 * 1024;

@@ -4,12 +4,13 @@ import { join } from 'node:path';
 import { quote } from '../../../src/base/quote.ts';
 import { parseDuration } from '../../../src/base/units.ts';
 import type { SlurmOptions } from '../../../src/pools/driver-settings.ts';
-import { lastErrorInFile, lastLines } from '../common/last-lines.ts';
-import { programEnvironment, type ProgramResult, runProgram } from '../common/run-program.ts';
-import { workerScript } from '../common/worker-script.ts';
+import type { PoolSettings } from '../../../src/pools/pool.ts';
+import { withWorkerReserve } from '../../../src/resources/resource-settings.ts';
 import { type Driver, type DriverContext, EngineError, type EngineMachine, type MachineRequest } from '../driver.ts';
-import type { SlurmEngine } from './engine.ts';
-import { sbatchArguments } from './sbatch-arguments.ts';
+import { lastErrorInFile, lastLines } from '../engine-output.ts';
+import type { SlurmEngine } from '../engines.ts';
+import { programEnvironment, type ProgramResult, runProgram } from '../run-program.ts';
+import { workerScript } from '../worker-script.ts';
 
 type Context = DriverContext<SlurmOptions, SlurmEngine>;
 type NamedMachine = EngineMachine & { readonly name: string };
@@ -208,4 +209,32 @@ function machineIn(line: string, prefix: string, { partition = '' }: SlurmOption
   if (NEVER_STARTS.test(reason))
     return { ...machine, message, problem: partition.includes(',') ? 'shortage' : 'refused' };
   return { ...machine, message, ...(BLOCKED.test(reason) && { problem: 'shortage' }) };
+}
+
+const MIB = 1024 * 1024;
+
+/** The allocation of one machine. Slurm counts whole processors, mebibytes and minutes. */
+export function sbatchArguments(
+  { machine, lifetimeMs }: Pick<PoolSettings, 'machine' | 'lifetimeMs'>,
+  { partition, account, qos, constraint, gres }: SlurmOptions,
+): string[] {
+  const total = withWorkerReserve(machine.total);
+  const values = {
+    // The member's variables include tokens. Unlike NIL, this means the same in all versions: those of a login.
+    export: 'NONE',
+    nodes: 1,
+    ntasks: 1,
+    'cpus-per-task': Math.max(1, Math.ceil(total.cpuMilli / 1000)),
+    // Zero would mean all memory of the node.
+    mem: total.memoryBytes > 0 ? `${Math.ceil(total.memoryBytes / MIB)}M` : undefined,
+    time: lifetimeMs === undefined ? undefined : Math.ceil(lifetimeMs / 60_000),
+    gres: gres ?? (total.gpu > 0 ? `gpu:${Math.ceil(total.gpu)}` : undefined),
+    partition,
+    account,
+    qos,
+    constraint,
+  };
+  const given = Object.entries(values).filter(([, value]) => value !== undefined);
+  // The token of a machine admits one worker, so a second run could not join.
+  return ['--no-requeue', ...given.map(([name, value]) => `--${name}=${value}`)];
 }

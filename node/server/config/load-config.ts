@@ -4,7 +4,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { formatAddress, isLoopback, sameAddress, type Address } from '../../platform/net/address.ts';
 import { interfaceAddresses } from '../../platform/net/interface-addresses.ts';
 import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
-import { namedEngines } from '../../pools/kinds/engines.ts';
+import { namedEngines } from '../../pools/engines.ts';
 import { SETTINGS_FILE } from '../storage/node-files.ts';
 import { DEFAULT_TIMING, type NodeConfig, type SettingsHistory, type TimingConfig, DEFAULT_COPIES } from './config.ts';
 import { readLastStart, resolveAddress, type ServiceName, withLastSettings } from './last-settings.ts';

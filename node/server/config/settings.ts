@@ -1,15 +1,15 @@
 import { isAbsolute, resolve } from 'node:path';
 import { z } from 'zod';
 import { identifier, labelValue } from '../../../src/base/fields.ts';
-import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { parseJson } from '../../../src/base/parse-json.ts';
 import { expandSizeUnit, parseDuration, parseSize } from '../../../src/base/units.ts';
-import { parseAddress, type Address } from '../../platform/net/address.ts';
-import { parseMirroredRegistry } from '../../blobs/mirror/mirrored-registry.ts';
-import { enginesOfKinds, namedEngines } from '../../pools/kinds/engines.ts';
-import { LOG_LEVELS } from './config.ts';
+import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { devices, resources } from '../../../src/resources/resource-settings.ts';
+import { parseMirroredRegistry } from '../../blobs/mirror/mirrored-registry.ts';
+import { parseAddress, type Address } from '../../platform/net/address.ts';
+import { enginesOfKinds, namedEngines } from '../../pools/engines.ts';
+import { LOG_LEVELS } from './config.ts';
 
 /**
  * The settings of a node, by their names in the configuration file. Flags and environment variables contain the same

@@ -5,12 +5,12 @@ import { z } from 'zod';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { PoolSettings } from '../../../src/pools/pool.ts';
-import { hideSecrets } from '../../pools/common/hide-secrets.ts';
 import { type Driver, EngineError, type EngineMachine, type MachineRequest } from '../../pools/driver.ts';
-import type { Engines } from '../../pools/kinds/engines.ts';
-import type { OpenDriver } from '../../pools/kinds/open-driver.ts';
+import { hideSecrets } from '../../pools/engine-output.ts';
+import type { Engines } from '../../pools/engines.ts';
 import type { RevealedSecret } from '../../worker/control/control.ts';
 import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
+import type { OpenDriver } from './open-driver.ts';
 
 /** Longer than any secret, so that one which begins in the part that is kept is found whole. */
 const SEARCHED_LENGTH = 128 * 1024;

@@ -1,7 +1,6 @@
 import { hash } from 'node:crypto';
 import { basename, posix, relative, resolve } from 'node:path';
-import { NO_REMOTE, parseRemote } from '../../client/git-remote.ts';
-import { askGit } from '../../client/git.ts';
+import { askGit, NO_REMOTE, parseRemote } from '../../client/git.ts';
 
 export interface SuiteIdentity {
   readonly suite: string;

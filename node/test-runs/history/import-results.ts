@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { numberRepeated } from '../../../src/testing/verdicts.ts';
-import { hashFile } from '../../client/hash-file.ts';
+import { hashFile } from '../../client/stored-content.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { type JunitFile, readJunit } from '../results/read-junit.ts';
 import { BranchHistory, caseKey } from './branch-history.ts';

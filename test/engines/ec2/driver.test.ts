@@ -6,7 +6,7 @@ import type { Driver } from '../../../node/pools/driver.ts';
 import { openDriver } from '../../../node/pools/ec2/driver.ts';
 import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import type { PoolSettings } from '../../../src/pools/pool.ts';
-import { programFolder } from '../../node/pools/common/program-context.ts';
+import { programFolder } from '../../node/pools/program-context.ts';
 import { REGION, ROLE_KEY_ID, serve, TestCloud } from './cloud.ts';
 
 const { signal } = new AbortController();

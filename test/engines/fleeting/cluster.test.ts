@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished, vi } from 'vitest';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
 import { quote } from '../../../src/base/quote.ts';
-import { programFolder } from '../../node/pools/common/program-context.ts';
+import { programFolder } from '../../node/pools/program-context.ts';
 import { TestCluster } from '../../support/nodes/cluster.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { fleetingEngine } from '../../../node/pools/engines.ts';
 import { openDriver } from '../../../node/pools/fleeting/driver.ts';
-import { fleetingEngine } from '../../../node/pools/fleeting/engine.ts';
-import { NEVER, programContext, programFolder, REQUEST } from '../../node/pools/common/program-context.ts';
+import { NEVER, programContext, programFolder, REQUEST } from '../../node/pools/program-context.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { buildPlugin, startSshd, TestGroup } from './cloud.ts';
 

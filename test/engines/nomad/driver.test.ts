@@ -2,11 +2,11 @@ import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Driver } from '../../../node/pools/driver.ts';
+import { nomadEngine } from '../../../node/pools/engines.ts';
 import { openDriver } from '../../../node/pools/nomad/driver.ts';
-import { nomadEngine } from '../../../node/pools/nomad/engine.ts';
 import type { NomadOptions } from '../../../src/pools/driver-settings.ts';
 import { ZERO } from '../../../src/resources/resources.ts';
-import { NEVER, programContext, programFolder, REQUEST } from '../../node/pools/common/program-context.ts';
+import { NEVER, programContext, programFolder, REQUEST } from '../../node/pools/program-context.ts';
 import { awaitFile, awaitMachine, awaitNoMachine, standInWorker } from '../stand-in-worker.ts';
 import { AGENT, jobsInNomad, nomad } from './agent.ts';
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { programFolder } from '../../node/pools/common/program-context.ts';
+import { programFolder } from '../../node/pools/program-context.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { membersHere } from '../../support/pools/members-here.ts';
 import { runScenario, SCENARIO } from '../../support/pools/scenario.ts';

@@ -3,11 +3,11 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { Driver } from '../../../node/pools/driver.ts';
+import { slurmEngine } from '../../../node/pools/engines.ts';
 import { openDriver } from '../../../node/pools/slurm/driver.ts';
-import { slurmEngine } from '../../../node/pools/slurm/engine.ts';
 import type { SlurmOptions } from '../../../src/pools/driver-settings.ts';
 import { ZERO } from '../../../src/resources/resources.ts';
-import { NEVER, programContext, programFolder, REQUEST } from '../../node/pools/common/program-context.ts';
+import { NEVER, programContext, programFolder, REQUEST } from '../../node/pools/program-context.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { awaitFile, awaitMachine, awaitNoMachine, standInWorker } from '../stand-in-worker.ts';
 

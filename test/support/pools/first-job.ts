@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { quote } from '../../../src/base/quote.ts';
-import { programFolder } from '../../node/pools/common/program-context.ts';
+import { programFolder } from '../../node/pools/program-context.ts';
 import { QUORATE } from '../nodes/program.ts';
 import { fencedBlocks } from '../shell-blocks.ts';
 

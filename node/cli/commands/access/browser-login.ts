@@ -3,8 +3,16 @@ import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { authorizationUrl, beginCodeFlow, pushRequest, redeemCode } from '../../../platform/oauth/code-flow.ts';
-import { type Form, type OAuthClient, type Prompt, randomText } from '../../../platform/oauth/oauth-client.ts';
+import {
+  authorizationUrl,
+  beginCodeFlow,
+  type Form,
+  type OAuthClient,
+  type Prompt,
+  pushRequest,
+  randomText,
+  redeemCode,
+} from '../../../platform/oauth/oauth-client.ts';
 import { errorIn, isRefusal, loginTimedOut } from '../../../platform/oauth/provider-request.ts';
 
 const DEFAULT_REDIRECT_URI = 'http://127.0.0.1/callback';

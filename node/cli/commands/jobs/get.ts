@@ -8,7 +8,7 @@ import type { CallOptions } from '../../../../src/client/http/calls.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { formatSize } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { modeOf, type Outputs, readOutput, writeOutputs } from '../../../client/write-outputs.ts';
+import { modeOf, type Outputs, readOutput, writeOutputs } from '../../../client/write-tree.ts';
 import { writeWhole } from '../../../client/write-whole.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';

@@ -4,11 +4,12 @@ import { HttpClient } from '../../../platform/http/http-client.ts';
 import {
   authorizationUrl,
   beginCodeFlow,
+  OAuthClient,
   type PendingLogin,
   pushRequest,
+  randomText,
   redeemCode,
-} from '../../../platform/oauth/code-flow.ts';
-import { OAuthClient, randomText } from '../../../platform/oauth/oauth-client.ts';
+} from '../../../platform/oauth/oauth-client.ts';
 import { loginFailed } from '../../../platform/oauth/provider-request.ts';
 import type { Core } from '../../service/core.ts';
 import type { HttpLogger } from '../requests/serve.ts';

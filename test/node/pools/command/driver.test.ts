@@ -6,7 +6,7 @@ import type { Driver } from '../../../../node/pools/driver.ts';
 import { commandOptions } from '../../../../src/pools/driver-settings.ts';
 import { needs } from '../../../support/needs/needs.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
-import { NEVER, programContext, programFolder, REQUEST } from '../common/program-context.ts';
+import { NEVER, programContext, programFolder, REQUEST } from '../program-context.ts';
 
 const EXAMPLE = join(import.meta.dirname, '../../../../examples/pool-command/processes.ts');
 

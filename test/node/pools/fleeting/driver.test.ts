@@ -3,14 +3,14 @@ import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { expect, it, onTestFinished } from 'vitest';
+import { fleetingEngine } from '../../../../node/pools/engines.ts';
 import { openDriver } from '../../../../node/pools/fleeting/driver.ts';
-import { fleetingEngine } from '../../../../node/pools/fleeting/engine.ts';
 import { startPluginProcess } from '../../../../node/pools/fleeting/plugin-process.ts';
 import { quote } from '../../../../src/base/quote.ts';
 import { fleetingOptions } from '../../../../src/pools/driver-settings.ts';
 import { isAlive } from '../../../support/processes.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
-import { NEVER, programContext, programFolder, REQUEST } from '../common/program-context.ts';
+import { NEVER, programContext, programFolder, REQUEST } from '../program-context.ts';
 
 const STAND_IN = `exec ${quote(process.execPath)} ${quote(join(import.meta.dirname, 'stand-in.ts'))}`;
 const HANDSHAKE = 'echo "1|0|unix|$PLUGIN_UNIX_SOCKET_DIR/socket|grpc|"';

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { DriverContext, EngineMachine } from '../../../../node/pools/driver.ts';
+import type { LocalEngine } from '../../../../node/pools/engines.ts';
 import { openDriver } from '../../../../node/pools/local/driver.ts';
-import type { LocalEngine } from '../../../../node/pools/local/engine.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 

@@ -2,9 +2,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import type { EngineMachine } from '../../../../node/pools/driver.ts';
+import { nomadEngine } from '../../../../node/pools/engines.ts';
 import { openDriver } from '../../../../node/pools/nomad/driver.ts';
-import { nomadEngine } from '../../../../node/pools/nomad/engine.ts';
-import { NEVER, programContext } from '../common/program-context.ts';
+import { NEVER, programContext } from '../program-context.ts';
 
 /** For answers that the Nomad of test/engines does not give. */
 async function listOf(jobs: readonly object[]): Promise<readonly EngineMachine[]> {

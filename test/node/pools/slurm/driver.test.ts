@@ -2,13 +2,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { Driver } from '../../../../node/pools/driver.ts';
-import { openDriver } from '../../../../node/pools/slurm/driver.ts';
-import { slurmEngine } from '../../../../node/pools/slurm/engine.ts';
-import { sbatchArguments } from '../../../../node/pools/slurm/sbatch-arguments.ts';
+import { slurmEngine } from '../../../../node/pools/engines.ts';
+import { openDriver, sbatchArguments } from '../../../../node/pools/slurm/driver.ts';
 import { quote } from '../../../../src/base/quote.ts';
 import { slurmOptions } from '../../../../src/pools/driver-settings.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
-import { NEVER, programContext, programFolder, REQUEST } from '../common/program-context.ts';
+import { NEVER, programContext, programFolder, REQUEST } from '../program-context.ts';
 
 /** For answers that the Slurm of test/engines does not give. */
 async function driverWith(program: string, script: string, engine = {}, options = {}): Promise<Driver> {

@@ -1,6 +1,6 @@
-import { runTool, type ToolOptions } from '../../platform/run-tool.ts';
-import { EngineError } from '../driver.ts';
-import { lastLines } from './last-lines.ts';
+import { runTool, type ToolOptions } from '../platform/run-tool.ts';
+import { EngineError } from './driver.ts';
+import { lastLines } from './engine-output.ts';
 
 const OUTPUT_BYTES = 8 * 1024 * 1024;
 const ERROR_LENGTH = 2000;

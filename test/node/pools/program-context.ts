@@ -1,8 +1,8 @@
 import { pino } from 'pino';
 import { onTestFinished } from 'vitest';
-import type { DriverContext, MachineRequest } from '../../../../node/pools/driver.ts';
-import { killAllOf } from '../../../support/processes.ts';
-import { makeTempFolder } from '../../../support/temp-folder.ts';
+import type { DriverContext, MachineRequest } from '../../../node/pools/driver.ts';
+import { killAllOf } from '../../support/processes.ts';
+import { makeTempFolder } from '../../support/temp-folder.ts';
 
 export const NEVER: AbortSignal = new AbortController().signal;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { lastError } from '../../../../node/pools/common/last-lines.ts';
+import { lastError } from '../../../node/pools/engine-output.ts';
 
 const JOB = '01a2be74-57a9-7492-bf96-eac33277f629';
 const RECORD = JSON.stringify({ level: 40, job: JOB, project: 'other', msg: 'an input is missing' });

@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import type { DriverKind } from '../../../src/pools/pool.ts';
-import type { Driver, DriverContext } from '../driver.ts';
+import type { Driver, DriverContext } from '../../pools/driver.ts';
 
 export type OpenDriver = (kind: DriverKind, context: DriverContext<object, object>) => Promise<Driver>;
 
@@ -9,13 +9,13 @@ interface DriverModule {
 }
 
 const MODULES: Readonly<Record<DriverKind, () => Promise<DriverModule>>> = {
-  local: () => import('../local/driver.ts'),
-  kubernetes: () => import('../kubernetes/driver.ts'),
-  slurm: () => import('../slurm/driver.ts'),
-  nomad: () => import('../nomad/driver.ts'),
-  ec2: () => import('../ec2/driver.ts'),
-  fleeting: () => import('../fleeting/driver.ts'),
-  command: () => import('../command/driver.ts'),
+  local: () => import('../../pools/local/driver.ts'),
+  kubernetes: () => import('../../pools/kubernetes/driver.ts'),
+  slurm: () => import('../../pools/slurm/driver.ts'),
+  nomad: () => import('../../pools/nomad/driver.ts'),
+  ec2: () => import('../../pools/ec2/driver.ts'),
+  fleeting: () => import('../../pools/fleeting/driver.ts'),
+  command: () => import('../../pools/command/driver.ts'),
 };
 
 /** Loads the code of a driver at its first use. The schemas of its kind must have checked the options and the engine. */

@@ -1,5 +1,6 @@
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
+import { MaskedTexts, SecretMask } from '../platform/secret-mask.ts';
 
 const LINES = 3;
 const LENGTH = 600;
@@ -34,4 +35,10 @@ export async function lastErrorInFile(path: string): Promise<string> {
   const position = Math.max(0, (await file.stat()).size - OUTPUT_END_BYTES);
   const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(OUTPUT_END_BYTES), position });
   return lastError(buffer.toString('utf8', 0, bytesRead));
+}
+
+/** Masks secrets in what an engine says, which reaches logs and the owners of jobs. */
+export function hideSecrets(text: string, secrets: readonly string[]): string {
+  const mask = new SecretMask(new MaskedTexts(secrets));
+  return Buffer.concat([mask.push(Buffer.from(text)), mask.end()]).toString();
 }

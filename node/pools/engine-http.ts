@@ -1,6 +1,6 @@
-import { HttpClient, type HttpClientOptions } from '../../platform/http/http-client.ts';
-import type { HttpRequest } from '../../platform/http/http-transport.ts';
-import { EngineError } from '../driver.ts';
+import { HttpClient, type HttpClientOptions } from '../platform/http/http-client.ts';
+import type { HttpRequest } from '../platform/http/http-transport.ts';
+import { EngineError } from './driver.ts';
 
 interface EngineLimits {
   readonly stallMs: number;

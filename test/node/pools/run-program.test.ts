@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { runProgram } from '../../../../node/pools/common/run-program.ts';
-import { isAlive } from '../../../support/processes.ts';
-import { waitUntil } from '../../../support/wait-until.ts';
+import { runProgram } from '../../../node/pools/run-program.ts';
+import { isAlive } from '../../support/processes.ts';
+import { waitUntil } from '../../support/wait-until.ts';
 import { NEVER, programFolder } from './program-context.ts';
 
 it('returns the outputs and any exit code', async () => {

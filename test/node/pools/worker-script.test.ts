@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { workerScript } from '../../../../node/pools/common/worker-script.ts';
+import { workerScript } from '../../../node/pools/worker-script.ts';
 import { programFolder, REQUEST } from './program-context.ts';
 
 const program = ['sh', '-c', 'echo $$; cat - /dev/fd/3; printf "<%s>" "$@"', 'quorate'];

@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os';
 import { describe, expect, it } from 'vitest';
-import { isPublicAddress } from '../../../../node/platform/http/public-address.ts';
+import { isPublicAddress } from '../../../../node/platform/http/public-hosts.ts';
 
 describe('an address', () => {
   const own = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
