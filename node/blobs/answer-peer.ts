@@ -6,12 +6,15 @@ import type { NodeId } from '../../src/base/ids.ts';
 import { type ByteRange, concat, wrongHash } from './bytes/blob-bytes.ts';
 import { areIntact } from './bytes/blob-hash.ts';
 import {
+  BLOB_HEAD,
+  BULK,
   type BulkRequest,
-  decodeBulk,
-  encodeHead,
-  encodeHoldings,
-  encodeProgress,
+  COPY_PROGRESS,
   type Holding,
+  HOLDINGS,
+  SHORT,
+  type ShortBlob,
+  type ShortRequest,
 } from './peers/bulk-messages.ts';
 import { singleChunk } from '../platform/streams/single-chunk.ts';
 import type { BlobLimits } from './bytes/limits.ts';
@@ -22,15 +25,6 @@ import type { Holders } from './peers/holders.ts';
 import type { PartUploads } from './part-uploads.ts';
 import type { Peers } from './peers/peers.ts';
 import type { ResultTable } from './results/result-table.ts';
-import {
-  decodeShort,
-  encodeAppended,
-  encodeResult,
-  encodeShortBlob,
-  encodeShortBlobs,
-  type ShortBlob,
-  type ShortRequest,
-} from './peers/short-messages.ts';
 
 const NOTHING = new Uint8Array(0);
 const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
@@ -71,12 +65,12 @@ export class PeerAnswers {
 
   /** @throws Rejection `notFound`, `invalidRequest`, `wrongVersion`, `hashMismatch`; Fault as `LocalStore` */
   async *answer(from: NodeId, body: Uint8Array): AsyncGenerator<Uint8Array, void> {
-    const request = decodeBulk(body);
+    const request = BULK.decode(body);
     switch (request.kind) {
       case 'read': {
         const { name, start, end } = request;
         const { size, stream } = await this.#local.open(name, { start, end });
-        yield encodeHead(size);
+        yield BLOB_HEAD.encode({ size });
         yield* stream;
         return;
       }
@@ -89,13 +83,13 @@ export class PeerAnswers {
       case 'mirror': {
         const { repository, content: kind, name } = request;
         yield* this.#progressOf(this.#parts.mirror.fetch({ repository, kind, name }));
-        yield encodeProgress('durable');
+        yield COPY_PROGRESS.encode({ state: 'durable' });
         return;
       }
       case 'readArriving': {
         const { repository, content: kind, name, start, end } = request;
         const { size, stream } = await this.#parts.mirror.openHere({ repository, kind, name }, { start, end });
-        yield encodeHead(size);
+        yield BLOB_HEAD.encode({ size });
         yield* stream;
         return;
       }
@@ -106,14 +100,14 @@ export class PeerAnswers {
 
   /** @throws as `answer` */
   async answerShort(body: Uint8Array): Promise<Uint8Array> {
-    const request = decodeShort(body);
+    const request = SHORT.decode(body);
     switch (request.kind) {
       case 'read':
-        return encodeShortBlob(await this.#readShort(request.name, request));
+        return SHORT.encodeAnswer('read', await this.#readShort(request.name, request));
       case 'readMany':
-        return encodeShortBlobs(
-          await this.#local.readMany(request.names.map((name, at) => sized(name, request.sizes[at]))),
-        );
+        return SHORT.encodeAnswer('readMany', {
+          blobs: await this.#local.readMany(request.names.map((name, at) => sized(name, request.sizes[at]))),
+        });
       case 'give':
         await this.#accept(() => this.#keep(request));
         return NOTHING;
@@ -123,9 +117,9 @@ export class PeerAnswers {
       case 'have':
         return await this.#have(request);
       case 'append':
-        return encodeAppended(await this.#parts.partUploads.append(request));
+        return SHORT.encodeAnswer('append', { upload: await this.#parts.partUploads.append(request) });
       case 'readResult':
-        return encodeResult((await this.#parts.results()).get(request.key));
+        return SHORT.encodeAnswer('readResult', { bytes: (await this.#parts.results()).get(request.key) });
       case 'giveResult':
         await (await this.#parts.results()).put(request.key, request.bytes);
         return NOTHING;
@@ -187,7 +181,8 @@ export class PeerAnswers {
     const leastCopies = disagrees ? 1 : Math.min(count.least, holders.promisedCopies());
     // A member that asks without sizes removes its own copy if this node has one.
     const isHidden = leaving && request.sizes === undefined;
-    return encodeHoldings({ found: isHidden ? found.map(() => 'none') : found, leaving, leastCopies, disagrees });
+    const holdings = Uint8Array.from(found, (holding) => HOLDINGS.indexOf(isHidden ? 'none' : holding));
+    return BULK.encodeAnswer('have', { holdings, leaving, leastCopies, disagrees });
   }
 
   async #holdings({
@@ -215,12 +210,13 @@ export class PeerAnswers {
     const fetch = () => this.#fetch(from, name, { size, keepUntil, project });
     yield* this.#progressOf(this.#accept(() => this.#fetches.run(formatName(name), fetch)));
     await this.#local.use(name, keepUntil, project);
-    yield encodeProgress('durable');
+    yield COPY_PROGRESS.encode({ state: 'durable' });
   }
 
   /** Reports that the work continues, until it is done. */
   async *#progressOf(work: Promise<void>): AsyncGenerator<Uint8Array, void> {
-    while ((await withTimeout(work, this.#limits.progressMs)) === TIMED_OUT) yield encodeProgress('underWay');
+    while ((await withTimeout(work, this.#limits.progressMs)) === TIMED_OUT)
+      yield COPY_PROGRESS.encode({ state: 'underWay' });
   }
 
   /** The answer that a copy is durable must be true, so a damaged one is set aside and fetched again. */

@@ -11,7 +11,7 @@ import type { BlobLimits } from './bytes/limits.ts';
 import type { Durability } from './cluster/durability.ts';
 import type { Holders } from './peers/holders.ts';
 import type { Peers } from './peers/peers.ts';
-import type { Append, Appended } from './peers/short-messages.ts';
+import type { Append, Appended } from './peers/bulk-messages.ts';
 import type { Uploads } from './uploads.ts';
 
 export interface PartUploadsDependencies {

@@ -3,7 +3,7 @@ import type { JobId, NodeId } from '../../src/base/ids.ts';
 import type { NodeWarnings } from '../platform/node-warnings.ts';
 import type { BlobClient } from './blobs/blob-client.ts';
 import type { SharedSettings } from './cluster/setting-comparison.ts';
-import type { DispatchAnswer, DispatchRequest } from './p2p/dispatch-messages.ts';
+import { DISPATCH, type DispatchAnswer, type DispatchRequest } from './p2p/dispatch-messages.ts';
 import type { InputWaits } from '../worker/files/input-waits.ts';
 import type { StateComparison } from './cluster/state-comparison.ts';
 import type { LeaderDuties } from './leader/duties.ts';
@@ -30,6 +30,15 @@ export interface DispatchDependencies {
 
 /** Handles a request of another member on the `dispatch` stream. */
 export async function answerDispatch(
+  dependencies: DispatchDependencies,
+  from: NodeId,
+  body: Uint8Array,
+): Promise<Uint8Array> {
+  const request = DISPATCH.decode(body);
+  return DISPATCH.encodeAnswer(request.kind, await handle(dependencies, from, request));
+}
+
+async function handle(
   {
     replica,
     duties,
@@ -59,7 +68,7 @@ export async function answerDispatch(
       return duties.leases.memberOf(request.worker);
     case 'reportMembers':
       return duties.memberReport();
-    case 'getPosition':
+    case 'tellPosition':
       return {
         commitIndex: replica.consensus.commitIndex,
         appliedIndex: replica.applier.applied,
@@ -68,7 +77,7 @@ export async function answerDispatch(
         settings,
         warnings: warnings.list(),
       };
-    case 'getBulkAddresses':
+    case 'tellWhereabouts':
       return await blobs.bulkAddresses();
     case 'handOverBlobs':
       return await blobs.handOver();

@@ -12,7 +12,6 @@ import { sharedSettingsOf } from './cluster/setting-comparison.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import type { LayerPort, PipelineLayer } from './layer-port.ts';
-import { decodeDispatchRequest, encodeDispatchAnswer } from './p2p/dispatch-messages.ts';
 import { createCluster, type CreatedTokens } from './cluster/founding.ts';
 import { handOver } from './cluster/hand-over.ts';
 import { createHttpServer, type HttpServer } from './http/server.ts';
@@ -157,9 +156,7 @@ function answerPeers(foundation: Foundation, replica: Replica, services: Service
     rootJobs: hasRootJobs(config),
     settings: sharedSettingsOf(config),
   };
-  network.handle('dispatch', async (from, body) =>
-    encodeDispatchAnswer(await answerDispatch(answering, from, decodeDispatchRequest(body))),
-  );
+  network.handle('dispatch', (from, body) => answerDispatch(answering, from, body));
   network.handleOpen((_from, body, signal) => answerOpen({ replica, reader: logs.reader }, body, signal));
   network.handleConnect((_from, body, stream) => {
     if (!services.workerAttempts.answerExec(body, stream)) execHere.answer(body, stream);

@@ -1,7 +1,7 @@
 import { unreachable } from '../../src/base/errors.ts';
 import type { LogReader } from '../runner/protocol/ports.ts';
 import { readGrowth } from './logs/log-mirror.ts';
-import { decodeOpen, encodeLogOffsets, encodeLogPiece } from './p2p/open-messages.ts';
+import { encodeLogPiece, OPEN } from './p2p/open-messages.ts';
 import type { Replica } from './replica/replica.ts';
 
 /** Responds to a member that opens a stream: with a log, or with a snapshot for a follower. */
@@ -10,7 +10,7 @@ export async function* answerOpen(
   body: Uint8Array,
   signal: AbortSignal,
 ): AsyncIterable<Uint8Array> {
-  const request = decodeOpen(body);
+  const request = OPEN.decode(body);
   switch (request.kind) {
     case 'snapshot':
       yield* parts.replica.snapshotBytes();
@@ -27,7 +27,7 @@ export async function* answerOpen(
     }
     case 'logTail': {
       const { job, attempt, lines } = request;
-      yield encodeLogOffsets(await parts.reader.tail({ job, attempt }, lines));
+      yield OPEN.encodeAnswer('logTail', await parts.reader.tail({ job, attempt }, lines));
       return;
     }
     case 'logGrowth':

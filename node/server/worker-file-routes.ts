@@ -9,14 +9,7 @@ import { LIMITS } from '../../src/base/limits.ts';
 import { parseJson } from '../../src/base/parse-json.ts';
 import { parseFileName } from '../../src/content/cas/digest.ts';
 import { SharedLimit } from '../platform/shared-limit.ts';
-import {
-  FILE_CALLS,
-  type FileCall,
-  FILES_PATH,
-  readRequest,
-  REQUESTS_MAX,
-  uploadOwner,
-} from '../worker/protocol/files.ts';
+import { FILE_CALLS, FILES_PATH, readRequest, REQUESTS_MAX, uploadOwner } from '../worker/protocol/files.ts';
 import { readChunks, readText } from './http/requests/body.ts';
 import { bearerOf } from './http/requests/guard.ts';
 import { type Answer, handle, json, type Route, type RouteProtocol } from './http/requests/route.ts';
@@ -94,10 +87,10 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
         json(await files.writePart(worker, { ...part, digest: { ...parseFileName(name), size } }, readChunks(raw))),
       ),
   );
-  const calls = (Object.keys(FILE_CALLS) as FileCall[]).map((name) => {
+  const calls = FILE_CALLS.map(({ name, request }) => {
     const call = files.calls[name] as (worker: NodeId, request: unknown) => Promise<object>;
     return handle(endpoint({ ...ANY_REQUEST, path: `${FILES_PATH}/${name}` }), ({ raw }) =>
-      serve(raw, 'call', async (worker) => json(await call(worker, await bodyOf(raw, FILE_CALLS[name])))),
+      serve(raw, 'call', async (worker) => json(await call(worker, await bodyOf(raw, request)))),
     );
   });
   const protocol: RouteProtocol = {

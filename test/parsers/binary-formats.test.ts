@@ -5,57 +5,14 @@ import { decodeManifest, encodeManifest } from '../../node/backups/format/manife
 import { decodeIndex, encodeIndex } from '../../node/backups/format/pack-index.ts';
 import { blobKey, readName } from '../../node/blobs/local/blob-keys.ts';
 import { decodePackTable, encodePackTable } from '../../node/blobs/local/pack-format.ts';
-import {
-  decodeBulk,
-  decodeHoldings,
-  decodeProgress,
-  encodeHoldings,
-  encodeProgress,
-  decodeHead as decodeBlobHead,
-  encodeBulk,
-  encodeHead as encodeBlobHead,
-} from '../../node/blobs/peers/bulk-messages.ts';
-import {
-  decodeResult,
-  decodeShort,
-  decodeShortBlob,
-  decodeShortBlobs,
-  encodeResult,
-  encodeShort,
-  encodeShortBlob,
-  encodeShortBlobs,
-  decodeAppended,
-  encodeAppended,
-} from '../../node/blobs/peers/short-messages.ts';
 import { decodeError, encodeError } from '../../node/platform/libp2p/error-codec.ts';
 import { BadFrame, FrameDecoder, joinFrames } from '../../node/platform/libp2p/framing.ts';
 import { decodeRpcFrame, encodeRpcFrame } from '../../node/platform/libp2p/rpc-frames.ts';
 import { createFrameDecoder, encodeFrame } from '../../node/runner/protocol/frames.ts';
 import { decodeGrowth } from '../../node/server/logs/log-mirror.ts';
-import {
-  decodeDispatchAnswer,
-  decodeDispatchRequest,
-  encodeDispatchAnswer,
-  encodeDispatchRequest,
-} from '../../node/server/p2p/dispatch-messages.ts';
 import { decodeJoinToken, encodeJoinToken, JOIN_TOKEN_PREFIX } from '../../node/server/p2p/join-token.ts';
-import {
-  decodeLogOffsets,
-  decodeLogPieces,
-  decodeOpen,
-  encodeLogFrame,
-  encodeLogOffsets,
-  encodeLogPiece,
-  encodeOpen,
-} from '../../node/server/p2p/open-messages.ts';
+import { decodeLogPieces, encodeLogFrame, encodeLogPiece, OPEN } from '../../node/server/p2p/open-messages.ts';
 import { decodeMessage, encodeMessage } from '../../node/server/p2p/raft-codec.ts';
-import {
-  decodeControlAnswer,
-  decodeControlRequest,
-  decodeSnapshotMeta,
-  encodeControl,
-  encodeSnapshotMeta,
-} from '../../node/server/replica/control-messages.ts';
 import { type BackupHead, encodeBackup, readBackup } from '../../node/server/storage/backup-codec.ts';
 import { decodeBlock, decodeEntries, encodeBlock, encodeEntries } from '../../node/server/storage/block-codec.ts';
 import { encodeDump, readDump } from '../../node/server/storage/dump-codec.ts';
@@ -87,6 +44,9 @@ import { heldBlobs } from '../node/blobs/support.ts';
 import { configuration, data, meta } from '../node/server/storage/log-builders.ts';
 import { jobId, job } from '../node/server/storage/state-builders.ts';
 import { describeParsers, inPieces } from './describe-parsers.ts';
+import { DISPATCH } from '../../node/server/p2p/dispatch-messages.ts';
+import { CONTROL, SNAPSHOT_META } from '../../node/server/replica/control-messages.ts';
+import { BLOB_HEAD, BULK, COPY_PROGRESS, SHORT } from '../../node/blobs/peers/bulk-messages.ts';
 
 const NODE = 'node-a' as NodeId;
 const BLOB = { function: 'sha256', hash: 'ab'.repeat(32) } as const;
@@ -236,33 +196,33 @@ describeParsers([
   {
     name: 'a control request',
     samples: [
-      encodeControl({
+      CONTROL.encode({
         kind: 'propose',
         proposals: [Buffer.from('abc')],
         tokens: [{ id: 'a' as TokenId, secret: 'b' }],
       }),
     ],
-    parse: decodeControlRequest,
+    parse: CONTROL.decode,
   },
   {
     name: 'a control answer',
-    samples: [encodeControl({ kind: 'members', members: [[NODE, ['/a']]] })],
-    parse: decodeControlAnswer,
+    samples: [CONTROL.encodeAnswer('members', { kind: 'members', members: [[NODE, ['/a']]] })],
+    parse: (bytes) => CONTROL.decodeAnswer('members', bytes),
   },
-  { name: 'the meta of a snapshot on its way', samples: [encodeSnapshotMeta(meta(9))], parse: decodeSnapshotMeta },
+  { name: 'the meta of a snapshot on its way', samples: [SNAPSHOT_META.encode(meta(9))], parse: SNAPSHOT_META.decode },
   {
     name: 'a dispatch answer',
-    samples: [encodeDispatchAnswer('renewed')],
-    parse: (bytes) => decodeDispatchAnswer('renewLease', bytes),
+    samples: [DISPATCH.encodeAnswer('renewLease', 'renewed')],
+    parse: (bytes) => DISPATCH.decodeAnswer('renewLease', bytes),
   },
-  { name: 'a request of a stream', samples: [encodeOpen({ kind: 'snapshot' })], parse: decodeOpen },
+  { name: 'a request of a stream', samples: [OPEN.encode({ kind: 'snapshot' })], parse: OPEN.decode },
   {
     name: 'a request of the bulk network',
-    samples: [encodeBulk({ kind: 'have', names: [{ function: 'sha256', hash: 'ab'.repeat(32) }], keepMs: 5 })],
-    parse: decodeBulk,
+    samples: [BULK.encode({ kind: 'have', names: [`sha256:${BLOB.hash}`], keepMs: 5 })],
+    parse: BULK.decode,
   },
   { name: 'the table of a pack', samples: [encodePackTable(heldBlobs(3, 10)).start], parse: decodePackTable },
-  { name: 'the head of a blob', samples: [encodeBlobHead(7)], parse: decodeBlobHead },
+  { name: 'the head of a blob', samples: [BLOB_HEAD.encode({ size: 7 })], parse: BLOB_HEAD.decode },
   {
     name: 'a part of a log',
     samples: [encodeLogPiece({ stream: 'stdout', at: '2030-01-01T00:00:00Z', data: Buffer.from('x'), offset: 7 })],
@@ -282,10 +242,14 @@ describeParsers([
   },
   {
     name: 'a dispatch request',
-    samples: [encodeDispatchRequest({ kind: 'getAttemptWait', job: jobId(1), attempt: 1 })],
-    parse: decodeDispatchRequest,
+    samples: [DISPATCH.encode({ kind: 'getAttemptWait', job: jobId(1), attempt: 1 })],
+    parse: DISPATCH.decode,
   },
-  { name: 'offsets in a log', samples: [encodeLogOffsets({ stdout: 1, stderr: 2 })], parse: decodeLogOffsets },
+  {
+    name: 'offsets in a log',
+    samples: [OPEN.encodeAnswer('logTail', { stdout: 1, stderr: 2 })],
+    parse: (bytes) => OPEN.decodeAnswer('logTail', bytes),
+  },
   {
     name: 'the growth of logs',
     samples: [encodeLogFrame([0, 'stdout', '2030-01-01T00:00:00Z', Buffer.from('x'), 7])],
@@ -293,19 +257,39 @@ describeParsers([
   },
   {
     name: 'a short request for a blob',
-    samples: [encodeShort({ kind: 'read', name: BLOB, start: 0, end: 9 })],
-    parse: decodeShort,
+    samples: [SHORT.encode({ kind: 'read', name: `sha256:${BLOB.hash}`, start: 0, end: 9 })],
+    parse: SHORT.decode,
   },
-  { name: 'a short blob', samples: [encodeShortBlob({ size: 1, bytes: Buffer.from('x') })], parse: decodeShortBlob },
-  { name: 'short blobs', samples: [encodeShortBlobs([Buffer.from('x'), null])], parse: decodeShortBlobs },
-  { name: 'a cached result', samples: [encodeResult(Buffer.from('x'))], parse: decodeResult },
+  {
+    name: 'a short blob',
+    samples: [SHORT.encodeAnswer('read', { size: 1, bytes: Buffer.from('x') })],
+    parse: (bytes) => SHORT.decodeAnswer('read', bytes),
+  },
+  {
+    name: 'short blobs',
+    samples: [SHORT.encodeAnswer('readMany', { blobs: [Buffer.from('x'), null] })],
+    parse: (bytes) => SHORT.decodeAnswer('readMany', bytes),
+  },
+  {
+    name: 'a cached result',
+    samples: [SHORT.encodeAnswer('readResult', { bytes: Buffer.from('x') })],
+    parse: (bytes) => SHORT.decodeAnswer('readResult', bytes),
+  },
   {
     name: 'holdings of blobs',
-    samples: [encodeHoldings({ found: ['none'], leaving: false, leastCopies: 2 })],
-    parse: decodeHoldings,
+    samples: [BULK.encodeAnswer('have', { holdings: Buffer.of(0), disagrees: false, leaving: false, leastCopies: 2 })],
+    parse: (bytes) => BULK.decodeAnswer('have', bytes),
   },
-  { name: 'the position of an upload', samples: [encodeAppended({ offset: 7, stored: false })], parse: decodeAppended },
-  { name: 'the progress of a copy', samples: [encodeProgress('durable')], parse: decodeProgress },
+  {
+    name: 'the position of an upload',
+    samples: [SHORT.encodeAnswer('append', { upload: { offset: 7, stored: false } })],
+    parse: (bytes) => SHORT.decodeAnswer('append', bytes),
+  },
+  {
+    name: 'the progress of a copy',
+    samples: [COPY_PROGRESS.encode({ state: 'durable' })],
+    parse: COPY_PROGRESS.decode,
+  },
   { name: 'a key of the blob index', samples: [blobKey(BLOB).subarray(1)], parse: readName },
   { name: 'a frame of a request', samples: [encodeRpcFrame('request', 7, Buffer.from('x'))], parse: decodeRpcFrame },
   {

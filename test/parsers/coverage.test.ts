@@ -7,11 +7,9 @@ const EXPORTED_PARSER = /^export (?:async )?function\*? ((?:parse|decode)[A-Z]\w
 
 /** Parsers that no test names, with the parser that they are tested as a part of, or the library that does their work. */
 const TESTED_OTHERWISE: Readonly<Record<string, string>> = {
-  decodeAnswer: 'decodeHoldings',
   decodeContent: 'decodeRecord',
   decodeLogFrames: 'decodeLogPieces',
-  decodeRequest: 'decodeShort',
-  decodeVersioned: 'decodeShort',
+  decodeVersioned: 'SHORT.decode',
   parseCount: 'LCOV',
   parseMarathonfile: 'readMarathonfile',
   parseVariables: 'indexOf',

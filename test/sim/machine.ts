@@ -1,5 +1,4 @@
 import type { Logger } from 'pino';
-import { decodeOpen } from '../../node/server/p2p/open-messages.ts';
 import { Replica } from '../../node/server/replica/replica.ts';
 import type { Configuration, Index } from '../../raft/types.ts';
 import { Fault, Rejection } from '../../src/base/errors.ts';
@@ -19,6 +18,7 @@ import type { NetworkEnd, SimNetwork } from './support/sim-network.ts';
 import { SimSnapshotInbox, SimStateStore } from './support/sim-state-store.ts';
 import type { Trace } from './support/trace.ts';
 import { Violation } from './support/violation.ts';
+import { OPEN } from '../../node/server/p2p/open-messages.ts';
 
 export interface World {
   readonly loop: EventLoop;
@@ -183,7 +183,7 @@ export class Machine {
       running.replica = replica;
       member = this.#world.fleet?.attach({ replica, process, end, logger });
       end.handleOpen((_from, body) => {
-        decodeOpen(body);
+        OPEN.decode(body);
         return replica.snapshotBytes();
       });
       replica.start();

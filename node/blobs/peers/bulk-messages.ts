@@ -1,16 +1,15 @@
 import { z } from 'zod';
-import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
-import { Rejection, unreachable } from '../../../src/base/errors.ts';
-import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
-import { count, text } from '../../platform/messages/message-shapes.ts';
-import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
-import type { MirroredContent } from '../api/registry-mirror.ts';
-import type { Acknowledge } from '../local/local-store.ts';
+import { type BlobName, parseName } from '../../../src/content/cas/digest.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { bytes, count, defineCall, defineStream, text } from '../../platform/messages/message-shapes.ts';
+import { BLOB_LIMITS } from '../bytes/limits.ts';
+import { answerCodec, MemberProtocol } from '../../platform/messages/versioned.ts';
 
 /** The maximum number of names in one request. */
 export const NAMES_MAX = 1024;
 
-export const blobNameText = text.transform((written, context): BlobName => {
+/** It is sent as `formatName` returns it. */
+const blobName = text.transform((written, context): BlobName => {
   try {
     return parseName(written);
   } catch (error) {
@@ -19,66 +18,13 @@ export const blobNameText = text.transform((written, context): BlobName => {
   }
 });
 
+const acknowledge = z.enum(['durable', 'written']);
+const resultKey = z.string().regex(/^[0-9a-f]{64}$/);
 const mirrored = {
   repository: z.object({ registry: text, path: text }),
   content: z.enum(['manifest', 'blob']),
-  name: blobNameText,
+  name: blobName,
 };
-
-/**
- * The answer has a `Holding` for each name. Blobs that are present are pinned for `keepMs`. With `sizes`, in the order of
- * the names, a blob of that size is marked as used instead (docs/adr/0034-sizes-in-questions.md).
- */
-export const haveRequest = z.object({
-  kind: z.literal('have'),
-  names: z.array(blobNameText).max(NAMES_MAX).readonly(),
-  keepMs: count,
-  sizes: z.array(count.nullable()).max(NAMES_MAX).readonly().optional(),
-  /** `written`: the blobs that are marked as used need not be durable. Versions before 0.3 ignore it. */
-  acknowledge: z.enum(['durable', 'written']).optional(),
-  /** The `View` of the sender. Versions before 0.4 ignore it. */
-  view: z.record(text, text.nullable()).optional(),
-});
-
-/** A request from one member to another on a stream of the bulk network (docs/adr/0021-blobs.md). */
-const request = z.discriminatedUnion('kind', [
-  /** `end` is exclusive. The first chunk of the answer is the head, the others are the bytes. */
-  z.object({ kind: z.literal('read'), name: blobNameText, start: count, end: count }),
-  /** The answer is one chunk. */
-  haveRequest,
-  /**
-   * Asks the receiver to fetch the blob from the sender and keep it. Each chunk of the answer reports progress; the
-   * last one says `durable`.
-   */
-  z.object({
-    kind: z.literal('take'),
-    name: blobNameText,
-    size: count,
-    keepUntil: count.nullable().optional(),
-    project: text.optional(),
-  }),
-  /**
-   * Asks the receiver to fetch content from another registry (`Mirror`). The answer is as for `take`. Versions before 0.2
-   * do not know it.
-   */
-  z.object({ kind: z.literal('mirror'), ...mirrored }),
-  /**
-   * Like `read`, for content that the receiver may still be fetching for `mirror`. The size in the head is 0 if the
-   * registry did not name one. Versions before 0.3 do not know it (docs/adr/0072-requests-to-other-systems.md).
-   */
-  z.object({ kind: z.literal('readArriving'), ...mirrored, start: count, end: count }),
-]);
-export type BulkRequest = z.output<typeof request>;
-
-const head = z.object({ size: count });
-/** Versions before 0.4 send no report, and are trusted to have made their copies. */
-const holdings = z.object({
-  holdings: z.instanceof(Uint8Array),
-  leaving: z.boolean().default(false),
-  disagrees: z.boolean().default(false),
-  leastCopies: count.default(Number.MAX_SAFE_INTEGER),
-});
-const progress = z.object({ state: z.enum(['underWay', 'durable']) });
 
 /**
  * `full`: the blob is absent and there is no room for it. Only the position in this list is sent, so the order must not
@@ -88,95 +34,154 @@ export const HOLDINGS = ['none', 'here', 'full'] as const;
 export type Holding = (typeof HOLDINGS)[number];
 
 /** The store of each member that a node knows, including itself, by id. Null: the member has not reported one. */
-export type View = Readonly<Record<string, string | null>>;
+const view = z.record(text, text.nullable());
+export type View = Readonly<z.output<typeof view>>;
 
-/** What a member says about itself with each answer to `have` (docs/adr/0103-durability-of-content.md). */
-export interface HolderReport {
+/**
+ * What a member says about itself with each answer to `have` (docs/adr/0103-durability-of-content.md). Versions before
+ * 0.4 send no report, and are trusted to have made their copies.
+ */
+const holderReport = z.object({
   /** It hands over its blobs, so nobody may rely on its copies. */
-  readonly leaving: boolean;
+  leaving: z.boolean().default(false),
   /** Its blobs have at least this many copies, and so will those that it acknowledges. */
-  readonly leastCopies: number;
-}
+  leastCopies: count.default(Number.MAX_SAFE_INTEGER),
+});
+export type HolderReport = z.output<typeof holderReport>;
 
-export interface Holdings extends HolderReport {
-  /** In the order of the names. */
-  readonly found: readonly Holding[];
-  /** It knows of a member or a store that is not in the view of the request. */
-  readonly disagrees?: boolean;
-}
+/**
+ * The answer has a `Holding` for each name. Blobs that are present are pinned for `keepMs`. With `sizes`, in the order of
+ * the names, a blob of that size is marked as used instead (docs/adr/0034-sizes-in-questions.md).
+ */
+const have = defineCall(
+  'have',
+  z.object({
+    names: z.array(blobName).max(NAMES_MAX).readonly(),
+    keepMs: count,
+    sizes: z.array(count.nullable()).max(NAMES_MAX).readonly().optional(),
+    /** `written`: the blobs that are marked as used need not be durable. Versions before 0.3 ignore it. */
+    acknowledge: acknowledge.optional(),
+    /** The `View` of the sender. Versions before 0.4 ignore it. */
+    view: view.optional(),
+  }),
+  holderReport.extend({
+    /** Positions in `HOLDINGS`, in the order of the names. */
+    holdings: bytes,
+    /** It knows of a member or a store that is not in the view of the request. */
+    disagrees: z.boolean().default(false),
+  }),
+);
 
-type Sent =
-  | { readonly kind: 'read'; readonly name: BlobName; readonly start: number; readonly end: number }
-  | {
-      readonly kind: 'have';
-      readonly names: readonly BlobName[];
-      readonly keepMs: number;
-      readonly sizes?: readonly (number | null)[];
-      readonly acknowledge?: Acknowledge;
-      readonly view?: View;
-    }
-  | {
-      readonly kind: 'take';
-      readonly name: BlobName;
-      readonly size: number;
+/** Requests between members that have a stream of their own on the bulk network (docs/adr/0021-blobs.md). */
+export const BULK = new MemberProtocol([
+  /** `end` is exclusive. The first chunk of the answer is a `BLOB_HEAD`, the others are the bytes. */
+  defineStream('read', z.object({ name: blobName, start: count, end: count })),
+  /** The answer is one chunk. */
+  have,
+  /**
+   * Asks the receiver to fetch the blob from the sender and keep it. Each chunk of the answer is a `COPY_PROGRESS`; the
+   * last one says `durable`.
+   */
+  defineStream(
+    'take',
+    z.object({
+      name: blobName,
+      size: count,
       /** Milliseconds since the epoch. */
-      readonly keepUntil: number | null;
+      keepUntil: count.nullable().optional(),
       /** The project that keeps it until then. Versions before 0.3 ignore it. */
-      readonly project?: string;
-    }
-  | ({ readonly kind: 'mirror' } & SentContent)
-  | ({ readonly kind: 'readArriving'; readonly start: number; readonly end: number } & SentContent);
+      project: text.optional(),
+      /** It is ignored, but earlier versions require an empty list. */
+      pins: z.unknown().optional(),
+    }),
+  ),
+  /**
+   * Asks the receiver to fetch content from another registry (`Mirror`). The answer is as for `take`. Versions before 0.2
+   * do not know it.
+   */
+  defineStream('mirror', z.object({ ...mirrored })),
+  /**
+   * Like `read`, for content that the receiver may still be fetching for `mirror`. The size in the head is 0 if the
+   * registry did not name one. Versions before 0.3 do not know it (docs/adr/0072-requests-to-other-systems.md).
+   */
+  defineStream('readArriving', z.object({ ...mirrored, start: count, end: count })),
+]);
+export type BulkRequest = ReturnType<typeof BULK.decode>;
 
-interface SentContent {
-  readonly repository: MirroredRepository;
-  readonly content: MirroredContent['kind'];
-  readonly name: BlobName;
-}
+export const BLOB_HEAD = answerCodec(z.object({ size: count }));
+export const COPY_PROGRESS = answerCodec(z.object({ state: z.enum(['underWay', 'durable']) }));
 
-export function encodeBulk(message: Sent): Uint8Array {
-  switch (message.kind) {
-    case 'have':
-      return encodeVersioned({ ...message, names: message.names.map(formatName) });
-    case 'take':
-      // Earlier versions require the field `pins`.
-      return encodeVersioned({ ...message, name: formatName(message.name), pins: [] });
-    case 'read':
-    case 'mirror':
-    case 'readArriving':
-      return encodeVersioned({ ...message, name: formatName(message.name) });
-    default:
-      return unreachable(message);
-  }
-}
+/** `size` is that of the whole blob; `bytes` is null when they do not fit into a message. */
+const shortBlob = z.object({ size: count, bytes: bytes.nullable() });
+export type ShortBlob = z.output<typeof shortBlob>;
 
-/** @throws as `decodeRequest` */
-export function decodeBulk(bytes: Uint8Array): BulkRequest {
-  return decodeRequest(request, bytes);
-}
+const append = z.object({
+  id: z.string(),
+  name: blobName,
+  size: count,
+  offset: count,
+  bytes,
+  keepUntil: count.nullable(),
+  project: z.string(),
+});
+export type Append = z.output<typeof append>;
 
-export function encodeHead(size: number): Uint8Array {
-  return encodeVersioned({ size });
-}
+/** Null: the member has no such upload. */
+const appended = z.object({ offset: count, stored: z.boolean() }).nullable();
+export type Appended = z.output<typeof appended>;
 
-/** @throws as `decodeAnswer`; the other decoders too */
-export function decodeHead(bytes: Uint8Array): { readonly size: number } {
-  return decodeAnswer(head, bytes);
-}
+/** An answer of zero bytes, which is neither encoded nor decoded. */
+const empty = z.never();
 
-export function encodeHoldings({ found, ...report }: Holdings): Uint8Array {
-  return encodeVersioned({ holdings: Uint8Array.from(found, (holding) => HOLDINGS.indexOf(holding)), ...report });
-}
-
-/** Unknown values count as `none`. */
-export function decodeHoldings(bytes: Uint8Array): Holdings {
-  const { holdings: codes, ...report } = decodeAnswer(holdings, bytes);
-  return { found: Array.from(codes, (number) => HOLDINGS[number] ?? 'none'), ...report };
-}
-
-export function encodeProgress(state: 'underWay' | 'durable'): Uint8Array {
-  return encodeVersioned({ state });
-}
-
-export function decodeProgress(bytes: Uint8Array): 'underWay' | 'durable' {
-  return decodeAnswer(progress, bytes).state;
-}
+/** Requests that share one stream, and may contain the bytes of small blobs (docs/adr/0029-small-blobs.md). */
+export const SHORT = new MemberProtocol([
+  /** `end` is exclusive. */
+  defineCall('read', z.object({ name: blobName, start: count, end: count }), shortBlob),
+  /**
+   * Small blobs with these sizes (docs/adr/0094-laying-out-trees.md). The answer has the bytes of each, or null. Versions
+   * before 0.3 answer `invalidRequest`.
+   */
+  defineCall(
+    'readMany',
+    z
+      .object({ names: z.array(blobName), sizes: z.array(count) })
+      .refine(({ names, sizes }) => names.length === sizes.length && names.length <= BLOB_LIMITS.batchBlobs)
+      .refine(({ sizes }) => sizes.reduce((sum, size) => sum + size, 0) <= BLOB_LIMITS.batchBytes),
+    z.object({ blobs: z.array(bytes.nullable()).readonly() }),
+  ),
+  /** Asks the receiver to store the blob. The answer arrives when the blob is durable. */
+  defineCall(
+    'give',
+    z.object({
+      name: blobName,
+      bytes,
+      keepUntil: count.nullable(),
+      /** The project that keeps it until then. Versions before 0.3 ignore it. */
+      project: z.string().optional(),
+      /** `written`: the answer arrives before the blob is durable. */
+      acknowledge: acknowledge.optional(),
+    }),
+    empty,
+  ),
+  /** Like `give`, for a batch (docs/adr/0093-packs-of-small-blobs.md). Sent from level 3 of the cluster on. */
+  defineCall(
+    'giveMany',
+    z.object({
+      names: z.array(blobName),
+      bytes: z.array(bytes),
+      keepUntil: count.nullable(),
+      project: z.string().optional(),
+      acknowledge,
+    }),
+    empty,
+  ),
+  /** As on a stream of its own. Versions before 0.3 answer `invalidRequest`. */
+  have,
+  /** Bytes for an upload that the receiver has begun, which no version before 0.4 does. */
+  defineCall('append', append, z.object({ upload: appended })),
+  /** The cached result of an action (docs/adr/0032-actions.md). Null: there is none. */
+  defineCall('readResult', z.object({ key: resultKey }), z.object({ bytes: bytes.nullable() })),
+  defineCall('giveResult', z.object({ key: resultKey, bytes }), empty),
+  // Versions 0.2 and 0.3 also send `assignPieces`, and accept `invalidRequest` (docs/adr/0042-large-blobs-in-pieces.md).
+]);
+export type ShortRequest = ReturnType<typeof SHORT.decode>;

@@ -4,26 +4,20 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { ByteRange } from '../bytes/blob-bytes.ts';
 import {
-  decodeHead,
-  decodeHoldings,
-  decodeProgress,
-  encodeBulk,
+  type Append,
+  type Appended,
+  BLOB_HEAD,
+  BULK,
+  COPY_PROGRESS,
+  type HolderReport,
   type Holding,
-  type Holdings,
+  HOLDINGS,
   NAMES_MAX,
+  SHORT,
   type View,
 } from './bulk-messages.ts';
 import type { Acknowledge, BatchOptions, HeldBlob, PutOptions } from '../local/local-store.ts';
 import type { MirroredContent } from '../api/registry-mirror.ts';
-import {
-  type Append,
-  type Appended,
-  decodeAppended,
-  decodeResult,
-  decodeShortBlob,
-  decodeShortBlobs,
-  encodeShort,
-} from './short-messages.ts';
 
 /** Sends requests to members on the bulk network; implemented by `BulkNetwork`. */
 export interface BulkOpener {
@@ -37,6 +31,13 @@ export interface RemoteBlob {
   readonly stream: AsyncIterable<Uint8Array<ArrayBuffer>>;
   /** For a caller that does not read the stream. */
   readonly close: () => void;
+}
+
+export interface Holdings extends HolderReport {
+  /** In the order of the names. */
+  readonly found: readonly Holding[];
+  /** As in the answer to `have`. */
+  readonly disagrees?: boolean;
 }
 
 export type Held = Pick<Holdings, 'found' | 'leaving'>;
@@ -61,21 +62,21 @@ export class Peers {
 
   /** The caller must read the stream or close it. A large blob is sent only once the stream is read. */
   async read(from: NodeId, name: BlobName, range: ByteRange): Promise<RemoteBlob> {
-    const request = encodeShort({ kind: 'read', name, ...range });
+    const request = SHORT.encode({ kind: 'read', name: formatName(name), ...range });
     const answer = await this.#network.request(from, request, this.#stallMs).catch(nullIfTooShort);
     if (answer === null) return await this.#readLong(from, name, range);
-    const { size, bytes } = decodeShortBlob(answer);
+    const { size, bytes } = SHORT.decodeAnswer('read', answer);
     return { size, stream: bytes === null ? this.#readLazily(from, name, range) : once(bytes), close: () => {} };
   }
 
   /** The unverified bytes of a batch of small blobs; null for those that the member lacks. */
   async readMany(from: NodeId, digests: readonly Digest[]): Promise<readonly (Uint8Array | null)[]> {
-    const request = encodeShort({
+    const request = SHORT.encode({
       kind: 'readMany',
       names: digests.map(formatName),
       sizes: digests.map(({ size }) => size),
     });
-    return decodeShortBlobs(await this.#network.request(from, request, this.#stallMs));
+    return SHORT.decodeAnswer('readMany', await this.#network.request(from, request, this.#stallMs)).blobs;
   }
 
   async *#readLazily(from: NodeId, name: BlobName, range: ByteRange): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
@@ -83,7 +84,11 @@ export class Peers {
   }
 
   async #readLong(from: NodeId, name: BlobName, { start, end }: ByteRange): Promise<RemoteBlob> {
-    return await this.#openBytes(from, encodeBulk({ kind: 'read', name, start, end }), this.#stallMs);
+    return await this.#openBytes(
+      from,
+      BULK.encode({ kind: 'read', name: formatName(name), start, end }),
+      this.#stallMs,
+    );
   }
 
   /**
@@ -96,7 +101,14 @@ export class Peers {
     { start, end }: ByteRange,
     stallMs = this.#stallMs,
   ): Promise<RemoteBlob> {
-    const request = encodeBulk({ kind: 'readArriving', repository, content: kind, name, start, end });
+    const request = BULK.encode({
+      kind: 'readArriving',
+      repository,
+      content: kind,
+      name: formatName(name),
+      start,
+      end,
+    });
     return await this.#openBytes(from, request, stallMs);
   }
 
@@ -106,12 +118,12 @@ export class Peers {
     const first = await chunks.next();
     if (first.done === true) throw truncatedError();
     const close = (): void => leave.abort(new Fault('peerUnreachable', 'the reader closed the stream'));
-    return { size: decodeHead(first.value).size, stream: rest(chunks, close), close };
+    return { size: BLOB_HEAD.decode(first.value).size, stream: rest(chunks, close), close };
   }
 
   /** In the order of the names. @param keepMs how long the member must keep the blobs that it has */
   async have(at: NodeId, names: readonly BlobName[], keepMs: number): Promise<readonly Holding[]> {
-    return (await this.#ask(at, names, (some) => ({ kind: 'have', names: some, keepMs }))).found;
+    return (await this.#ask(at, names, (some) => ({ kind: 'have', names: some.map(formatName), keepMs }))).found;
   }
 
   /** What the member says about itself, about this view, and about a few blobs even if it is leaving. */
@@ -119,27 +131,33 @@ export class Peers {
     const sizes = names.map(() => null);
     return await this.#holdings(
       at,
-      encodeBulk({ kind: 'have', names, keepMs: 0, sizes, acknowledge: 'written', view }),
+      BULK.encode({ kind: 'have', names: names.map(formatName), keepMs: 0, sizes, acknowledge: 'written', view }),
     );
   }
 
   /** Like `have`, for a client that will rely on the blobs and knows their sizes. */
   async use(at: NodeId, names: readonly WantedBlob[], keepMs: number, acknowledge: Acknowledge): Promise<Held> {
     return await this.#ask(at, names, (some) => {
-      return { kind: 'have', names: some, keepMs, sizes: some.map(({ size }) => size ?? null), acknowledge };
+      return {
+        kind: 'have',
+        names: some.map(formatName),
+        keepMs,
+        sizes: some.map(({ size }) => size ?? null),
+        acknowledge,
+      };
     });
   }
 
   async #ask<Name extends BlobName>(
     at: NodeId,
     names: readonly Name[],
-    requestFor: (some: readonly Name[]) => Parameters<typeof encodeBulk>[0],
+    requestFor: (some: readonly Name[]) => Parameters<typeof BULK.encode>[0],
   ): Promise<Held> {
     const found: Holding[] = [];
     let leaving = false;
     for (let from = 0; from < names.length; from += NAMES_MAX) {
       const some = names.slice(from, from + NAMES_MAX);
-      const answer = await this.#holdings(at, encodeBulk(requestFor(some)));
+      const answer = await this.#holdings(at, BULK.encode(requestFor(some)));
       found.push(...some.map((_, position) => answer.found[position] ?? 'none'));
       leaving ||= answer.leaving;
     }
@@ -154,7 +172,7 @@ export class Peers {
   /** Like `take`, for a small blob: the bytes are part of the request. */
   async give(at: NodeId, name: BlobName, bytes: Uint8Array, options: Omit<PutOptions, 'size'>): Promise<void> {
     const { acknowledge = 'durable' } = options;
-    const request = encodeShort({ kind: 'give', name, bytes, ...keepingOf(options), acknowledge });
+    const request = SHORT.encode({ kind: 'give', name: formatName(name), bytes, ...keepingOf(options), acknowledge });
     const answer = await this.#network.request(at, request, this.#stallMs).catch(nullIfTooShort);
     if (answer === null) await this.take(at, name, bytes.length, options);
   }
@@ -169,7 +187,7 @@ export class Peers {
     if (this.#mayBatch) {
       const { acknowledge = 'durable' } = options;
       const [names, bytes] = [blobs.map(({ name }) => formatName(name)), blobs.map((blob) => blob.bytes)];
-      const request = encodeShort({ kind: 'giveMany', names, bytes, ...keepingOf(options), acknowledge });
+      const request = SHORT.encode({ kind: 'giveMany', names, bytes, ...keepingOf(options), acknowledge });
       if ((await this.#network.request(at, request, this.#stallMs).catch(nullIfTooShort)) !== null) return;
     }
     await forEachAtOnce(blobs, GIVEN_AT_ONCE, ({ name, bytes }) => this.give(at, name, bytes, options));
@@ -177,27 +195,29 @@ export class Peers {
 
   /** Asks a member to fetch the blob from this node. Resolves once it is durable there. */
   async take(at: NodeId, name: BlobName, size: number, options: Keeping): Promise<void> {
-    const request = encodeBulk({ kind: 'take', name, size, ...keepingOf(options) });
-    if ((await this.#last(at, request, decodeProgress)) !== 'durable') throw truncatedError();
+    const request = BULK.encode({ kind: 'take', name: formatName(name), size, ...keepingOf(options), pins: [] });
+    if ((await this.#last(at, request, COPY_PROGRESS.decode)).state !== 'durable') throw truncatedError();
   }
 
   /** Asks a member to fetch content from another registry. Resolves once it is durable there. */
   async mirror(at: NodeId, { repository, kind, name }: MirroredContent): Promise<void> {
-    const request = encodeBulk({ kind: 'mirror', repository, content: kind, name });
-    if ((await this.#last(at, request, decodeProgress)) !== 'durable') throw truncatedError();
+    const request = BULK.encode({ kind: 'mirror', repository, content: kind, name: formatName(name) });
+    if ((await this.#last(at, request, COPY_PROGRESS.decode)).state !== 'durable') throw truncatedError();
   }
 
   async append(at: NodeId, append: Append): Promise<Appended> {
-    return decodeAppended(await this.#network.request(at, encodeShort({ kind: 'append', ...append }), this.#stallMs));
+    const request = SHORT.encode({ kind: 'append', ...append, name: formatName(append.name) });
+    return SHORT.decodeAnswer('append', await this.#network.request(at, request, this.#stallMs)).upload;
   }
 
   /** Null when the member has no such result. */
   async readResult(from: NodeId, key: string): Promise<Uint8Array | null> {
-    return decodeResult(await this.#network.request(from, encodeShort({ kind: 'readResult', key }), this.#stallMs));
+    const request = SHORT.encode({ kind: 'readResult', key });
+    return SHORT.decodeAnswer('readResult', await this.#network.request(from, request, this.#stallMs)).bytes;
   }
 
   async giveResult(at: NodeId, key: string, bytes: Uint8Array): Promise<void> {
-    await this.#network.request(at, encodeShort({ kind: 'giveResult', key, bytes }), this.#stallMs);
+    await this.#network.request(at, SHORT.encode({ kind: 'giveResult', key, bytes }), this.#stallMs);
   }
 
   async #last<Answer>(at: NodeId, request: Uint8Array, decode: (bytes: Uint8Array) => Answer): Promise<Answer> {
@@ -206,6 +226,12 @@ export class Peers {
     if (last === null) throw truncatedError();
     return last;
   }
+}
+
+/** Unknown values count as `none`. */
+function decodeHoldings(answer: Uint8Array): Holdings {
+  const { holdings, ...report } = BULK.decodeAnswer('have', answer);
+  return { found: Array.from(holdings, (position) => HOLDINGS[position] ?? 'none'), ...report };
 }
 
 /**

@@ -1,8 +1,77 @@
 import { pack, unpack } from 'msgpackr';
 import type { z } from 'zod';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { isObject } from '../../../src/base/checks.ts';
+import { assert, Fault, Rejection } from '../../../src/base/errors.ts';
+import type { Call, Message, Received, StreamKind } from './message-shapes.ts';
 
 const VERSION = 1;
+
+type SentRequest<One> = One extends Message ? { readonly kind: One['name'] } & z.input<One['request']> : never;
+type ReceivedRequest<One> = One extends Message ? { readonly kind: One['name'] } & z.output<One['request']> : never;
+type Declaration = Call<object, unknown> | StreamKind<object>;
+
+/** The requests that members send on one kind of stream. Each is an object with its name in `kind`. */
+export class MemberProtocol<const List extends readonly Declaration[]> {
+  readonly #messages: ReadonlyMap<unknown, Declaration>;
+
+  constructor(messages: List) {
+    this.#messages = new Map(messages.map((message) => [message.name, message]));
+    assert(this.#messages.size === messages.length, 'each message of a protocol has a name of its own');
+  }
+
+  readonly encode: (request: SentRequest<List[number]>) => Uint8Array = encodeVersioned;
+
+  /** @throws as `decodeVersioned`; Rejection `invalidRequest`, also for a request that a later version has added */
+  readonly decode = (body: Uint8Array): ReceivedRequest<List[number]> => {
+    const value = decodeVersioned(body);
+    const message = isObject(value) ? this.#messages.get(value['kind']) : undefined;
+    if (message === undefined) throw malformedRequest();
+    const fields = validate(message.request, value, malformedRequest);
+    return Object.assign(fields, { kind: message.name }) as ReceivedRequest<List[number]>;
+  };
+
+  /** The kind is not sent. It selects the type of the answer. */
+  encodeAnswer<Kind extends List[number]['name']>(_kind: Kind, answer: Received<List, Kind, 'answer'>): Uint8Array {
+    return encodeVersioned(answer);
+  }
+
+  /** @throws as `decodeVersioned`; Fault `peerUnreachable` */
+  decodeAnswer<Kind extends List[number]['name']>(kind: Kind, body: Uint8Array): Received<List, Kind, 'answer'> {
+    const schema = this.#messages.get(kind)?.answer;
+    assert(typeof schema === 'object', 'only a call has an answer');
+    return validate(schema, decodeVersioned(body), malformedAnswer) as Received<List, Kind, 'answer'>;
+  }
+}
+
+/** A message that has no `kind`, such as a chunk of a stream. */
+export interface Codec<Value, Sent> {
+  readonly encode: (value: Sent) => Uint8Array;
+  readonly decode: (body: Uint8Array) => Value;
+}
+
+/** It throws as `MemberProtocol.decode`. */
+export function requestCodec<Value, Sent>(schema: z.ZodType<Value, Sent>): Codec<Value, Sent> {
+  return { encode: encodeVersioned, decode: (body) => validate(schema, decodeVersioned(body), malformedRequest) };
+}
+
+/** It throws as `MemberProtocol.decodeAnswer`. */
+export function answerCodec<Value, Sent>(schema: z.ZodType<Value, Sent>): Codec<Value, Sent> {
+  return { encode: encodeVersioned, decode: (body) => validate(schema, decodeVersioned(body), malformedAnswer) };
+}
+
+function validate<Value>(schema: z.ZodType<Value>, value: unknown, createError: () => Error): Value {
+  const parsed = schema.safeParse(value);
+  if (!parsed.success) throw createError();
+  return parsed.data;
+}
+
+function malformedRequest(): Rejection {
+  return new Rejection('invalidRequest', 'a request of a member is malformed');
+}
+
+function malformedAnswer(): Fault {
+  return new Fault('peerUnreachable', 'the answer of a member is malformed');
+}
 
 /** A message between members, preceded by the version of its format. */
 export function encodeVersioned(message: unknown): Uint8Array {
@@ -19,26 +88,6 @@ export function decodeVersioned(bytes: Uint8Array): unknown {
     throw new Rejection('wrongVersion', 'this member uses a different version of the peer protocol');
   }
   return message[1];
-}
-
-/**
- * Decodes a request of another member.
- * @throws as `decodeVersioned`; Rejection `invalidRequest` when it does not match the schema
- */
-export function decodeRequest<Schema extends z.ZodType>(schema: Schema, bytes: Uint8Array): z.output<Schema> {
-  const parsed = schema.safeParse(decodeVersioned(bytes));
-  if (!parsed.success) throw new Rejection('invalidRequest', 'a request of a member is malformed');
-  return parsed.data;
-}
-
-/**
- * Decodes the answer of another member.
- * @throws as `decodeVersioned`; Fault `peerUnreachable` when it does not match the schema
- */
-export function decodeAnswer<Schema extends z.ZodType>(schema: Schema, bytes: Uint8Array): z.output<Schema> {
-  const parsed = schema.safeParse(decodeVersioned(bytes));
-  if (!parsed.success) throw new Fault('peerUnreachable', 'the answer of a member is malformed');
-  return parsed.data;
 }
 
 /** @throws Rejection `invalidRequest` */

@@ -87,7 +87,7 @@ export class MemberFeed {
   async #requestAddresses(peer: NodeId): Promise<BulkAddresses | null> {
     const { network, logger } = this.#parts;
     try {
-      return await dispatch(network, peer, { kind: 'getBulkAddresses' }, REQUEST_TIMEOUT_MS);
+      return await dispatch(network, peer, { kind: 'tellWhereabouts' }, REQUEST_TIMEOUT_MS);
     } catch (error) {
       logger.debug({ peer, err: error }, 'could not fetch the bulk addresses of a member; trying again');
       return null;

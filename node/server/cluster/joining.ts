@@ -6,13 +6,12 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import { retry } from '../../../src/async/retry.ts';
 import { backoffMs, withJitter } from '../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import type { NodeId, TokenId } from '../../../src/base/ids.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { refuseMember } from '../../../src/state/cluster/members.ts';
 import { findJoinToken } from '../../../src/state/commands/use-join-token.ts';
 import { levelOf, levelOfVersion } from '../../../src/state/tables/cluster-level.ts';
 import { OWN_ADDRESSES_MAX } from '../../platform/libp2p/addresses.ts';
-import { count, members, nodeId, text } from '../../platform/messages/message-shapes.ts';
-import { decodeAnswer, decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
+import { count, members, nodeId, text, tokenId } from '../../platform/messages/message-shapes.ts';
 import type { AccessNotes } from '../identity/access-notes.ts';
 import { hashSecret } from '../identity/token-service.ts';
 import { formatOtherKeys, otherKeysSchema } from '../keys/key-ring.ts';
@@ -22,6 +21,7 @@ import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
 import type { ClusterKeys, OtherKey } from '../secrets/cluster-keys.ts';
 import type { KnownMembers } from './membership.ts';
+import { answerCodec, requestCodec } from '../../platform/messages/versioned.ts';
 
 const CHANGE_RETRIES = 49;
 const CHANGE_PAUSE_MS = 200;
@@ -32,7 +32,7 @@ const JOIN_RETRIES = { count: 4, minMs: 500, maxMs: 2000 } as const;
 const SECRET_MAX = 256;
 
 const joinRequest = z.object({
-  token: text.transform((id) => id as TokenId),
+  token: tokenId,
   secret: z.string().max(SECRET_MAX),
   addresses: z.array(text).max(OWN_ADDRESSES_MAX).readonly(),
   version: text,
@@ -42,16 +42,18 @@ const joinRequest = z.object({
 type JoinRequest = z.output<typeof joinRequest>;
 
 /** `level` is that of the cluster; older versions, which know only the first, do not send it. */
-const joinAnswer = z.object({
-  clusterId: z.string(),
-  members,
-  level: count.default(1),
-  /** What jobs from before a rotation, and the secrets of a backup, still need. */
-  otherKeys: otherKeysSchema.default([]),
-});
+const JOIN_ANSWER = answerCodec(
+  z.object({
+    clusterId: z.string(),
+    members,
+    level: count.default(1),
+    /** What jobs from before a rotation, and the secrets of a backup, still need. */
+    otherKeys: otherKeysSchema.default([]),
+  }),
+);
 
 /** Sent instead of a join request by a node that does not know whether it is still a member. */
-const STANDING_REQUEST = { ask: 'standing' } as const;
+const standingRequest = z.object({ ask: z.literal('standing') });
 
 /** Asks whether a join would be accepted. It lacks fields of a join request, so that earlier versions refuse it. */
 const trialRequest = z.object({
@@ -64,18 +66,16 @@ const trialRequest = z.object({
 });
 type TrialRequest = z.output<typeof trialRequest>;
 
-const nonMemberRequest = z.union([z.object({ ask: z.literal('standing') }), trialRequest, joinRequest]);
-
-const trialAnswer = z.object({ accepted: z.literal(true) });
-const standingAnswer = z.object({ standing: z.enum(['member', 'none']) });
-type Standing = z.output<typeof standingAnswer>;
+const REQUEST = requestCodec(z.union([standingRequest, trialRequest, joinRequest]));
+const TRIAL_ANSWER = answerCodec(z.object({ accepted: z.literal(true) }));
+const STANDING_ANSWER = answerCodec(z.object({ standing: z.enum(['member', 'none']) }));
 
 /**
  * On a member: handles a request from a node that is not known as a member. @throws Rejection `joinRefused` and others;
  * Fault `noLeader` and others
  */
 export async function answerNonMember(parts: JoinParts, from: NodeId, body: Uint8Array): Promise<Uint8Array> {
-  const request = decodeRequest(nonMemberRequest, body);
+  const request = REQUEST.decode(body);
   if ('ask' in request && request.ask === 'standing') return await answerStanding(parts.replica, from);
   try {
     return await ('ask' in request ? answerTrial(parts.replica, from, request) : answerJoin(parts, from, request));
@@ -100,16 +100,15 @@ interface JoinParts {
 async function answerStanding(replica: Replica, node: NodeId): Promise<Uint8Array> {
   if (replica.leader === null) throw new Fault('noLeader', 'no leader is known at this member');
   await replica.barrier();
-  const standing: Standing = { standing: isMember(replica, node) ? 'member' : 'none' };
-  return encodeVersioned(standing);
+  return STANDING_ANSWER.encode({ standing: isMember(replica, node) ? 'member' : 'none' });
 }
 
 /** On a former member: asks whether it is still a member. @throws as `PeerNetwork.join` */
 export async function requestStanding(
   network: Pick<PeerNetwork, 'join'>,
   addresses: readonly string[],
-): Promise<Standing['standing']> {
-  return decodeAnswer(standingAnswer, await network.join(addresses, encodeVersioned(STANDING_REQUEST))).standing;
+): Promise<'member' | 'none'> {
+  return STANDING_ANSWER.decode(await network.join(addresses, REQUEST.encode({ ask: 'standing' }))).standing;
 }
 
 async function answerTrial(replica: Replica, from: NodeId, request: TrialRequest): Promise<Uint8Array> {
@@ -121,7 +120,7 @@ async function answerTrial(replica: Replica, from: NodeId, request: TrialRequest
   const refusal = found.ok ? refuseMember(replica.state, node) : found;
   if (refusal !== null) throw new Rejection(refusal.code, refusal.message);
   refuseVoter(replica, node);
-  return encodeVersioned({ accepted: true });
+  return TRIAL_ANSWER.encode({ accepted: true });
 }
 
 /**
@@ -133,7 +132,7 @@ export async function tryJoin(
   addresses: readonly string[],
   request: Omit<TrialRequest, 'ask'>,
 ): Promise<void> {
-  decodeAnswer(trialAnswer, await network.join(addresses, encodeVersioned({ ask: 'trial', ...request })));
+  TRIAL_ANSWER.decode(await network.join(addresses, REQUEST.encode({ ask: 'trial', ...request })));
 }
 
 /**
@@ -157,13 +156,12 @@ async function answerJoin(parts: JoinParts, from: NodeId, request: JoinRequest):
   refuseVoter(replica, from);
   const known = new Map(parts.members()).set(network.self, network.addresses());
   known.delete(from);
-  const answer = {
+  return JOIN_ANSWER.encode({
     clusterId: replica.state.cluster?.clusterId ?? '',
     members: [...known],
     level: levelOf(replica.state),
     otherKeys: formatOtherKeys(parts.keys.otherKeys ?? []),
-  };
-  return encodeVersioned(answer);
+  });
 }
 
 export interface JoinDependencies {
@@ -187,7 +185,7 @@ export async function join(
   readonly level: number;
   readonly otherKeys: readonly OtherKey[];
 }> {
-  const body = await retry(() => network.join(addresses, encodeVersioned(request)), {
+  const body = await retry(() => network.join(addresses, REQUEST.encode(request)), {
     signal,
     delayMs(error, retries) {
       if (!mayBeTemporary(error) || retries === JOIN_RETRIES.count) return null;
@@ -196,7 +194,7 @@ export async function join(
       return withJitter(backoffMs(retries, JOIN_RETRIES), Math.random);
     },
   });
-  const answer = decodeAnswer(joinAnswer, body);
+  const answer = JOIN_ANSWER.decode(body);
   return { ...answer, members: new Map(answer.members) };
 }
 

@@ -2,8 +2,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { InputWaits } from '../../worker/files/input-waits.ts';
-import type { MemberPosition, MemberReport } from '../p2p/member-messages.ts';
-import { dispatch } from '../p2p/dispatch-messages.ts';
+import { dispatch, type MemberPosition, type MemberReport } from '../p2p/dispatch-messages.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';
 
@@ -75,8 +74,8 @@ export class MemberInquiry {
     const asked = of.filter((id) => connected.has(id));
     const positions = new Map<NodeId, MemberPosition>();
     const ask = async (id: NodeId): Promise<void> => {
-      const { date, rootJobs = false, ...position } = await dispatch(network, id, { kind: 'getPosition' }, POSITION_MS);
-      positions.set(id, { ...position, clock: date === undefined ? null : date - performance.now(), rootJobs });
+      const { date, ...position } = await dispatch(network, id, { kind: 'tellPosition' }, POSITION_MS);
+      positions.set(id, { ...position, clock: date === undefined ? null : date - performance.now() });
     };
     await Promise.allSettled(asked.map(ask));
     return positions;

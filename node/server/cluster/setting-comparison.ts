@@ -1,7 +1,7 @@
 import { formatDuration } from '../../../src/base/units.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import type { NodeConfig } from '../config/config.ts';
-import type { MemberPosition } from '../p2p/member-messages.ts';
+import type { MemberPosition } from '../p2p/dispatch-messages.ts';
 
 /** The values of the settings that should be the same on all members, by their flags. */
 export type SharedSettings = Readonly<Record<string, string>>;

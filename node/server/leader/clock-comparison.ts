@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { NodeId } from '../../../src/base/ids.ts';
-import type { MemberPosition } from '../p2p/member-messages.ts';
+import type { MemberPosition } from '../p2p/dispatch-messages.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { MemberInquiry } from '../cluster/member-inquiry.ts';
 import type { ClusterClock } from './cluster-clock.ts';

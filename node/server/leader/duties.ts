@@ -8,7 +8,7 @@ import type { ChangeEvent } from '../../../src/state/apply.ts';
 import { every, type Repeating } from '../../platform/every.ts';
 import type { TimingConfig } from '../config/config.ts';
 import { CronLines } from '../cron/cron-line.ts';
-import type { MemberReport } from '../p2p/member-messages.ts';
+import type { MemberReport } from '../p2p/dispatch-messages.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 import { createDeadlineTimer, type DueTimer } from './due-timer.ts';

@@ -6,7 +6,7 @@ import { sleep } from '../../../src/async/sleep.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { compareDigests, type StateComparison, type TableDigests } from '../cluster/state-comparison.ts';
-import type { StateDifference } from '../p2p/member-messages.ts';
+import type { StateDifference } from '../p2p/dispatch-messages.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
 import { LEADER_TIMES } from './limits.ts';

@@ -5,7 +5,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { upgradePolicyOf } from '../../../src/state/cluster/upgrade-policy.ts';
 import { LATEST_LEVEL, levelOf, levelOfVersion, refuseBelow } from '../../../src/state/tables/cluster-level.ts';
-import type { LevelRequest } from '../p2p/member-messages.ts';
+import type { LevelRequest } from '../p2p/dispatch-messages.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
 

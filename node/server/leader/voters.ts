@@ -5,7 +5,7 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { replaceDeadAfterMs, voterPolicyOf } from '../../../src/state/cluster/voter-policy.ts';
 import type { Command } from '../../../src/state/proposal.ts';
-import type { MemberReport } from '../p2p/member-messages.ts';
+import type { MemberReport } from '../p2p/dispatch-messages.ts';
 import type { Replica } from '../replica/replica.ts';
 import { LEADER_LIMITS } from './limits.ts';
 import { planVoters, type PlannedChange, type VoterPicture } from './voter-plan.ts';

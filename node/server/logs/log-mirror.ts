@@ -22,7 +22,7 @@ import { alignedDelayMs } from '../../platform/every.ts';
 import { count } from '../../platform/messages/message-shapes.ts';
 import type { LogOffsets, LogPiece, LogReader } from '../../runner/protocol/ports.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
-import { decodeLogFrames, encodeLogFrame, encodeOpen } from '../p2p/open-messages.ts';
+import { decodeLogFrames, encodeLogFrame, OPEN } from '../p2p/open-messages.ts';
 import { CopiedLog } from './copied-log.ts';
 import { LOG_ARCHIVE_LIMITS, type LogArchiveLimits } from './limits.ts';
 import type { LogArchiver } from './log-archiver.ts';
@@ -149,7 +149,7 @@ export class LogMirror {
     const logs = turn.map(({ job, attempt, from }) => ({ job, attempt, from }));
     const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(copyMs)]);
     try {
-      const chunks = network.open(runner, encodeOpen({ kind: 'logGrowth', logs, maxBytes: copyBytes }), signal);
+      const chunks = network.open(runner, OPEN.encode({ kind: 'logGrowth', logs, maxBytes: copyBytes }), signal);
       for await (const { position, piece } of decodeGrowth(chunks)) await turn[position]?.add(piece);
     } catch (error) {
       logger.debug({ err: error, runner }, 'could not copy new output from a machine');

@@ -1,63 +1,53 @@
 import { pack } from 'msgpackr';
 import { z } from 'zod';
 import { Fault } from '../../../src/base/errors.ts';
-import { count, jobId } from '../../platform/messages/message-shapes.ts';
+import {
+  attemptKey,
+  bytes,
+  count,
+  defineCall,
+  defineStream,
+  logOffsets,
+  noFields,
+} from '../../platform/messages/message-shapes.ts';
 import { FrameDecoder, joinFrames } from '../../platform/libp2p/framing.ts';
-import type { LogOffsets, LogPiece } from '../../runner/protocol/ports.ts';
-import { decodeAnswer, decodeRequest, encodeVersioned, unpackMessage } from '../../platform/messages/versioned.ts';
+import type { LogPiece } from '../../runner/protocol/ports.ts';
+import { MemberProtocol, unpackMessage } from '../../platform/messages/versioned.ts';
 
 /** How many logs of running attempts one node copies from others. */
 export const MAX_COPIED_LOGS = 5000;
 
-const offsets = z.object({ stdout: count, stderr: count });
-
 /** Requests between members that use a separate stream (`PeerNetwork.open`). */
-const request = z.discriminatedUnion('kind', [
-  z.object({ kind: z.literal('snapshot') }),
-  z.object({
-    kind: z.literal('log'),
-    job: jobId,
-    attempt: z.int().positive(),
-    stream: z.enum(['stdout', 'stderr', 'both']),
-    follow: z.boolean(),
-    /** Where in each output the answer begins. */
-    from: offsets,
-    /** The response may end after this many bytes although the log is longer; null for no limit. */
-    maxBytes: count.nullable(),
-  }),
-  /** Where the last lines begin: one chunk, `LogOffsets`. */
-  z.object({ kind: z.literal('logTail'), job: jobId, attempt: z.int().positive(), lines: count }),
+export const OPEN = new MemberProtocol([
+  defineStream('snapshot', noFields),
+  defineStream(
+    'log',
+    z.object({
+      ...attemptKey,
+      stream: z.enum(['stdout', 'stderr', 'both']),
+      follow: z.boolean(),
+      /** Where in each output the answer begins. */
+      from: logOffsets,
+      /** The response may end after this many bytes although the log is longer; null for no limit. */
+      maxBytes: count.nullable(),
+    }),
+  ),
+  /** Where the last lines begin. */
+  defineCall('logTail', z.object({ ...attemptKey, lines: count }), logOffsets),
   /** The new output of logs, in the frames of `logs/log-mirror.ts`. */
-  z.object({
-    kind: z.literal('logGrowth'),
-    logs: z.array(z.object({ job: jobId, attempt: z.int().positive(), from: offsets })).max(MAX_COPIED_LOGS),
-    maxBytes: count,
-  }),
+  defineStream(
+    'logGrowth',
+    z.object({
+      logs: z.array(z.object({ ...attemptKey, from: logOffsets })).max(MAX_COPIED_LOGS),
+      maxBytes: count,
+    }),
+  ),
 ]);
-export type OpenRequest = z.output<typeof request>;
-
-export function encodeOpen(message: OpenRequest): Uint8Array {
-  return encodeVersioned(message);
-}
-
-/** @throws as `decodeRequest` */
-export function decodeOpen(bytes: Uint8Array): OpenRequest {
-  return decodeRequest(request, bytes);
-}
-
-export function encodeLogOffsets(at: LogOffsets): Uint8Array {
-  return encodeVersioned(at);
-}
-
-/** @throws as `decodeAnswer` */
-export function decodeLogOffsets(bytes: Uint8Array): LogOffsets {
-  return decodeAnswer(offsets, bytes);
-}
 
 /** More than a part of a log and its fields ever need. */
 const LOG_PIECE_BYTES_MAX = 1024 * 1024;
 
-const logPiece = z.tuple([z.enum(['stdout', 'stderr']), z.string(), z.instanceof(Uint8Array), count]);
+const logPiece = z.tuple([z.enum(['stdout', 'stderr']), z.string(), bytes, count]);
 
 /** Encodes a part of a log in a frame, because a stream may split and join its chunks. */
 export function encodeLogPiece({ stream, at, data, offset }: LogPiece): Uint8Array {

@@ -1,16 +1,7 @@
 import type { Logger } from 'pino';
-import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
-import { dispatch, type Renewal } from './dispatch-messages.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { dispatch, type Renewal, type RenewalRequest } from './dispatch-messages.ts';
 import type { PeerNetwork } from './network.ts';
-
-export interface RenewalRequest {
-  readonly runner: NodeId;
-  readonly incarnation: Incarnation;
-  /** At a hosted runner: those that it has reported about. */
-  readonly jobs?: readonly JobId[];
-  /** At a member: the silence after which its jobs have stopped. */
-  readonly lostAfterMs?: number;
-}
 
 interface LeaderAccess {
   readonly self: NodeId;
@@ -28,7 +19,7 @@ export async function renewAtLeader(
 ): Promise<Renewal> {
   if (leader === null) return 'notLeader';
   if (leader === self) return renewHere();
-  const request = { kind: 'renewLease' as const, ...runner, ...(jobs && { jobs: [...jobs] }) };
+  const request = { kind: 'renewLease' as const, ...runner, ...(jobs && { jobs }) };
   try {
     return await dispatch(network, leader, request, timeoutMs);
   } catch (error) {

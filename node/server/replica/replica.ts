@@ -25,13 +25,7 @@ import type { PeerNetwork } from '../p2p/network.ts';
 import type { LogStore, SnapshotInbox, StateStore } from '../storage/ports.ts';
 import { Applier, loadState } from './applier.ts';
 import { Compactor } from './compactor.ts';
-import {
-  type ControlAnswer,
-  type ControlRequest,
-  decodeControlAnswer,
-  decodeControlRequest,
-  encodeControl,
-} from './control-messages.ts';
+import { CONTROL, type ControlAnswer, type ControlRequest } from './control-messages.ts';
 import { ForwardedPrincipals } from './forwarded-principals.ts';
 import type { ReplicaLimits, ReplicaTimes } from './limits.ts';
 import { Proposer, type Validity } from './proposer.ts';
@@ -194,7 +188,7 @@ export class Replica {
   }
 
   start(): void {
-    this.#dependencies.network.handle('control', (from, body) => this.#answer(from, decodeControlRequest(body)));
+    this.#dependencies.network.handle('control', (from, body) => this.#answer(from, CONTROL.decode(body)));
     this.#driver.start();
   }
 
@@ -333,13 +327,12 @@ export class Replica {
   }
 
   async #request(to: NodeId, request: ControlRequest, timeoutMs: number): Promise<ControlAnswer> {
-    return decodeControlAnswer(
-      await this.#dependencies.network.request(to, 'control', encodeControl(request), { timeoutMs }),
-    );
+    const answer = await this.#dependencies.network.request(to, 'control', CONTROL.encode(request), { timeoutMs });
+    return CONTROL.decodeAnswer(request.kind, answer);
   }
 
   async #answer(from: NodeId, request: ControlRequest): Promise<Uint8Array> {
-    return encodeControl(await this.#handle(from, request));
+    return CONTROL.encodeAnswer(request.kind, await this.#handle(from, request));
   }
 
   async #handle(from: NodeId, request: ControlRequest): Promise<ControlAnswer> {

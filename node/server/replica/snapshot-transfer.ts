@@ -3,14 +3,14 @@ import type { Index, SnapshotMeta, Term } from '../../../raft/types.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { encodeOpen } from '../p2p/open-messages.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { ReceivedSnapshot, SnapshotInbox, StateStore } from '../storage/ports.ts';
 import type { Applier } from './applier.ts';
-import { decodeSnapshotMeta, encodeControl, encodeSnapshotMeta } from './control-messages.ts';
 import type { ReplicaTimes } from './limits.ts';
 import type { RaftDriver } from './raft-driver.ts';
 import type { Runtime } from './runtime.ts';
+import { OPEN } from '../p2p/open-messages.ts';
+import { CONTROL, SNAPSHOT_META } from './control-messages.ts';
 
 type SnapshotTimes = Pick<ReplicaTimes, 'snapshotTimeoutMs' | 'snapshotRetryMs' | 'snapshotRetryMaxMs'>;
 
@@ -59,7 +59,7 @@ export class SnapshotTransfer {
     let result: 'delivered' | 'failed' = 'delivered';
     this.#offers += 1;
     try {
-      const request = encodeControl({ kind: 'fetchSnapshot', term });
+      const request = CONTROL.encode({ kind: 'fetchSnapshot', term });
       await network.request(to, 'control', request, { timeoutMs: this.#times.snapshotTimeoutMs });
       this.#failures.delete(to);
     } catch (error) {
@@ -90,7 +90,7 @@ export class SnapshotTransfer {
     const dump = await this.#parts.applier.read((store) => store.dump());
     if (this.#offers > 0) this.#inFlight = Math.min(this.#inFlight ?? dump.applied, dump.applied);
     try {
-      yield encodeSnapshotMeta(this.#parts.driver.core.snapshotMeta(dump.applied));
+      yield SNAPSHOT_META.encode(this.#parts.driver.core.snapshotMeta(dump.applied));
       yield* dump.chunks;
     } finally {
       await dump.close();
@@ -113,12 +113,12 @@ export class SnapshotTransfer {
   }
 
   async #fetch(from: NodeId, term: Term, signal: AbortSignal): Promise<void> {
-    const stream = this.#parts.network.open(from, encodeOpen({ kind: 'snapshot' }), signal);
+    const stream = this.#parts.network.open(from, OPEN.encode({ kind: 'snapshot' }), signal);
     const chunks = stream[Symbol.asyncIterator]();
     try {
       const first = await chunks.next();
       if (first.done === true) throw new Fault('corrupt', 'the snapshot has no header');
-      const meta = decodeSnapshotMeta(first.value);
+      const meta = SNAPSHOT_META.decode(first.value);
       const snapshot = await this.#receive(from, meta, { [Symbol.asyncIterator]: () => chunks });
       await this.#offerToCore(from, term, meta, snapshot);
     } finally {

@@ -6,9 +6,8 @@ import type { Incarnation, NodeId } from '../../../src/base/ids.ts';
 import { toRejection } from '../../../src/base/refusal.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import { Connection } from '../../worker/protocol/connection.ts';
-import * as core from '../../worker/protocol/core.ts';
 import { Handlers } from '../../worker/protocol/handlers.ts';
-import type { Call } from '../../worker/protocol/messages.ts';
+import type { Call } from '../../platform/messages/message-shapes.ts';
 import type { TimingConfig } from '../config/config.ts';
 import type { WorkerCredentials } from '../identity/worker-credentials.ts';
 import type { LeaseBatcher } from '../leader/lease-batcher.ts';
@@ -22,6 +21,7 @@ import { WorkerReports, type WorkerReportsDependencies } from './worker-reports.
 import { every } from '../../platform/every.ts';
 import { appendLogs } from '../../worker/protocol/streams.ts';
 import type { WorkerLogs } from './worker-logs.ts';
+import * as core from '../../worker/protocol/core.ts';
 
 /** One timer reviews all sessions at this interval. */
 const REVIEW_MS = 1_000;

@@ -1,19 +1,18 @@
 import type { Duplex } from 'node:stream';
-import { z } from 'zod';
 import { sleep } from '../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { levelHas } from '../../../src/base/features.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { levelOfVersion } from '../../../src/state/tables/cluster-level.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import { nodeId } from '../../platform/messages/message-shapes.ts';
-import { decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
+import { defineStream, nodeId } from '../../platform/messages/message-shapes.ts';
 import { execRequest, type MemberExec, relayExec } from '../../worker/exec/exec-here.ts';
 import { attemptWait, exec } from '../../worker/protocol/streams.ts';
 import type { SessionLocator } from '../leader/session-locator.ts';
 import { dispatch } from '../p2p/dispatch-messages.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Gateway, WorkerSession } from './gateway.ts';
+import { MemberProtocol } from '../../platform/messages/versioned.ts';
 
 /** How long a command waits for a worker that moves: until it has connected, and renewed its lease there. */
 const SEARCH_MS = 10_000;
@@ -21,8 +20,7 @@ const SEARCH_PAUSE_MS = 250;
 /** How long a worker has to say what an attempt waits for, and a member to pass that on. */
 const ANSWER_MS = { worker: 1_000, member: 1_500 } as const;
 
-const relayedExec = execRequest.extend({ kind: z.literal('workerExec'), worker: nodeId });
-const anyExec = z.object({ kind: z.string() });
+const WORKER_EXEC = new MemberProtocol([defineStream('workerExec', execRequest.extend({ worker: nodeId }))]);
 
 export interface WorkerAttemptsDependencies {
   readonly self: NodeId;
@@ -57,7 +55,7 @@ export class WorkerAttempts {
       const member = await this.#otherMemberOf(worker);
       const hasSession = { kind: 'hasSession', worker } as const;
       if (member !== null && (await dispatch(network, member, hasSession, ANSWER_MS.member).catch(() => false)))
-        return await network.connect(member, encodeVersioned({ kind: 'workerExec', worker, ...request }), signal);
+        return await network.connect(member, WORKER_EXEC.encode({ kind: 'workerExec', worker, ...request }), signal);
       if (performance.now() >= giveUpAt) break;
       await sleep(SEARCH_PAUSE_MS, { signal });
     }
@@ -66,11 +64,10 @@ export class WorkerAttempts {
 
   /** Connects a client of another member, as `ExecHere.answer`. @returns false if the request is not for a worker */
   answerExec(body: Uint8Array, client: Duplex): boolean {
-    if (!isRelayed(body)) return false;
-    relayExec(client, () => {
-      const { kind: _, worker, ...request } = decodeRequest(relayedExec, body);
-      return this.#openHere(worker, request);
-    });
+    const relayed = decodeRelayed(body);
+    if (relayed === null) return false;
+    const { kind: _, worker, ...request } = relayed;
+    relayExec(client, () => this.#openHere(worker, request));
     return true;
   }
 
@@ -110,10 +107,11 @@ export class WorkerAttempts {
   }
 }
 
-function isRelayed(body: Uint8Array): boolean {
+/** Null also for a malformed request, which `ExecHere.answer` then refuses. */
+function decodeRelayed(body: Uint8Array): ReturnType<typeof WORKER_EXEC.decode> | null {
   try {
-    return decodeRequest(anyExec, body).kind === 'workerExec';
+    return WORKER_EXEC.decode(body);
   } catch {
-    return false;
+    return null;
   }
 }

@@ -3,13 +3,13 @@ import type { Logger } from 'pino';
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { commandWords } from '../../../src/base/fields.ts';
-import { count, jobId, text } from '../../platform/messages/message-shapes.ts';
-import { decodeRequest, encodeVersioned } from '../../platform/messages/versioned.ts';
+import { count, defineStream, jobId, text } from '../../platform/messages/message-shapes.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
 import { refusal } from '../../runner/exec/limits.ts';
 import { encodeFrame } from '../../runner/protocol/frames.ts';
 import type { RunnerSupervisor } from '../../runner/protocol/ports.ts';
 import { ResumableExec } from './resumable-exec.ts';
+import { MemberProtocol } from '../../platform/messages/versioned.ts';
 
 export const execRequest = z.object({
   /** The principal of the client. No other can resume the process. */
@@ -23,13 +23,10 @@ export const execRequest = z.object({
   /** With `id`, nothing is started: the client returns to that process. Absent: the process ends with the stream. */
   resumable: z.object({ project: text, window: count.optional(), id: text.optional() }).optional(),
 });
-const memberRequest = execRequest.extend({ kind: z.literal('exec') });
 /** A request to start a process in an attempt, as members send it to the one that runs the attempt. */
 export type MemberExec = z.output<typeof execRequest>;
 
-export function encodeExec(request: MemberExec): Uint8Array {
-  return encodeVersioned({ kind: 'exec', ...request });
-}
+export const EXEC = new MemberProtocol([defineStream('exec', execRequest)]);
 
 export interface ExecHereDependencies {
   readonly logger: Logger;
@@ -92,7 +89,7 @@ export class ExecHere {
 
   /** Connects a client of another member. */
   answer(body: Uint8Array, client: Duplex): void {
-    relayExec(client, () => this.open(decodeRequest(memberRequest, body)));
+    relayExec(client, () => this.open(EXEC.decode(body)));
   }
 }
 

@@ -7,7 +7,7 @@ import { RateLimiter } from '../../platform/rate-limiter.ts';
 import { ByteStream, type StreamLink } from './byte-stream.ts';
 import { decodeFrame, encodeFrame, type Frame } from './frames.ts';
 import { checked, type Handlers } from './handlers.ts';
-import type { Call, Notification, StreamKind } from './messages.ts';
+import type { Call, Notification, StreamKind } from '../../platform/messages/message-shapes.ts';
 
 export const SESSION_PATH = '/v1/workers/session';
 /** The subprotocol of the WebSocket. It names the format of frames; `hello` carries the version of the messages. */
@@ -135,7 +135,10 @@ export class Connection<Peer = unknown> {
     this.#send({ kind: 'notify', name, body });
   }
 
-  /** Returns at once. A refusal, or the end of the connection, destroys the stream with a `Rejection` or `Fault`. */
+  /**
+   * Returns at once. The boundaries of writes are not kept. A refusal, or the end of the connection, destroys the stream
+   * with a `Rejection` or `Fault`.
+   */
   open<Request>({ name }: StreamKind<Request>, body: NoInfer<Request>): Duplex {
     const id = this.#newId();
     const stream = new ByteStream(this.#link, id);

@@ -8,7 +8,7 @@ import type { Resources } from '../../../src/resources/resources.ts';
 import { isAttemptEnd } from '../../../src/state/checks/attempt-end-checks.ts';
 import { isId } from '../../../src/state/checks/checks.ts';
 import type { ReportResult, RevealedSecret } from '../control/control.ts';
-import { defineCall, defineNotification } from './messages.ts';
+import { count, defineCall, defineNotification, noFields } from '../../platform/messages/message-shapes.ts';
 
 /** The messages with which a worker gets its jobs and reports on them. All calls go to the member. */
 
@@ -23,12 +23,10 @@ const DIGEST = /^(sha256|blake3):[0-9a-f]{64}$/;
 /** A worker trusts its members, so what they send is not checked in depth. */
 const fromMember = <Value>() => z.custom<Value>((value) => typeof value === 'object' && value !== null);
 
-const count = z.int().nonnegative();
 const time = z.number().nonnegative();
 const job = jobReference as z.ZodType<JobId>;
 const incarnation = z.string().refine(isId, 'must be an id') as unknown as z.ZodType<Incarnation>;
 const attemptKey = { job, attempt: z.int().positive() };
-const nothing = z.object({});
 const results = z.array(fromMember<ReportResult>()).readonly();
 const listOf = <Item>(item: z.ZodType<Item>) => z.array(item).max(REPORTS_MAX).readonly();
 const namesTo = <Value>(value: z.ZodType<Value>) =>
@@ -137,15 +135,15 @@ export const ended = defineCall(
 );
 
 /** `index` is that of the job. */
-export const handBack = defineCall('handBack', listOf(z.object({ job, index: count })), nothing);
+export const handBack = defineCall('handBack', listOf(z.object({ job, index: count })), noFields);
 
 export const renew = defineCall('renew', z.object({ incarnation }), z.enum(['renewed', 'unknown', 'unreachable']));
 
 /** Answered once the assignments include every decision from before the call. */
-export const catchUp = defineCall('catchUp', nothing, nothing);
+export const catchUp = defineCall('catchUp', noFields, noFields);
 
 /** The cluster assigns no further jobs to this runner process. */
-export const stop = defineCall('stop', z.object({ incarnation }), nothing);
+export const stop = defineCall('stop', z.object({ incarnation }), noFields);
 
 /** Queues the worker's remaining jobs again, and removes its record and credential. The session ends after the answer. */
-export const leave = defineCall('leave', nothing, nothing);
+export const leave = defineCall('leave', noFields, noFields);

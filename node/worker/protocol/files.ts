@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type ContentName, contentName } from '../../../src/content/content-name.ts';
 import { BATCH } from '../../blobs/workers/transfer-format.ts';
+import { count, defineCall, type Received } from '../../platform/messages/message-shapes.ts';
 
 /** The requests of a worker for files and images (ADR 82). Each is a POST to `FILES_PATH/NAME`. */
 export const FILES_PATH = '/v1/workers/files';
@@ -13,7 +14,6 @@ export const STEPS_MAX = 8 * BATCH.blobs;
 export const REQUESTS_MAX = 32;
 
 const text = z.string().max(4096);
-const count = z.int().nonnegative();
 /** A blob, with the tickets that the worker has for it. */
 const held = z.object({ name: text, tickets: z.array(text).max(TICKETS_MAX).readonly() });
 export type Held = z.output<typeof held>;
@@ -29,59 +29,52 @@ export const readRequest = z.object({
   offset: count,
 });
 
-/** The calls whose request and answer are JSON. */
-export const FILE_CALLS = {
-  ping: z.object({}),
-  findOutputs: z.object({ job: text }),
-  findCache: z.object({ project: text, name: contentName, fallbacks: z.array(text).max(LIMITS.blobNames).readonly() }),
-  useCache: z.object({ project: text, name: contentName }),
-  setCache: z.object({ job: text, name: contentName, digest: text, bytes: count, seal: text }),
-  seal: uploadOwner.extend({
-    root: text,
-    stored: held.nullable(),
-    receipt: z.string().regex(/^[0-9a-f]{64}$/),
-    path: z.array(text).max(LIMITS.treeDepth).readonly(),
-  }),
-  findImage: z.object({ repository: text, reference: text }),
-  readManifest: z.object({ blob: held }),
-  hasBlob: z.object({ blob: held }),
-  hasMirror: z.object({ registry: text }),
-  /** With `blob` if the reference is a digest, which an index may have listed. */
-  mirrorManifest: z.object({ repository, reference: text, blob: held.optional() }),
-  mirrorBlob: z.object({ repository, blob: held }),
-} as const;
-
-export type FileCall = keyof typeof FILE_CALLS;
-export type FileRequest<Name extends FileCall> = z.output<(typeof FILE_CALLS)[Name]>;
-
 /** A tree that a member has checked. */
-export interface Sealed {
-  readonly root: string;
-  readonly bytes: number;
-  readonly seal: string;
-}
+const sealed = z.object({ root: text, bytes: count, seal: text });
+export type Sealed = z.output<typeof sealed>;
 
-export interface SentManifest {
-  readonly name: string;
-  readonly base64: string;
-}
+const manifest = z.object({ name: text, base64: z.string() });
+export type SentManifest = z.output<typeof manifest>;
 
-export interface FileValues {
-  readonly ping: null;
+/** The calls whose request and answer are JSON. A worker trusts its members, so it does not check the answers. */
+export const FILE_CALLS = [
+  defineCall('ping', z.object({}), z.null()),
   /** Null: the job is no longer kept. */
-  readonly findOutputs: { readonly rootDigest: string | null } | null;
-  readonly findCache: ContentName | null;
-  readonly useCache: null;
-  readonly setCache: null;
+  defineCall('findOutputs', z.object({ job: text }), z.object({ rootDigest: text.nullable() }).nullable()),
+  defineCall(
+    'findCache',
+    z.object({ project: text, name: contentName, fallbacks: z.array(text).max(LIMITS.blobNames).readonly() }),
+    z.custom<ContentName>().nullable(),
+  ),
+  defineCall('useCache', z.object({ project: text, name: contentName }), z.null()),
+  defineCall('setCache', z.object({ job: text, name: contentName, digest: text, bytes: count, seal: text }), z.null()),
   /** Null: the tree has no folder at the path. */
-  readonly seal: Sealed | null;
-  readonly findImage: { readonly manifest: string | null; readonly hasRepository: boolean };
-  readonly readManifest: SentManifest;
-  readonly hasBlob: boolean;
-  readonly hasMirror: boolean;
-  readonly mirrorManifest: SentManifest;
-  readonly mirrorBlob: null;
-}
+  defineCall(
+    'seal',
+    uploadOwner.extend({
+      root: text,
+      stored: held.nullable(),
+      receipt: z.string().regex(/^[0-9a-f]{64}$/),
+      path: z.array(text).max(LIMITS.treeDepth).readonly(),
+    }),
+    sealed.nullable(),
+  ),
+  defineCall(
+    'findImage',
+    z.object({ repository: text, reference: text }),
+    z.object({ manifest: text.nullable(), hasRepository: z.boolean() }),
+  ),
+  defineCall('readManifest', z.object({ blob: held }), manifest),
+  defineCall('hasBlob', z.object({ blob: held }), z.boolean()),
+  defineCall('hasMirror', z.object({ registry: text }), z.boolean()),
+  /** With `blob` if the reference is a digest, which an index may have listed. */
+  defineCall('mirrorManifest', z.object({ repository, reference: text, blob: held.optional() }), manifest),
+  defineCall('mirrorBlob', z.object({ repository, blob: held }), z.null()),
+] as const;
+
+export type FileCall = (typeof FILE_CALLS)[number]['name'];
+export type FileRequest<Name extends FileCall> = Received<typeof FILE_CALLS, Name, 'request'>;
+export type FileValues = { readonly [Name in FileCall]: Received<typeof FILE_CALLS, Name, 'answer'> };
 
 export interface FileAnswer<Name extends FileCall> {
   readonly value: FileValues[Name];

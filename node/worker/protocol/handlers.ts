@@ -1,7 +1,18 @@
+import type { Duplex } from 'node:stream';
 import type { z } from 'zod';
 import { assert, Rejection } from '../../../src/base/errors.ts';
 import { fieldPath } from '../../../src/base/fields.ts';
-import type { Call, CallHandler, Notification, StreamHandler, StreamKind } from './messages.ts';
+import type { Call, Notification, StreamKind } from '../../platform/messages/message-shapes.ts';
+
+/** @param signal aborted when the connection ends */
+type CallHandler<Peer, Request, Answer> = (
+  request: Request,
+  peer: Peer,
+  signal: AbortSignal,
+) => Answer | Promise<Answer>;
+
+/** The stream stays open when the handler returns. If it throws, the opener's stream is destroyed with that error. */
+type StreamHandler<Peer, Request> = (request: Request, stream: Duplex, peer: Peer) => void | Promise<void>;
 
 /**
  * What one side does with the messages of the other. One table serves all its connections. A `Rejection` or `Fault` that
@@ -18,8 +29,8 @@ export class Handlers<Peer> {
   }
 
   /** An error of the handler ends the connection, because the sender would not learn of it otherwise. */
-  onNotification<Body>({ name, body }: Notification<Body>, handler: (body: Body, peer: Peer) => void): void {
-    add(this.notifications, name, (value, peer) => handler(checked(name, body, value), peer));
+  onNotification<Body>({ name, request }: Notification<Body>, handler: (body: Body, peer: Peer) => void): void {
+    add(this.notifications, name, (value, peer) => handler(checked(name, request, value), peer));
   }
 
   onStream<Request>({ name, request }: StreamKind<Request>, handler: StreamHandler<Peer, Request>): void {

@@ -1,7 +1,13 @@
 import { z } from 'zod';
-import { count, jobId } from '../../platform/messages/message-shapes.ts';
+import {
+  attemptKey,
+  bytes,
+  count,
+  defineCall,
+  defineStream,
+  logOffsets,
+} from '../../platform/messages/message-shapes.ts';
 import { execRequest } from '../exec/exec-here.ts';
-import { defineCall, defineStream } from './messages.ts';
 
 /** The messages for the logs of a worker's jobs, for commands in them, and for what they wait for. */
 
@@ -15,28 +21,25 @@ export const LOG_CALL_LIMITS = {
 
 const REASON_LENGTH_MAX = 1024;
 
-const attemptKey = { job: jobId, attempt: z.int().positive() };
 const stream = z.enum(['stdout', 'stderr']);
-const bytes: z.ZodType<Uint8Array> = z.instanceof(Uint8Array);
-const offsets = z.object({ stdout: count, stderr: count });
 
 const sentLog = z.object({
   ...attemptKey,
   /** Where the first piece of each output begins. */
-  from: offsets,
+  from: logOffsets,
   /** `ageMs`: how long ago it was written, so that the worker's clock does not matter. */
   pieces: z.array(z.object({ stream, ageMs: count, data: bytes })).max(LOG_CALL_LIMITS.pieces),
   /**
    * Readers are sent to this member as soon as it has these sizes, which no other member exceeds. Absent: the attempt
    * has ended, and the report of its end does that.
    */
-  readableAt: offsets.optional(),
+  readableAt: logOffsets.optional(),
 });
 export type SentLog = z.output<typeof sentLog>;
 
 const logReceipt = z.discriminatedUnion('kind', [
   /** `sizes`: what the member has, and where the worker continues. `full`: outputs of which it accepts no more. */
-  z.object({ kind: z.literal('held'), sizes: offsets, full: z.array(stream) }),
+  z.object({ kind: z.literal('held'), sizes: logOffsets, full: z.array(stream) }),
   /** It is not a current attempt of this worker. */
   z.object({ kind: z.literal('stale') }),
 ]);

@@ -3,7 +3,6 @@ import { LeaseBatcher } from '../../../node/server/leader/lease-batcher.ts';
 import { Leases } from '../../../node/server/leader/leases.ts';
 import { LEADER_LIMITS, LEADER_TIMES } from '../../../node/server/leader/limits.ts';
 import { affectsPlacement } from '../../../node/server/leader/placer.ts';
-import { decodeDispatchRequest, encodeDispatchAnswer } from '../../../node/server/p2p/dispatch-messages.ts';
 import type { Replica } from '../../../node/server/replica/replica.ts';
 import type { Timer } from '../../../node/server/replica/runtime.ts';
 import { AssignmentFeed, type Receiver } from '../../../node/server/workers/assignment-feed.ts';
@@ -19,6 +18,7 @@ import type { Command } from '../../../src/state/proposal.ts';
 import type { NodeProcess } from '../node-process.ts';
 import type { NetworkEnd } from '../support/sim-network.ts';
 import { FLEET_TIMES } from './fleet-times.ts';
+import { DISPATCH } from '../../../node/server/p2p/dispatch-messages.ts';
 
 export interface MemberParts {
   readonly replica: Replica;
@@ -61,9 +61,9 @@ export class SimMember {
     const reporting = { replica, batcher, now: () => process.date(), refused: () => undefined };
     this.reports = new WorkerReports(reporting, FLEET_TIMES, process);
     end.handle('dispatch', async (from, body) => {
-      const request = decodeDispatchRequest(body);
+      const request = DISPATCH.decode(body);
       assert(request.kind === 'renewLeases', 'simulated members only renew leases');
-      return encodeDispatchAnswer(leases.renewAll(from, request.renewals));
+      return DISPATCH.encodeAnswer(request.kind, leases.renewAll(from, request.renewals));
     });
   }
 

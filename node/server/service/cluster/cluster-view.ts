@@ -10,7 +10,7 @@ import { voterPolicyOf } from '../../../../src/state/cluster/voter-policy.ts';
 import { clusterHas, LATEST_LEVEL, levelOf, levelOfVersion } from '../../../../src/state/tables/cluster-level.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { NodeWarning } from '../../../platform/node-warnings.ts';
-import type { MemberPosition, MemberReport } from '../../p2p/member-messages.ts';
+import type { MemberPosition, MemberReport } from '../../p2p/dispatch-messages.ts';
 import type { Replica } from '../../replica/replica.ts';
 import {
   clockWarnings,

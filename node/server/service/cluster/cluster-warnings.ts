@@ -15,7 +15,7 @@ import type { DesiredRole } from '../../../../src/state/tables/records.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { NodeWarning } from '../../../platform/node-warnings.ts';
 import { quorumMargin } from '../../cluster/quorum-margin.ts';
-import type { StateDifference } from '../../p2p/member-messages.ts';
+import type { StateDifference } from '../../p2p/dispatch-messages.ts';
 import { tablesText } from '../../recovery/wrong-state.ts';
 
 /** The members as one node sees them now. */

@@ -8,7 +8,7 @@ import { voterPolicyOf } from '../../../../src/state/cluster/voter-policy.ts';
 import type { DesiredRole } from '../../../../src/state/tables/records.ts';
 import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
 import { marginAfter } from '../../cluster/quorum-margin.ts';
-import type { MemberReport } from '../../p2p/member-messages.ts';
+import type { MemberReport } from '../../p2p/dispatch-messages.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { throwIfRefused } from '../../replica/state-access.ts';
 

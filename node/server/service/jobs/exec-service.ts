@@ -8,7 +8,7 @@ import { toRejection } from '../../../../src/base/refusal.ts';
 import { refuseBelow } from '../../../../src/state/tables/cluster-level.ts';
 import { isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
 import type { ExecRole, Terminal } from '../../../runner/protocol/exec-messages.ts';
-import { encodeExec, type ExecHere } from '../../../worker/exec/exec-here.ts';
+import { EXEC, type ExecHere } from '../../../worker/exec/exec-here.ts';
 import { type ProcessChannel, processChannel } from '../../../worker/exec/process-channel.ts';
 import type { PeerNetwork } from '../../p2p/network.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -70,7 +70,10 @@ export class ExecService {
     const request = { by: identity.principal.id, job: id, attempt, command: [...command], terminal, role, resumable };
     if (replica.state.runners.get(runner)?.worker !== undefined)
       return processChannel(await workers.openExec(runner, request, signal), 'worker');
-    const stream = runner === self ? here.open(request) : await network.connect(runner, encodeExec(request), signal);
+    const stream =
+      runner === self
+        ? here.open(request)
+        : await network.connect(runner, EXEC.encode({ kind: 'exec', ...request }), signal);
     return processChannel(stream);
   }
 

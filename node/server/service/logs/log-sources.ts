@@ -5,7 +5,7 @@ import type { LogRecord } from '../../../../src/state/tables/records.ts';
 import type { LogOffsets, LogPiece, LogReader } from '../../../runner/protocol/ports.ts';
 import type { ArchivedLogs } from '../../logs/archived-logs.ts';
 import type { PeerNetwork } from '../../p2p/network.ts';
-import { decodeLogOffsets, decodeLogPieces, encodeOpen } from '../../p2p/open-messages.ts';
+import { decodeLogPieces, OPEN } from '../../p2p/open-messages.ts';
 import type { LogName } from './shared-logs.ts';
 
 export interface LogSourcesDependencies {
@@ -129,7 +129,7 @@ export class LogSources {
     } else if (runner === self) {
       yield* reader.read({ job, attempt }, { stream, follow, tail: null, from }, signal);
     } else {
-      const request = encodeOpen({ kind: 'log', job, attempt, stream, follow, from: offsetsOf(from), maxBytes });
+      const request = OPEN.encode({ kind: 'log', job, attempt, stream, follow, from: offsetsOf(from), maxBytes });
       yield* decodeLogPieces(network.open(runner, request, signal));
     }
   }
@@ -139,8 +139,8 @@ export class LogSources {
     const { runner, job, attempt } = name;
     if (source === 'archive') return await archive.tail(await this.#find(name), lines);
     if (runner === self) return await reader.tail({ job, attempt }, lines);
-    const chunks = network.open(runner, encodeOpen({ kind: 'logTail', job, attempt, lines }), signal);
-    return decodeLogOffsets(Buffer.concat(await Array.fromAsync(chunks)));
+    const chunks = network.open(runner, OPEN.encode({ kind: 'logTail', job, attempt, lines }), signal);
+    return OPEN.decodeAnswer('logTail', Buffer.concat(await Array.fromAsync(chunks)));
   }
 
   async #find({ job, attempt }: LogName): Promise<LogRecord> {

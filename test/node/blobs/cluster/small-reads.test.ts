@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { SmallReads } from '../../../../node/blobs/cluster/small-reads.ts';
-import { decodeShort, encodeShort } from '../../../../node/blobs/peers/short-messages.ts';
 import { decodeVersioned } from '../../../../node/platform/messages/versioned.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
@@ -10,6 +9,7 @@ import { EMPTY_BLOB, formatName } from '../../../../src/content/cas/digest.ts';
 import { wantedHolders } from '../../../../src/content/cas/placement.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 import { PieceCluster } from '../pieces/piece-cluster.ts';
+import { SHORT } from '../../../../node/blobs/peers/bulk-messages.ts';
 
 const TEXTS = Array.from({ length: 40 }, (_, at) => `blob ${at}`);
 const DIGESTS = TEXTS.map((text) => digestOf(Buffer.from(text)));
@@ -82,6 +82,6 @@ describe('a batch of small blobs', () => {
     ['too few sizes', 2, [1]],
   ])('is refused with %s', (_what, length, sizes) => {
     const names = Array.from({ length }, () => formatName(EMPTY_BLOB));
-    expect(() => decodeShort(encodeShort({ kind: 'readMany', names, sizes }))).toThrow('malformed');
+    expect(() => SHORT.decode(SHORT.encode({ kind: 'readMany', names, sizes }))).toThrow('malformed');
   });
 });

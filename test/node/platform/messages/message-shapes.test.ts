@@ -1,21 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { decodeDispatchAnswer, decodeDispatchRequest } from '../../../../node/server/p2p/dispatch-messages.ts';
-import { decodeBulk, decodeHead } from '../../../../node/blobs/peers/bulk-messages.ts';
-import { decodeOpen } from '../../../../node/server/p2p/open-messages.ts';
-import {
-  decodeControlAnswer,
-  decodeControlRequest,
-  decodeSnapshotMeta,
-} from '../../../../node/server/replica/control-messages.ts';
-import { encodeVersioned } from '../../../../node/platform/messages/versioned.ts';
+import { encodeVersioned, MemberProtocol } from '../../../../node/platform/messages/versioned.ts';
+import { defineStream, noFields } from '../../../../node/platform/messages/message-shapes.ts';
+import { DISPATCH } from '../../../../node/server/p2p/dispatch-messages.ts';
+import { OPEN } from '../../../../node/server/p2p/open-messages.ts';
+import { CONTROL, SNAPSHOT_META } from '../../../../node/server/replica/control-messages.ts';
+import { BLOB_HEAD, BULK } from '../../../../node/blobs/peers/bulk-messages.ts';
 
-const NONSENSE = [null, 7, 'x', [], {}, { kind: 'unheardOf' }];
+const NONSENSE = [null, 7, 'x', [], {}, { kind: 'unheardOf' }, { kind: 'toString' }];
 const FROM = { stdout: 0, stderr: 0 };
 const HASH = 'a'.repeat(64);
 
 const REQUESTS = {
   control: [
-    decodeControlRequest,
+    CONTROL.decode,
     { kind: 'propose' },
     { kind: 'propose', proposals: 'all' },
     { kind: 'propose', proposals: [Buffer.from('x'), 'y'] },
@@ -25,14 +22,14 @@ const REQUESTS = {
     { kind: 'transfer', to: '' },
     { kind: 'fetchSnapshot', term: -1 },
   ],
-  dispatch: [decodeDispatchRequest, { kind: 'renewLease', runner: 'a' }, { kind: 'renewLease', incarnation: {} }],
+  dispatch: [DISPATCH.decode, { kind: 'renewLease', runner: 'a' }, { kind: 'renewLease', incarnation: {} }],
   open: [
-    decodeOpen,
+    OPEN.decode,
     { kind: 'log', job: '../../etc', attempt: 1, stream: 'both', follow: false, from: FROM, maxBytes: null },
     { kind: 'logTail', job: '../../etc', attempt: 1, lines: 1 },
   ],
   bulk: [
-    decodeBulk,
+    BULK.decode,
     { kind: 'read', name: `sha256:../${HASH.slice(3)}`, start: 0, end: 1 },
     { kind: 'read', name: `sha256:${HASH}`, start: -1, end: 1 },
     { kind: 'read', name: `md5:${HASH}`, start: 0, end: 1 },
@@ -43,15 +40,38 @@ const REQUESTS = {
 } as const;
 
 const ANSWERS = {
-  control: [decodeControlAnswer, { kind: 'changed', index: 'x' }, { kind: 'members', members: [['a', 'b']] }],
-  renewal: [(bytes: Uint8Array) => decodeDispatchAnswer('renewLease', bytes), 'never'],
+  control: [
+    (bytes: Uint8Array) => CONTROL.decodeAnswer('members', bytes),
+    { kind: 'changed', index: 'x' },
+    { kind: 'members', members: [['a', 'b']] },
+  ],
+  renewal: [(bytes: Uint8Array) => DISPATCH.decodeAnswer('renewLease', bytes), 'never'],
   report: [
-    (bytes: Uint8Array) => decodeDispatchAnswer('reportMembers', bytes),
+    (bytes: Uint8Array) => DISPATCH.decodeAnswer('reportMembers', bytes),
     { term: 1, lastIndex: 1, commitIndex: 1, members: [{ id: 'a' }] },
   ],
-  blob: [decodeHead, { size: -1 }],
-  snapshot: [decodeSnapshotMeta, { index: 1, term: 1, configuration: { voters: 'a' } }],
+  blob: [BLOB_HEAD.decode, { size: -1 }],
+  snapshot: [SNAPSHOT_META.decode, { index: 1, term: 1, configuration: { voters: 'a' } }],
 } as const;
+
+it.each(['tellPosition', 'tellWhereabouts', 'reportMembers'] as const)('sends %s as released versions do', (kind) => {
+  expect(DISPATCH.encode({ kind })).toEqual(encodeVersioned({ kind }));
+  expect(DISPATCH.decode(encodeVersioned({ kind }))).toEqual({ kind });
+});
+
+it('drops the fields of later versions, and completes the messages of earlier ones', () => {
+  const request = encodeVersioned({ kind: 'propose', proposals: [], later: 1 });
+  expect(CONTROL.decode(request)).toEqual({ kind: 'propose', proposals: [], tokens: [] });
+  const indexes = { commitIndex: 2, appliedIndex: 1 };
+  const answer = encodeVersioned({ ...indexes, later: 1 });
+  expect(DISPATCH.decodeAnswer('tellPosition', answer)).toEqual({ ...indexes, rootJobs: false, warnings: [] });
+});
+
+it('a protocol cannot use a name twice', () => {
+  expect(() => new MemberProtocol([defineStream('a', noFields), defineStream('a', noFields)])).toThrow(
+    /name of its own/,
+  );
+});
 
 describe('a malformed message of a member', () => {
   it.each(Object.entries(REQUESTS))('is refused with a code as a request on %s', (_name, [decode, ...some]) => {

@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { ClockComparison } from '../../../../node/server/leader/clock-comparison.ts';
-import type { MemberPosition } from '../../../../node/server/p2p/member-messages.ts';
+import type { MemberPosition } from '../../../../node/server/p2p/dispatch-messages.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 

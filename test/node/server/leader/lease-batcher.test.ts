@@ -5,11 +5,11 @@ import { LeaseBatcher } from '../../../../node/server/leader/lease-batcher.ts';
 import { Leases } from '../../../../node/server/leader/leases.ts';
 import { LEADER_TIMES } from '../../../../node/server/leader/limits.ts';
 import { SessionLocator } from '../../../../node/server/leader/session-locator.ts';
-import { decodeDispatchRequest, encodeDispatchAnswer } from '../../../../node/server/p2p/dispatch-messages.ts';
 import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
 import { I1, TestReplica } from '../../../src/builders.ts';
 import { hostingReplica } from '../hosted/hosting-replica.ts';
+import { DISPATCH } from '../../../../node/server/p2p/dispatch-messages.ts';
 
 const RUNNERS = Array.from({ length: 50 }, (_, n) => ({ runner: `r${n}` as NodeId, incarnation: I1 }));
 const FIRST = { runner: 'r0' as NodeId, incarnation: I1 };
@@ -32,10 +32,10 @@ function setUp(levels: readonly number[] = [2, 3]) {
     const self = name as NodeId;
     const request = async (_to: NodeId, _channel: string, body: Uint8Array): Promise<Uint8Array> => {
       if (link.isCut) throw new Error('the network is cut');
-      const decoded = decodeDispatchRequest(body);
+      const decoded = DISPATCH.decode(body);
       link.requests.push(decoded.kind);
       const leader = { replica, duties: { leases } } as DispatchDependencies;
-      return encodeDispatchAnswer(await answerDispatch(leader, self, decoded));
+      return await answerDispatch(leader, self, body);
     };
     const parts = { self, replica, network: { request }, leases, logger };
     return { renewals: new LeaseBatcher(parts), locator: new SessionLocator(parts) };

@@ -10,12 +10,12 @@ import {
 } from '../../../../node/platform/attempts/attempt-layout.ts';
 import { NETWORK_LIMITS } from '../../../../node/platform/libp2p/limits.ts';
 import { LogMirror, readGrowth } from '../../../../node/server/logs/log-mirror.ts';
-import { decodeOpen } from '../../../../node/server/p2p/open-messages.ts';
 import { createLogReader } from '../../../../node/worker/logs/log-reader.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import type { LogRecord } from '../../../../src/state/tables/records.ts';
 import { assign, I1, jobId, R1, started, submit, TestReplica } from '../../../src/builders.ts';
 import { tempDataDir } from '../../runner/support.ts';
+import { OPEN } from '../../../../node/server/p2p/open-messages.ts';
 
 const SELF = 'self' as NodeId;
 const KEY = { job: jobId(1), attempt: 1 };
@@ -50,7 +50,7 @@ function setUp() {
           connected: () => [R1],
           open: (_to, body, signal) => {
             known.requestBytes = body.length;
-            const request = decodeOpen(body);
+            const request = OPEN.decode(body);
             if (request.kind !== 'logGrowth') throw new Error('something else was asked');
             return readGrowth(reader, request.logs, request.maxBytes, signal);
           },

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { EngineError } from '../../../../node/pools/driver.ts';
-import { decodeDispatchRequest, encodeDispatchAnswer } from '../../../../node/server/p2p/dispatch-messages.ts';
 import type { EngineLink } from '../../../../node/server/pools/engine-link.ts';
 import { PoolChecks } from '../../../../node/server/pools/pool-checks.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
@@ -8,6 +7,7 @@ import { checkPoolFile } from '../../../../src/pools/settings.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { TestReplica } from '../../../src/builders.ts';
 import { announceEngines, POOL_FILE, setPool } from '../../../src/machine-builders.ts';
+import { DISPATCH } from '../../../../node/server/p2p/dispatch-messages.ts';
 
 const [PLAIN, ABLE] = ['plain' as NodeId, 'able' as NodeId];
 const FILE = checkPoolFile(POOL_FILE);
@@ -24,8 +24,11 @@ function setUp(check: () => Promise<string>, connected = [ABLE], commands: Comma
       network: {
         connected: () => connected,
         async request(to, _protocol, body) {
-          const request = decodeDispatchRequest(body);
-          return encodeDispatchAnswer(request.kind === 'checkPool' ? await checksOf(to).checkHere(request) : null);
+          const request = DISPATCH.decode(body);
+          return DISPATCH.encodeAnswer(
+            request.kind,
+            request.kind === 'checkPool' ? await checksOf(to).checkHere(request) : null,
+          );
         },
       },
       openLink: () => ({ check, close: async () => undefined }) as unknown as EngineLink,

@@ -3,7 +3,6 @@ import { pino } from 'pino';
 import { afterEach, describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../../../node/server/config/config.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
-import { decodeControlAnswer, encodeControl } from '../../../../node/server/replica/control-messages.ts';
 import type { PresentedToken } from '../../../../node/server/replica/forwarded-principals.ts';
 import { raftOptions, REPLICA_LIMITS, REPLICA_TIMES } from '../../../../node/server/replica/limits.ts';
 import { Reactions } from '../../../../node/server/reactions.ts';
@@ -20,6 +19,7 @@ import { encodeProposal } from '../../../../src/state/codec.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
+import { CONTROL } from '../../../../node/server/replica/control-messages.ts';
 
 const SELF = 'self' as NodeId;
 const SILENT = 'silent' as NodeId;
@@ -130,8 +130,8 @@ describe('a leader to which a member forwards proposals', () => {
         commands: [{ kind: 'setQueue', name: `of-${by}`, change: { weight: 2 } }],
       }),
     );
-    const request = encodeControl({ kind: 'propose', proposals, tokens: tokens as readonly PresentedToken[] });
-    expect(decodeControlAnswer(await answer(OTHER, request))).toEqual({ kind: 'taken' });
+    const request = CONTROL.encode({ kind: 'propose', proposals, tokens: tokens as readonly PresentedToken[] });
+    expect(CONTROL.decodeAnswer('propose', await answer(OTHER, request))).toEqual({ kind: 'taken' });
     await opened.propose(SYSTEM, [createToken('last', 'x')]);
     return [...opened.state.queues.keys()];
   }

@@ -1,6 +1,5 @@
 import { pino } from 'pino';
 import { expect, it } from 'vitest';
-import { encodeSnapshotMeta } from '../../../../node/server/replica/control-messages.ts';
 import { REPLICA_TIMES } from '../../../../node/server/replica/limits.ts';
 import { SYSTEM_RUNTIME } from '../../../../node/server/replica/runtime.ts';
 import { SnapshotTransfer, type SnapshotTransferParts } from '../../../../node/server/replica/snapshot-transfer.ts';
@@ -8,6 +7,7 @@ import { encodeVersioned } from '../../../../node/platform/messages/versioned.ts
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { meta } from '../storage/log-builders.ts';
+import { SNAPSHOT_META } from '../../../../node/server/replica/control-messages.ts';
 
 const LEADER = 'leader' as NodeId;
 
@@ -46,7 +46,7 @@ function setUp(head: Uint8Array) {
 
 it.each([
   ['begins with no head', encodeVersioned({ index: 'x' }), 'peerUnreachable'],
-  ['cannot be kept', encodeSnapshotMeta(meta(5)), 'diskFull'],
+  ['cannot be kept', SNAPSHOT_META.encode(meta(5)), 'diskFull'],
 ])('the stream of a snapshot that %s is closed, and another may be fetched', async (_why, head, code) => {
   const { transfer, stream, stepped } = setUp(head);
   for (let tries = 0; tries < 2; tries++) {

@@ -2,13 +2,12 @@ import { type Duplex, duplexPair } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { encodeFrame } from '../../../../node/runner/protocol/frames.ts';
 import { answerDispatch, type DispatchDependencies } from '../../../../node/server/answer-dispatch.ts';
-import { decodeDispatchRequest, encodeDispatchAnswer } from '../../../../node/server/p2p/dispatch-messages.ts';
 import { WorkerAttempts, type WorkerAttemptsDependencies } from '../../../../node/server/workers/worker-attempts.ts';
 import type { WorkerSession } from '../../../../node/server/workers/worker-session.ts';
-import { encodeExec } from '../../../../node/worker/exec/exec-here.ts';
 import { processChannel } from '../../../../node/worker/exec/process-channel.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { jobId } from '../../../src/builders.ts';
+import { EXEC } from '../../../../node/worker/exec/exec-here.ts';
 
 const WORKER = 'w-1' as NodeId;
 const KEY = { job: jobId(1), attempt: 1 };
@@ -30,7 +29,7 @@ function setUp(located: (string | null)[], searchMs = 60_000) {
   const network: WorkerAttemptsDependencies['network'] = {
     async request(to, _kind, body) {
       const parts = { workerAttempts: members[to] } as unknown as DispatchDependencies;
-      return encodeDispatchAnswer(await answerDispatch(parts, to, decodeDispatchRequest(body)));
+      return await answerDispatch(parts, to, body);
     },
     async connect(to, body) {
       const [client, server] = duplexPair();
@@ -75,7 +74,7 @@ describe('a command in a job on a worker', () => {
   });
 
   it('is not confused with one for the runner of the member', () => {
-    expect(setUp([]).b.answerExec(encodeExec(REQUEST), duplexPair()[0])).toBe(false);
+    expect(setUp([]).b.answerExec(EXEC.encode({ kind: 'exec', ...REQUEST }), duplexPair()[0])).toBe(false);
   });
 });
 

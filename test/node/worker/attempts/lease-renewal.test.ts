@@ -1,11 +1,7 @@
 import { pino } from 'pino';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DEFAULT_TIMING } from '../../../../node/server/config/config.ts';
-import {
-  decodeDispatchRequest,
-  type Renewal,
-  encodeDispatchAnswer,
-} from '../../../../node/server/p2p/dispatch-messages.ts';
+import { DISPATCH, type Renewal } from '../../../../node/server/p2p/dispatch-messages.ts';
 import { leaseAtLeader } from '../../../../node/server/replica-control.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import { LeaseRenewal } from '../../../../node/worker/attempts/lease-renewal.ts';
@@ -28,10 +24,10 @@ function setUp(situation: { leader: NodeId | null; alone: 'alone' | 'among other
   const asked: unknown[] = [];
   const network = {
     request: async (to: NodeId, channel: string, body: Uint8Array) => {
-      asked.push([to, channel, decodeDispatchRequest(body)]);
+      asked.push([to, channel, DISPATCH.decode(body)]);
       if (to === HANGING) await new Promise(() => undefined);
       if (situation.answer instanceof Fault) throw situation.answer;
-      return encodeDispatchAnswer(situation.answer);
+      return DISPATCH.encodeAnswer('renewLease', situation.answer);
     },
   } as unknown as PeerNetwork;
   const replica = {

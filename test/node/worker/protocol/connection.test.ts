@@ -9,7 +9,7 @@ import { WINDOW_BYTES } from '../../../../node/worker/protocol/byte-stream.ts';
 import { Connection } from '../../../../node/worker/protocol/connection.ts';
 import { decodeFrame, encodeFrame } from '../../../../node/worker/protocol/frames.ts';
 import { Handlers } from '../../../../node/worker/protocol/handlers.ts';
-import { defineCall, defineNotification, defineStream } from '../../../../node/worker/protocol/messages.ts';
+import { defineCall, defineNotification, defineStream } from '../../../../node/platform/messages/message-shapes.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { socketPair } from './socket-pair.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { StateDifference } from '../../../../../node/server/p2p/member-messages.ts';
+import type { StateDifference } from '../../../../../node/server/p2p/dispatch-messages.ts';
 import type { Replica } from '../../../../../node/server/replica/replica.ts';
 import { describeCluster, withoutSelf } from '../../../../../node/server/service/cluster/cluster-view.ts';
 import type { Incarnation, NodeId } from '../../../../../src/base/ids.ts';

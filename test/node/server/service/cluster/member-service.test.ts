@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Configuration } from '../../../../../raft/types.ts';
-import type { MemberReport } from '../../../../../node/server/p2p/member-messages.ts';
+import type { MemberReport } from '../../../../../node/server/p2p/dispatch-messages.ts';
 import type { Replica } from '../../../../../node/server/replica/replica.ts';
 import type { MemberInquiry } from '../../../../../node/server/cluster/member-inquiry.ts';
 import { MemberService } from '../../../../../node/server/service/cluster/member-service.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { decodeOpen, encodeLogPiece } from '../../../../../node/server/p2p/open-messages.ts';
+import { encodeLogPiece, OPEN } from '../../../../../node/server/p2p/open-messages.ts';
 import { JobWatch } from '../../../../../node/server/service/jobs/job-watch.ts';
 import {
   type LogQuery,
@@ -32,7 +32,7 @@ function serviceFor(attempts: number): LogService {
   const job = { id: ID, state: 'succeeded', finalAt: 3, past } as unknown as Job;
   const network = {
     async *open(_to: NodeId, body: Uint8Array) {
-      const request = decodeOpen(body);
+      const request = OPEN.decode(body);
       if (request.kind !== 'log' || request.attempt !== 2) throw new Fault('logUnavailable', 'it is gone');
       if (request.from.stdout > 0) return;
       yield encodeLogPiece({ stream: 'stdout', at: new Date(0).toISOString(), data: Buffer.from('second'), offset: 0 });
