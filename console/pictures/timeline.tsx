@@ -6,6 +6,7 @@ import { State, toneOf } from '../ui/state.tsx';
 import { useNow } from '../ui/time.tsx';
 import type { Bar } from './bar.ts';
 import { criticalPath, endOf, startOf, sumUp, timesOf } from './critical-path.ts';
+import { ticksOf } from './time-axis.ts';
 
 /** As in style.css. */
 const ROW_PX = 28;
@@ -199,21 +200,4 @@ function Cells({ bar, axis, stepMs }: CellsProps): VNode {
 
 function percent(ms: number, { length }: Axis): string {
   return `${(100 * Math.max(0, ms)) / length}%`;
-}
-
-const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
-const STEPS = [
-  ...[1, 10, 100].flatMap((unit) => [unit, 2 * unit, 5 * unit]),
-  ...[SECOND, MINUTE].flatMap((unit) => [1, 2, 5, 10, 15, 30].map((count) => count * unit)),
-  ...[1, 2, 3, 6, 12].map((count) => count * HOUR),
-];
-const MOST_TICKS = 8;
-
-/** Round times from 0 to below `lengthMs`. */
-export function ticksOf(lengthMs: number): readonly { readonly ms: number; readonly text: string }[] {
-  const step = STEPS.find((one) => one * MOST_TICKS >= lengthMs) ?? DAY * Math.ceil(lengthMs / MOST_TICKS / DAY);
-  return Array.from({ length: Math.ceil(lengthMs / step) }, (_, at) => ({
-    ms: at * step,
-    text: at === 0 ? '0' : formatSpan(at * step).replace(/\.0| 0 \w+$/, ''),
-  }));
 }

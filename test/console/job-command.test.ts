@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { jobCommand } from '../../console/pages/pipelines/pipeline-actions.tsx';
+import { jobCommand } from '../../console/pages/pipelines/job-command.ts';
 
 describe('the command for a job of a pipeline', () => {
   it.for([

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { spansOf } from '../../console/logs/ansi.ts';
 import { Folds } from '../../console/logs/folds.ts';
 import { LineCache } from '../../console/logs/line-cache.ts';
-import { spansOf } from '../../console/logs/log-row.tsx';
 
 describe('colour codes', () => {
   it.for([

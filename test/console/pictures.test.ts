@@ -3,7 +3,7 @@ import type { Bar } from '../../console/pictures/bar.ts';
 import { collapse, MOST_NODES } from '../../console/pictures/collapse.ts';
 import { criticalPath, sumUp } from '../../console/pictures/critical-path.ts';
 import { layOut, NODE } from '../../console/pictures/graph-layout.ts';
-import { ticksOf } from '../../console/pictures/timeline.tsx';
+import { ticksOf } from '../../console/pictures/time-axis.ts';
 
 /** @param times when it began to wait, began to run, and ended */
 function bar(id: string, needs: readonly string[] = [], times?: readonly [number, number, number | null]): Bar {

@@ -4,6 +4,7 @@ import { client } from '../../api/client.ts';
 import { can } from '../../api/user.ts';
 import { Action, Field, type Values } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
+import { jobCommand } from './job-command.ts';
 
 export function PipelineActions({ pipeline }: { readonly pipeline: PipelineView }): VNode | null {
   const { id, project, status, problem, counts } = pipeline;
@@ -102,16 +103,4 @@ function variableOf(line: string): [string, string] {
   const at = line.indexOf('=');
   if (at < 1) throw new Error(`Write the variable "${line}" as NAME=value.`);
   return [line.slice(0, at), line.slice(at + 1)];
-}
-
-/** The words after `quorate` for one job of a pipeline. The author of the pipeline chooses the job's name. */
-export function jobCommand(
-  verb: 'retry' | 'play',
-  { pipeline, name }: { readonly pipeline: string; readonly name: string },
-  flags: readonly string[] = [],
-): readonly string[] {
-  // As an option, a name such as `--url=…` would send the user's token to another host.
-  return name.startsWith('-')
-    ? ['pipeline', verb, '--detach', ...flags, '--', name, pipeline]
-    : ['pipeline', verb, name, pipeline, '--detach', ...flags];
 }

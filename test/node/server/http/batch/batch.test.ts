@@ -383,7 +383,7 @@ describe('a batch whose client reads nothing before it has sent everything', () 
 class OrderlyCore extends FakeCore {
   constructor() {
     super();
-    const { submit } = this.jobs;
+    const { submit } = this.submitter;
     this.submitter.submit = async (who, items) => {
       const results: SubmitResult[] = [];
       for (const item of items) results.push(this.#refusalOf(item) ?? (await submit(who, [item]))[0]!);

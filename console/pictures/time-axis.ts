@@ -1,0 +1,18 @@
+import { formatSpan } from '../ui/format.ts';
+
+const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
+const STEPS = [
+  ...[1, 10, 100].flatMap((unit) => [unit, 2 * unit, 5 * unit]),
+  ...[SECOND, MINUTE].flatMap((unit) => [1, 2, 5, 10, 15, 30].map((count) => count * unit)),
+  ...[1, 2, 3, 6, 12].map((count) => count * HOUR),
+];
+const MOST_TICKS = 8;
+
+/** Round times from 0 to below `lengthMs`. */
+export function ticksOf(lengthMs: number): readonly { readonly ms: number; readonly text: string }[] {
+  const step = STEPS.find((one) => one * MOST_TICKS >= lengthMs) ?? DAY * Math.ceil(lengthMs / MOST_TICKS / DAY);
+  return Array.from({ length: Math.ceil(lengthMs / step) }, (_, at) => ({
+    ms: at * step,
+    text: at === 0 ? '0' : formatSpan(at * step).replace(/\.0| 0 \w+$/, ''),
+  }));
+}
