@@ -1,6 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
-import type { LogLine, LogSection } from '../../src/api/job-history/log-view.ts';
+import type { LogLine, LogSection } from '../../src/api/views/log-view.ts';
 import { formatSpan } from '../ui/format.ts';
 import { spansOf } from './ansi.ts';
 

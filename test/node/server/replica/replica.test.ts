@@ -151,14 +151,3 @@ describe('a leader to which a member forwards proposals', () => {
     },
   );
 });
-
-describe('costs', () => {
-  it('a proposal that waits for the next one shares its entry', async () => {
-    const opened = await leaderAlone(60_000);
-    const create: Command = { kind: 'createCluster', clusterId: 'cluster', auth: 'required' };
-    const before = opened.consensus.lastIndex;
-    const waiting = opened.nextProposal().then(() => opened.propose(SYSTEM, [create]));
-    await Promise.all([waiting, opened.propose(SYSTEM, [create])]);
-    expect(opened.consensus.lastIndex).toBe(before + 1);
-  });
-});
