@@ -2,6 +2,7 @@ import type { VNode } from 'preact';
 import type { JobSpec } from '../../src/api/fields/job-spec.ts';
 import type { JobView } from '../../src/api/views/job-view.ts';
 import { fromForm, type JobForm, submitCommand, toForm, withoutTies } from '../../src/api/wording/job-form.ts';
+import { errorMessage } from '../../src/base/errors.ts';
 import { client } from '../api/client.ts';
 import { can, canSomewhere, currentUser, defaultProject } from '../api/user.ts';
 import { navigate, pathTo } from '../routing/location.ts';
@@ -47,7 +48,7 @@ function commandOf(values: Values): string {
   try {
     return submitCommand(fromForm({ ...BLANK, ...values }));
   } catch (error) {
-    return `# ${(error as Error).message}`;
+    return `# ${errorMessage(error)}`;
   }
 }
 

@@ -1,6 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { ErrorGuide } from '../../src/base/error-guide.ts';
+import { errorMessage } from '../../src/base/errors.ts';
 import { ApiError, UnreachableError } from '../../src/client/http/client-error.ts';
 import { isMissingCode, reloadForNewCode } from '../api/connection.ts';
 import type { Query } from '../api/use-query.ts';
@@ -18,7 +19,7 @@ const REMEDIES: Readonly<Record<string, string | null>> = {
 /** What went wrong, and what to do next. */
 export function Problem({ error }: { readonly error: unknown }): VNode {
   const remedy = useRemedy(error);
-  const message = error instanceof Error ? error.message : String(error);
+  const message = errorMessage(error);
   return (
     <div class="notice bad" role="alert">
       <p>{isMissingCode(error) ? 'a part of the console could not be loaded' : message}</p>

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
+import { errorCode } from '../../src/base/errors.ts';
 import { describeAt, type ScannedEntry, scanFolder } from '../blobs/trees/scan-folder.ts';
 import { askGit, gitPaths } from './git.ts';
 
@@ -66,7 +67,7 @@ function describe(folder: string, path: string): readonly ScannedEntry[] {
   try {
     return [describeAt(join(folder, path), path)];
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
+    const code = errorCode(error);
     if (code === 'ENOENT' || code === 'ENOTDIR') return [];
     throw error;
   }

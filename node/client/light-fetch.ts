@@ -1,4 +1,5 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
+import { errorCode } from '../../src/base/errors.ts';
 import type { BodyReader, FetchedResponse } from '../../src/client/http/read-body.ts';
 import type { Fetch } from '../../src/client/http/transport.ts';
 
@@ -37,7 +38,7 @@ export function createLightFetch(env: Readonly<Record<string, string | undefined
     const request = http.request(url, { method, headers: { ...headers, ...length } });
     limitConnecting(request, timeouts.connectMs);
     const message = await send(request, body, signal).catch((error: unknown) => {
-      if (isSmall || signal.aborted || !CUT_OFF.has((error as NodeJS.ErrnoException).code)) throw error;
+      if (isSmall || signal.aborted || !CUT_OFF.has(errorCode(error))) throw error;
       return null;
     });
     if (message === null) return await fetch(url, init);

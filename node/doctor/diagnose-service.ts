@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { messageOf } from '../worker/files/file-failures.ts';
+import { errorMessage } from '../../src/base/errors.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { type InstalledService, settingOf, systemctl, type UnitSetting } from './installed-service.ts';
 import { checkClock } from './machine/clock.ts';
@@ -39,7 +39,7 @@ export async function diagnoseService(
     found = await runInCopy(service, command === 'up' ? env : {}, signal);
   } catch (error) {
     const remedy = repair('find the cause', `journalctl --lines 20 --unit ${name} --unit 'quorate-doctor-*'`);
-    const detail = `the checks cannot run as ${name} does: ${messageOf(error)}`;
+    const detail = `the checks cannot run as ${name} does: ${errorMessage(error)}`;
     return { machine: [problem('service', detail, remedy)], cluster: [] };
   }
   const machine = [
@@ -70,7 +70,7 @@ async function runInCopy(service: InstalledService, env: Variables, signal: Abor
   await writeFile(file, doctorUnit(service, folder));
   cleanUp.defer(() => rm(file));
   cleanUp.defer(async () => void (await systemctl(['stop', unit]).catch(() => '')));
-  const failure = await systemctl(['start', unit], signal).then(() => 'there is no report', messageOf);
+  const failure = await systemctl(['start', unit], signal).then(() => 'there is no report', errorMessage);
   const read = (name: string): Promise<string> => readFile(`${folder}/${name}`, 'utf8').catch(() => '');
   const report = await read('report');
   if (report === '') throw new Error(((await read('errors')) || failure).trim());

@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { errorMessage } from '../../src/base/errors.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { ApiError } from '../../src/client/http/client-error.ts';
 import { VERSION } from '../platform/version.ts';
 import type { NodeConfig } from '../server/config/config.ts';
 import { readNodeFile } from '../server/storage/node-files.ts';
 import { readTraceSettings } from '../server/traces/trace-settings.ts';
-import { messageOf } from '../worker/files/file-failures.ts';
 import type { WorkerConfig } from '../worker/remote/worker-config.ts';
 import { checkPoolToken, checkUrl } from './cluster/check-url.ts';
 import { clusterFindings, clusterSkipped } from './cluster/cluster-findings.ts';
@@ -119,7 +119,7 @@ function settingFindings({ history, traces }: NodeConfig): readonly Finding[] {
     found.push(
       problem(
         'settings',
-        messageOf(error),
+        errorMessage(error),
         repair('correct it; to run without traces instead', 'export OTEL_SDK_DISABLED=true'),
       ),
     );

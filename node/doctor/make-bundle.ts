@@ -2,6 +2,7 @@ import { lstat, open, readdir, readFile } from 'node:fs/promises';
 import { cpus, freemem, loadavg, release, totalmem, uptime } from 'node:os';
 import { join } from 'node:path';
 import type { PoolView } from '../../src/api/views/pool-view.ts';
+import { asError } from '../../src/base/errors.ts';
 import { UsageError } from '../client/usage-error.ts';
 import { runnerLayout, runnerRoot } from '../platform/attempts/attempt-layout.ts';
 import { readTool } from '../platform/run-tool.ts';
@@ -112,5 +113,5 @@ async function lastLines(path: string): Promise<readonly string[]> {
 }
 
 function orError<Value>(promise: Promise<Value>): Promise<Value | Error> {
-  return promise.catch((error: unknown) => (error instanceof Error ? error : new Error(String(error))));
+  return promise.catch((error: unknown) => asError(error));
 }

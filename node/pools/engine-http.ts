@@ -1,3 +1,4 @@
+import { errorMessage } from '../../src/base/errors.ts';
 import { HttpClient, type HttpClientOptions } from '../platform/http/http-client.ts';
 import type { HttpRequest } from '../platform/http/http-transport.ts';
 import { EngineError } from './driver.ts';
@@ -30,7 +31,7 @@ export class EngineHttp {
       const answer = await this.#current.client.send(url, request);
       return { status: answer.status, text: (await answer.bytes(answerBytes)).toString() };
     } catch (cause) {
-      throw new EngineError('unreachable', (cause as Error).message, { cause });
+      throw new EngineError('unreachable', errorMessage(cause), { cause });
     }
   }
 }

@@ -1,6 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { JobView } from '../../src/api/views/views.ts';
+import { errorMessage } from '../../src/base/errors.ts';
 import { shorten } from '../../src/base/shorten.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { isClientError } from '../../src/client/http/client-error.ts';
@@ -142,7 +143,7 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
     await recorder?.checkCancelled();
     const failure = {
       result: error instanceof StepFailed ? 'failed' : 'incomplete',
-      problem: (error as Error).message,
+      problem: errorMessage(error),
     } as const;
     await recorder?.finish(stop.aborted ? { result: 'interrupted' } : failure);
     throw recorder?.cancelled.aborted ? new RunCancelled() : error;

@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
+import { errorMessage } from '../../../src/base/errors.ts';
 import type { PoolRequest } from '../../../src/client/resources/machine-clients.ts';
 import { client } from '../../api/client.ts';
 import { can } from '../../api/user.ts';
@@ -114,7 +115,7 @@ function settingsOf({ settings = '' }: Values): PoolRequest {
   try {
     return JSON.parse(settings) as PoolRequest;
   } catch (cause) {
-    throw new Error(`The settings are not valid JSON: ${(cause as Error).message}`, { cause });
+    throw new Error(`The settings are not valid JSON: ${errorMessage(cause)}`, { cause });
   }
 }
 

@@ -1,4 +1,4 @@
-import { Fault } from '../../../src/base/errors.ts';
+import { errorMessage, Fault } from '../../../src/base/errors.ts';
 import type { BackupDependencies } from '../engine/copy-content.ts';
 import { type BackupOptions, expectExport, type MadeBackup, makeBackup } from '../engine/make-backup.ts';
 import { MANIFESTS } from '../format/layout.ts';
@@ -29,7 +29,7 @@ export async function backUp(dependencies: BackupDependencies, options: BackUpOp
   try {
     return { ...made, removal: await removeOld(dependencies.target, { newest: made.backup, keep, times, signal }) };
   } catch (cause) {
-    const error = `the backup ${made.backup.id} is complete, but removing old ones failed: ${(cause as Error).message}`;
+    const error = `the backup ${made.backup.id} is complete, but removing old ones failed: ${errorMessage(cause)}`;
     return { ...made, removal: { kind: 'failed', error } };
   }
 }
@@ -64,6 +64,6 @@ async function withdraw(target: Target, id: string, cause: unknown): Promise<voi
     await target.until(AbortSignal.timeout(CLEAN_UP_MS)).delete(`${MANIFESTS}${id}`);
   } catch {
     const advice = `if the backup ${id} is listed, verify it before you rely on it`;
-    throw new Fault('corrupt', `${(cause as Error).message}; ${advice}`, { cause });
+    throw new Fault('corrupt', `${errorMessage(cause)}; ${advice}`, { cause });
   }
 }

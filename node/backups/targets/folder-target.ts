@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type FileHandle, link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 import { syncFolder } from '../../platform/fs/durable-file.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { type ByteRange, checkKey, type StoredObject, type Target } from './target.ts';
@@ -128,13 +129,13 @@ export class FolderTarget implements Target {
 async function publishIfAbsent(from: string, to: string): Promise<boolean> {
   try {
     await link(from, to).catch(async (error: unknown) => {
-      if (!NO_LINKS.has(codeOf(error))) throw error;
+      if (!NO_LINKS.has(errorCode(error))) throw error;
       await (await open(to, 'wx', 0o600)).close();
       await rename(from, to);
     });
     return true;
   } catch (error) {
-    if (codeOf(error) === 'EEXIST') return false;
+    if (errorCode(error) === 'EEXIST') return false;
     throw error;
   }
 }
@@ -143,16 +144,12 @@ async function createFolderDurably(path: string): Promise<void> {
   if ((await stat(path).catch(nullIfAbsent)) !== null) return;
   await createFolderDurably(dirname(path));
   await mkdir(path, { mode: 0o700 }).catch((error: unknown) => {
-    if (codeOf(error) !== 'EEXIST') throw error;
+    if (errorCode(error) !== 'EEXIST') throw error;
   });
   await syncFolder(dirname(path));
 }
 
 function nullIfAbsent(error: unknown): null {
-  if (codeOf(error) === 'ENOENT') return null;
+  if (errorCode(error) === 'ENOENT') return null;
   throw error;
-}
-
-function codeOf(error: unknown): string | undefined {
-  return (error as NodeJS.ErrnoException).code;
 }

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { checkEndpoint, checkRegion } from '../../../src/backups/s3-address.ts';
-import { Rejection } from '../../../src/base/errors.ts';
+import { errorMessage, Rejection } from '../../../src/base/errors.ts';
 
 const CREDENTIALS_MS = 30_000;
 
@@ -61,7 +61,7 @@ async function readBundle(path: string): Promise<string> {
   try {
     return await readFile(path, 'utf8');
   } catch (error) {
-    throw new Rejection('invalidRequest', `AWS_CA_BUNDLE cannot be read: ${(error as Error).message}`);
+    throw new Rejection('invalidRequest', `AWS_CA_BUNDLE cannot be read: ${errorMessage(error)}`);
   }
 }
 
@@ -75,9 +75,7 @@ function credentialsOfMachine(region: string): () => Promise<S3Credentials> {
   return async () => {
     const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
     provider ??= defaultProvider({ clientConfig: { region } });
-    const found = await withTimeout(provider(), CREDENTIALS_MS).catch((error: unknown) =>
-      none((error as Error).message),
-    );
+    const found = await withTimeout(provider(), CREDENTIALS_MS).catch((error: unknown) => none(errorMessage(error)));
     return found === TIMED_OUT ? none('their source did not answer in time') : found;
   };
 }

@@ -1,5 +1,6 @@
 import { closeSync, constants, type Dirent, openSync, readSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { type FileHandle, link, lstat, mkdir, open, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
+import { errorCode } from '../../../src/base/errors.ts';
 import { type Room, roomNow, roomOf } from '../../platform/fs/disk-room.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { syncFolder } from '../../platform/fs/durable-file.ts';
@@ -80,7 +81,7 @@ export function systemDisk(semaphore: Semaphore): Disk {
       try {
         return await work();
       } catch (error) {
-        if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+        if (errorCode(error) === 'ENOENT') return null;
         throw error;
       }
     });
@@ -111,7 +112,7 @@ export function systemDisk(semaphore: Semaphore): Disk {
           return length === bytes.length ? new Uint8Array(bytes.buffer) : new Uint8Array(bytes.subarray(0, length));
         });
       } catch (error) {
-        if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+        if (errorCode(error) === 'ENOENT') return null;
         throw storageError(error, `reading ${path}`);
       } finally {
         if (file !== null) closeSync(file);
@@ -131,7 +132,7 @@ export function systemDisk(semaphore: Semaphore): Disk {
           await link(from, to);
           return true;
         } catch (error) {
-          if (CANNOT_LINK.has((error as NodeJS.ErrnoException).code ?? '')) return false;
+          if (CANNOT_LINK.has(errorCode(error) ?? '')) return false;
           throw error;
         }
       }),

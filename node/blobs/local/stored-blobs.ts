@@ -1,7 +1,7 @@
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import type { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { errorCode, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { ByteRange } from '../bytes/blob-bytes.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
 import type { BlobFiles } from './blob-files.ts';
@@ -233,7 +233,7 @@ export class StoredBlobs {
 
 /** Other faults, such as a lack of file descriptors, say nothing about the blob. */
 function nullIfUnreadable(error: unknown): null {
-  if (error instanceof Fault && (error.cause as NodeJS.ErrnoException | undefined)?.code === 'EIO') return null;
+  if (error instanceof Fault && errorCode(error.cause) === 'EIO') return null;
   throw error;
 }
 

@@ -2,7 +2,7 @@ import { createReadStream, lstatSync, mkdirSync, readFileSync, unlinkSync } from
 import { mkdir, readdir, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Fault } from '../../../src/base/errors.ts';
+import { errorCode, Fault } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
 import { AMPLE, isFreeBelow, NEARLY_FULL, type Room, roomNow } from '../../platform/fs/disk-room.ts';
@@ -106,7 +106,7 @@ export class FileCache {
     try {
       create(path);
     } catch (error) {
-      const { code } = error as NodeJS.ErrnoException;
+      const code = errorCode(error);
       if (code === 'EEXIST') unlinkSync(path);
       else if (code === 'ENOENT') this.makeShard(name);
       else throw error;
@@ -182,7 +182,7 @@ export class FileCache {
       if (size > LIMITS.batchedBlobBytes) await unlink(this.pathOf(name));
       else unlinkSync(this.pathOf(name));
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+      if (errorCode(error) !== 'ENOENT') throw error;
     }
     if ((this.#removed += 1) % FILES_PER_TURN === 0) await nextTurn();
   }

@@ -1,6 +1,7 @@
 import { lstatSync, realpathSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { errorCode } from '../../../src/base/errors.ts';
 import { invalid } from '../../../src/content/cas/directory.ts';
 import { type PathPattern, pathPattern } from '../../../src/jobs/path-pattern.ts';
 import type { OutputPlaces } from '../api/job-trees.ts';
@@ -231,7 +232,7 @@ function ifExists<Result>(find: () => Result): Result | null {
   try {
     return find();
   } catch (error) {
-    if (ABSENT.has((error as NodeJS.ErrnoException).code ?? '')) return null;
+    if (ABSENT.has(errorCode(error) ?? '')) return null;
     throw error;
   }
 }

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { chmodSync, constants, copyFileSync, linkSync, lutimesSync, renameSync } from 'node:fs';
 import { copyFile, rm } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { assert } from '../../../src/base/errors.ts';
+import { assert, errorCode } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
 import type { InputSharing, TreeBlobs } from '../api/job-trees.ts';
@@ -175,7 +175,7 @@ export class InputFiles {
       await copyFile(cached, file.path, NEW_COPY);
     } catch (error) {
       // It was removed from the cache meanwhile.
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT' && this.#cache.use(file) === null) return false;
+      if (errorCode(error) === 'ENOENT' && this.#cache.use(file) === null) return false;
       throw error;
     }
     finish(file.path, file.kind, sharing);
@@ -212,7 +212,7 @@ function tryLink(cached: string, path: string): boolean {
     linkSync(cached, path);
     return true;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EMLINK') return false;
+    if (errorCode(error) === 'EMLINK') return false;
     throw error;
   }
 }

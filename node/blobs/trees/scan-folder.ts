@@ -2,6 +2,7 @@ import { type Dirent, lstatSync, readdirSync, readFileSync, readlinkSync, type S
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import ignore, { type Ignore } from 'ignore';
+import { errorCode } from '../../../src/base/errors.ts';
 
 /** An entry of a folder, before its contents are read. `path` is relative to the folder, with `/` as the separator. */
 export type ScannedEntry = { readonly path: string } & (
@@ -105,7 +106,7 @@ function withIgnoreFile(folder: string, path: string, above: readonly IgnoreFile
   try {
     text = readFileSync(join(folder, '.gitignore'), 'utf8');
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
+    const code = errorCode(error);
     if (code === 'ENOENT' || code === 'EISDIR') return above;
     throw error;
   }

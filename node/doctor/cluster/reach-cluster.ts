@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
 import type { ClusterView, MemberView, RunnerView } from '../../../src/api/views/views.ts';
+import { asError } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
@@ -105,8 +106,4 @@ async function readCluster(client: QuorateClient, state: 'ready' | 'notReady'): 
     .then(({ items }) => items);
   const parts = await Promise.all([view.catch(asError), runners.catch(asError), pools.catch(asError)]);
   return { view: parts[0], runners: parts[1], pools: parts[2] };
-}
-
-function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error));
 }

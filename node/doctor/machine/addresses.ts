@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
+import { errorCode } from '../../../src/base/errors.ts';
 import { type Address, formatAddress, parseAddress } from '../../platform/net/address.ts';
 import { listenError } from '../../platform/net/listen-error.ts';
 import type { NodeConfig } from '../../server/config/config.ts';
@@ -40,7 +41,7 @@ async function tryListen(
     );
   } catch (error) {
     const { message } = listenError(SERVICES[service], shown, error);
-    const { code } = error as NodeJS.ErrnoException;
+    const code = errorCode(error);
     // The node chooses another port for blobs.
     const report = service === 'bulk' && code === 'EADDRINUSE' ? warning : problem;
     return report('address', message, listenRepair(service, address, code));

@@ -2,12 +2,12 @@ import { mkdtemp, open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
+import { errorMessage } from '../../../src/base/errors.ts';
 import { type Isolation, ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { formatSize } from '../../client/format.ts';
 import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import { isFreeBelow, NEARLY_FULL, type Room, roomNow } from '../../platform/fs/disk-room.ts';
 import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
-import { messageOf } from '../../worker/files/file-failures.ts';
 import { imagesFolder } from '../../worker/images/image-engine.ts';
 import { IMAGES_MIN_FREE } from '../../worker/images/image-records.ts';
 import { tryImageEngine } from '../../worker/images/open-image-engine.ts';
@@ -135,7 +135,7 @@ async function tryRunner(
     return {
       ...offered,
       isolations,
-      missing: { ...offered.missing, image: `images cannot be stored: ${messageOf(error)}` },
+      missing: { ...offered.missing, image: `images cannot be stored: ${errorMessage(error)}` },
     };
   }
 }

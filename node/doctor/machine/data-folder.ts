@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync, statfsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 import { asRoot, either, type Finding, moveData, ok, problem, repair, warning, word } from '../report/finding.ts';
 import { checkStoredData } from './stored-data.ts';
 
@@ -61,7 +62,7 @@ export function otherUserFinding(dataDir: string, uid: number, start: string): F
 
 /** @param error with which the folder for trials could not be created */
 export function unwritableFinding(dataDir: string, error: unknown, start: string): Finding {
-  const { code = String(error) } = error as NodeJS.ErrnoException;
+  const code = errorCode(error) ?? String(error);
   const detail = `cannot write in ${nearestExisting(dataDir)} (${code})`;
   if (code !== 'EACCES') return problem('data', detail, moveData('a writable disk', start));
   const create = `install -d -m 700 -o ${process.getuid?.()} -g ${process.getgid?.()} ${word(dataDir)}`;

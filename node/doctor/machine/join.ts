@@ -1,6 +1,6 @@
 import { pino } from 'pino';
 import type { ClusterView } from '../../../src/api/views/views.ts';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { errorMessage, Fault, Rejection } from '../../../src/base/errors.ts';
 import { createNodeKey } from '../../platform/libp2p/identity.ts';
 import { formatAddress, isLoopback } from '../../platform/net/address.ts';
 import { VERSION } from '../../platform/version.ts';
@@ -13,7 +13,6 @@ import { decodeJoinToken, JOIN_TOKEN_PREFIX, type JoinToken } from '../../server
 import type { PeerNetwork } from '../../server/p2p/network.ts';
 import { readRejoining } from '../../server/recovery/rejoin.ts';
 import { readStoredFormat } from '../../server/storage/data-folder.ts';
-import { messageOf } from '../../worker/files/file-failures.ts';
 import { either, type Finding, ok, problem, type Repair, repair, skipped, word } from '../report/finding.ts';
 import { ANSWER_MS, peerAddressOf, tryConnect } from '../report/reach.ts';
 import { secretFilesOf, storedNodeId } from './stored-data.ts';
@@ -46,7 +45,7 @@ export async function checkJoin(config: Settings, now: number): Promise<readonly
   try {
     token = decodeJoinToken(text);
   } catch (error) {
-    return [problem('join', messageOf(error), INVITE)];
+    return [problem('join', errorMessage(error), INVITE)];
   }
   if (clusterId === null) return await tryToken(token, config, now, INVITE);
   if (clusterId === token.clusterId) return await tryStoredKey(token, config);

@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { Rejection } from '../../../src/base/errors.ts';
+import { errorCode, errorMessage, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { CLUSTER_KEY_BYTES } from '../../platform/libp2p/cluster-key.ts';
 import { decodeNodeKey, nodeIdOf } from '../../platform/libp2p/identity.ts';
@@ -8,7 +8,6 @@ import { readKeys } from '../../server/keys/key-ring.ts';
 import { readRejoining } from '../../server/recovery/rejoin.ts';
 import { type DataFolder, type FolderFormat, readStoredFormat } from '../../server/storage/data-folder.ts';
 import { readSecret } from '../../server/storage/node-files.ts';
-import { messageOf } from '../../worker/files/file-failures.ts';
 import { readStoredWorker } from '../../worker/remote/worker-folder.ts';
 import { asRoot, either, type Finding, problem, repair, word } from '../report/finding.ts';
 
@@ -38,7 +37,7 @@ function isClosed(path: string): boolean {
     accessSync(path, constants.R_OK | (isFolder ? constants.W_OK : 0));
     return isFolder && readdirSync(path).some((name) => isClosed(join(path, name)));
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EACCES';
+    return errorCode(error) === 'EACCES';
   }
 }
 
@@ -50,7 +49,7 @@ async function checkWorkerData(dataDir: string): Promise<readonly Finding[]> {
   const remedy = repair('start as a new worker', `rm ${word(join(dataDir, 'worker.json'))}`);
   return await readStoredWorker(dataDir).then(
     () => [],
-    (error: unknown) => [problem('data', messageOf(error), remedy)],
+    (error: unknown) => [problem('data', errorMessage(error), remedy)],
   );
 }
 
@@ -65,9 +64,9 @@ async function checkNodeData(dataDir: string): Promise<readonly Finding[]> {
       error instanceof Rejection
         ? repair('install the newer version that wrote it', 'apt-get install ./PACKAGE')
         : either(repair('join with a new folder', 'quorate up … --data FOLDER --join TOKEN'), RESTORE);
-    return [problem('data', messageOf(error), remedy)];
+    return [problem('data', errorMessage(error), remedy)];
   }
-  const reason = await whyRejoin(dataDir, format).catch(messageOf);
+  const reason = await whyRejoin(dataDir, format).catch(errorMessage);
   if (reason === null) return [];
   const rejoin = `quorate rejoin --data ${word(dataDir)} --join TOKEN`;
   return [problem('data', reason, either(repair('let it join again', rejoin), RESTORE))];

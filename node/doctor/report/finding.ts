@@ -1,3 +1,4 @@
+import { errorMessage } from '../../../src/base/errors.ts';
 import { quote } from '../../../src/base/quote.ts';
 
 /** docs/operations/troubleshooting.md describes each. */
@@ -79,7 +80,7 @@ export async function orSkipped(
   try {
     return await run();
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorMessage(error);
     return checks.map((check) => skipped(check, `the check failed: ${reason}`));
   }
 }

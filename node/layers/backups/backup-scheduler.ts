@@ -3,6 +3,7 @@ import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { BACKUP_ERROR_LENGTH, type BackupSchedule, type ScheduledRun } from '../../../src/backups/backups.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
+import { errorMessage } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { activeBackupSchedule } from '../../../src/state/cluster/backups.ts';
 import type { Reused } from '../../backups/engine/reused-packs.ts';
@@ -96,7 +97,7 @@ export class BackupScheduler implements BackupLayer {
     if (signal.aborted) return;
     const result = await backUp(schedule, signal).catch((error: unknown): BackupResult => ({
       id: null,
-      error: (error as Error).message,
+      error: errorMessage(error),
     }));
     if (signal.aborted && result.id === null) return;
     const { damagedPacks = [] } = result;

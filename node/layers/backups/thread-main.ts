@@ -1,4 +1,4 @@
-import { Rejection } from '../../../src/base/errors.ts';
+import { errorMessage, Rejection } from '../../../src/base/errors.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import { expectRepository } from '../../backups/format/repository.ts';
 import { backUp } from '../../backups/retention/back-up.ts';
@@ -36,5 +36,5 @@ async function expectSameTarget(target: Target): Promise<void> {
 
 connectToParent().serve<BackupCalls>({
   backUp: (request, signal) =>
-    run(request, signal).catch((error: unknown): BackupResult => ({ id: null, error: (error as Error).message })),
+    run(request, signal).catch((error: unknown): BackupResult => ({ id: null, error: errorMessage(error) })),
 });

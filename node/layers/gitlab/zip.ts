@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises';
 import { crc32 } from 'node:zlib';
 import * as yauzl from 'yauzl';
 import * as yazl from 'yazl';
-import { Rejection } from '../../../src/base/errors.ts';
+import { errorCode, Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { shorten } from '../../../src/base/shorten.ts';
 import { checkTarget } from '../../../src/content/cas/directory.ts';
@@ -234,7 +234,7 @@ export async function unzip(
 
 /** Null if the archive is not at fault. */
 function causedByPath(error: unknown): Rejection | null {
-  const { code } = error as NodeJS.ErrnoException;
+  const code = errorCode(error);
   if (code === 'EEXIST' || code === 'ENOTDIR') return malformed('it contains a path twice');
   // The path of the folder comes in addition to that in the archive.
   return code === 'ENAMETOOLONG'

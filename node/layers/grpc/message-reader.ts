@@ -1,6 +1,7 @@
 import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { gunzip, inflate } from 'node:zlib';
+import { errorCode } from '../../../src/base/errors.ts';
 import { GRPC_LIMITS } from './limits.ts';
 import { CallStatus, status } from './status.ts';
 
@@ -110,7 +111,7 @@ async function decompressed(bytes: Buffer, encoding: string): Promise<Buffer> {
   try {
     return await decompress(bytes, { maxOutputLength: GRPC_LIMITS.messageBytes });
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') throw messageTooLarge();
+    if (errorCode(error) === 'ERR_BUFFER_TOO_LARGE') throw messageTooLarge();
     throw new CallStatus(status.INTERNAL, `a message is not valid ${encoding}`);
   }
 }

@@ -1,4 +1,4 @@
-import { Rejection } from '../../../src/base/errors.ts';
+import { errorMessage, Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { HttpClient } from '../../platform/http/http-client.ts';
 import { reject } from '../config/problem.ts';
@@ -20,7 +20,7 @@ export async function download(location: string, options: DownloadOptions): Prom
     if (error instanceof Rejection && error.code !== 'notFound') throw error;
     const reason = timeout.aborted
       ? `it took more than ${LIMITS.pipelineFetchMs} ms (pipelineFetchMs)`
-      : (error as Error).message;
+      : errorMessage(error);
     reject(`remote file \`${location}\` could not be fetched: ${reason}`);
   }
 }

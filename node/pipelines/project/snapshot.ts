@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { copyFile, mkdir, stat, utimes, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { errorMessage } from '../../../src/base/errors.ts';
 import type { ScannedEntry } from '../../blobs/trees/scan-folder.ts';
 import { askGit, git } from '../../client/git.ts';
 import type { Repository } from '../config/repository.ts';
@@ -58,7 +59,7 @@ export class Snapshot implements Repository {
     const [isInside, prefix = '', ownIndex = '', ownObjects = ''] = await revParse(folder, ...query).catch(
       (error: unknown) => {
         // As a plain folder, any branch would count as the default one, and get its protected variables.
-        if (existsSync(join(folder, '.git')) || !NO_REPOSITORY.test((error as Error).message)) throw error;
+        if (existsSync(join(folder, '.git')) || !NO_REPOSITORY.test(errorMessage(error))) throw error;
         return [];
       },
     );

@@ -1,5 +1,6 @@
 import { mkdir, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 
 /**
  * Creates a folder and its missing parents, like Node's recursive `mkdir`. That function never returns where the system
@@ -11,7 +12,7 @@ export async function createFolder(path: string, mode: number): Promise<void> {
   for (let at = resolve(path); !(await exists(at)); at = dirname(at)) missing.push(at);
   for (const folder of missing.reverse()) {
     await mkdir(folder, { mode }).catch((error: unknown) => {
-      if (codeOf(error) !== 'EEXIST') throw error;
+      if (errorCode(error) !== 'EEXIST') throw error;
     });
   }
 }
@@ -21,11 +22,7 @@ async function exists(path: string): Promise<boolean> {
     if ((await stat(path)).isDirectory()) return true;
     throw Object.assign(new Error(`ENOTDIR: ${path} is not a folder`), { code: 'ENOTDIR' });
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return false;
+    if (errorCode(error) === 'ENOENT') return false;
     throw error;
   }
-}
-
-function codeOf(error: unknown): string | undefined {
-  return (error as NodeJS.ErrnoException).code;
 }

@@ -1,6 +1,7 @@
 import { accessSync, constants, lstatSync, statfsSync, type Stats, type StatsFs } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { errorCode } from '../../../src/base/errors.ts';
 
 /** The space of a file system, in bytes. */
 export interface Room {
@@ -45,7 +46,7 @@ export function isReadOnly(path: string): boolean {
     accessSync(path, constants.W_OK);
     return false;
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EROFS';
+    return errorCode(error) === 'EROFS';
   }
 }
 

@@ -1,5 +1,5 @@
 import { lookup as systemLookup } from 'node:dns/promises';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { errorCode, Fault, Rejection } from '../../../src/base/errors.ts';
 import { type HttpAnswer, unreachableHost } from './http-answer.ts';
 import { type HttpRequest, HttpTransport } from './http-transport.ts';
 import { proxyFor } from './proxy-for.ts';
@@ -129,7 +129,7 @@ async function sendWithResends(transport: HttpTransport, url: URL, request: Http
     } catch (error) {
       // The host may have closed an idle connection in the moment in which it was used again.
       const isRead = method === 'GET' || method === 'HEAD';
-      if (!isRead || (error as NodeJS.ErrnoException).code !== 'ECONNRESET' || resends === RESENDS_MAX) throw error;
+      if (!isRead || errorCode(error) !== 'ECONNRESET' || resends === RESENDS_MAX) throw error;
     }
   }
 }

@@ -2,7 +2,7 @@ import type { LookupAddress } from 'node:dns';
 import { BlockList, isIP, type LookupFunction } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { abortable } from '../../../src/async/wait.ts';
-import { Rejection } from '../../../src/base/errors.ts';
+import { errorCode, Rejection } from '../../../src/base/errors.ts';
 import { hostOf } from '../net/address.ts';
 
 // The checks that keep requests to hosts which a server has named out of private networks. They throw Rejection
@@ -49,7 +49,7 @@ export async function expectPublicName(url: URL, lookup: Lookup, signal: AbortSi
 
 /** The second code is that of a machine without a name server. */
 function noneIfUnknown(error: unknown): readonly LookupAddress[] {
-  const { code } = error as NodeJS.ErrnoException;
+  const code = errorCode(error);
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return [];
   throw error;
 }

@@ -1,11 +1,10 @@
 import type { Connection, Stream } from '@libp2p/interface';
 import type { Logger } from 'pino';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { asError, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { ChunkReader } from './chunk-reader.ts';
 import { CHUNK_TYPES, encodeChunk } from './chunk-frames.ts';
 import { encodeError } from './error-codec.ts';
-import { asError } from './frame-stream.ts';
 import { BadFrame, FrameDecoder } from './framing.ts';
 import type { NetworkLimits } from './limits.ts';
 import type { TrafficMeter } from './traffic.ts';

@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream';
 import type { Stream } from '@libp2p/interface';
-import { asError } from './frame-stream.ts';
+import { asError } from '../../../src/base/errors.ts';
 import { FRAME_HEADER_BYTES } from './framing.ts';
 import type { NetworkLimits } from './limits.ts';
 import type { TrafficMeter } from './traffic.ts';

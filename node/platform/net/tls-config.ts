@@ -2,6 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { createSecureContext } from 'node:tls';
 import { decodeText } from '../../../src/base/decode-text.ts';
+import { errorMessage } from '../../../src/base/errors.ts';
 
 export interface TlsFiles {
   readonly certificateFile: string;
@@ -27,14 +28,14 @@ export async function readTlsFiles({ certificateFile, keyFile }: TlsFiles): Prom
     try {
       texts[file] = decodePem(await readFile(path), path);
     } catch (error) {
-      return { kind: 'unusable', file, reason: `${path} cannot be read: ${messageOf(error)}` };
+      return { kind: 'unusable', file, reason: `${path} cannot be read: ${errorMessage(error)}` };
     }
   }
   const pair = { certificate: texts.certificateFile, key: texts.keyFile };
   try {
     expectPair(pair);
   } catch (error) {
-    const reason = `${certificateFile} and ${keyFile} are not a certificate and its key: ${messageOf(error)}`;
+    const reason = `${certificateFile} and ${keyFile} are not a certificate and its key: ${errorMessage(error)}`;
     return { kind: 'unusable', file: 'keyFile', reason };
   }
   return { kind: 'usable', tls: { certificateFile, keyFile, ...pair } };
@@ -57,10 +58,6 @@ function expectPair({ certificate, key }: Pick<TlsConfig, 'certificate' | 'key'>
     throw new Error('the key belongs to another certificate');
   }
   createSecureContext({ cert: certificate, key });
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;

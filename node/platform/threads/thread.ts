@@ -1,6 +1,6 @@
 import { getCompileCacheDir } from 'node:module';
 import { Worker } from 'node:worker_threads';
-import { Fault } from '../../../src/base/errors.ts';
+import { asError, Fault } from '../../../src/base/errors.ts';
 import { ThreadConnection } from './thread-calls.ts';
 
 export interface ThreadOptions {
@@ -35,7 +35,7 @@ export class Thread<Remote extends object> extends ThreadConnection<Remote> {
       onEnd?.(error);
       void this.stop(error ?? undefined);
     };
-    handle.on('error', (error) => end(error instanceof Error ? error : new Error(String(error))));
+    handle.on('error', (error) => end(asError(error)));
     handle.on('exit', () => end(null));
   }
 

@@ -1,3 +1,4 @@
+import { errorMessage } from '../../../src/base/errors.ts';
 import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import { type DriverContext, EngineError } from '../driver.ts';
 import type { Ec2Engine } from '../engines.ts';
@@ -24,7 +25,7 @@ export function chooseCredentials(context: Context): FindCredentials {
     try {
       return await Promise.race([find(), aborted.promise]);
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = errorMessage(cause);
       throw new EngineError('refused', `found no credentials for AWS: ${reason}`, { cause });
     } finally {
       signal.removeEventListener('abort', onAbort);

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 import type { KubernetesOptions } from '../../../src/pools/driver-settings.ts';
 import { type DriverContext, EngineError } from '../driver.ts';
 import type { KubernetesEngine } from '../engines.ts';
@@ -58,6 +59,6 @@ export async function readCredentialFile(path: string): Promise<string> {
   try {
     return await readFile(path, 'utf8');
   } catch (cause) {
-    throw new EngineError('refused', `cannot read ${path}: ${(cause as NodeJS.ErrnoException).code}`, { cause });
+    throw new EngineError('refused', `cannot read ${path}: ${errorCode(cause)}`, { cause });
   }
 }

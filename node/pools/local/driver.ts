@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { getCompileCacheDir } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { errorMessage } from '../../../src/base/errors.ts';
 import { howShown, shownFolders } from '../../runner/isolation/sandbox/shown-folders.ts';
 import { identifyProcess } from '../../runner/processes/process-identity.ts';
 import { type Driver, type DriverContext, EngineError, type MachineRequest } from '../driver.ts';
@@ -82,6 +83,6 @@ export function openDriver({ engine, folder, settings }: DriverContext<object, L
 
 function failAs(kind: EngineError['kind']): (cause: unknown) => never {
   return (cause) => {
-    throw new EngineError(kind, cause instanceof Error ? cause.message : String(cause), { cause });
+    throw new EngineError(kind, errorMessage(cause), { cause });
   };
 }

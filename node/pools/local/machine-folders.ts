@@ -2,6 +2,7 @@ import { mkdir, open, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { sleep } from '../../../src/async/sleep.ts';
+import { errorCode } from '../../../src/base/errors.ts';
 import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import { readIfPresent } from '../../platform/fs/durable-file.ts';
 import { readRunnerFile } from '../../runner/folders/runner-file.ts';
@@ -102,7 +103,7 @@ async function end(identity: ProcessIdentity | null, signal: AbortSignal): Promi
     try {
       if (isAlive(identity)) process.kill(identity.pid, name);
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+      if (errorCode(error) !== 'ESRCH') throw error;
     }
   };
   send('SIGTERM');
@@ -119,7 +120,7 @@ async function namesIn(folder: string): Promise<readonly string[]> {
   try {
     return (await readdir(folder, { withFileTypes: true })).filter((one) => one.isDirectory()).map(({ name }) => name);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    if (errorCode(error) === 'ENOENT') return [];
     throw error;
   }
 }

@@ -1,3 +1,4 @@
+import { errorCode } from '../../../src/base/errors.ts';
 import { type AttemptLimits, type LimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
 import { signalProcess } from '../processes/process-group.ts';
 import { type GroupFiles, moveProcess } from './group-files.ts';
@@ -256,7 +257,7 @@ function unlessGone<Item>(read: () => readonly Item[]): readonly Item[] {
   try {
     return read();
   } catch (error) {
-    if (WITHOUT_PROCESSES.has((error as NodeJS.ErrnoException).code ?? '')) return [];
+    if (WITHOUT_PROCESSES.has(errorCode(error) ?? '')) return [];
     throw error;
   }
 }
@@ -288,7 +289,7 @@ export function removeGroup(files: GroupFiles, folder: string): boolean {
     files.remove(folder);
     return true;
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'ENOENT';
+    return errorCode(error) === 'ENOENT';
   }
 }
 

@@ -11,6 +11,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 
 /** The file system of control groups, or a model of it in tests. All functions throw system errors. */
 export interface GroupFiles {
@@ -52,7 +53,7 @@ export function moveProcess(files: GroupFiles, pid: number, folder: string): voi
   try {
     files.write(`${folder}/cgroup.procs`, String(pid));
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+    if (errorCode(error) !== 'ESRCH') throw error;
   }
 }
 

@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { errorMessage } from '../../../src/base/errors.ts';
 import { type AttemptLimits, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import type { Launcher } from '../launch/launcher.ts';
 import { ControlGroup, type GroupPlace, type Hierarchy } from './control-group.ts';
@@ -48,7 +49,7 @@ export function openJobGroups(
     logger.info({ version: place.version.version }, 'jobs run in control groups');
     return { groups: new JobGroups({ logger, launcher: starter, files }, place), unenforced };
   } catch (err) {
-    const reason = err instanceof Error ? err.message : String(err);
+    const reason = errorMessage(err);
     const unenforced = `limits of jobs are not enforced, because the node cannot create control groups (${reason})`;
     return { groups: null, unenforced };
   }

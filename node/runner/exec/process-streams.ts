@@ -1,6 +1,7 @@
 import { chownSync, closeSync, fchownSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { ReadStream } from 'node:tty';
+import { errorCode } from '../../../src/base/errors.ts';
 import type { LaunchRequest } from '../launch/launcher.ts';
 import type { MakeInputPipe, MakePipe, Pipe } from '../system/make-pipe.ts';
 import { EXEC_LIMITS } from './limits.ts';
@@ -171,6 +172,6 @@ function writeNow(fd: number, data: Uint8Array): number {
   try {
     return writeSync(fd, data);
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EAGAIN' ? 0 : data.length;
+    return errorCode(error) === 'EAGAIN' ? 0 : data.length;
   }
 }

@@ -1,4 +1,5 @@
 import { closeSync, existsSync, openSync, readFileSync, renameSync, writeFileSync, writeSync } from 'node:fs';
+import { errorCode } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
@@ -51,7 +52,7 @@ function openUnused(layout: AttemptLayout): number | null {
   try {
     return openSync(layout.unused, 'r+');
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    if (errorCode(error) === 'ENOENT') return null;
     throw error;
   }
 }
@@ -75,7 +76,7 @@ export function markForgotten(layout: AttemptLayout): void {
   try {
     renameSync(layout.outcome, layout.forgotten);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    if (errorCode(error) !== 'ENOENT') throw error;
     writeFileSync(layout.forgotten, '', { mode: 0o600 });
   }
 }

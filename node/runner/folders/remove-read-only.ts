@@ -1,12 +1,13 @@
 import { chmodSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 
 /** Removes what a job has left, also folders without write permission, as package caches have them. @throws a system error */
 export function removeReadOnly(path: string): void {
   try {
     rmSync(path, { recursive: true, force: true });
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
+    const code = errorCode(error);
     if (code !== 'EACCES' && code !== 'EPERM') throw error;
     openFolders(path);
     rmSync(path, { recursive: true, force: true });

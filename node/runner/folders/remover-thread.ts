@@ -1,6 +1,7 @@
 import type { Dirent } from 'node:fs';
 import { readdirSync, rmdirSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 import { connectToParent } from '../../platform/threads/thread-calls.ts';
 import { removeReadOnly } from './remove-read-only.ts';
 import type { RemoverCalls } from './remover.ts';
@@ -14,7 +15,7 @@ function retryOnEmfile<Result>(action: () => Result): Result {
     try {
       return action();
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EMFILE' || tries === FILES_TRIES) throw error;
+      if (errorCode(error) !== 'EMFILE' || tries === FILES_TRIES) throw error;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FILES_PAUSE_MS);
     }
   }

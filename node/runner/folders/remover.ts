@@ -1,6 +1,7 @@
 import { chmodSync, lstatSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { randomBytes } from 'node:crypto';
 import type { Logger } from 'pino';
+import { errorCode } from '../../../src/base/errors.ts';
 import { OWN_FOLDER_MODE } from '../../platform/attempts/attempt-layout.ts';
 import { Thread } from '../../platform/threads/thread.ts';
 import { removeReadOnly } from './remove-read-only.ts';
@@ -141,7 +142,7 @@ function rename(path: string, to: string): void {
   try {
     renameSync(path, to);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EACCES' || !lstatSync(path).isDirectory()) throw error;
+    if (errorCode(error) !== 'EACCES' || !lstatSync(path).isDirectory()) throw error;
     // Moving a folder to another parent changes its `..` entry, which requires write permission that the job may have
     // removed.
     chmodSync(path, OWN_FOLDER_MODE);

@@ -1,5 +1,5 @@
 import { linkSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { Fault } from '../../../src/base/errors.ts';
+import { errorCode, Fault } from '../../../src/base/errors.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import { isAlive, type ProcessIdentity } from '../processes/process-identity.ts';
 
@@ -17,7 +17,7 @@ export function readRunnerFile(path: string): RunnerFile | null {
   try {
     return parseRunnerFile(readFileSync(path, 'utf8'));
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    if (errorCode(error) === 'ENOENT') return null;
     throw error;
   }
 }
@@ -69,7 +69,7 @@ export function ownerOfRunnerFile(path: string, own: RunnerFile): 'self' | 'othe
   try {
     return parseRunnerFile(readFileSync(path, 'utf8'))?.incarnation === own.incarnation ? 'self' : 'other';
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'other' : 'unknown';
+    return errorCode(error) === 'ENOENT' ? 'other' : 'unknown';
   }
 }
 
@@ -78,7 +78,7 @@ function tryLink(from: string, to: string): boolean {
     linkSync(from, to);
     return true;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
+    if (errorCode(error) === 'EEXIST') return false;
     throw error;
   }
 }

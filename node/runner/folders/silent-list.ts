@@ -1,6 +1,6 @@
 import { closeSync, existsSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
 import type { Timestamp } from '../../../src/base/time.ts';
-import { Fault } from '../../../src/base/errors.ts';
+import { errorCode, Fault } from '../../../src/base/errors.ts';
 import { attemptName, FILE_MODE, parseAttemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 
 /**
@@ -64,7 +64,7 @@ function readLines(path: string): readonly string[] {
   try {
     return readFileSync(path, 'latin1').split('\n').filter(Boolean);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    if (errorCode(error) === 'ENOENT') return [];
     throw error;
   }
 }

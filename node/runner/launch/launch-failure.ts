@@ -1,3 +1,4 @@
+import { errorCode } from '../../../src/base/errors.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import { SHORTAGES } from '../../platform/fs/storage-error.ts';
 
@@ -70,7 +71,7 @@ export function failed(exitCode: number | null, reason: string): AttemptEnd {
 }
 
 export function systemCode(error: unknown): string {
-  return (error as NodeJS.ErrnoException).code ?? String(error);
+  return errorCode(error) ?? String(error);
 }
 
 function shortened(command: string): string {

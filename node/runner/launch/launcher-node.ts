@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
+import { errorCode } from '../../../src/base/errors.ts';
 import type { Launcher, LaunchRequest } from './launcher.ts';
 
 const { O_APPEND, O_CREAT, O_RDONLY, O_WRONLY } = constants;
@@ -21,12 +22,12 @@ export function createNodeLauncher(): Launcher {
           }),
         );
       } catch (error) {
-        listener.failed(errorCode(error));
+        listener.failed(spawnErrorCode(error));
         return null;
       }
       const pid = child.pid;
       if (pid === undefined) {
-        child.once('error', (error) => listener.failed(errorCode(error)));
+        child.once('error', (error) => listener.failed(spawnErrorCode(error)));
         return null;
       }
       child.on('error', () => {});
@@ -50,6 +51,6 @@ function withStreams<Result>(request: LaunchRequest, use: (stdio: number[]) => R
   }
 }
 
-function errorCode(error: unknown): string {
-  return (error as NodeJS.ErrnoException).code ?? 'EIO';
+function spawnErrorCode(error: unknown): string {
+  return errorCode(error) ?? 'EIO';
 }

@@ -2,6 +2,7 @@ import { closeSync, constants, fchownSync, openSync, readSync, writeFileSync } f
 import { Socket } from 'node:net';
 import type { Logger } from 'pino';
 import { maskedLines } from '../../../src/access/secret.ts';
+import { errorCode } from '../../../src/base/errors.ts';
 import { type AttemptLayout, FILE_MODE } from '../../platform/attempts/attempt-layout.ts';
 import type { OutputStream } from '../../platform/attempts/output-times.ts';
 import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/secret-mask.ts';
@@ -230,6 +231,6 @@ function readNow(fd: number, into: Buffer): number | null {
   try {
     return readSync(fd, into);
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EAGAIN' ? null : 0;
+    return errorCode(error) === 'EAGAIN' ? null : 0;
   }
 }

@@ -1,4 +1,4 @@
-import { assert } from '../../../src/base/errors.ts';
+import { assert, errorCode } from '../../../src/base/errors.ts';
 
 /**
  * Sends a signal to all processes of a group. It is not an error if the group has no processes or belongs to another
@@ -19,7 +19,7 @@ function send(target: number, signal: NodeJS.Signals | number): void {
   try {
     process.kill(target, signal);
   } catch (error) {
-    const code = (error as NodeJS.ErrnoException).code;
+    const code = errorCode(error);
     if (code !== 'ESRCH' && code !== 'EPERM') throw error;
   }
 }
@@ -36,6 +36,6 @@ function exists(target: number): boolean {
   try {
     return process.kill(target, 0);
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
+    return errorCode(error) === 'EPERM';
   }
 }

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
+import { errorCode } from '../../../src/base/errors.ts';
 
 /** Identifies a process even after its pid was reused. */
 export interface ProcessIdentity {
@@ -34,7 +35,7 @@ export function isAlive(identity: ProcessIdentity): boolean {
     const { startTime, state } = parseStat(readFileSync(`/proc/${identity.pid}/stat`, 'latin1'));
     return startTime === identity.startTime && state !== 'Z' && state !== 'X';
   } catch (error) {
-    return OWN_SHORTAGES.has((error as NodeJS.ErrnoException).code ?? '');
+    return OWN_SHORTAGES.has(errorCode(error) ?? '');
   }
 }
 

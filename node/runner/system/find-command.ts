@@ -1,5 +1,6 @@
 import { accessSync, constants, statSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 
 export type FoundCommand =
   | { readonly kind: 'found'; readonly executable: string }
@@ -27,6 +28,6 @@ function examine(executable: string): FoundCommand {
     accessSync(executable, constants.X_OK);
     return { kind: 'found', executable };
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EACCES' ? { kind: 'notExecutable' } : { kind: 'notFound' };
+    return errorCode(error) === 'EACCES' ? { kind: 'notExecutable' } : { kind: 'notFound' };
   }
 }

@@ -1,5 +1,6 @@
+import { errorMessage } from '../../../src/base/errors.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
-import { isUnavailable, messageOf } from '../../worker/files/file-failures.ts';
+import { isUnavailable } from '../../worker/files/file-failures.ts';
 
 /** Longer than the time between two tries of a job that waits. */
 const SHOWN_MS = 2 * 60_000;
@@ -19,7 +20,9 @@ export class CopiesWarning {
       (stored) => stored !== null && this.#set(null),
       (error: unknown) => {
         if (!isUnavailable(error)) return;
-        this.#set(`outputs or logs of jobs wait until the members reach each other's --bulk port: ${messageOf(error)}`);
+        this.#set(
+          `outputs or logs of jobs wait until the members reach each other's --bulk port: ${errorMessage(error)}`,
+        );
       },
     );
   }

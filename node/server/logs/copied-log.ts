@@ -1,4 +1,5 @@
 import { appendFile, mkdir, rm, stat, writeFile } from 'node:fs/promises';
+import { errorCode } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import {
   type AttemptLayout,
@@ -73,7 +74,7 @@ async function sizeOf(path: string): Promise<number> {
   try {
     return (await stat(path)).size;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0;
+    if (errorCode(error) === 'ENOENT') return 0;
     throw error;
   }
 }

@@ -1,4 +1,4 @@
-import { Fault } from '../../../src/base/errors.ts';
+import { errorMessage, Fault } from '../../../src/base/errors.ts';
 import { levelHas } from '../../../src/base/features.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import type { ArchiveLogsCommand } from '../../../src/state/commands/archive-logs.ts';
@@ -10,7 +10,7 @@ import type { LogPack, LogPacks } from '../../blobs/api/log-packs.ts';
 import { packShortLog } from '../../blobs/pack-logs.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import { createLru } from '../../platform/lru.ts';
-import { COPIES_WAIT_MS, isMachineFault, isUnavailable, messageOf } from '../../worker/files/file-failures.ts';
+import { COPIES_WAIT_MS, isMachineFault, isUnavailable } from '../../worker/files/file-failures.ts';
 import { LOG_ARCHIVE_LIMITS } from './limits.ts';
 
 export interface DurableEndsDependencies {
@@ -117,7 +117,7 @@ export class DurableEnds {
   }
 
   #withoutLog({ end, endedAt }: EndedCommand, error: unknown): AttemptEnd {
-    const noted = withReason(end, `its log could not be stored: ${messageOf(error)}`);
+    const noted = withReason(end, `its log could not be stored: ${errorMessage(error)}`);
     const isTemporary = isUnavailable(error) || (error instanceof Fault && error.code === 'stopping');
     if (end.outcome !== 'succeeded') return noted;
     if (!isTemporary) return { ...noted, outcome: isMachineFault(error) ? 'lost' : 'failed' };

@@ -1,7 +1,7 @@
 import type { Connection, PeerId } from '@libp2p/interface';
 import type { Logger } from 'pino';
+import { asError } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { asError } from '../../platform/libp2p/frame-stream.ts';
 import type { Gate } from '../../platform/libp2p/gate.ts';
 import type { Host } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';

@@ -1,7 +1,6 @@
 import type { Connection } from '@libp2p/interface';
 import type { Multiaddr } from '@multiformats/multiaddr';
-import { Fault } from '../../../src/base/errors.ts';
-import { asError } from '../../platform/libp2p/frame-stream.ts';
+import { asError, Fault } from '../../../src/base/errors.ts';
 import type { Host } from '../../platform/libp2p/libp2p-host.ts';
 
 /** Nothing authenticates a failed handshake, so this is a reason to warn, and never to stop or to change data. */

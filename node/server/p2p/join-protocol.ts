@@ -1,10 +1,10 @@
 import type { Connection, Stream } from '@libp2p/interface';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { asError, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { parseAddress } from '../../platform/libp2p/addresses.ts';
-import { asError, FrameStream } from '../../platform/libp2p/frame-stream.ts';
+import { FrameStream } from '../../platform/libp2p/frame-stream.ts';
 import type { Gate } from '../../platform/libp2p/gate.ts';
 import type { Host } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';

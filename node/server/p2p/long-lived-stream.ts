@@ -1,5 +1,6 @@
 import { Backoff } from '../../../src/base/backoff.ts';
-import { asError, type FrameStream } from '../../platform/libp2p/frame-stream.ts';
+import { asError } from '../../../src/base/errors.ts';
+import { type FrameStream } from '../../platform/libp2p/frame-stream.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
 
 export interface LongLivedStreamDependencies {

@@ -1,6 +1,7 @@
 import type { Connection } from '@libp2p/interface';
 import type { Logger } from 'pino';
-import { asError, FrameStream } from '../../platform/libp2p/frame-stream.ts';
+import { asError } from '../../../src/base/errors.ts';
+import { FrameStream } from '../../platform/libp2p/frame-stream.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
 import { LongLivedStream } from './long-lived-stream.ts';
 import type { ClusterProtocols, Channel } from '../../platform/libp2p/protocols.ts';

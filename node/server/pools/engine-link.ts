@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { z } from 'zod';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
+import { errorMessage } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { PoolSettings } from '../../../src/pools/pool.ts';
 import { type Driver, EngineError, type EngineMachine, type MachineRequest } from '../../pools/driver.ts';
@@ -151,7 +152,7 @@ export class EngineLink {
     } catch (error) {
       const kind = error instanceof EngineError ? error.kind : 'unreachable';
       // The cause is left out, because it would reach the log unmasked.
-      throw new EngineError(kind, this.#clean(messageOf(error)) || 'the engine gave no reason');
+      throw new EngineError(kind, this.#clean(errorMessage(error)) || 'the engine gave no reason');
     } finally {
       this.#calls.delete(call);
     }
@@ -160,7 +161,7 @@ export class EngineLink {
   #open(): Promise<Driver> {
     this.#opening ??= this.#load().catch((error: unknown) => {
       this.#opening = null;
-      throw error instanceof EngineError ? error : new EngineError('refused', messageOf(error));
+      throw error instanceof EngineError ? error : new EngineError('refused', errorMessage(error));
     });
     return this.#opening;
   }
@@ -202,8 +203,4 @@ function oneLine(text: string): string {
 
 function valueOf(secret: RevealedSecret): string | null {
   return secret.kind === 'ready' ? secret.value : null;
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

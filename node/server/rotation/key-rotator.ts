@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { membersOf } from '../../../raft/membership.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
-import { Fault, unreachable } from '../../../src/base/errors.ts';
+import { errorMessage, Fault, unreachable } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { RotationStep } from '../../../src/state/commands/advance-key-rotation.ts';
 import type { ResealCommand } from '../../../src/state/commands/reseal.ts';
@@ -124,7 +124,7 @@ export class KeyRotator {
           answered.add(member);
           return [];
         } catch (error) {
-          return [`${member} (${(error as Error).message})`];
+          return [`${member} (${errorMessage(error)})`];
         }
       }),
     );

@@ -4,6 +4,7 @@ import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { sleep } from '../../../src/async/sleep.ts';
+import { errorCode } from '../../../src/base/errors.ts';
 import { type DiskShare, isFreeBelow, type Room } from '../../platform/fs/disk-room.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 
@@ -103,7 +104,7 @@ export class LogRoom {
       }
       warnings.set('noLogReserve', null);
     } catch (error) {
-      warn((error as NodeJS.ErrnoException).code ?? String(error));
+      warn(errorCode(error) ?? String(error));
       await rm(this.#path, { force: true }).catch(() => {});
     }
   }

@@ -1,5 +1,6 @@
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
+import { errorMessage } from '../../../src/base/errors.ts';
 import { HttpClient } from '../../platform/http/http-client.ts';
 import { encodeJson, encodeProtobuf, rejectedInJson, rejectedInProtobuf, retryDelayMs } from './otlp-messages.ts';
 import type { Attributes, Span } from './span.ts';
@@ -53,7 +54,7 @@ function httpLink(collector: Collector, resource: Attributes): CollectorLink {
         const afterMs = answer.retryAfterMs;
         return { kind: 'unavailable', problem: answer.summary, ...(afterMs > 0 && { afterMs }) };
       } catch (error) {
-        return { kind: 'unavailable', problem: (error as Error).message };
+        return { kind: 'unavailable', problem: errorMessage(error) };
       }
     },
     close() {},

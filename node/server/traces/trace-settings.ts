@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
-import { Rejection } from '../../../src/base/errors.ts';
+import { errorCode, Rejection } from '../../../src/base/errors.ts';
 
 const PROTOCOLS = ['http/protobuf', 'http/json', 'grpc'] as const;
 const ROOT_SAMPLERS = ['always_on', 'always_off', 'traceidratio'] as const;
@@ -166,7 +166,7 @@ function fileOf(variables: Variables, name: string): string | undefined {
   try {
     return path === undefined ? undefined : readFileSync(path, 'utf8');
   } catch (error) {
-    return refuse(name, `names a file that cannot be read (${(error as NodeJS.ErrnoException).code})`);
+    return refuse(name, `names a file that cannot be read (${errorCode(error)})`);
   }
 }
 

@@ -1,5 +1,6 @@
 import { open, readdir } from 'node:fs/promises';
 import { join, normalize } from 'node:path';
+import { errorMessage } from '../../../src/base/errors.ts';
 import type { StepResult } from '../frameworks/common/framework.ts';
 import { REPORT_FILES, writePieces } from '../results/report-files.ts';
 import type { CoverageEvent } from '../results/run-report.ts';
@@ -70,7 +71,7 @@ async function publish(
   try {
     for (const [name, pieces] of Object.entries(files)) await writePieces(join(folder, name), pieces);
   } catch (error) {
-    return [{ kind: 'coverageFailed', reason: (error as Error).message }];
+    return [{ kind: 'coverageFailed', reason: errorMessage(error) }];
   }
   return [
     { kind: 'coverageWritten', unit, covered, total, files: Object.keys(files).map((name) => join(folder, name)) },

@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import { chmod, lstat, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { errorCode } from '../../../src/base/errors.ts';
 import { writeWhole } from '../../client/write-whole.ts';
 import { nameSome } from '../results/describe-case.ts';
 
@@ -99,7 +100,7 @@ async function hashOf(path: string): Promise<string | null> {
   try {
     await pipeline(createReadStream(path), hash);
   } catch (error) {
-    if (/^(?:ENOENT|ENOTDIR|EISDIR)$/.test((error as NodeJS.ErrnoException).code ?? '')) return null;
+    if (/^(?:ENOENT|ENOTDIR|EISDIR)$/.test(errorCode(error) ?? '')) return null;
     throw error;
   }
   return hash.digest('hex');

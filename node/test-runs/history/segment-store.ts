@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { formatDuration } from '../../../src/base/units.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
@@ -93,7 +94,6 @@ function hasExpired({ writtenAt }: StoredSegment): boolean {
 }
 
 function nullIfMissing(error: unknown): null {
-  if (error instanceof ApiError ? error.code === 'notFound' : (error as NodeJS.ErrnoException).code === 'ENOENT')
-    return null;
+  if (error instanceof ApiError ? error.code === 'notFound' : errorCode(error) === 'ENOENT') return null;
   throw error;
 }

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { z } from 'zod';
+import { errorMessage } from '../../../src/base/errors.ts';
 import { qualifiedName, type Test } from '../../../src/testing/test.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { readNames } from '../settings/read-lines.ts';
@@ -90,7 +91,7 @@ async function readNameFilter(
       splits: !FOR_CLASSES.has(type),
     };
   } catch (error) {
-    context.addIssue({ code: 'custom', path: ['file'], message: `cannot be read: ${(error as Error).message}` });
+    context.addIssue({ code: 'custom', path: ['file'], message: `cannot be read: ${errorMessage(error)}` });
     return z.NEVER;
   }
 }

@@ -1,5 +1,6 @@
 import { type Document, isMap, isNode, isScalar, visit } from 'yaml';
 import type { z } from 'zod';
+import { errorMessage } from '../../../src/base/errors.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { yamlDocument } from '../../client/yaml-document.ts';
 import { readLines } from '../settings/read-lines.ts';
@@ -74,7 +75,7 @@ function valueOf(document: Document, file: string): unknown {
     // The copy fails for an anchor that contains its own alias.
     return JSON.parse(JSON.stringify(document.toJS())) || {};
   } catch (error) {
-    throw new UsageError(`${file} is invalid YAML: ${(error as Error).message}`);
+    throw new UsageError(`${file} is invalid YAML: ${errorMessage(error)}`);
   }
 }
 

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { TestCaseView, TestRunView } from '../../../src/api/views/test-run-view.ts';
 import { retry } from '../../../src/async/retry.ts';
 import { sleep } from '../../../src/async/sleep.ts';
+import { errorMessage } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { CallOptions } from '../../../src/client/http/calls.ts';
@@ -202,7 +203,7 @@ export class RunRecorder {
   }
 
   #omit(error: unknown, what: 'cases' | 'reports' = 'reports'): ResultFiles {
-    const text = `${what === 'cases' ? 'some cases' : 'the reports'} are not recorded: ${(error as Error).message}`;
+    const text = `${what === 'cases' ? 'some cases' : 'the reports'} are not recorded: ${errorMessage(error)}`;
     this.#refusal = text;
     this.#parts.onEvent({ kind: 'notice', text });
     return NO_FILES;
@@ -216,7 +217,7 @@ export class RunRecorder {
 
   #giveUp(error: unknown): void {
     this.#run = 'off';
-    this.#parts.onEvent({ kind: 'notice', text: `the test run is not recorded: ${(error as Error).message}` });
+    this.#parts.onEvent({ kind: 'notice', text: `the test run is not recorded: ${errorMessage(error)}` });
   }
 }
 

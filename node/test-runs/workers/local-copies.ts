@@ -17,6 +17,7 @@ import { cp, mkdir, readdir, readFile, rm, stat, symlink, utimes, writeFile } fr
 import { dirname, join, resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Semaphore } from '../../../src/async/semaphore.ts';
+import { errorCode } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { askGit } from '../../client/git.ts';
 import { projectCache, trimProjectCache, UNUSED_MS } from '../project/project-cache.ts';
@@ -60,7 +61,7 @@ export class LocalCopies {
           entries.push(entry.kind === 'own' ? { ...entry, source: join(snapshot, entry.path) } : entry);
         }
       } catch (error) {
-        if (!/^(?:EACCES|ENOENT)$/.test((error as NodeJS.ErrnoException).code ?? '')) throw error;
+        if (!/^(?:EACCES|ENOENT)$/.test(errorCode(error) ?? '')) throw error;
         leftOut.push(entry.path.slice(PROJECT.length + 1));
       }
       if (entries.length % ENTRIES_PER_TURN === 0) await nextTurn(undefined, { signal });

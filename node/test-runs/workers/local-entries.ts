@@ -1,5 +1,6 @@
 import { existsSync, lstatSync, readdirSync, readlinkSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Place } from '../project/places.ts';
 import { PROJECT } from '../project/project-files.ts';
@@ -94,7 +95,7 @@ function namesIn(folder: string): readonly string[] | null {
   try {
     return readdirSync(folder);
   } catch (error) {
-    if (/^(?:EACCES|ENOENT)$/.test((error as NodeJS.ErrnoException).code ?? '')) return null;
+    if (/^(?:EACCES|ENOENT)$/.test(errorCode(error) ?? '')) return null;
     throw error;
   }
 }

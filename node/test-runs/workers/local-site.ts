@@ -4,6 +4,7 @@ import { mkdtemp, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
+import { errorCode } from '../../../src/base/errors.ts';
 import { quote } from '../../../src/base/quote.ts';
 import { exitCodeOfSignal } from '../../client/job-exit.ts';
 import { UsageError } from '../../client/usage-error.ts';
@@ -135,7 +136,7 @@ function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string, sink?: 
     try {
       yield* child.stdout as AsyncIterable<Uint8Array>;
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ERR_STREAM_PREMATURE_CLOSE') throw error;
+      if (errorCode(error) !== 'ERR_STREAM_PREMATURE_CLOSE') throw error;
     }
     await drained;
     return await exited.promise;

@@ -1,4 +1,4 @@
-import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { errorMessage, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 
 /** How attempts end whose inputs cannot be written or whose outputs cannot be stored. */
@@ -28,7 +28,7 @@ export function isUnavailable(error: unknown): boolean {
 export function endWithoutInputs(error: unknown, { shared }: Pick<LiveJob, 'shared'>): AttemptEnd {
   const isAway = error instanceof Fault && error.code === 'blobUnavailable';
   const isFinal = error instanceof Rejection || (isAway && shared !== undefined);
-  const reason = `its inputs: ${messageOf(error)}`;
+  const reason = `its inputs: ${errorMessage(error)}`;
   const end = { outcome: isFinal ? 'failed' : 'lost', exitCode: null, signal: null, reason, usage: null } as const;
   return withCause(end, error);
 }
@@ -44,7 +44,7 @@ export function missingInputOf(reason: string): string | null {
  * keep their outcome.
  */
 export function endWithoutOutputs(error: unknown, end: AttemptEnd, runner: 'mayBePaused' | 'staysActive'): AttemptEnd {
-  const why = `its outputs could not be kept: ${messageOf(error)}`;
+  const why = `its outputs could not be kept: ${errorMessage(error)}`;
   const reason = end.reason === null ? why : `${end.reason}; ${why}`;
   const instead = isUnavailable(error) || (isMachineFault(error) && runner === 'mayBePaused') ? 'lost' : 'failed';
   return withCause({ ...end, outcome: end.outcome === 'succeeded' ? instead : end.outcome, reason }, error);
@@ -56,8 +56,4 @@ function withCause(end: AttemptEnd, error: unknown): AttemptEnd {
 
 export function isMachineFault(error: unknown): boolean {
   return error instanceof Fault && error.causedBy === 'machine';
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,7 +1,7 @@
 import { lstat, mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import { Rejection } from '../../../src/base/errors.ts';
+import { errorMessage, Rejection } from '../../../src/base/errors.ts';
 import { parseDuration } from '../../../src/base/units.ts';
 import { type BlobName, formatName, isEmptyBlob, parseName } from '../../../src/content/cas/digest.ts';
 import { decodeDirectory } from '../../../src/content/cas/directory.ts';
@@ -13,7 +13,6 @@ import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import type { JobTrees } from '../../blobs/api/job-trees.ts';
 import { readDirectory } from '../../blobs/trees/read-directory.ts';
 import type { CacheNames } from '../control/control.ts';
-import { messageOf } from './file-failures.ts';
 
 export interface JobCachesDependencies {
   readonly trees: Pick<JobTrees, 'materialise' | 'keep'>;
@@ -63,7 +62,7 @@ export class JobCaches {
         await this.#store(job, cache, work);
       } catch (err) {
         this.#dependencies.logger.warn({ err, job: job.id, cache: cache.key }, 'a cache of a job could not be stored');
-        problems.push(`the cache ${cache.key} was not stored: ${messageOf(err)}`);
+        problems.push(`the cache ${cache.key} was not stored: ${errorMessage(err)}`);
       }
     }
     return problems.length === 0 ? null : problems.join('; ');

@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 import { constants, existsSync, renameSync } from 'node:fs';
 import { chmod, copyFile, cp, link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import { errorMessage } from '../../../src/base/errors.ts';
 import { OPEN_FOLDER_MODE, OWN_FOLDER_MODE, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { readTool } from '../../platform/run-tool.ts';
-import { messageOf } from './file-failures.ts';
 
 export interface JobCommandLineDependencies {
   /** As `installCommandLine`. */
@@ -46,7 +46,7 @@ export class JobCommandLine {
     } catch (error) {
       warnings.set(
         'commandLineMissing',
-        `jobs start without the command line, which could not be installed: ${messageOf(error)}`,
+        `jobs start without the command line, which could not be installed: ${errorMessage(error)}`,
       );
     }
   }

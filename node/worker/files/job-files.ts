@@ -4,6 +4,7 @@ import type { Logger } from 'pino';
 import { retry, type RetryOptions } from '../../../src/async/retry.ts';
 import { sleep, sleepOrAbort } from '../../../src/async/sleep.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
+import { errorMessage } from '../../../src/base/errors.ts';
 import { levelHas } from '../../../src/base/features.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../src/base/ids.ts';
@@ -16,7 +17,6 @@ import {
   isMachineFault,
   isRetryable,
   isUnavailable,
-  messageOf,
 } from './file-failures.ts';
 import { inputParts, type JobWithOutputs } from './input-parts.ts';
 import type { InputWaits } from './input-waits.ts';
@@ -258,7 +258,7 @@ export class JobFiles {
       const isLast = mayWait ? performance.now() >= giveUpAt : retries >= RETRIES;
       if (signal.aborted || !isRetryable(error) || isLast) return null;
       if (mayWait) {
-        waits.set(attemptOf(job), `its inputs: ${messageOf(error)}`);
+        waits.set(attemptOf(job), `its inputs: ${errorMessage(error)}`);
         if (retries === 0) logger.warn({ err: error, job: job.id }, 'a job waits for inputs on unreachable members');
       }
       return backoffMs(Math.max(retries - RETRIES, 0), { minMs: RETRY_MS, maxMs: LONGEST_PAUSE_MS });

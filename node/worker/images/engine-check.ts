@@ -1,5 +1,5 @@
 import { Backoff } from '../../../src/base/backoff.ts';
-import { messageOf } from '../files/file-failures.ts';
+import { errorMessage } from '../../../src/base/errors.ts';
 
 const PAUSES = { minMs: 1_000, maxMs: 60_000 };
 
@@ -60,7 +60,7 @@ export class EngineCheck {
       this.#state = { kind: 'working' };
       this.#backoff.reset();
     } catch (error) {
-      this.#state = { kind: 'failing', reason: messageOf(error) };
+      this.#state = { kind: 'failing', reason: errorMessage(error) };
       if (this.#isStarted) this.#timer = setTimeout(() => void this.#try(), this.#backoff.nextDelayMs()).unref();
     }
     this.#isTrying = false;

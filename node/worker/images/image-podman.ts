@@ -1,7 +1,7 @@
 import { readFile, rename, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
-import { Fault } from '../../../src/base/errors.ts';
+import { errorCode, Fault } from '../../../src/base/errors.ts';
 import {
   type Call,
   bindEngineCall,
@@ -125,7 +125,7 @@ function podmanCalls(options: EngineOptions, first: readonly string[]): Call {
 }
 
 function ignoreExisting(error: unknown): void {
-  if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+  if (errorCode(error) !== 'EEXIST') throw error;
 }
 
 /** Null if its images cannot be shared. */

@@ -1,6 +1,7 @@
 import { mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
+import { errorCode } from '../../../src/base/errors.ts';
 import { attemptLayout, parseAttemptName } from '../../platform/attempts/attempt-layout.ts';
 import { type DiskShare, isFreeBelow, type Room } from '../../platform/fs/disk-room.ts';
 import type { ImageEngine } from './image-engine.ts';
@@ -28,7 +29,7 @@ export class ImageRecords {
     try {
       return JSON.parse(await readFile(join(this.#folder, id), 'utf8')) as ImageRecord;
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+      if (errorCode(error) === 'ENOENT') return null;
       // A node that ended while it wrote the file leaves an empty one.
       if (error instanceof SyntaxError) return { access: 'credentials', names: [] };
       throw error;
@@ -48,7 +49,7 @@ export class ImageRecords {
       await utimes(join(this.#folder, id), now, now);
       return true;
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+      if (errorCode(error) !== 'ENOENT') throw error;
       return false;
     }
   }

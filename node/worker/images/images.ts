@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { SharedTasks } from '../../../src/async/shared-tasks.ts';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { errorMessage, Fault, Rejection } from '../../../src/base/errors.ts';
 import { architectureOf, canRun, formatPlatform } from '../../../src/content/images/platform.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import { attemptName, type AttemptKey, runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
@@ -10,7 +10,6 @@ import type { Room } from '../../platform/fs/disk-room.ts';
 import { failed, machineFailed, machineUnable, preparationFailed } from '../../runner/launch/launch-failure.ts';
 import type { ContainerImages } from '../../runner/protocol/container-image.ts';
 import { attemptOf, type Secrets } from '../control/control.ts';
-import { messageOf } from '../files/file-failures.ts';
 import type { InputWaits } from '../files/input-waits.ts';
 import type { ClusterImages } from './cluster-images.ts';
 import type { EngineCheck } from './engine-check.ts';
@@ -274,7 +273,7 @@ export class JobImages {
 
   /** The job fails if its image is at fault. Otherwise it is retried, on any machine. */
   #endWithout(error: unknown): AttemptEnd {
-    const reason = `its image: ${messageOf(error)}`;
+    const reason = `its image: ${errorMessage(error)}`;
     this.#dependencies.logger.info({ reason }, 'the image of a job could not be prepared');
     if (isDiskFull(error)) return machineUnable(reason);
     if (error instanceof Rejection) return failed(null, reason);
@@ -285,7 +284,7 @@ export class JobImages {
 }
 
 function isDiskFull(error: unknown): boolean {
-  return /no space left on device/i.test(messageOf(error));
+  return /no space left on device/i.test(errorMessage(error));
 }
 
 function isTimeout(error: unknown): boolean {

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 import { architectureOf } from '../../../src/content/images/platform.ts';
 import type { Call } from './image-calls.ts';
 
@@ -88,7 +89,7 @@ export class LeftoverLayers {
     try {
       return JSON.parse(await readFile(join(this.#storage, path), 'utf8')) as readonly Entry[];
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+      if (errorCode(error) === 'ENOENT') return [];
       throw error;
     }
   }

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
+import { errorCode } from '../../../src/base/errors.ts';
 import { readTool } from '../../platform/run-tool.ts';
 import { type Hold, openUserNamespace } from '../../runner/isolation/users/user-namespace.ts';
 import { DEFAULT_PATH } from '../../runner/launch/job-environment.ts';
@@ -50,7 +51,7 @@ export async function removeFolder(folder: string): Promise<void> {
   try {
     await rm(folder, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
+    const code = errorCode(error);
     if (process.getuid?.() === 0 || (code !== 'EACCES' && code !== 'EPERM')) throw error;
     await removeForbidden(folder);
   }

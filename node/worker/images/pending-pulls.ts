@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 import { writeDurably } from '../../platform/fs/durable-file.ts';
 import type { StoredImage } from './image-engine.ts';
 import type { ImageRecord, ImageRecords } from './image-records.ts';
@@ -70,7 +71,7 @@ export class PendingPulls {
       const [text, { mtimeMs }] = await Promise.all([readFile(path, 'utf8'), stat(path)]);
       return { ...(JSON.parse(text) as PendingPull), id, at: mtimeMs };
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+      if (errorCode(error) === 'ENOENT') return null;
       throw error;
     }
   }

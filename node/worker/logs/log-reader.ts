@@ -2,7 +2,7 @@ import { existsSync, statSync, watch } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
-import { Fault } from '../../../src/base/errors.ts';
+import { errorCode, Fault } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import {
@@ -174,7 +174,7 @@ class OutputFile {
     try {
       this.#handle ??= await open(this.#path, 'r');
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { size: 0, writtenAt: 0 };
+      if (errorCode(error) === 'ENOENT') return { size: 0, writtenAt: 0 };
       throw new Fault('diskFailed', 'the output cannot be opened', { cause: error });
     }
     const { size, mtimeMs } = await this.#handle.stat();

@@ -1,3 +1,4 @@
+import { errorMessage } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
 import type { JobSpec } from '../fields/job-spec.ts';
 import { formatCommand } from './format.ts';
@@ -107,7 +108,7 @@ function objectOf(json: string): Partial<JobSpec> {
   try {
     value = json.trim() === '' ? {} : JSON.parse(json);
   } catch (cause) {
-    throw new Error(`The further fields are not valid JSON: ${(cause as Error).message}`, { cause });
+    throw new Error(`The further fields are not valid JSON: ${errorMessage(cause)}`, { cause });
   }
   if (!isObject(value)) throw new Error('The further fields must be a JSON object, such as {"timeout": "10m"}.');
   const wrong = ['env', 'resources'].find((name) => name in value && !isObject(value[name]));

@@ -5,7 +5,7 @@ import type { LoginFlow } from '../../../../src/access/identity-provider.ts';
 import type { LoginProvider } from '../../../../src/api/endpoints/identity-providers.ts';
 import type { CreatedToken } from '../../../../src/api/views/views.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
-import { Rejection } from '../../../../src/base/errors.ts';
+import { errorMessage, Rejection } from '../../../../src/base/errors.ts';
 import { plainValue } from '../../../../src/base/plain-value.ts';
 import { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
@@ -135,7 +135,7 @@ async function revoke({ urls, token }: Login): Promise<string | null> {
     return null;
   } catch (error) {
     const isRevoked = error instanceof ApiError && error.status === 401;
-    return isRevoked ? null : (error as Error).message;
+    return isRevoked ? null : errorMessage(error);
   }
 }
 

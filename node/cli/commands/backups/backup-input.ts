@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { errorCode, Fault, Rejection } from '../../../../src/base/errors.ts';
 import { type Backup, openKeys } from '../../../backups/format/manifest.ts';
 import type { BackupChoice } from '../../../backups/format/repository.ts';
 import { readText } from '../../../client/read-input.ts';
@@ -60,7 +60,7 @@ export function isUrl(target: string): boolean {
 export async function isBackupFile(operand: string, options: PassphraseOptions & BackupChoice): Promise<boolean> {
   if (isUrl(operand)) return false;
   const found = await stat(operand).catch((error: unknown) => {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    if (errorCode(error) === 'ENOENT') return null;
     throw storageError(error, `cannot read ${operand}`);
   });
   if (found?.isDirectory() === true) return false;

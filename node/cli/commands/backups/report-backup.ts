@@ -1,4 +1,5 @@
 import { BACKUP_ERROR_LENGTH, type BackupAttempt } from '../../../../src/backups/backups.ts';
+import { errorMessage } from '../../../../src/base/errors.ts';
 import { shorten } from '../../../../src/base/shorten.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
@@ -30,13 +31,13 @@ export async function reported<Made>(
     await client.call('POST /v1/cluster/backup-results', { body, repeat: 'always', signal: AbortSignal.timeout(ms) });
   };
   const made = await make().catch(async (error: unknown) => {
-    await report({ error: (error as Error).message }, FAILURE_REPORT_MS).catch(() => {});
+    await report({ error: errorMessage(error) }, FAILURE_REPORT_MS).catch(() => {});
     throw error;
   });
   await report(outcomeOf(made), REPORT_MS).catch(async (error: unknown) => {
     // Clusters below level 3 keep no such record.
     if (error instanceof ApiError && (error.status === 404 || error.code === 'needsUpgrade')) return;
-    const why = plain((error as Error).message);
+    const why = plain(errorMessage(error));
     await context.stderr.line(`quorate: warning: the backup is complete, but the cluster has not recorded it: ${why}`);
   });
   return made;

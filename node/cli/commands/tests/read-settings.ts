@@ -1,3 +1,4 @@
+import { errorMessage } from '../../../../src/base/errors.ts';
 import { LIMITS, type LimitName } from '../../../../src/base/limits.ts';
 import { fixedSize } from '../../../../src/testing/batching.ts';
 import { preventive, type Strategies, times } from '../../../../src/testing/strategies.ts';
@@ -127,7 +128,7 @@ function matcherOf(flag: string, sources: readonly string[]): (test: Test) => bo
     const patterns = sources.map((source) => new RegExp(source));
     return (test) => patterns.some((pattern) => pattern.test(test.id) || pattern.test(qualifiedName(test)));
   } catch (error) {
-    throw new UsageError(`${flag}: ${(error as Error).message}`);
+    throw new UsageError(`${flag}: ${errorMessage(error)}`);
   }
 }
 

@@ -1,3 +1,4 @@
+import { errorMessage } from '../../../../src/base/errors.ts';
 import type { GitlabConnection } from '../../../../src/gitlab/connection.ts';
 import type { HttpAnswer } from '../../../platform/http/http-answer.ts';
 import { HttpClient } from '../../../platform/http/http-client.ts';
@@ -80,7 +81,7 @@ export class GitlabClient {
       return { status: answer.status, headers: answer.headers, body: await answer.bytes(maxBytes) };
     } catch (cause) {
       if (cause instanceof GitlabUnavailable || signal.aborted) throw cause;
-      throw new GitlabUnavailable((cause as Error).message, 0, { cause });
+      throw new GitlabUnavailable(errorMessage(cause), 0, { cause });
     }
   }
 }

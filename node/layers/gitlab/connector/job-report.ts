@@ -1,5 +1,5 @@
 import { SYSTEM } from '../../../../src/access/auth.ts';
-import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { errorMessage, Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type GitlabConnection, type GitlabJob, jobFactsName } from '../../../../src/gitlab/connection.ts';
 import { SCRIPT_TIMED_OUT } from '../../../../src/gitlab/job/ci-job.ts';
@@ -205,7 +205,7 @@ export class JobReport {
   #reasonOf(error: unknown): string {
     if (error instanceof Fault || error instanceof JobGone || this.#signal.aborted) throw error;
     if (!(error instanceof Rejection)) this.#context.logger.warn({ err: error }, 'a GitLab job cannot be handled');
-    return (error as Error).message;
+    return errorMessage(error);
   }
 
   async #end(mode: 'cancel' | 'forget'): Promise<void> {

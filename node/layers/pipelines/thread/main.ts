@@ -1,6 +1,6 @@
 import { workerData } from 'node:worker_threads';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
-import { Fault, Rejection, type RejectionCode } from '../../../../src/base/errors.ts';
+import { errorMessage, Fault, Rejection, type RejectionCode } from '../../../../src/base/errors.ts';
 import { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError, isClientError } from '../../../../src/client/http/client-error.ts';
 import type { Fetch } from '../../../../src/client/http/transport.ts';
@@ -76,7 +76,7 @@ function clientFor({ token }: Access): QuorateClient {
 function rethrow(error: unknown): never {
   if (error instanceof UsageError) throw new Rejection('notFound', error.message);
   if (error instanceof ApiError && error.status < 500) throw new Rejection(error.code as RejectionCode, error.message);
-  if (isClientError(error)) throw new Fault('overloaded', (error as Error).message);
+  if (isClientError(error)) throw new Fault('overloaded', errorMessage(error));
   if (error instanceof Rejection || error instanceof Fault) throw error;
   // Any client can write a record, and its fields are not validated.
   throw new Rejection('invalidRequest', `the record of the pipeline cannot be evaluated: ${String(error)}`);

@@ -1,6 +1,6 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
-import { Rejection } from '../../../../src/base/errors.ts';
+import { errorCode, Rejection } from '../../../../src/base/errors.ts';
 import { DEFAULT_PATH, withCommandLine } from '../../launch/job-environment.ts';
 import type { ContainerImage } from '../../protocol/container-image.ts';
 import { findUser } from '../users/container-user.ts';
@@ -123,6 +123,6 @@ function isMissing(system: SystemFiles, path: string): boolean {
     return false;
   } catch (error) {
     // Without root, a closed folder of another user cannot be searched. An empty volume could hide its files.
-    return (error as NodeJS.ErrnoException).code === 'ENOENT';
+    return errorCode(error) === 'ENOENT';
   }
 }

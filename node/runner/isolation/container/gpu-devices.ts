@@ -1,6 +1,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
+import { errorMessage } from '../../../../src/base/errors.ts';
 import { type Edits, readGpuSpecification } from './cdi-specification.ts';
 
 /** Where tools such as `nvidia-ctk cdi generate` describe devices. A later folder overrides an earlier one. */
@@ -41,7 +42,7 @@ export function findGpus({ logger }: Dependencies, folders: readonly string[] = 
         return gpusIn(path);
       } catch (err) {
         // The YAML parser quotes the file in further lines.
-        problems.push(`${path} is not used: ${(err as Error).message.replace(/:?\n.*/s, '')}`);
+        problems.push(`${path} is not used: ${errorMessage(err).replace(/:?\n.*/s, '')}`);
         return [];
       }
     });

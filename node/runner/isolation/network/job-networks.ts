@@ -1,5 +1,6 @@
 import { closeSync, readlinkSync, writeSync } from 'node:fs';
 import type { Logger } from 'pino';
+import { errorCode } from '../../../../src/base/errors.ts';
 import type { Assignment } from '../../protocol/ports.ts';
 import type { InputPipe } from '../../system/make-pipe.ts';
 import { NSENTER } from '../users/job-account.ts';
@@ -332,6 +333,6 @@ function writeIfRead(fd: number, text: string): void {
   try {
     writeSync(fd, text);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw error;
+    if (errorCode(error) !== 'EPIPE') throw error;
   }
 }

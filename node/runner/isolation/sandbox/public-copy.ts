@@ -16,6 +16,7 @@ import {
 } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { setImmediate } from 'node:timers/promises';
+import { errorCode } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 
 /** Comparing a usual /etc takes about 20 ms, so not every job pays for it. */
@@ -170,7 +171,7 @@ function ifAvailable<Result>(read: () => Result): Result | null {
   try {
     return read();
   } catch (error) {
-    if (UNAVAILABLE.has((error as NodeJS.ErrnoException).code ?? '')) return null;
+    if (UNAVAILABLE.has(errorCode(error) ?? '')) return null;
     throw error;
   }
 }

@@ -1,5 +1,5 @@
 import { closeSync, constants, fstatSync, openSync, readFileSync } from 'node:fs';
-import { Rejection } from '../../../../src/base/errors.ts';
+import { errorCode, Rejection } from '../../../../src/base/errors.ts';
 import { pathInside, type SystemFiles } from './path-inside.ts';
 
 /** Who a program in a container is, as its system defines it. */
@@ -64,7 +64,7 @@ function readTable(system: SystemFiles, path: string): readonly (readonly string
     if (text === null) throw unreadable(path);
     return text.split('\n').map((line) => line.split(':'));
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
+    const code = errorCode(error);
     if (code === 'ENOENT' || code === 'ENOTDIR') return [];
     throw UNREADABLE.has(code) ? unreadable(path) : error;
   }

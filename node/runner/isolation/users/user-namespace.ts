@@ -1,5 +1,6 @@
 import { openSync, readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
+import { errorMessage } from '../../../../src/base/errors.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import { findCommand } from '../../system/find-command.ts';
 import { NSENTER } from './job-account.ts';
@@ -51,7 +52,7 @@ export async function openUserNamespace(hold: Hold): Promise<UserNamespace | str
       end();
     }
   } catch (error) {
-    const [reason] = (error instanceof Error ? error.message : String(error)).split('\n');
+    const [reason] = errorMessage(error).split('\n');
     return `this machine does not let the node give its subordinate ids to containers, see docs/operations/isolation-setup.md (${reason})`;
   }
 }

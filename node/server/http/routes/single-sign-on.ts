@@ -1,4 +1,4 @@
-import { Rejection } from '../../../../src/base/errors.ts';
+import { errorMessage, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { HttpClient } from '../../../platform/http/http-client.ts';
 import {
@@ -73,7 +73,7 @@ export class SingleSignOn {
       const post = body !== undefined && ({ method: 'POST', body: Buffer.from(body) } as const);
       const answer = await http.send(new URL(url), { ...request, ...post }).catch((error: unknown) => {
         // The reason may contain addresses, which callers without a token must not see.
-        logger.warn({ provider: name, reason: (error as Error).message }, 'an identity provider cannot be reached');
+        logger.warn({ provider: name, reason: errorMessage(error) }, 'an identity provider cannot be reached');
         throw new Error('the node cannot reach it: see the log of the node');
       });
       return { status: answer.status, body: answer.body(LIMITS.loginResponseBytes) };

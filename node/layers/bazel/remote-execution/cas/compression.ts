@@ -2,7 +2,7 @@ import type { Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { constants, createZstdCompress, createZstdDecompress, zstdCompress, zstdDecompress } from 'node:zlib';
-import { Rejection } from '../../../../../src/base/errors.ts';
+import { errorMessage, Rejection } from '../../../../../src/base/errors.ts';
 import type { Compression } from '../../translation/resource-name.ts';
 import { GRPC_LIMITS } from '../../../grpc/limits.ts';
 
@@ -17,7 +17,7 @@ export async function unpacked(bytes: Uint8Array, compression: Compression, size
   try {
     return await decompressWhole(bytes, { ...UNPACKING, maxOutputLength: Math.max(size, 1) });
   } catch (error) {
-    throw new Rejection('invalidRequest', `the data is not valid zstd for ${size} bytes: ${(error as Error).message}`);
+    throw new Rejection('invalidRequest', `the data is not valid zstd for ${size} bytes: ${errorMessage(error)}`);
   }
 }
 
@@ -45,7 +45,7 @@ async function* unpackedZstd(source: AsyncIterable<Uint8Array>): AsyncGenerator<
   } catch (error) {
     // An error of the source is passed on unchanged.
     broken.signal.throwIfAborted();
-    throw new Rejection('invalidRequest', `the data is not valid zstd: ${(error as Error).message}`);
+    throw new Rejection('invalidRequest', `the data is not valid zstd: ${errorMessage(error)}`);
   }
 }
 

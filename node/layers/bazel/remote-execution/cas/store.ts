@@ -1,5 +1,5 @@
 import { type DescMessage, fromBinary, type MessageShape } from '@bufbuild/protobuf';
-import { Rejection } from '../../../../../src/base/errors.ts';
+import { errorMessage, Rejection } from '../../../../../src/base/errors.ts';
 import type { BlobName, Digest, DigestFunction } from '../../../../../src/content/cas/digest.ts';
 import type { ByteRange } from '../../../../blobs/bytes/blob-bytes.ts';
 import { digester } from '../../../../blobs/bytes/blob-hash.ts';
@@ -37,6 +37,6 @@ export function parseMessage<Schema extends DescMessage>(schema: Schema, bytes: 
   try {
     return fromBinary(schema, bytes);
   } catch (error) {
-    throw new Rejection('invalidRequest', `the blob is not a valid ${schema.name}: ${(error as Error).message}`);
+    throw new Rejection('invalidRequest', `the blob is not a valid ${schema.name}: ${errorMessage(error)}`);
   }
 }
