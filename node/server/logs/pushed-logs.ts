@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../../src/base/ids.ts';

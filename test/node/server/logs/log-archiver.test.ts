@@ -65,9 +65,7 @@ function setUp() {
 
 it('the metrics add up the logs of all archivers of a node', async () => {
   const registry = new Registry();
-  const count = registerLogMetrics(registry);
-  count({ figures: { waiting: 1, archived: 20 } });
-  count({ figures: { waiting: 2, archived: 30 } });
+  registerLogMetrics(registry, [{ figures: { waiting: 1, archived: 20 } }, { figures: { waiting: 2, archived: 30 } }]);
   expect((await registry.metrics()).match(/^quorate.*/gm)).toEqual([
     'quorate_logs_waiting 3',
     'quorate_logs_archived_total 50',

@@ -28,11 +28,20 @@ import {
   TestReplica,
 } from '../../../src/builders.ts';
 import { socketPair } from '../../worker/protocol/socket-pair.ts';
+import { WorkerLogs, type WorkerLogsDependencies } from '../../../../node/server/workers/worker-logs.ts';
+import { appendLogs } from '../../../../node/worker/protocol/streams.ts';
 
 const POOL = 'pool' as TokenId;
 const HOUR_MS = 3_600_000;
 const HELLO = { protocol: 1, version: 'test', index: 0, now: START };
 const OFFER = { incarnation: I1, total: amounts(), labels: {}, ended: [] };
+const EMPTY_LOGS: WorkerLogsDependencies['logs'] = {
+  self: 'member' as NodeId,
+  append: async () => 'stored',
+  sizes: () => ({ stdout: 0, stderr: 0 }),
+  cuts: () => new Map(),
+};
+const logger = pino({ level: 'silent' });
 
 function setUp() {
   const cluster = TestReplica.founded();
@@ -62,12 +71,12 @@ function setUp() {
       jobTokens,
       credentials: new WorkerCredentials(replica, { parse: () => null }),
       quorum,
-      logs: { append: async () => [], complete: (_job, report) => report },
+      logs: new WorkerLogs({ replica, logs: EMPTY_LOGS, logger, now: () => cluster.at }),
       ends: { withLogs: async (commands) => commands },
       checkOutputs: (_job, _outputs, seal) => seal === 'valid',
       renewals: { renew: async () => 'renewed' },
       sealer: { open: (_, sealed) => `opened ${sealed}` },
-      logger: pino({ level: 'silent' }),
+      logger,
       now: () => cluster.at,
     },
     { leaseMs: 10_000, lostAfterMs: 15_000 },
@@ -166,7 +175,7 @@ describe('the gateway', () => {
   });
 
   it('replaces an older session, and sends the whole assignments after a connect and after a snapshot', async () => {
-    const { join, connect, place, gateway, cluster } = setUp();
+    const { join, connect, place, cluster } = setUp();
     const older = await join(1);
     place(1, older.id);
     const newer = await connect(1);
@@ -191,7 +200,8 @@ describe('the gateway', () => {
     expect(await liar.connection.call(core.ended, endOf(1))).toMatchObject(stale);
     expect(await owner.connection.call(core.ended, endOf(1, { incarnation: 'x' as Incarnation }))).toMatchObject(stale);
     await liar.connection.call(core.handBack, [{ job: jobId(2), index }]);
-    expect(() => gateway.sessionOf(liar.id)?.jobOf(start)).toThrow('not a current attempt');
+    const log = { ...start, from: { stdout: 0, stderr: 0 }, pieces: [] };
+    expect(await liar.connection.call(appendLogs, [log])).toEqual([{ kind: 'stale' }]);
     expect(cluster.index).toBe(index);
     expect(await registry.metrics()).toContain('quorate_worker_refusals_total{call="ended",code="staleAttempt"} 2');
     await owner.connection.call(core.handBack, [{ job: jobId(2), index }]);

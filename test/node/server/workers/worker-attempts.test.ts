@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeFrame } from '../../../../node/runner/protocol/frames.ts';
 import { answerDispatch, type DispatchDependencies } from '../../../../node/server/answer-dispatch.ts';
 import { WorkerAttempts, type WorkerAttemptsDependencies } from '../../../../node/server/workers/worker-attempts.ts';
-import type { WorkerSession } from '../../../../node/server/workers/worker-session.ts';
+import type { WorkerSession } from '../../../../node/server/workers/gateway.ts';
 import { processChannel } from '../../../../node/worker/exec/process-channel.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { jobId } from '../../../src/builders.ts';
