@@ -43,6 +43,7 @@ import {
 import { heldBlobs } from '../node/blobs/support.ts';
 import { configuration, data, meta } from '../node/server/storage/log-builders.ts';
 import { jobId, job } from '../node/server/storage/state-builders.ts';
+import { EXEC } from '../../node/worker/exec/exec-here.ts';
 import { describeParsers, inPieces } from './describe-parsers.ts';
 import { DISPATCH } from '../../node/server/p2p/dispatch-messages.ts';
 import { CONTROL, SNAPSHOT_META } from '../../node/server/replica/control-messages.ts';
@@ -214,6 +215,11 @@ describeParsers([
     name: 'a dispatch answer',
     samples: [DISPATCH.encodeAnswer('renewLease', 'renewed')],
     parse: (bytes) => DISPATCH.decodeAnswer('renewLease', bytes),
+  },
+  {
+    name: 'a request to start a process in a job',
+    samples: [EXEC.encode({ kind: 'exec', by: 'a', job: jobId(1), attempt: 1, command: ['ls'], terminal: null })],
+    parse: EXEC.decode,
   },
   { name: 'a request of a stream', samples: [OPEN.encode({ kind: 'snapshot' })], parse: OPEN.decode },
   {

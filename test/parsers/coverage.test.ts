@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '../..');
-const EXPORTED_PARSER = /^export (?:async )?function\*? ((?:parse|decode)[A-Z]\w*)/gm;
+const EXPORTED_PARSER =
+  /^export (?:(?:async )?function\*? (?=(?:parse|decode)[A-Z])|const (?=\w+ = (?:new MemberProtocol|\w+Codec)\())(\w+)/gm;
 
 /** Parsers that no test names, with the parser that they are tested as a part of, or the library that does their work. */
 const TESTED_OTHERWISE: Readonly<Record<string, string>> = {

@@ -91,7 +91,7 @@ export const BULK = new MemberProtocol([
       keepUntil: count.nullable().optional(),
       /** The project that keeps it until then. Versions before 0.3 ignore it. */
       project: text.optional(),
-      /** It is ignored, but earlier versions require an empty list. */
+      /** It is ignored, but earlier versions require a list. */
       pins: z.unknown().optional(),
     }),
   ),
@@ -99,7 +99,7 @@ export const BULK = new MemberProtocol([
    * Asks the receiver to fetch content from another registry (`Mirror`). The answer is as for `take`. Versions before 0.2
    * do not know it.
    */
-  defineStream('mirror', z.object({ ...mirrored })),
+  defineStream('mirror', z.object(mirrored)),
   /**
    * Like `read`, for content that the receiver may still be fetching for `mirror`. The size in the head is 0 if the
    * registry did not name one. Versions before 0.3 do not know it (docs/adr/0072-requests-to-other-systems.md).
@@ -163,7 +163,7 @@ export const SHORT = new MemberProtocol([
     }),
     empty,
   ),
-  /** Like `give`, for a batch (docs/adr/0093-packs-of-small-blobs.md). Sent from level 3 of the cluster on. */
+  /** Like `give`, for a batch (docs/adr/0093-packs-of-small-blobs.md). It needs the feature `packs`. */
   defineCall(
     'giveMany',
     z.object({

@@ -115,7 +115,7 @@ export function decodeBlock(bytes: Uint8Array): BlockChain & { readonly entries:
   };
 }
 
-const nodes = z.array(z.string().transform((id) => id as NodeId));
+const nodes: z.ZodType<readonly NodeId[], readonly string[]> = z.array(z.string().transform((id) => id as NodeId));
 export const configurationSchema = z.strictObject({
   voters: nodes,
   outgoing: nodes,
