@@ -21,11 +21,11 @@ export function Graph({ bars }: { readonly bars: readonly Bar[] }): VNode {
     () =>
       nodes.map(({ node, x, y }) => (
         <li
-          key={keyOf(node)}
+          key={firstBarId(node)}
           style={{ left: `${x}px`, top: `${y}px`, width: `${NODE.width}px`, height: `${NODE.height}px` }}
-          onPointerEnter={() => setChosen(keyOf(node))}
+          onPointerEnter={() => setChosen(firstBarId(node))}
           onPointerLeave={() => setChosen(undefined)}
-          onFocusIn={() => setChosen(keyOf(node))}
+          onFocusIn={() => setChosen(firstBarId(node))}
         >
           <Card node={node} />
         </li>
@@ -34,7 +34,7 @@ export function Graph({ bars }: { readonly bars: readonly Bar[] }): VNode {
   );
   if (nodes.length === 0) return <Empty title="No jobs yet" />;
   const chosenEdges = nodes.flatMap(({ node, edges }) =>
-    [...edges].flatMap(([need, path]) => (keyOf(node) === chosen || keyOf(need) === chosen ? path : [])),
+    [...edges].flatMap(([need, path]) => (firstBarId(node) === chosen || firstBarId(need) === chosen ? path : [])),
   );
   return (
     <>
@@ -54,7 +54,7 @@ export function Graph({ bars }: { readonly bars: readonly Bar[] }): VNode {
   );
 }
 
-function keyOf({ bars }: GraphNode): string | undefined {
+function firstBarId({ bars }: GraphNode): string | undefined {
   return bars[0]?.id;
 }
 

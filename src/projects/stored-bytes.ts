@@ -60,7 +60,7 @@ export class NamedBytes {
     const changes = new Map<string, { readonly bytes: number; uses: number }>();
     for (const [names, by] of [[added, 1] as const, [removed, -1] as const]) {
       for (const name of names) {
-        const key = keyOf(name);
+        const key = contentKey(name);
         const change = changes.get(key) ?? { bytes: name.bytes, uses: 0 };
         change.uses += by;
         changes.set(key, change);
@@ -76,7 +76,7 @@ export class NamedBytes {
   }
 
   #use(name: Named, by: 1 | -1): number {
-    const key = keyOf(name);
+    const key = contentKey(name);
     const uses = (this.#uses.get(key) ?? 0) + by;
     if (uses === 0) this.#uses.delete(key);
     else this.#uses.set(key, uses);
@@ -93,6 +93,6 @@ export class NamedBytes {
 }
 
 /** Names of different sizes count apart, so that what is added can always be removed again. */
-function keyOf({ project, digest, bytes }: Named): string {
+function contentKey({ project, digest, bytes }: Named): string {
   return `${bytes} ${digest} ${project}`;
 }

@@ -41,7 +41,7 @@ export class NestedJobs {
       if (waiter !== undefined && 'current' in waiter) this.#lenders.add(id);
     }
     if (!isPending(job)) return;
-    const key = keyOf(job);
+    const key = nestedClassKey(job);
     const run = this.#pending.get(key) ?? new SortedRun();
     run.insert(orderKey(job), job);
     this.#pending.set(key, run);
@@ -59,7 +59,7 @@ export class NestedJobs {
       this.#lenders.delete(id);
     }
     if (!isPending(job)) return;
-    const key = keyOf(job);
+    const key = nestedClassKey(job);
     const run = this.#pending.get(key);
     run?.delete(orderKey(job));
     if (run?.size === 0) this.#pending.delete(key);
@@ -70,7 +70,7 @@ function isPending(job: UnfinishedJob): job is QueuedJob | WaitingJob {
   return job.state === 'queued' || (job.state === 'waiting' && job.why === 'group');
 }
 
-function keyOf(job: QueuedJob | WaitingJob): string {
+function nestedClassKey(job: QueuedJob | WaitingJob): string {
   const { group, queue, project } = job.plan;
   return `${depthOf(job)} ${job.state === 'waiting' ? group : `${queue} ${project} ${classKey(job.plan)}`}`;
 }

@@ -218,13 +218,13 @@ interface QueuedGroup {
  * @param without nested jobs to leave out
  */
 function queuedGroups(state: ClusterState, sampled: number, without: readonly QueuedJob[]): QueuedGroup[] {
-  const leftOut = Map.groupBy(without, (job) => `${depthOf(job)} ${keyOf(job)}`);
+  const leftOut = Map.groupBy(without, (job) => `${depthOf(job)} ${demandKey(job)}`);
   const groups: QueuedGroup[] = [];
   const nested = new Map<string, number>();
   for (const run of state.nested.pending.values()) {
     const first = run.values().next().value;
     if (first?.state !== 'queued') continue;
-    const [depth, key] = [depthOf(first), keyOf(first)];
+    const [depth, key] = [depthOf(first), demandKey(first)];
     nested.set(key, (nested.get(key) ?? 0) + run.size);
     const gone = leftOut.get(`${depth} ${key}`) ?? [];
     const rest = run.values().filter((job): job is QueuedJob => job.state === 'queued' && !gone.includes(job));
@@ -233,7 +233,7 @@ function queuedGroups(state: ClusterState, sampled: number, without: readonly Qu
   for (const { lanes } of state.queue.queues.values()) {
     for (const { jobs } of lanes.values().flatMap((lane) => lane.classes.values())) {
       const head = jobs.head(sampled);
-      const size = jobs.size - (head[0] === undefined ? 0 : (nested.get(keyOf(head[0])) ?? 0));
+      const size = jobs.size - (head[0] === undefined ? 0 : (nested.get(demandKey(head[0])) ?? 0));
       const own = head.filter((job) => depthOf(job) === 0);
       if (size > 0) groups.push(...groupByTimeout(own.length > 0 ? own : head.slice(-1), 0, size));
     }
@@ -241,7 +241,7 @@ function queuedGroups(state: ClusterState, sampled: number, without: readonly Qu
   return groups.toSorted((a, b) => orderKey(a.first) - orderKey(b.first) || b.depth - a.depth);
 }
 
-function keyOf({ plan }: QueuedJob): string {
+function demandKey({ plan }: QueuedJob): string {
   return `${plan.queue}\n${plan.project}\n${classKey(plan)}`;
 }
 

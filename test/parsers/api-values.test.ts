@@ -17,7 +17,7 @@ import { splitLabels } from '../../node/server/config/sources.ts';
 import { CronLines } from '../../node/server/cron/cron-line.ts';
 import { splitBatch } from '../../node/server/http/batch/batch-splitter.ts';
 import { bearerOf } from '../../node/server/http/requests/guard.ts';
-import { keyOf } from '../../node/server/http/requests/idempotency-key.ts';
+import { readIdempotencyKey } from '../../node/server/http/requests/idempotency-key.ts';
 import { HttpError } from '../../node/server/http/requests/problem.ts';
 import { checkPreconditions, parseRange } from '../../node/server/http/routes/blobs.ts';
 import { JobTokens } from '../../node/server/identity/job-tokens.ts';
@@ -129,7 +129,7 @@ describeParsers([
   {
     name: 'Idempotency-Key',
     samples: ['"a\\"b"', 'ab'],
-    parse: text((key) => keyOf({ 'idempotency-key': key })),
+    parse: text((key) => readIdempotencyKey({ 'idempotency-key': key })),
     maxBytes: HEADER_BYTES,
   },
   {

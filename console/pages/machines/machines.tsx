@@ -45,9 +45,9 @@ function Machines({ all }: { readonly all: readonly RunnerSummary[] }): VNode {
   const { search = '', state, pool, after = '' } = Object.fromEntries(useLocation().searchParams);
   const matching = all
     .filter((one) => (state ?? one.condition) === one.condition && (pool ?? one.pool) === one.pool)
-    .filter((one) => keyOf(one).toLowerCase().includes(search.toLowerCase()))
-    .sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
-  const rest = matching.filter((one) => keyOf(one) > after);
+    .filter((one) => sortKey(one).toLowerCase().includes(search.toLowerCase()))
+    .sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1));
+  const rest = matching.filter((one) => sortKey(one) > after);
   const last = rest.length > PAGE ? rest[PAGE - 1] : undefined;
   return (
     <>
@@ -60,12 +60,12 @@ function Machines({ all }: { readonly all: readonly RunnerSummary[] }): VNode {
       />
       {matching.length > 0 && <MachineMap machines={matching} />}
       <MachineTable machines={rest.slice(0, PAGE)} empty={<Empty title="No machine matches these filters" />} />
-      <Pager next={last && keyOf(last)} />
+      <Pager next={last && sortKey(last)} />
     </>
   );
 }
 
-function keyOf(machine: RunnerSummary): string {
+function sortKey(machine: RunnerSummary): string {
   return `${machineName(machine)} ${machine.id}`;
 }
 

@@ -39,13 +39,13 @@ export function SecretsPage(): VNode {
       <Filters filters={[{ name: 'project', title: 'Project' }]} />
       <Loaded query={query}>
         {(secrets) => {
-          const { items, nextCursor } = pageOf(secrets, keyOf, cursor);
+          const { items, nextCursor } = pageOf(secrets, sortKey, cursor);
           return (
             <>
               <Table
                 label="Secrets"
                 rows={items}
-                keyOf={keyOf}
+                keyOf={sortKey}
                 columns={[
                   {
                     title: 'Name',
@@ -118,7 +118,7 @@ function ValueField(): VNode {
   );
 }
 
-function keyOf({ project, name }: SecretView): string {
+function sortKey({ project, name }: SecretView): string {
   return `${project} ${name}`;
 }
 

@@ -27,7 +27,7 @@ export function TokensPage(): VNode {
   const own = currentUser().id;
   // The row of a rotated token disappears, and its dialog with it.
   const [rotated, setRotated] = useState<readonly CreatedToken[]>([]);
-  const matches = (token: TokenView): boolean => `${keyOf(token)} ${rightsOf(token)}`.toLowerCase().includes(search);
+  const matches = (token: TokenView): boolean => `${sortKey(token)} ${rightsOf(token)}`.toLowerCase().includes(search);
   return (
     <Page title="Tokens" actions={<CreateTokens />}>
       {rotated.map((created) => (
@@ -40,13 +40,13 @@ export function TokensPage(): VNode {
       <Filters filters={[{ name: 'search', title: 'Name, ID or rights' }]} />
       <Loaded query={query}>
         {(tokens) => {
-          const { items, nextCursor } = pageOf(tokens.filter(matches), keyOf, cursor);
+          const { items, nextCursor } = pageOf(tokens.filter(matches), sortKey, cursor);
           return (
             <>
               <Table
                 label="Tokens"
                 rows={items}
-                keyOf={keyOf}
+                keyOf={sortKey}
                 columns={[
                   {
                     title: 'Name',
@@ -132,7 +132,7 @@ function Rotated({ created, onDone }: { readonly created: CreatedToken; readonly
   );
 }
 
-function keyOf({ name, id }: TokenView): string {
+function sortKey({ name, id }: TokenView): string {
   return `${name} ${id}`;
 }
 

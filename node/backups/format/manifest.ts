@@ -80,7 +80,7 @@ const COST = { N: 2 ** 17, r: 8, p: 1, maxmem: 256 * 1024 * 1024 };
 
 export async function sealKeys(keys: readonly string[], passphrase: string): Promise<string> {
   const [salt, nonce] = [randomBytes(SALT_BYTES), randomBytes(NONCE_BYTES)];
-  const cipher = createCipheriv('aes-256-gcm', await keyOf(passphrase, salt), nonce, { authTagLength: TAG_BYTES });
+  const cipher = createCipheriv('aes-256-gcm', await deriveKey(passphrase, salt), nonce, { authTagLength: TAG_BYTES });
   const parts = [salt, nonce, cipher.update(JSON.stringify(keys), 'utf8'), cipher.final(), cipher.getAuthTag()];
   return Buffer.concat(parts).toString('base64url');
 }
@@ -89,7 +89,7 @@ export async function sealKeys(keys: readonly string[], passphrase: string): Pro
 export async function openKeys(sealed: string, passphrase: string): Promise<readonly string[]> {
   const bytes = Buffer.from(sealed, 'base64url');
   const start = SALT_BYTES + NONCE_BYTES;
-  const key = await keyOf(passphrase, bytes.subarray(0, SALT_BYTES));
+  const key = await deriveKey(passphrase, bytes.subarray(0, SALT_BYTES));
   try {
     const nonce = bytes.subarray(SALT_BYTES, start);
     const decipher = createDecipheriv('aes-256-gcm', key, nonce, { authTagLength: TAG_BYTES });
@@ -102,7 +102,7 @@ export async function openKeys(sealed: string, passphrase: string): Promise<read
   }
 }
 
-function keyOf(passphrase: string, salt: Uint8Array): Promise<Buffer> {
+function deriveKey(passphrase: string, salt: Uint8Array): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     scrypt(passphrase.normalize('NFC'), salt, KEY_BYTES, COST, (error, key) => (error ? reject(error) : resolve(key)));
   });

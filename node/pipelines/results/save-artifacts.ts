@@ -5,7 +5,7 @@ import { retryRequest } from '../../client/retry-request.ts';
 import { makeWhole } from '../../client/write-whole.ts';
 import { outputFolder } from '../run/job-outputs.ts';
 import { FOLDERS } from '../../../src/gitlab/job/ci-job.ts';
-import { allJobs, fullName, keyOf, type PipelineState } from '../run/pipeline-state.ts';
+import { allJobs, fullName, hashJobPath, type PipelineState } from '../run/pipeline-state.ts';
 import { slugOf } from '../../../src/gitlab/job/variables.ts';
 
 /** Writes the artifacts of each job to `FOLDER/JOB` and its reports to `FOLDER/JOB.reports`, in place of earlier ones. */
@@ -13,7 +13,7 @@ export async function saveArtifacts(client: QuorateClient, state: PipelineState,
   const taken = new Set(['']);
   for (const job of allJobs(state)) {
     const slug = slugOf(fullName(job)).replaceAll(/-+/g, '-');
-    const name = taken.has(slug) ? `${slug}_${keyOf(job.path).slice(0, 8)}` : slug;
+    const name = taken.has(slug) ? `${slug}_${hashJobPath(job.path).slice(0, 8)}` : slug;
     taken.add(name);
     for (const [kind, ending] of [
       [FOLDERS.artifacts, ''],

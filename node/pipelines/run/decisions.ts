@@ -9,7 +9,7 @@ import {
   isNamed,
   isPlayable,
   type JobState,
-  keyOf,
+  hashJobPath,
   type PipelineState,
 } from './pipeline-state.ts';
 import { hasEnded } from './status.ts';
@@ -38,7 +38,7 @@ export function playableJobs(state: PipelineState, name: string): readonly JobSt
 
 export function decidePlay({ decisions }: Run, jobs: readonly JobState[], variables: readonly Variable[]): Decided {
   const played = { ...decisions.played };
-  for (const { path, generation } of jobs) played[keyOf(path)] = { generation, variables };
+  for (const { path, generation } of jobs) played[hashJobPath(path)] = { generation, variables };
   return { decisions: { ...decisions, played }, jobs: jobs.map(fullName) };
 }
 
@@ -58,7 +58,7 @@ export function decideRetry(run: Run, given: readonly string[] | null): Decided 
   const [retried, played] = [{ ...run.decisions.retried }, { ...run.decisions.played }];
   for (const { path, generation, view, playedWith } of jobs) {
     if (view === null) continue;
-    const key = keyOf(path);
+    const key = hashJobPath(path);
     retried[key] = (retried[key] ?? 0) + 1;
     played[key] = { generation: generation + 1, variables: playedWith ?? [] };
   }

@@ -39,7 +39,7 @@ export interface Submitted {
   readonly generation: number;
 }
 
-/** What users have asked for since the pipeline was started, by `keyOf` the path of the job. It is stored as JSON. */
+/** What users have asked for since the pipeline was started, by `hashJobPath` the path of the job. It is stored as JSON. */
 export interface Decisions {
   /** How often. A submitted job of an earlier generation no longer counts. */
   readonly retried: Readonly<Record<string, number>>;
@@ -52,7 +52,7 @@ type Place = Pick<JobState, 'path' | 'generation'>;
 type Instance = Place & Pick<JobState, 'planned' | 'playedWith'>;
 
 export interface Facts {
-  /** By `keyOf` their path. */
+  /** By `hashJobPath` their path. */
   readonly submitted: ReadonlyMap<string, Submitted>;
   readonly decisions: Decisions;
   /** No further job may start. */
@@ -71,7 +71,7 @@ export function stateOf(
   const played = new Set<PlannedJob>();
   const instances = plan.jobs.map((planned): Instance => {
     const path = [...above.path, planned.name];
-    const key = keyOf(path);
+    const key = hashJobPath(path);
     const generation = above.generation + (decisions.retried[key] ?? 0);
     const play = decisions.played[key];
     const instance = { planned, path, generation, playedWith: play?.generation === generation ? play.variables : null };
@@ -134,7 +134,7 @@ export function hasStarted(view: JobView | null): boolean {
 }
 
 /** Identifies a job within its group. */
-export function keyOf(path: readonly string[]): string {
+export function hashJobPath(path: readonly string[]): string {
   return hash('sha256', JSON.stringify(path)).slice(0, 32);
 }
 

@@ -8,7 +8,7 @@ import { deleteSecrets } from '../variables/private-variables.ts';
 import {
   type Decisions,
   type JobState,
-  keyOf,
+  hashJobPath,
   NO_DECISIONS,
   type PipelineState,
   stateOf,
@@ -76,7 +76,7 @@ export class StoredRun {
 
   /** Submits a job, unless another process has submitted it or has cancelled the pipeline. */
   async submit({ path, generation }: Pick<JobState, 'path' | 'generation'>, spec: JobSpec): Promise<void> {
-    const key = keyOf(path);
+    const key = hashJobPath(path);
     const { id: group, project } = this.#group;
     const labels = {
       ...spec.labels,

@@ -72,10 +72,10 @@ export class AccessNotes {
   refused({ principal, address, action, kind, object, code }: RefusedRequest): void {
     if (this.#stopped || !clusterHas(this.#replica.state, 'auditLog')) return;
     const { id = 'nobody', token = null } = principal ?? {};
-    const isKnown = this.#waiting.size < this.#options.waiting || this.#waiting.has(keyOf(id, address, action, code));
+    const isKnown = this.#waiting.size < this.#options.waiting || this.#waiting.has(noteKey(id, address, action, code));
     const who = isKnown ? { principal: id, token, address } : { principal: 'several', token: null, address: null };
     const what = isKnown ? { action, kind } : { action: 'several', kind: '' };
-    const key = keyOf(who.principal, who.address, what.action, code);
+    const key = noteKey(who.principal, who.address, what.action, code);
     const waiting: Waiting = this.#waiting.get(key) ?? {
       ...who,
       ...what,
@@ -122,6 +122,6 @@ export class AccessNotes {
   }
 }
 
-function keyOf(...parts: readonly (string | null)[]): string {
+function noteKey(...parts: readonly (string | null)[]): string {
   return JSON.stringify(parts);
 }

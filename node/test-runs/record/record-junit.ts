@@ -98,7 +98,7 @@ async function createRun(
   const counts = { ...NO_PROGRESS.counts };
   for (const [at, one] of cases.entries()) {
     if (at % CASES_PER_TURN === 0) await setImmediate(undefined, call);
-    const view = viewOf(one);
+    const view = toCaseView(one);
     builder.add(view);
     counts[view.verdict] += 1;
   }
@@ -198,7 +198,7 @@ async function recordedReports(
   });
 }
 
-function viewOf({ earlier = [], ...last }: JunitCase): TestCaseView {
+function toCaseView({ earlier = [], ...last }: JunitCase): TestCaseView {
   const { suite, name, file } = last;
   const verdict = last.status === 'passed' && earlier.length > 0 ? 'flaky' : last.status;
   const attempts = [...earlier, last].map(({ status, ms, message, output }) => ({ status, ms, message, output }));

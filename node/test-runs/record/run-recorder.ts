@@ -168,7 +168,7 @@ export class RunRecorder {
     const { secrets } = this.#parts;
     const keyOf = ({ test, suite, name, pool, verdict, attempts }: CaseReport): string =>
       [test, suite, name, pool, verdict, attempts.length].join('\0');
-    this.#builder.replace(cases, keyOf, (one) => viewOf(maskNames(one, secrets), batches));
+    this.#builder.replace(cases, keyOf, (one) => toCaseView(maskNames(one, secrets), batches));
     this.#latest = { ...this.#latest, counts: countVerdicts(cases), openTests };
   }
 
@@ -235,7 +235,7 @@ function filesIn(folder: string): Promise<ResultFiles> {
   return treeOf(scanFolder(folder, { skips: (path) => !own.has(path.split('/')[0]) }));
 }
 
-function viewOf(one: CaseReport, batches: Report['batches']): TestCaseView {
+function toCaseView(one: CaseReport, batches: Report['batches']): TestCaseView {
   const { suite, name, pool, file, verdict } = one;
   const own = new Set(ownAttempts(one));
   const attempts = one.attempts.map((attempt) => {

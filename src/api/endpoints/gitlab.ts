@@ -20,7 +20,7 @@ export const listGitlabConnections = endpoint({
   query: readQuery,
   responses: { 200: { description: 'All connections.', schema: pageOf(gitlabConnectionView) } },
   answer: (state) => ({
-    items: [...state.gitlab.connections.keys()].toSorted().map((name) => viewOf(state, name)),
+    items: [...state.gitlab.connections.keys()].toSorted().map((name) => readConnection(state, name)),
     nextCursor: null,
   }),
 });
@@ -43,7 +43,7 @@ export const setGitlabConnection = endpoint({
     sealed: seal(runnerTokenName(name), token),
     template: job,
   }),
-  answer: (state, { params: { name } }) => viewOf(state, name),
+  answer: (state, { params: { name } }) => readConnection(state, name),
 });
 
 export const deleteGitlabConnection = endpoint({
@@ -56,7 +56,7 @@ export const deleteGitlabConnection = endpoint({
   command: ({ params: { name } }) => ({ kind: 'deleteGitlabConnection', name }),
 });
 
-function viewOf({ gitlab }: ClusterState, name: string): GitlabConnectionView {
+function readConnection({ gitlab }: ClusterState, name: string): GitlabConnectionView {
   const known = gitlab.connections.get(name);
   if (known === undefined) throw new Rejection('notFound', `the connection ${name} was deleted meanwhile`);
   return toGitlabConnectionView(known, gitlab.jobsOf(name).length);

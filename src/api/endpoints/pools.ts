@@ -50,7 +50,7 @@ export const getPool = endpoint({
   params,
   query: readQuery,
   responses: pool,
-  answer: (state, { params: { name } }, moment) => viewOf(state, find(state, name, moment.rights), moment),
+  answer: (state, { params: { name } }, moment) => readPool(state, find(state, name, moment.rights), moment),
 });
 
 export const listMachines = endpoint({
@@ -150,10 +150,10 @@ function changed(
   { params: { name } }: { readonly params: { readonly name: string } },
   moment: StateMoment,
 ): PoolView {
-  return viewOf(state, find(state, name, { scopes: ['jobs:read'] }), moment);
+  return readPool(state, find(state, name, { scopes: ['jobs:read'] }), moment);
 }
 
-function viewOf(state: ClusterState, found: Pool, { rights = NO_RIGHTS, now = 0 }: StateMoment): PoolView {
+function readPool(state: ClusterState, found: Pool, { rights = NO_RIGHTS, now = 0 }: StateMoment): PoolView {
   const view = toPoolView(found, machinesOf(state, found.name), rights, now);
   return { ...view, projectHours: projectHoursOf(state, found.name, rights) };
 }

@@ -31,7 +31,7 @@ export const listRunners = endpoint({
     const isWanted = (one: RunnerRecord): boolean =>
       (pool === undefined || one.labels[POOL_LABEL] === pool) && (id === undefined || one.id === id);
     const ids = [...state.runners.values()].filter(isWanted).map((one) => one.id);
-    return pageOfNames(ids.sort(), { limit, cursor }, (one) => viewOf(state, one as NodeId, moment));
+    return pageOfNames(ids.sort(), { limit, cursor }, (one) => readRunner(state, one as NodeId, moment));
   },
 });
 
@@ -43,7 +43,7 @@ export const drainRunner = endpoint({
   params: nodeParams,
   responses: runner,
   command: ({ params }) => ({ kind: 'drainRunner', runner: params.id, mode: 'drain' }),
-  answer: (state, { params }, moment) => viewOf(state, params.id, moment),
+  answer: (state, { params }, moment) => readRunner(state, params.id, moment),
 });
 
 export const undrainRunner = endpoint({
@@ -54,11 +54,11 @@ export const undrainRunner = endpoint({
   params: nodeParams,
   responses: runner,
   command: ({ params }) => ({ kind: 'drainRunner', runner: params.id, mode: 'undrain' }),
-  answer: (state, { params }, moment) => viewOf(state, params.id, moment),
+  answer: (state, { params }, moment) => readRunner(state, params.id, moment),
 });
 
 /** @throws Rejection `notFound` */
-function viewOf(state: ClusterState, id: NodeId, { loadOf }: StateMoment): RunnerView {
+function readRunner(state: ClusterState, id: NodeId, { loadOf }: StateMoment): RunnerView {
   const found = state.runners.get(id);
   if (found === undefined) throw new Rejection('notFound', `no runner has the id ${id}`);
   return toRunnerView(state, found, loadOf(id));

@@ -94,8 +94,8 @@ export class JobTreeClient {
    */
   async load(root: TreeNode, call: CallOptions = {}): Promise<TreeNode> {
     const loaded = new Map<TreeNode, TreeLevel>();
-    const seen = new Set([keyOf(root)]);
-    const isNew = (node: TreeNode): boolean => node.id === null || seen.size < seen.add(keyOf(node)).size;
+    const seen = new Set([nodeKey(root)]);
+    const isNew = (node: TreeNode): boolean => node.id === null || seen.size < seen.add(nodeKey(node)).size;
     const requests = new Semaphore(expandedAtOnce);
     let room: number = expandedNodes;
     const read = async (node: TreeNode): Promise<TreeLevel | null> =>
@@ -188,7 +188,7 @@ function uniqueJobs(jobs: readonly JobView[]): JobView[] {
   return [...new Map(jobs.map((job) => [job.id, job])).values()].toSorted((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-function keyOf({ kind, id }: TreeNode): string {
+function nodeKey({ kind, id }: TreeNode): string {
   return `${kind} ${id}`;
 }
 

@@ -17,7 +17,7 @@ export function pipelineLevel(
 ): TreeLevel {
   const byStage = new Map<string, PipelineJobView[]>();
   for (const job of items) {
-    const key = keyOf(job.path.slice(0, -1), job.stage);
+    const key = stageKey(job.path.slice(0, -1), job.stage);
     const jobs = byStage.get(key) ?? [];
     byStage.set(key, jobs);
     jobs.push(job);
@@ -25,7 +25,7 @@ export function pipelineLevel(
 
   function stagesBelow(path: readonly string[], names: readonly string[]): TreeLevel {
     const nodes = names.flatMap((name): TreeNode[] => {
-      const jobs = byStage.get(keyOf(path, name));
+      const jobs = byStage.get(stageKey(path, name));
       if (jobs === undefined) return [];
       const known = path.length === 0 ? stages.find((stage) => stage.name === name) : undefined;
       const state = known?.status ?? statusOf(jobs);
@@ -59,7 +59,7 @@ export function pipelineLevel(
   );
 }
 
-function keyOf(triggers: readonly string[], stage: string): string {
+function stageKey(triggers: readonly string[], stage: string): string {
   return JSON.stringify([triggers, stage]);
 }
 

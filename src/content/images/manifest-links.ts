@@ -26,7 +26,7 @@ export class ManifestLinks {
   readonly #repositories = new Map<string, RepositoryLinks>();
 
   of(project: string, path: string): RepositoryLinks {
-    return this.#repositories.get(keyOf(project, path)) ?? noLinks();
+    return this.#repositories.get(repositoryKey(project, path)) ?? noLinks();
   }
 
   add(name: ContentName): void {
@@ -93,7 +93,7 @@ function linksOf(name: ContentName): { readonly repository: string; readonly lin
   // `PATH:TAG` or `PATH@DIGEST`, see `Repository`.
   const end = name.name.search(/[:@]/);
   if (end === -1) return null;
-  const repository = keyOf(name.project, name.name.slice(0, end));
+  const repository = repositoryKey(name.project, name.name.slice(0, end));
   if (name.name[end] === ':') return { repository, links: [{ from: 'tags', digest: name.digest }] };
   const subject = name.attributes['subject'];
   const listed = isIndex(name) ? name.parts.map((digest) => ({ from: 'indexes', digest }) as const) : [];
@@ -101,7 +101,7 @@ function linksOf(name: ContentName): { readonly repository: string; readonly lin
 }
 
 /** A project contains no blank. */
-function keyOf(project: string, path: string): string {
+function repositoryKey(project: string, path: string): string {
   return `${project} ${path}`;
 }
 

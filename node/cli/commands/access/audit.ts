@@ -50,7 +50,7 @@ export const audit: Action<typeof AUDIT> = {
       if (found.length > limit) break;
     }
     const page = { items: found.slice(0, limit), nextCursor: found.length > limit ? String(limit) : null };
-    return pageResult(page, { heading: HEADING, rowOf, optional: OPTIONAL });
+    return pageResult(page, { heading: HEADING, rowOf: auditRow, optional: OPTIONAL });
   },
   async verify(context, _, options) {
     const { checked, faults } = await verifyAudit(connect(context, options).audit);
@@ -68,11 +68,11 @@ export const audit: Action<typeof AUDIT> = {
 };
 
 function lineOf(entry: AuditEntryView): string {
-  const cells = rowOf(entry).filter((cell) => cell !== '');
+  const cells = auditRow(entry).filter((cell) => cell !== '');
   return cells.map(plain).join('  ');
 }
 
-function rowOf(entry: AuditEntryView): readonly string[] {
+function auditRow(entry: AuditEntryView): readonly string[] {
   const { at, principal, token, address, action, project, refused } = entry;
   const who = principal.startsWith('job:') && token !== null ? `${principal} for token ${token}` : principal;
   return [at, who, address ?? '', action, objectOf(entry), project ?? '', refused ?? 'allowed'];

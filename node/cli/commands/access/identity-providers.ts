@@ -22,7 +22,7 @@ export const identityProvider: Action<typeof IDENTITY_PROVIDER> = {
   },
   async list(context, _, options) {
     const page = await connect(context, options).call('GET /v1/identity-providers', {});
-    return pageResult(page, { heading: ['NAME', 'ISSUER', 'AUDIENCE', 'RULES'], rowOf });
+    return pageResult(page, { heading: ['NAME', 'ISSUER', 'AUDIENCE', 'RULES'], rowOf: providerRow });
   },
   async remove(context, { name }, options) {
     await connect(context, options).call('DELETE /v1/identity-providers/:name', { params: { name } });
@@ -35,7 +35,7 @@ export const identityToken: Action<typeof IDENTITY_TOKEN> = async (context, _, {
   return { value: created, text: created.token };
 };
 
-function rowOf({ name, issuer, audience, rules }: IdentityProviderView): readonly string[] {
+function providerRow({ name, issuer, audience, rules }: IdentityProviderView): readonly string[] {
   const described = rules.map(({ claims, scopes, grants }) => {
     const who = Object.entries(claims).map(([claim, pattern]) => `${claim}=${pattern}`);
     const what = [...scopes, ...grants.map(({ projects }) => `in ${projects.join(', ')}`)];

@@ -45,7 +45,7 @@ export const token: Action<typeof TOKEN> = {
   },
   async list(context, _, options) {
     const tokens = await connect(context, options).tokens.list();
-    return listResult(tokens, { heading: ['ID', 'NAME', 'EXPIRES', 'SCOPES'], rowOf, optional: ['EXPIRES'] });
+    return listResult(tokens, { heading: ['ID', 'NAME', 'EXPIRES', 'SCOPES'], rowOf: tokenRow, optional: ['EXPIRES'] });
   },
   async rotate(context, { id }, { ttl, grace, ...options }) {
     const created = await connect(context, options).tokens.rotate(id, omitUndefined({ ttl, grace }));
@@ -156,7 +156,7 @@ function scopesOf(texts: readonly string[]): readonly Scope[] {
   return texts as readonly Scope[];
 }
 
-function rowOf({ id, name, scopes, grants = [], expiresAt, runners, workers }: TokenView): readonly string[] {
+function tokenRow({ id, name, scopes, grants = [], expiresAt, runners, workers }: TokenView): readonly string[] {
   const permissions = [
     ...(scopes.length > 0 ? [scopes.join(' ')] : []),
     ...grants.map(describeGrant),

@@ -78,7 +78,7 @@ export const backup: Action<typeof BACKUP> = {
       ...(removal?.kind === 'failed' ? [`quorate: ${plain(removal.error)}`] : []),
     ];
     return {
-      value: { target: target.name, ...viewOf(made.backup), sent, reused, damagedPacks, removal },
+      value: { target: target.name, ...toBackupView(made.backup), sent, reused, damagedPacks, removal },
       text: `${describe(made.backup)}\nSent ${formatCount(sent.blobs, 'new blob')} (${formatSize(sent.bytes)}) to ${target.name}.${reusedText(reused)}${removalText(removal)}`,
       note: notes.length === 0 ? undefined : notes.join('\n'),
       exitCode: removal?.kind === 'failed' ? EXIT.failed : EXIT.done,
@@ -109,7 +109,7 @@ export const backup: Action<typeof BACKUP> = {
     let exitCode: number = EXIT.done;
     for (const id of await listBackupIds(target)) {
       try {
-        views.push(viewOf(await readManifest(target, id)));
+        views.push(toBackupView(await readManifest(target, id)));
       } catch (error) {
         // It was deleted meanwhile.
         if (error instanceof Rejection && error.code === 'notFound') continue;
@@ -118,7 +118,7 @@ export const backup: Action<typeof BACKUP> = {
       }
     }
     const heading = ['ID', 'CLUSTER', 'VERSION', 'STATE', 'CONTENT', 'MISSING', 'SECRETS'];
-    return { ...listResult(views, { heading, rowOf, optional: ['VERSION', 'CLUSTER'] }), exitCode };
+    return { ...listResult(views, { heading, rowOf: backupRow, optional: ['VERSION', 'CLUSTER'] }), exitCode };
   },
 
   async verify(context, { target: name }, options) {
@@ -147,7 +147,13 @@ export const backup: Action<typeof BACKUP> = {
         : '; the passphrase was not checked';
     const missing = (await readMissing(target, found)).map(formatName);
     return {
-      value: { target: target.name, ...viewOf(found), missing, passphraseChecked: isChecked, ...otherClusters(others) },
+      value: {
+        target: target.name,
+        ...toBackupView(found),
+        missing,
+        passphraseChecked: isChecked,
+        ...otherClusters(others),
+      },
       text: `${describe(found)}\nThe backup is intact${about}.${rest}`,
     };
   },
@@ -199,7 +205,17 @@ interface BackupView extends Pick<Backup, 'id' | 'clusterId' | 'version' | 'made
   readonly hasSecrets: boolean;
 }
 
-function viewOf({ id, clusterId, version, madeAt, state, content, missing, missingLogs, keys }: Backup): BackupView {
+function toBackupView({
+  id,
+  clusterId,
+  version,
+  madeAt,
+  state,
+  content,
+  missing,
+  missingLogs,
+  keys,
+}: Backup): BackupView {
   const { sha256: _, ...figures } = state;
   return {
     id,
@@ -214,7 +230,7 @@ function viewOf({ id, clusterId, version, madeAt, state, content, missing, missi
   };
 }
 
-function rowOf(view: BackupView): readonly string[] {
+function backupRow(view: BackupView): readonly string[] {
   const { id, clusterId, version, state, content, missingBlobs, missingLogs, hasSecrets } = view;
   return [
     id,

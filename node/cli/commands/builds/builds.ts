@@ -20,7 +20,7 @@ export const builds: Action<typeof BUILDS> = async (context, { id }, { limit, pr
   const client = connect(context, options);
   if (id === undefined) {
     const page = await client.invocations.list({ limit, project });
-    return pageResult(page, { heading: LIST_HEADING, rowOf, optional: LIST_OPTIONAL });
+    return pageResult(page, { heading: LIST_HEADING, rowOf: buildRow, optional: LIST_OPTIONAL });
   }
   const build = await client.invocations.get(id, { project });
   const jobs = client.jobs.all({ labels: { invocation: id }, project, limit: LIMITS.listMax });
@@ -28,7 +28,7 @@ export const builds: Action<typeof BUILDS> = async (context, { id }, { limit, pr
   return { value: { ...build, timeline }, text: (columns) => describe(build, timeline, columns) };
 };
 
-function rowOf(build: InvocationView): readonly string[] {
+function buildRow(build: InvocationView): readonly string[] {
   return [
     build.id,
     build.state,

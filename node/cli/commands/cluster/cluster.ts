@@ -109,7 +109,7 @@ function describeCluster(view: ClusterView, columns: number | null): string {
   ]);
   const rows = table(
     HEADING,
-    members.map((member) => rowOf(member, view.leader)),
+    members.map((member) => memberRow(member, view.leader)),
     columns,
     OPTIONAL,
   );
@@ -132,7 +132,7 @@ function replacedText(after: string): string {
   return after === 'automatic' ? 'after 10m while there are more than three voters' : `after ${after}`;
 }
 
-function rowOf(member: MemberView, leader: string | null): readonly string[] {
+function memberRow(member: MemberView, leader: string | null): readonly string[] {
   const { id, role, health, version, http, addresses, commitIndex, appliedIndex, lag, lastSeen } = member;
   return [
     id,

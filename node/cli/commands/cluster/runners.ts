@@ -24,7 +24,7 @@ const ANSWER_MS = 5_000;
 export const runners: Action<typeof RUNNERS> = async (context, _, { pool, ...options }) => {
   const client = connect(context, options);
   const all = pool === undefined ? await client.runners.list() : await listPool(client, pool);
-  return listResult(all, { heading: HEADING, rowOf, optional: OPTIONAL });
+  return listResult(all, { heading: HEADING, rowOf: runnerRow, optional: OPTIONAL });
 };
 
 async function listPool(client: QuorateClient, pool: string): Promise<readonly RunnerView[]> {
@@ -102,7 +102,7 @@ function stateOf({ state, paused, stopped }: RunnerView): string {
   return state === 'ready' && paused !== undefined ? `paused: ${paused.reason}` : state;
 }
 
-function rowOf(runner: RunnerView): readonly string[] {
+function runnerRow(runner: RunnerView): readonly string[] {
   const { id, running, free, total, load, labels, hosted, worker } = runner;
   const { name } = hosted ?? worker ?? {};
   const isCounted = hosted?.resources !== 'uncounted';

@@ -50,7 +50,7 @@ export const cache: Action<typeof CACHE> = {
   },
   async list(context, { prefix }, { project, ...options }) {
     const items = await Array.fromAsync(connect(context, options).names.list({ space, project, prefix, limit: 1000 }));
-    return listResult(items, { heading: HEADING, rowOf, optional: ['CHANGED', 'USED'] });
+    return listResult(items, { heading: HEADING, rowOf: cacheRow, optional: ['CHANGED', 'USED'] });
   },
   async remove(context, { key: name }, { project, ...options }) {
     await connect(context, options).names.delete({ space, project, name });
@@ -58,7 +58,7 @@ export const cache: Action<typeof CACHE> = {
   },
 };
 
-function rowOf({ name, bytes, changedAt, usedAt, expiresAt }: ContentNameView): readonly string[] {
+function cacheRow({ name, bytes, changedAt, usedAt, expiresAt }: ContentNameView): readonly string[] {
   return [name, formatSize(bytes), changedAt, usedAt, expiresAt ?? 'never'];
 }
 

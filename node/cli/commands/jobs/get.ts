@@ -51,7 +51,7 @@ async function listOutputs({ print }: ActionContext, { client, id, query }: Outp
   const rows: string[][] = [];
   for await (const item of client.jobs.allOutputs(id, query)) {
     await print({ value: item });
-    rows.push(rowOf(item));
+    rows.push(outputRow(item));
   }
   return { text: () => table(['SIZE', 'PATH'], rows) };
 }
@@ -115,7 +115,7 @@ async function listOutputsOfGroup(
   for (const { id } of jobs) {
     for await (const item of client.jobs.allOutputs(id)) {
       await print({ value: { job: id, ...item } });
-      rows.push([id, ...rowOf(item)]);
+      rows.push([id, ...outputRow(item)]);
     }
   }
   return { text: () => table(['JOB', 'SIZE', 'PATH'], rows) };
@@ -138,6 +138,6 @@ function expectTextFormat({ format }: ActionContext): void {
   if (format === 'json') throw new UsageError('--json cannot be used to get a file');
 }
 
-function rowOf({ kind, size = 0, path, target = '' }: OutputItem): string[] {
+function outputRow({ kind, size = 0, path, target = '' }: OutputItem): string[] {
   return [kind === 'file' ? formatSize(size) : '', plain(kind === 'symlink' ? `${path} → ${target}` : path)];
 }

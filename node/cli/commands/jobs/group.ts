@@ -27,7 +27,10 @@ export const group: Action<typeof GROUP> = {
     return { value: created, text: created.id };
   },
   async list(context, _, { limit, ...options }) {
-    return pageResult(await connect(context, options).groups.list({ limit }), { heading: LIST_HEADING, rowOf });
+    return pageResult(await connect(context, options).groups.list({ limit }), {
+      heading: LIST_HEADING,
+      rowOf: groupRow,
+    });
   },
   status: (context, { id }, options) => callOnGroup(connect(context, options), 'get', id),
   close: (context, { id }, options) => callOnGroup(connect(context, options), 'close', id),
@@ -111,7 +114,7 @@ function describeGroup(view: GroupView): string {
 
 const LIST_HEADING = ['ID', 'STATE', 'JOBS', 'NAME'];
 
-function rowOf(view: GroupView): readonly string[] {
+function groupRow(view: GroupView): readonly string[] {
   return [view.id, view.state, countsOf(view), view.name ?? ''];
 }
 

@@ -30,7 +30,7 @@ export const jobs: Action<typeof JOBS> = async (context, _, options) => {
     found.push(job);
   }
   const now = Date.now();
-  const rows = () => found.map((job) => rowOf(job, now));
+  const rows = () => found.map((job) => jobRow(job, now));
   return {
     text: (columns) => table(HEADING, rows(), columns, OPTIONAL),
     note: hasMore ? `Showing the first ${limit}; use --limit N or --all to see more` : undefined,
@@ -47,7 +47,7 @@ function queryOf(options: OptionsOf<typeof JOBS>, limit: number): JobQuery {
   };
 }
 
-function rowOf(job: JobView, now: number): readonly string[] {
+function jobRow(job: JobView, now: number): readonly string[] {
   const what = job.spec.name ?? formatCommand(job.spec.command);
   return [
     job.id,

@@ -27,12 +27,12 @@ export function describeTree(root: TreeNode, now: number, columns: number | null
       return rowsOf(child, `${indent}${isLast ? '└─' : '├─'} `, `${indent}${isLast ? '  ' : '│ '} `);
     });
     const rest = folded === null ? [] : [[`${indent}└─ …`, '', '', '', '', describeFolded(folded)]];
-    return [rowOf(node, branch, now), ...below, ...rest];
+    return [treeRow(node, branch, now), ...below, ...rest];
   }
   return table(HEADING, rowsOf(root, '', ''), columns, OPTIONAL);
 }
 
-function rowOf(node: TreeNode, branch: string, now: number): string[] {
+function treeRow(node: TreeNode, branch: string, now: number): string[] {
   const { kind, id, name, state, detail, counts, startedAt, finishedAt, children } = node;
   const what = `${kind === 'testRun' ? 'test run' : kind} ${cut(plain(name ?? ''), NAME_COLUMNS)}`;
   const end = finishedAt === null ? now : Date.parse(finishedAt);

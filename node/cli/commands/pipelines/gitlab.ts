@@ -28,7 +28,7 @@ export const gitlab: Action<typeof GITLAB> = {
   },
   async list(context, _, options) {
     const page = await connect(context, options).call('GET /v1/gitlab-connections', {});
-    return pageResult(page, { heading: HEADING, rowOf });
+    return pageResult(page, { heading: HEADING, rowOf: connectionRow });
   },
   async disconnect(context, { name }, options) {
     await connect(context, options).call('DELETE /v1/gitlab-connections/:name', { params: { name } });
@@ -36,6 +36,6 @@ export const gitlab: Action<typeof GITLAB> = {
   },
 };
 
-function rowOf({ name, url, job, jobs, maxJobs, state, problem }: GitlabConnectionView): readonly string[] {
+function connectionRow({ name, url, job, jobs, maxJobs, state, problem }: GitlabConnectionView): readonly string[] {
   return [name, url, job.project ?? 'default', `${jobs}/${maxJobs}`, state, problem ?? ''];
 }

@@ -108,7 +108,7 @@ function resultOf(settings: PipelineSettingsView): Result {
     ['includes from', allowIncludes.join(', ') || 'no host'],
     ['variables', variables.length === 0 ? 'none' : null],
   ]);
-  const rows = variables.map(rowOf);
+  const rows = variables.map(variableRow);
   return {
     value: settings,
     text: (columns) =>
@@ -116,7 +116,7 @@ function resultOf(settings: PipelineSettingsView): Result {
   };
 }
 
-function rowOf(variable: StoredVariable): readonly string[] {
+function variableRow(variable: StoredVariable): readonly string[] {
   const { key, scope, value, state } = variable;
   const flags = (['protected', 'file', 'raw'] as const).filter((flag) => variable[flag]);
   const hidden = state === 'lost' ? '(lost; set it again)' : '(private)';

@@ -28,7 +28,11 @@ export const pool: Action<typeof POOL> = {
   },
   async list(context, _, options) {
     const { pools } = connect(context, options);
-    return listResult(await allOf((query) => pools.list(query)), { heading: HEADING, rowOf, optional: OPTIONAL });
+    return listResult(await allOf((query) => pools.list(query)), {
+      heading: HEADING,
+      rowOf: poolRow,
+      optional: OPTIONAL,
+    });
   },
   async show(context, { name }, options) {
     const { pools } = connect(context, options);
@@ -127,7 +131,7 @@ function sizeOf({ settings: { machine } }: PoolView): string {
 const HEADING = ['POOL', 'STATE', 'ENGINE', 'MACHINE', 'STARTING', 'RUNNING', 'ENDING', 'MAX', 'PROBLEM'];
 const OPTIONAL = ['MACHINE', 'ENGINE', 'ENDING'];
 
-function rowOf(view: PoolView): readonly string[] {
+function poolRow(view: PoolView): readonly string[] {
   const { name, state, settings, problem } = view;
   const { requested, starting, running, draining, stopping } = view.machines;
   const counts = [requested + starting, running, draining + stopping, settings.max].map(String);

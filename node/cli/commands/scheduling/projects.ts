@@ -19,7 +19,7 @@ const HEADING = ['PROJECT', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE', 'STORED', 'L
 export const project: Action<typeof PROJECT> = {
   async list(context, _, { limit, ...options }) {
     const page = await connect(context, options).projects.list({ limit });
-    return pageResult(page, { heading: HEADING, rowOf, optional: ['WEIGHT', 'STORED'] });
+    return pageResult(page, { heading: HEADING, rowOf: projectRow, optional: ['WEIGHT', 'STORED'] });
   },
   async show(context, { name }, options) {
     const client = connect(context, options);
@@ -70,7 +70,7 @@ function describeProject(view: ProjectView): string {
   ]);
 }
 
-function rowOf(view: ProjectView): readonly string[] {
+function projectRow(view: ProjectView): readonly string[] {
   const { name, weight, queued, running, share, stored } = view;
   return [
     name,

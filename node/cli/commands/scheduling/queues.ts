@@ -17,7 +17,7 @@ const HEADING = ['QUEUE', 'STATE', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE', 'STRA
 export const queues: Action<typeof QUEUES> = {
   async list(context, _, options) {
     const page = await connect(context, options).queues.list({ limit: options.limit });
-    return pageResult(page, { heading: HEADING, rowOf, optional: ['STRATEGY', 'WEIGHT'] });
+    return pageResult(page, { heading: HEADING, rowOf: queueRow, optional: ['STRATEGY', 'WEIGHT'] });
   },
   async show(context, { name }, options) {
     return queueResult(await connect(context, options).queues.get(name));
@@ -78,7 +78,7 @@ function describeQueue(queue: QueueView): string {
   ]);
 }
 
-function rowOf(queue: QueueView): readonly string[] {
+function queueRow(queue: QueueView): readonly string[] {
   const { name, paused, weight, queued, running, share, strategy, limits, projectLimits } = queue;
   const own = formatLimits(limits);
   const perProject = formatLimits(projectLimits);

@@ -35,7 +35,7 @@ export const schedule: Action<typeof SCHEDULE> = {
   },
   async list(context, _, { limit, project, ...options }) {
     const page = await connect(context, options).schedules.list({ limit, project });
-    return pageResult(page, { heading: LIST_HEADING, rowOf, optional: LIST_OPTIONAL });
+    return pageResult(page, { heading: LIST_HEADING, rowOf: scheduleRow, optional: LIST_OPTIONAL });
   },
   async show(context, { name }, { project, ...options }) {
     return scheduleResult(await connect(context, options).schedules.get(name, { project }));
@@ -106,7 +106,7 @@ const LIST_HEADING = [
 const LIST_OPTIONAL = ['ZONE', 'REFUSED', 'MISSED', 'SKIPPED', 'FIRED'];
 const FIRINGS_HEADING = ['DUE', 'OUTCOME', 'JOB', 'WHY'];
 
-function rowOf(view: ScheduleView): readonly string[] {
+function scheduleRow(view: ScheduleView): readonly string[] {
   const what = view.spec.name ?? formatCommand(view.spec.command);
   return [
     view.name,

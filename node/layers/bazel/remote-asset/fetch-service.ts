@@ -125,7 +125,8 @@ class FetchedFiles {
       }
       await uploads.finish(id, name, { keepUntil: null, project });
       const digest = { ...name, size };
-      if (checking !== null) await (await this.#host.results()).put(keyOf(wanted), Buffer.from(formatDigest(digest)));
+      if (checking !== null)
+        await (await this.#host.results()).put(downloadKey(wanted), Buffer.from(formatDigest(digest)));
       return digest;
     } catch (error) {
       // Some failures have already ended the upload.
@@ -136,7 +137,7 @@ class FetchedFiles {
 
   async #digestOf(wanted: WantedFile): Promise<Digest | null> {
     if (wanted.checksum.function !== wanted.by) {
-      const bytes = await (await this.#host.results()).get(keyOf(wanted));
+      const bytes = await (await this.#host.results()).get(downloadKey(wanted));
       return bytes === null ? null : parseDigest(Buffer.from(bytes).toString());
     }
     const name = { function: wanted.by, hash: wanted.checksum.hash };
@@ -146,7 +147,7 @@ class FetchedFiles {
 }
 
 /** Each instance has its own entries, because two files with the same SHA-1 can be made. */
-function keyOf({ instance, checksum, by }: WantedFile): string {
+function downloadKey({ instance, checksum, by }: WantedFile): string {
   return hash('sha256', `${instance === '' ? DEFAULT_NAME : instance}\ndownload ${formatChecksum(checksum)} ${by}`);
 }
 

@@ -45,7 +45,7 @@ export class JobLog {
     const { core, logger } = this.#context;
     const { trace, calls, times, signal } = this.#options;
     for (;;) {
-      const { attempts, finalAt } = await viewOf(this.#context.core, this.#job.job);
+      const { attempts, finalAt } = await readJobView(this.#context.core, this.#job.job);
       if (finalAt !== null && Date.now() - Date.parse(finalAt) > times.giveUpMs) {
         throw new JobGone('its result could not be reported in time');
       }
@@ -119,7 +119,7 @@ export class JobLog {
       }
     } catch (error) {
       if (!(error instanceof Fault) || error.code !== 'logUnavailable') throw error;
-      const { finalAt, attempts } = await viewOf(this.#context.core, this.#job.job);
+      const { finalAt, attempts } = await readJobView(this.#context.core, this.#job.job);
       // Its machine may come back.
       if (finalAt === null && !attempts.some((other) => other.attempt > attempt)) throw error;
       await trace.append(Buffer.from(`${LOST_LOG}\n`));
@@ -155,7 +155,7 @@ export class JobLog {
 }
 
 /** @throws JobGone when the job was purged */
-export async function viewOf(core: WorkContext['core'], id: JobId): Promise<JobView> {
+export async function readJobView(core: WorkContext['core'], id: JobId): Promise<JobView> {
   try {
     return await core.jobs.get(id, 'linearizable');
   } catch (error) {

@@ -21,7 +21,7 @@ import {
   SCRIPT_TIMEOUT,
   withKnownReason,
 } from './job-calls.ts';
-import { JobLog, viewOf } from './job-log.ts';
+import { JobLog, readJobView } from './job-log.ts';
 import type { GitlabTimes } from './times.ts';
 import { Trace } from './trace.ts';
 import { toJobSpec } from './translation/job-spec.ts';
@@ -165,7 +165,7 @@ export class JobReport {
   }
 
   async #resultOf({ artifacts, reasons, hasScriptTimeout }: JobFacts, calls: JobCalls): Promise<Result> {
-    const job = await viewOf(this.#context.core, this.#job.job);
+    const job = await readJobView(this.#context.core, this.#job.job);
     const result = hasScriptTimeout && job.exitCode === SCRIPT_TIMED_OUT ? SCRIPT_TIMEOUT : resultOf(job);
     const left = job.attempts.at(-1)?.outputs?.rootDigest ?? null;
     const isWanted = ({ when }: ArtifactPlan): boolean =>

@@ -57,11 +57,11 @@ function listOf(run: StoredRun): Listed {
     index: run.group.index,
     status: state.status,
     stages: stages.map(([name, jobs]) => ({ name, status: combine(jobs) })),
-    items: allJobs(state).map(viewOf),
+    items: allJobs(state).map(toPipelineJobView),
   };
 }
 
-function viewOf(job: JobState): PipelineJobView {
+function toPipelineJobView(job: JobState): PipelineJobView {
   const { planned, path, status, optional, view, child } = job;
   const { kind, stage, needs, when, environment } = planned;
   return {

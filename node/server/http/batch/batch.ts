@@ -10,7 +10,7 @@ import { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Core } from '../../service/core.ts';
 import { readChunks } from '../requests/body.ts';
 import type { HttpMetrics } from '../requests/http-metrics.ts';
-import { keyOf } from '../requests/idempotency-key.ts';
+import { readIdempotencyKey } from '../requests/idempotency-key.ts';
 import { problemOf } from '../requests/problem.ts';
 import { refusedRequest } from '../requests/refused-request.ts';
 import { type Answer, handle, type Route, type RouteInput } from '../requests/route.ts';
@@ -64,7 +64,7 @@ async function identifierOf(
   { headers, identity }: Pick<RouteInput<unknown, unknown, unknown>, 'headers' | 'identity'>,
   core: Core,
 ): Promise<BatchDependencies['identify']> {
-  const key = keyOf(headers);
+  const key = readIdempotencyKey(headers);
   if (key === null) return countIds();
   const base = await core.submitter.batchBase(identity, key);
   return (line) => ({ id: lineId(base, line), batch: { key, line, base } });

@@ -6,7 +6,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Idempotency } from '../../../../src/state/proposal.ts';
 
 /** @returns null when there is none. @throws Rejection `invalidRequest` */
-export function keyOf(headers: IncomingHttpHeaders): string | null {
+export function readIdempotencyKey(headers: IncomingHttpHeaders): string | null {
   const given = headers['idempotency-key'];
   if (given === undefined) return null;
   const checked = idempotencyKey.safeParse(given);
@@ -23,7 +23,7 @@ export function keyOf(headers: IncomingHttpHeaders): string | null {
 
 /** Distinguishes a repetition of this request from another request with the same key. */
 export function idempotencyOf(headers: IncomingHttpHeaders, body: unknown): Idempotency | null {
-  const given = keyOf(headers);
+  const given = readIdempotencyKey(headers);
   return given === null ? null : { key: given, bodyHash: hash('sha256', canonicalJson(body)) };
 }
 

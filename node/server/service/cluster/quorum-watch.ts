@@ -45,7 +45,7 @@ export class QuorumWatch {
       this.#reported.clear();
       return;
     }
-    const now = new Map(clusterWarnings(members()).map((warning) => [keyOf(warning), warning]));
+    const now = new Map(clusterWarnings(members()).map((warning) => [warningKey(warning), warning]));
     this.#clearResolved(now);
     for (const [key, warning] of now) this.#see(key, warning);
   }
@@ -69,7 +69,7 @@ export class QuorumWatch {
   }
 }
 
-function keyOf({ code, member }: WarningView): string {
+function warningKey({ code, member }: WarningView): string {
   return `${code} ${member ?? ''}`;
 }
 

@@ -38,11 +38,11 @@ export function* reportPage(report: RunReport): Generator<string, void> {
   yield '<script type="application/json" id="data">[';
   const ordered = VERDICTS.flatMap((verdict) => report.cases.filter((one) => one.verdict === verdict));
   for (const [at, one] of ordered.entries())
-    yield `${at === 0 ? '' : ','}\n${JSON.stringify(rowOf(one, details)).replaceAll('<', '\\u003c')}`;
+    yield `${at === 0 ? '' : ','}\n${JSON.stringify(caseRow(one, details)).replaceAll('<', '\\u003c')}`;
   yield `]</script>\n<script>${SCRIPT}</script>\n</body></html>\n`;
 }
 
-function rowOf(one: CaseReport, details: CaseDetails): Row {
+function caseRow(one: CaseReport, details: CaseDetails): Row {
   const time = one.verdict === 'notRun' ? '' : formatDuration(durationOf(one));
   return [titleOf(one), one.verdict, time, details.anchorOf(one), one.test ?? ''];
 }

@@ -5,7 +5,7 @@ import {
   allJobs,
   type Decisions,
   fullName,
-  keyOf,
+  hashJobPath,
   NO_DECISIONS,
   stateOf,
   type Submitted,
@@ -37,7 +37,7 @@ async function runOf(config: object, child: object = { x: job(), y: job({ stage:
         const { path, generation, planned } = allJobs(run.state()).find((one) => fullName(one) === name)!;
         const finalAt = state === 'running' ? null : 'then';
         const view = { state, finalAt, attempts: [{ startedAt: 'then' }] } as unknown as JobView;
-        submitted.set(keyOf(path), { view, generation, child: planned.kind === 'trigger' ? childRecord : null });
+        submitted.set(hashJobPath(path), { view, generation, child: planned.kind === 'trigger' ? childRecord : null });
       }
     },
     retry(...names: string[]) {

@@ -40,7 +40,7 @@ export class ResultCache {
 
   /** Null when there is no result or a blob of it is missing. The blobs of a returned result are kept for a while. */
   async get(instance: string, action: Digest, lookUp: LookUp = 'first'): Promise<ActionResult | null> {
-    const bytes = await (await this.#parts.results()).get(keyOf(instance, action), lookUp);
+    const bytes = await (await this.#parts.results()).get(resultKey(instance, action), lookUp);
     if (bytes === null) return null;
     const { $unknown: added, ...result } = fromBinary(ActionResultSchema, bytes);
     if (!hasOutputs(result) && added?.some(({ no }) => no === PRODUCED_NOTHING) !== true) return null;
@@ -62,7 +62,7 @@ export class ResultCache {
       const limit = { name: 'resultBytes', value: resultBytes };
       throw new Rejection('tooLarge', `the result of an action may have at most ${resultBytes} bytes`, { limit });
     }
-    await (await this.#parts.results()).put(keyOf(instance, action), bytes);
+    await (await this.#parts.results()).put(resultKey(instance, action), bytes);
   }
 
   async #isWhole(result: ActionResult, action: Digest): Promise<boolean> {
@@ -102,6 +102,6 @@ function hasOutputs({ outputFiles, outputDirectories, ...links }: ActionResult):
 }
 
 /** Instances share blobs, which can be read only by digest, but not results. */
-export function keyOf(instance: string, action: Digest): string {
+export function resultKey(instance: string, action: Digest): string {
   return hash('sha256', `${instance === '' ? DEFAULT_NAME : instance}\n${formatDigest(action)}`);
 }

@@ -48,7 +48,7 @@ export function byteStreamService(store: CasStore, logs: LogStreams): Handlers<t
       if (first.done === true) throw new Rejection('invalidRequest', 'the request stream was empty');
       const resource = parseUploadResource(first.value.resourceName);
       const { resourceName, data } = first.value;
-      if (isWhole(first.value) && uploads.find(keyOf(identity, resourceName)) === null) {
+      if (isWhole(first.value) && uploads.find(uploadKey(identity, resourceName)) === null) {
         await store.put(resource.digest, unpackedStream(singleChunk(data), resource.compression));
         return { committedSize: BigInt(data.length) };
       }
@@ -57,7 +57,7 @@ export function byteStreamService(store: CasStore, logs: LogStreams): Handlers<t
     },
     async queryWriteStatus({ resourceName }, { identity }) {
       const resource = parseUploadResource(resourceName);
-      const upload = uploads.find(keyOf(identity, resourceName));
+      const upload = uploads.find(uploadKey(identity, resourceName));
       if (upload !== null) return { committedSize: BigInt(upload.received), complete: false };
       const complete = (await store.missing([resource.digest])).length === 0;
       return { committedSize: complete ? wholeOf(resource) : 0n, complete };
@@ -77,7 +77,7 @@ function wholeOf({ digest, compression }: UploadResource): bigint {
  * The key contains the client, so that no other client can continue the upload. Several tokens can have the same name,
  * and then the same `id`.
  */
-function keyOf({ principal: { id, token } }: Identity, name: string): string {
+function uploadKey({ principal: { id, token } }: Identity, name: string): string {
   return `${token ?? id} ${name}`;
 }
 
@@ -95,7 +95,7 @@ async function receive(
   identity: Identity,
 ): Promise<bigint> {
   const name = first.resourceName;
-  const key = keyOf(identity, name);
+  const key = uploadKey(identity, name);
   const known = uploads.find(key);
   if (known === null && first.writeOffset !== 0n) {
     throw new Rejection('invalidRequest', 'this node has no such upload: start at offset 0', { field: 'write_offset' });

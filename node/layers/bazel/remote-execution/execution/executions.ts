@@ -21,7 +21,7 @@ import type { OperationSchema } from '../../protocol/gen/google/longrunning/oper
 import { specOfAction } from '../../translation/action-spec.ts';
 import { digestOf, functionOf } from '../../translation/digests.ts';
 import { withContents } from '../action-cache/inline-contents.ts';
-import { keyOf, type ResultCache } from '../action-cache/result-cache.ts';
+import { resultKey, type ResultCache } from '../action-cache/result-cache.ts';
 import { MissingInputs } from '../cas/missing-inputs.ts';
 import type { CasStore } from '../cas/store.ts';
 import { responseOf, startFailureOf } from './execute-response.ts';
@@ -110,7 +110,7 @@ export class Executions {
     const spec = specOfAction(actionRequest, this.#parts);
     // Actions that must not be cached, or whose cached result must not be used, do not share a job.
     const isUnshared = action.action.doNotCache || request.skipCacheLookup;
-    const key = isUnshared ? randomUUID() : keyOf(request.instanceName, action.digest);
+    const key = isUnshared ? randomUUID() : resultKey(request.instanceName, action.digest);
     return await this.#parts.core.share(identity, spec, key, signal);
   }
 

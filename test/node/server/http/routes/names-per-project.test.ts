@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { keyOf } from '../../../../../node/layers/bazel/remote-execution/action-cache/result-cache.ts';
+import { resultKey } from '../../../../../node/layers/bazel/remote-execution/action-cache/result-cache.ts';
 import { CronLines } from '../../../../../node/server/cron/cron-line.ts';
 import { ScheduleService } from '../../../../../node/server/service/jobs/schedule-service.ts';
 import { type Grant, PROJECT_SCOPES, ROLES } from '../../../../../src/access/grants.ts';
@@ -123,7 +123,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
   },
   'idempotency key of a job': ofJob(keyed),
   'idempotency key of a batch': ofJob(({ name, n }) => ({ batch: { key: name, line: 1, base: jobId(n) } })),
-  'Bazel action': ofJob(({ project, name }) => ({ shareKey: keyOf(project, digestOf(name)) })),
+  'Bazel action': ofJob(({ project, name }) => ({ shareKey: resultKey(project, digestOf(name)) })),
   'resource group': ofJob(
     () => ({}),
     ({ name }) => ({ resourceGroup: name }),

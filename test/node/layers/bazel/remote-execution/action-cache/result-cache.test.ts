@@ -5,7 +5,10 @@ import {
   DirectorySchema,
   TreeSchema,
 } from '../../../../../../node/layers/bazel/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { keyOf, ResultCache } from '../../../../../../node/layers/bazel/remote-execution/action-cache/result-cache.ts';
+import {
+  resultKey,
+  ResultCache,
+} from '../../../../../../node/layers/bazel/remote-execution/action-cache/result-cache.ts';
 import { messageOf } from '../../../../../../node/layers/bazel/translation/digests.ts';
 import { digestOf } from '../../../../../support/digest-of.ts';
 import { MemoryStore } from '../memory-store.ts';
@@ -24,7 +27,7 @@ function setUp() {
 
 it('does not trust a result without outputs that version 0.1.0 cached', async () => {
   const { stored, cache } = setUp();
-  stored.set(keyOf('', ACTION), toBinary(ActionResultSchema, create(ActionResultSchema, { exitCode: 0 })));
+  stored.set(resultKey('', ACTION), toBinary(ActionResultSchema, create(ActionResultSchema, { exitCode: 0 })));
   expect(await cache.get('', ACTION)).toBeNull();
   await cache.put('', ACTION, create(ActionResultSchema, { stdoutRaw: Buffer.from('checked') }));
   const found = await cache.get('', ACTION);
