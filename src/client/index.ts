@@ -76,7 +76,8 @@ export type {
   TestRunRequest,
   TestRunUpdate,
 } from './resources/test-runs-client.ts';
-export type { EndedJob, MapOptions, MappedJob } from './resources/map-jobs.ts';
+export type { MapOptions } from './resources/map-jobs.ts';
+export type { EndedJob, MappedJob } from './resources/mapping.ts';
 export type { RanJob, RunOptions } from './resources/jobs-client.ts';
 export type { BatchOptions } from './resources/submit-batch.ts';
 export type { Folded, TreeLevel, TreeNode } from './job-tree/tree-node.ts';

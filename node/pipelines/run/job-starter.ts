@@ -4,29 +4,20 @@ import { assert, Rejection } from '../../../src/base/errors.ts';
 import { FEATURES, levelHas } from '../../../src/base/features.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
+import { FOLDERS } from '../../../src/gitlab/job/ci-job.ts';
+import { Variables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { StoredFolder } from '../../client/stored-folder.ts';
 import { InvalidConfig } from '../config/problem.ts';
-import type { OtherSources, Repository } from '../config/repository.ts';
+import type { Repository } from '../config/repository.ts';
 import { lookupIn, rootFor } from '../plan/job-checkout.ts';
-import type { PlannedJob, PlanRequest, ScriptJob, TriggerJob } from '../plan/plan.ts';
-import { Variables, type Variable } from '../../../src/gitlab/job/variables.ts';
+import type { PlannedJob, ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { planChild } from './child-pipeline.ts';
 import { outputFolder, readDotenv } from './job-outputs.ts';
-import { FOLDERS } from '../../../src/gitlab/job/ci-job.ts';
 import { failureSpec, type Placement, scriptSpec, type Start, triggerSpec } from './job-spec.ts';
 import { allPipelines, type JobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
+import type { LocalSources } from './recorded-sources.ts';
 import type { StoredRun } from './stored-run.ts';
-
-/** What child pipelines need from the machine that follows the pipeline. */
-export interface LocalSources {
-  readonly others: OtherSources;
-  /** For `compare_to`. */
-  readonly changesSince: (ref: string) => Promise<readonly string[] | null>;
-  /** The project variables, for rules: the record does not contain private values. */
-  readonly variables: readonly Variable[];
-  readonly onUnknownValue?: PlanRequest['onUnknownValue'];
-}
 
 /** A pipeline whose jobs this process can start. */
 export interface ActivePipeline {

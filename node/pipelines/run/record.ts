@@ -6,12 +6,14 @@ import { formatDuration } from '../../../src/base/units.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
+import type { GivenVariables } from '../../../src/gitlab/job/variables.ts';
 import { CHILD_LABEL, GROUP_LABELS } from '../../../src/pipelines/pipeline.ts';
 import { download, putBlob } from '../../client/stored-content.ts';
 import type { Checkouts } from '../plan/job-checkout.ts';
 import type { Plan } from '../plan/plan.ts';
-import type { RecordedSources } from './recorded-sources.ts';
-import type { GivenVariables } from '../../../src/gitlab/job/variables.ts';
+
+/** By the JSON of a `Question`. Files are in base64. A question that was refused has no answer. */
+export type RecordedSources = Readonly<Record<string, unknown>>;
 
 /** What the cluster stores of a pipeline besides its group and its jobs: docs/adr/0056-pipelines.md. */
 

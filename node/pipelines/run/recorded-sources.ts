@@ -1,15 +1,21 @@
-import type { Variable } from '../../../src/gitlab/job/variables.ts';
 import { placeOf } from '../../../src/gitlab/job/stored-values.ts';
+import type { Variable } from '../../../src/gitlab/job/variables.ts';
 import type { OtherSources, Repository } from '../config/repository.ts';
 import type { PlanRequest } from '../plan/plan.ts';
-import type { LocalSources } from './job-starter.ts';
-import type { RunRecord } from './record.ts';
+import type { RecordedSources, RunRecord } from './record.ts';
+
+/** What child pipelines need from the machine that follows the pipeline. */
+export interface LocalSources {
+  readonly others: OtherSources;
+  /** For `compare_to`. */
+  readonly changesSince: (ref: string) => Promise<readonly string[] | null>;
+  /** The project variables, for rules: the record does not contain private values. */
+  readonly variables: readonly Variable[];
+  readonly onUnknownValue?: PlanRequest['onUnknownValue'];
+}
 
 // The cluster evaluates child pipelines, but it has neither the user's clone nor the user's credentials. So the
 // command line evaluates the children that are known in advance, and stores what they have read with the pipeline.
-
-/** By the JSON of a `Question`. Files are in base64. A question that was refused has no answer. */
-export type RecordedSources = Readonly<Record<string, unknown>>;
 
 /** Only the user's machine has what a child pipeline needs. It is no `Rejection`: the trigger job must not fail. */
 export class NotRecorded extends Error {

@@ -1,10 +1,11 @@
 import type { JobSpec } from '../../api/fields/job-spec.ts';
 import type { GroupView, Page } from '../../api/views/views.ts';
 import type { BodyOf, CallOptions, Calls, PageQuery, WaitOptions } from '../http/calls.ts';
+import { randomKey } from '../http/portable.ts';
 import type { EventsClient } from './events-client.ts';
 import type { JobsClient, SubmitOptions } from './jobs-client.ts';
-import { type MapOptions, mapJobs, type MappedJob } from './map-jobs.ts';
-import { randomKey } from '../http/portable.ts';
+import { mapJobs, type MapOptions } from './map-jobs.ts';
+import type { MappedJob } from './mapping.ts';
 
 export type GroupRequest = BodyOf<'POST /v1/groups'>;
 

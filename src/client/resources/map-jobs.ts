@@ -1,14 +1,13 @@
 import type { JobSpec } from '../../api/fields/job-spec.ts';
-import type { BatchLine, GroupView, JobView } from '../../api/views/views.ts';
-import { isFinalView } from '../../api/views/views.ts';
+import { type BatchLine, type GroupView, isFinalView } from '../../api/views/views.ts';
 import { FINAL_STATES, type FinalState } from '../../jobs/job.ts';
 import { ApiError, isClientError } from '../http/client-error.ts';
+import { randomKey } from '../http/portable.ts';
+import { sleepBeforeRetry } from '../http/transport.ts';
 import type { EventsClient } from './events-client.ts';
 import type { GroupRequest, GroupsClient } from './groups-client.ts';
 import type { JobsClient } from './jobs-client.ts';
-import { Mapping, type MappingOptions } from './mapping.ts';
-import { randomKey } from '../http/portable.ts';
-import { sleepBeforeRetry } from '../http/transport.ts';
+import { type MappedJob, Mapping, type MappingOptions } from './mapping.ts';
 
 export interface MapOptions extends GroupRequest, Partial<MappingOptions> {
   /**
@@ -18,23 +17,6 @@ export interface MapOptions extends GroupRequest, Partial<MappingOptions> {
   readonly idempotencyKey?: string;
   /** Cancels all jobs that are not final. */
   readonly signal?: AbortSignal;
-}
-
-/** How a job ended. `JobsClient.get` returns the rest. */
-export interface EndedJob extends Pick<JobView, 'id' | 'exitCode' | 'signal' | 'reason'> {
-  readonly state: FinalState;
-  /** How many attempts it had. */
-  readonly attempt: number;
-  /** Where the last one ran; null: there was none. */
-  readonly runner: string | null;
-}
-
-/** An item with the result of its job. */
-export interface MappedJob<Item> {
-  readonly item: Item;
-  /** The position of the item, from 0. */
-  readonly index: number;
-  readonly job: EndedJob;
 }
 
 export interface MapDependencies {

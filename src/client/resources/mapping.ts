@@ -1,5 +1,23 @@
+import type { JobView } from '../../api/views/views.ts';
 import { Condition } from '../../async/wait.ts';
-import type { EndedJob, MappedJob } from './map-jobs.ts';
+import type { FinalState } from '../../jobs/job.ts';
+
+/** How a job ended. `JobsClient.get` returns the rest. */
+export interface EndedJob extends Pick<JobView, 'id' | 'exitCode' | 'signal' | 'reason'> {
+  readonly state: FinalState;
+  /** How many attempts it had. */
+  readonly attempt: number;
+  /** Where the last one ran; null: there was none. */
+  readonly runner: string | null;
+}
+
+/** An item with the result of its job. */
+export interface MappedJob<Item> {
+  readonly item: Item;
+  /** The position of the item, from 0. */
+  readonly index: number;
+  readonly job: EndedJob;
+}
 
 export interface MappingOptions {
   /** The most items that are read before their results are taken: 1000 when left out. */

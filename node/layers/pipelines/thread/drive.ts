@@ -7,7 +7,7 @@ import type { Variable } from '../../../../src/gitlab/job/variables.ts';
 import { retryRequest } from '../../../client/retry-request.ts';
 import { download } from '../../../pipelines/project/download.ts';
 import { advance, observe } from '../../../pipelines/run/advance.ts';
-import { JobStarter, type LocalSources } from '../../../pipelines/run/job-starter.ts';
+import { JobStarter } from '../../../pipelines/run/job-starter.ts';
 import { needsUserProblem, noRoomProblem } from '../../../pipelines/run/pipeline-event.ts';
 import {
   allJobs,
@@ -17,7 +17,7 @@ import {
   type PipelineState,
 } from '../../../pipelines/run/pipeline-state.ts';
 import type { RunRecord } from '../../../pipelines/run/record.ts';
-import { NotRecorded, recordedSourcesOf } from '../../../pipelines/run/recorded-sources.ts';
+import { type LocalSources, NotRecorded, recordedSourcesOf } from '../../../pipelines/run/recorded-sources.ts';
 import type { Status } from '../../../pipelines/run/status.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
 import type { ChildSources, Driving, NodeCalls, Progress } from './calls.ts';

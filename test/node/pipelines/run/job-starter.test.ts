@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { OtherSources } from '../../../../node/pipelines/config/repository.ts';
 import { planPipeline } from '../../../../node/pipelines/plan/plan-pipeline.ts';
-import { JobStarter, type LocalSources } from '../../../../node/pipelines/run/job-starter.ts';
+import { JobStarter } from '../../../../node/pipelines/run/job-starter.ts';
 import type { JobState, PipelineState } from '../../../../node/pipelines/run/pipeline-state.ts';
+import type { LocalSources } from '../../../../node/pipelines/run/recorded-sources.ts';
 import type { StoredRun } from '../../../../node/pipelines/run/stored-run.ts';
 import type { Problem } from '../../../../src/api/views/views.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';

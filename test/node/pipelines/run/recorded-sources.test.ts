@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { reject } from '../../../../node/pipelines/config/problem.ts';
 import type { OtherSources, Repository } from '../../../../node/pipelines/config/repository.ts';
+import type { RecordedSources } from '../../../../node/pipelines/run/record.ts';
 import {
   NotRecorded,
-  type RecordedSources,
   recordedOr,
   recordedSourcesOf,
   recordSources,
