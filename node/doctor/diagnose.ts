@@ -53,7 +53,7 @@ export async function diagnoseNode(
   const isSame =
     history.last !== 'replaced' || isDeepStrictEqual(jobSettings(history.next), jobSettings(history.previous));
   const running = self === null || facts === null || !isSame ? null : runnerOf(facts, self);
-  const isUnasked = isRunning && running === null && config.runner !== null;
+  const cannotAskNode = isRunning && running === null && config.runner !== null;
   const unasked = isSame
     ? 'the cluster did not say whether the running node offers the same'
     : 'the running node has other settings, so these results hold only for this terminal';
@@ -71,7 +71,7 @@ export async function diagnoseNode(
   const here = [
     ...settingFindings(config),
     ...machine,
-    ...(isUnasked ? [skipped('jobs', unasked)] : []),
+    ...(cannotAskNode ? [skipped('jobs', unasked)] : []),
     ...(await orSkipped(['certificate'], () => checkCertificates(config, Date.now()))),
     ...(await orSkipped(['address'], () => (isRunning ? checkUsedAddresses(config) : checkFreeAddresses(config)))),
     ...(await orSkipped(['join'], () => checkJoin(config, Date.now()))),

@@ -7,7 +7,6 @@ import { type Constraint, parseConstraint } from '../resources/constraint.ts';
 import type { Resources } from '../resources/resources.ts';
 import { parseDuration } from '../base/units.ts';
 import { isolationConstraint, isolationOf } from './isolation.ts';
-import type { Outcome } from './job.ts';
 import type { JobSpec } from './spec.ts';
 
 /** The values of a spec that the state machine and the scheduler need, parsed once at submission. */
@@ -58,7 +57,7 @@ export interface Dependency {
 export interface RetryPlan {
   /** The maximum number of further attempts after failed or timed-out ones. */
   readonly max: number;
-  readonly on: readonly Extract<Outcome, 'failed' | 'timedOut'>[];
+  readonly on: readonly ('failed' | 'timedOut')[];
   /** Null: any exit code. */
   readonly exitCodes: readonly number[] | null;
   /** The maximum number of further attempts after lost ones; 0 with `retry: never`. */

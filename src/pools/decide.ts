@@ -110,7 +110,7 @@ function pack(packing: Packing, waiting: WaitingClass): Outlook {
   for (const plan of packing.plans) {
     const pool = plan.pool.name;
     const late = shares.find((share) => share.plan === plan)?.late ?? 0;
-    plan.isCramped ||= left > late && obstacles.some((one) => one.pool === pool && one.kind === 'atMax');
+    plan.jobsWaitAtMax ||= left > late && obstacles.some((one) => one.pool === pool && one.kind === 'atMax');
     const message = waiting.mismatches.find((one) => one.pool === pool)?.message;
     if (message === undefined) continue;
     plan.mismatch ??= message;

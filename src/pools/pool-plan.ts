@@ -35,7 +35,7 @@ export class PoolPlan {
   queued: PoolDecision['queued'] = { jobs: 0, resources: ZERO };
   mismatch: string | null = null;
   /** Whether jobs wait because the pool is at its maximum. */
-  isCramped = false;
+  jobsWaitAtMax = false;
   readonly #now: Timestamp;
   readonly #edit: Edit;
   readonly #machines: readonly MachineInput[];
@@ -85,7 +85,7 @@ export class PoolPlan {
   /** Decides on each machine, once the waiting jobs are packed. */
   conclude(): PoolDecision {
     // The replacement makes way itself, without giving up all machines that work.
-    this.isCramped &&= !this.bins.some(({ machine }) => this.#isOutdated(machine));
+    this.jobsWaitAtMax &&= !this.bins.some(({ machine }) => this.#isOutdated(machine));
     const kept = this.#chooseKept();
     const removed = new Map(this.#retired);
     const undrain: string[] = [];
@@ -175,8 +175,8 @@ export class PoolPlan {
     const { settings, state } = this.pool;
     const kept = new Set(this.bins.filter(({ isNeeded, machine }) => isNeeded || isWorking(machine)));
     // Idle machines that the waiting jobs cannot use must make way for new ones.
-    if (state === 'deleting' || this.isCramped) return kept;
-    if (settings.periods.length > 0) this.#hasPassed(this.#now - (this.#now % MINUTE_MS) + MINUTE_MS);
+    if (state === 'deleting' || this.jobsWaitAtMax) return kept;
+    if (settings.periods.length > 0) this.#decideAgainAt(this.#now - (this.#now % MINUTE_MS) + MINUTE_MS);
     const least = Math.max(settings.min, this.#sizeFor(kept));
     let spare = spareAt(settings, this.#now);
     for (const bin of this.bins) {
@@ -205,7 +205,7 @@ export class PoolPlan {
 
   #whySurplus({ state, runner, requestedAt }: MachineInput): string | null {
     if (state === 'draining') return 'it is idle';
-    if (this.isCramped) return 'the waiting jobs need a new machine';
+    if (this.jobsWaitAtMax) return 'the waiting jobs need a new machine';
     // The next job is likely to come soon, so a machine that is starting gets the same time as an idle one.
     if (!this.#hasPassed((runner?.idleSince ?? requestedAt) + this.pool.settings.idleMs)) return null;
     return runner === undefined ? 'it is no longer needed' : 'it is idle';
@@ -213,8 +213,12 @@ export class PoolPlan {
 
   /** Notes a future time as one at which to decide again. */
   #hasPassed(time: Timestamp): boolean {
-    if (time > this.#now) this.#decideAt = Math.min(this.#decideAt, time);
+    if (time > this.#now) this.#decideAgainAt(time);
     return time <= this.#now;
+  }
+
+  #decideAgainAt(time: Timestamp): void {
+    this.#decideAt = Math.min(this.#decideAt, time);
   }
 }
 

@@ -1,15 +1,15 @@
 import type { JobSpec } from '../../api/fields/job-spec.ts';
 import { type BatchLine, type GroupView, isFinalView } from '../../api/views/views.ts';
 import { FINAL_STATES, type FinalState } from '../../jobs/job.ts';
+import type { BodyOf, CallOptions } from '../http/calls.ts';
 import { ApiError, isClientError } from '../http/client-error.ts';
 import { randomKey } from '../http/portable.ts';
 import { sleepBeforeRetry } from '../http/transport.ts';
 import type { EventsClient } from './events-client.ts';
-import type { GroupRequest, GroupsClient } from './groups-client.ts';
-import type { JobsClient } from './jobs-client.ts';
+import type { JobsClient, SubmitOptions } from './jobs-client.ts';
 import { type MappedJob, Mapping, type MappingOptions } from './mapping.ts';
 
-export interface MapOptions extends GroupRequest, Partial<MappingOptions> {
+export interface MapOptions extends BodyOf<'POST /v1/groups'>, Partial<MappingOptions> {
   /**
    * Identifies the whole run: a program that crashed and starts again with the same key, items and specs within a day
    * continues where it was, and runs nothing twice.
@@ -20,7 +20,11 @@ export interface MapOptions extends GroupRequest, Partial<MappingOptions> {
 }
 
 export interface MapDependencies {
-  readonly groups: GroupsClient;
+  readonly groups: {
+    create(request: BodyOf<'POST /v1/groups'>, options: SubmitOptions): Promise<GroupView>;
+    close(id: string, options: CallOptions): Promise<unknown>;
+    cancel(id: string): Promise<unknown>;
+  };
   readonly jobs: JobsClient;
   readonly events: EventsClient;
   /** How long a submission is repeated that nodes cannot accept now. */
