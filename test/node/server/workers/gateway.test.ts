@@ -175,7 +175,7 @@ describe('the gateway', () => {
   });
 
   it('replaces an older session, and sends the whole assignments after a connect and after a snapshot', async () => {
-    const { join, connect, place, cluster } = setUp();
+    const { join, connect, place, gateway, cluster } = setUp();
     const older = await join(1);
     place(1, older.id);
     const newer = await connect(1);
@@ -188,7 +188,7 @@ describe('the gateway', () => {
   });
 
   it('writes nothing for reports on the jobs of another worker, also with its incarnation', async () => {
-    const { join, place, propose, cluster, registry, gateway } = setUp();
+    const { join, place, propose, cluster, registry } = setUp();
     const [owner, liar] = [await join(1), await join(2)];
     place(1, owner.id);
     propose(LOCAL, [submit(2)]);
