@@ -5,7 +5,6 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { BulkSettings } from '../../../node/blobs/network/start-network.ts';
 import type { BlobMember } from '../../../node/blobs/peers/holders.ts';
 import type { BlobLimits } from '../../../node/blobs/bytes/limits.ts';
-import { exportBlobs } from '../../../node/blobs/export/export-blobs.ts';
 import { exportHeader } from '../../../node/blobs/export/export-format.ts';
 import { parseMirroredRegistry } from '../../../node/blobs/mirror/mirrored-registry.ts';
 import type { MirroredRegistry } from '../../../node/blobs/api/registry-mirror.ts';
@@ -18,7 +17,7 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import { startImageRegistry } from '../../support/images/image-registry.ts';
 import { startSlowRegistry } from '../../support/images/slow-registry.ts';
 import { tempFolder } from '../server/storage/temp-folder.ts';
-import { HostedBlobs } from './hosted-blobs.ts';
+import { BlobHost } from '../../../node/blobs/blob-host.ts';
 import { bytesOf, chunksOf, nameOf, sample } from './support.ts';
 
 const MIB = 1024 * 1024;
@@ -35,7 +34,7 @@ interface Node {
   readonly id: NodeId;
   readonly folder: string;
   readonly settings: BulkSettings;
-  blobs: HostedBlobs;
+  blobs: BlobHost;
   at: BulkAddresses;
   connected: boolean;
   leaving: boolean;
@@ -124,16 +123,16 @@ class BlobCluster {
     return wantedHolders(name, ids, copies);
   }
 
-  async #open(folder: string, network: BulkSettings): Promise<HostedBlobs> {
+  async #open(folder: string, network: BulkSettings): Promise<BlobHost> {
     const { copies = 2, capacityBytes = 1024 * MIB, limits } = this.#plan;
     const mirrors = this.#plan.mirrors?.[this.nodes.length] ?? [];
     const trees = { filesFolder: join(folder, 'inputs'), filesBytes: MIB };
     const logLevel = process.env['BLOB_TEST_LOG'] ?? 'silent';
-    const blobs = await HostedBlobs.open(
+    const blobs = await BlobHost.open(
       { folder, capacityBytes, copies, trees, network, logLevel, mirrors, limits: { ...FAST, ...limits } },
       pino({ level: logLevel }),
     );
-    await blobs.need({ kind: 'all', needed: [] });
+    blobs.need({ kind: 'all', needed: [] });
     return blobs;
   }
 }
@@ -232,7 +231,7 @@ describe('a blob that is put', () => {
   test.each([3_600_000, 0])('is not missing for a backup while a member is away (gone after %i ms)', async (ms) => {
     const cluster = await BlobCluster.start(2, { limits: { goneAfterMs: ms } });
     const [first, second] = cluster.nodes as [Node, Node];
-    const exported = () => bytesOf(exportBlobs(first.blobs.exported, [nameOf(Buffer.from('nowhere'))]));
+    const exported = async () => await bytesOf(await first.blobs.exportAll([nameOf(Buffer.from('nowhere'))]));
     expect(await exported()).toEqual(exportHeader('missing', 0));
     await cluster.kill(second);
     expect(String(await exported())).toContain('a member that may have it is unreachable');
@@ -496,7 +495,7 @@ describe('an upload in parts', () => {
   const bytes = sample(77, 3 * MIB);
   const digest = { ...nameOf(bytes), size: bytes.length };
   const send = ({ blobs }: Node, { offset = 0, ...part }: Partial<BlobPart>, end = offset, content = bytes) =>
-    blobs.partUploads.put(
+    blobs.putPart(
       { digest, owner: 'one', project: 'team', keepUntil: null, offset, ...part },
       chunksOf(content.subarray(offset, end), 100_000),
     );

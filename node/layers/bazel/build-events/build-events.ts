@@ -35,7 +35,7 @@ import { factsOfEvent } from './facts-of-event.ts';
 import { inBatches } from './in-batches.ts';
 
 export interface BuildEventServiceDependencies {
-  readonly host: Pick<BlobHost, 'put' | 'putMany' | 'read' | 'call' | 'folders'>;
+  readonly host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'missing' | 'folders'>;
   readonly core: CoreCalls;
   readonly clientEnv: readonly string[];
 }

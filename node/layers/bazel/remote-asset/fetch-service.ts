@@ -17,7 +17,7 @@ import { requestHeaders } from '../translation/request-headers.ts';
 import { WebFiles } from './web-files.ts';
 
 export interface FetchDependencies {
-  readonly host: Pick<BlobHost, 'call' | 'results' | 'uploads'>;
+  readonly host: Pick<BlobHost, 'missing' | 'stat' | 'results' | 'uploads'>;
   /** Empty to disable fetching. */
   readonly hosts: readonly string[];
 }
@@ -85,7 +85,7 @@ export interface WantedFile {
   readonly by: DigestFunction;
 }
 
-type Host = Pick<BlobHost, 'call' | 'results' | 'uploads'>;
+type Host = Pick<BlobHost, 'missing' | 'stat' | 'results' | 'uploads'>;
 
 /**
  * Stores downloaded files as blobs, and finds them by their checksums. If a checksum is not the name of the blob, the
@@ -102,7 +102,7 @@ class FetchedFiles {
   async find(wanted: WantedFile): Promise<Digest | null> {
     const digest = await this.#digestOf(wanted);
     if (digest === null) return null;
-    const missing = await this.#host.call({ method: 'missing', names: [digest], acknowledge: 'written' });
+    const missing = await this.#host.missing([digest], 'written');
     return (missing as readonly Digest[]).length === 0 ? digest : null;
   }
 
@@ -141,7 +141,7 @@ class FetchedFiles {
       return bytes === null ? null : parseDigest(Buffer.from(bytes).toString());
     }
     const name = { function: wanted.by, hash: wanted.checksum.hash };
-    const found = (await this.#host.call({ method: 'stat', name }).catch(() => null)) as Pick<Digest, 'size'> | null;
+    const found = await this.#host.stat(name).catch(() => null);
     return found === null ? null : { ...name, size: found.size };
   }
 }

@@ -32,7 +32,7 @@ import { Holds } from './execution/holds.ts';
 import { jobOfOperation } from './execution/operation.ts';
 
 export interface RemoteExecutionDependencies {
-  readonly host: Pick<BlobHost, 'put' | 'putMany' | 'read' | 'call' | 'results' | 'folders'>;
+  readonly host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'missing' | 'results' | 'folders'>;
   readonly core: CoreCalls;
   readonly logger: Logger;
   readonly cacheProperties: readonly string[];

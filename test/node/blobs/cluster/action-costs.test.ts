@@ -1,6 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import type { BlobHost } from '../../../../node/blobs/blob-host.ts';
-import type { BlobFigures } from '../../../../node/blobs/api/blob-store.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { wantedHolders } from '../../../../src/content/cas/placement.ts';
 import { digestOf } from '../../../support/digest-of.ts';
@@ -25,7 +23,7 @@ async function expectMissing(onShort?: (kind: string) => void): Promise<readonly
   const absent = digestOf(Buffer.from('absent'));
   sent.length = 0;
   const names = [...stored.map(({ name }) => name), absent];
-  expect(await a.call({ method: 'missing', names, acknowledge: 'written' })).toEqual([absent]);
+  expect(await a.missing(names, 'written')).toEqual([absent]);
   // The first review of all blobs may copy the stored one meanwhile.
   return sent.filter((kind) => kind !== 'giveMany');
 }
@@ -49,19 +47,19 @@ test('a surplus copy stays until the holders have accepted theirs', async () => 
   await a.putMany(blobsOf('bc', 1), { ...WRITTEN, keepUntil: Date.now() + 600_000 });
   // Each review gives once, so two of them have ended by the third refusal.
   await expect.poll(() => refusals).toBeGreaterThanOrEqual(3);
-  expect(await figuresOf(a)).toMatchObject({ blobs: 1, surplusRemoved: 0 });
+  expect(await a.figures()).toMatchObject({ blobs: 1, surplusRemoved: 0 });
   isSecondHolderFailing = false;
-  await expect.poll(async () => (await figuresOf(a)).surplusRemoved).toBe(1);
-  expect([(await figuresOf(b)).blobs, (await figuresOf(c)).blobs]).toEqual([1, 1]);
+  await expect.poll(async () => (await a.figures()).surplusRemoved).toBe(1);
+  expect([(await b.figures()).blobs, (await c.figures()).blobs]).toEqual([1, 1]);
 });
 
 test('blobs that are misplaced during the pause after a review are reviewed when it ends', async () => {
   const { a } = await startMembers();
   for (const [before, blob] of blobsOf('bc', 3).entries()) {
     await a.putMany([blob], { ...WRITTEN, keepUntil: Date.now() + 600_000 });
-    await expect.poll(async () => (await figuresOf(a)).surplusRemoved).toBeGreaterThan(before);
+    await expect.poll(async () => (await a.figures()).surplusRemoved).toBeGreaterThan(before);
   }
-  expect(await figuresOf(a)).toMatchObject({ blobs: 0 });
+  expect(await a.figures()).toMatchObject({ blobs: 0 });
 });
 
 describe('costs', () => {
@@ -72,8 +70,8 @@ describe('costs', () => {
   test('misplaced small blobs move to their holders in batches', async () => {
     const { a, b, c, sent } = await startMembers();
     await a.putMany(blobsOf('bc', 100), { ...WRITTEN, keepUntil: Date.now() + 600_000 });
-    await expect.poll(async () => (await figuresOf(a)).surplusRemoved).toBe(100);
-    expect([(await figuresOf(b)).blobs, (await figuresOf(c)).blobs]).toEqual([100, 100]);
+    await expect.poll(async () => (await a.figures()).surplusRemoved).toBe(100);
+    expect([(await b.figures()).blobs, (await c.figures()).blobs]).toEqual([100, 100]);
     // The first review of all blobs may come before or after the put.
     expect(sent.filter((kind) => kind !== 'have').length).toBeLessThanOrEqual(6);
     expect(sent.length).toBeLessThanOrEqual(20);
@@ -89,7 +87,3 @@ describe('costs', () => {
     expect([(await here.get(key))?.[0], (await here.get(key, 'again'))?.[0]]).toEqual([1, 1]);
   });
 });
-
-async function figuresOf(host: BlobHost): Promise<BlobFigures> {
-  return (await host.call({ method: 'figures' })) as BlobFigures;
-}

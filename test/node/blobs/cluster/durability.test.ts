@@ -45,7 +45,7 @@ test('a copy whose sender no longer has one is not called present', async () => 
     if (at !== A && kind.startsWith('give')) throw new Fault('diskFailed', 'the disk is broken');
   });
   await outsiderOf(network).giveMany(A, BLOBS, UPLOAD);
-  await expect(a.call({ method: 'missing', names: NAMES })).rejects.toMatchObject({ code: 'peerUnreachable' });
+  await expect(a.missing(NAMES)).rejects.toMatchObject({ code: 'peerUnreachable' });
 });
 
 test('a member that does not answer is not waited for once enough copies are counted', async () => {
@@ -55,25 +55,25 @@ test('a member that does not answer is not waited for once enough copies are cou
   await a.putMany(BLOBS, UPLOAD);
   const silence = Promise.withResolvers<void>();
   network.intercept = (_from, to) => (to === B ? silence.promise : undefined);
-  expect(await a.call({ method: 'missing', names: NAMES })).toEqual([]);
+  expect(await a.missing(NAMES)).toEqual([]);
   silence.resolve();
 });
 
 test('a member still leaves after a restart, unless it is the last one', async () => {
   const { a, network, start } = await startMembers();
-  await a.call({ method: 'handOver' });
+  await a.handOver();
   await a.close();
   const again = await start(A);
   await expect(outsiderOf(network).giveMany(A, BLOBS, UPLOAD)).rejects.toMatchObject({ code: 'memberRemoved' });
-  await again.call({ method: 'members', members: [], selfLeaves: false });
+  await again.setMembers({ members: [], selfLeaves: false });
   expect(await again.putMany(BLOBS, UPLOAD)).toHaveLength(BLOBS.length);
 });
 
 test('a leaving member keeps its copies, in case it stays', async () => {
   const { a } = await startMembers();
-  await a.call({ method: 'handOver' });
+  await a.handOver();
   await a.putMany(BLOBS, { keepUntil: Date.now() + 600_000 });
-  expect(await a.call({ method: 'handOver' })).toEqual({ left: 0 });
+  expect(await a.handOver()).toEqual({ left: 0 });
   expect(await countAt(a)).toBe(BLOBS.length);
 });
 

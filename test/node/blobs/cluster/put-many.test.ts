@@ -1,6 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import type { BlobFigures } from '../../../../node/blobs/api/blob-store.ts';
-import type { BlobHost } from '../../../../node/blobs/blob-host.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
@@ -11,12 +9,10 @@ import { SHORT } from '../../../../node/blobs/peers/bulk-messages.ts';
 const BLOBS = heldBlobs(100, 4096);
 const UPLOAD = { keepUntil: null };
 
-const figuresOf = async (host: BlobHost) => (await host.call({ method: 'figures' })) as BlobFigures;
-
 test('below level 3 each blob is copied as older members expect it', async () => {
   const { a, sent } = await startMembers(undefined, 2);
   await a.putMany(BLOBS, UPLOAD);
-  expect([(await figuresOf(a)).copied, sent.includes('giveMany')]).toEqual([100, false]);
+  expect([(await a.figures()).copied, sent.includes('giveMany')]).toEqual([100, false]);
 });
 
 test('the copies that a member refuses go to the next one before the batch is acknowledged', async () => {
@@ -24,7 +20,7 @@ test('the copies that a member refuses go to the next one before the batch is ac
     if (kind === 'giveMany' && at === 'b') throw new Fault('diskFull', 'no room');
   });
   await a.putMany(BLOBS, UPLOAD);
-  expect([(await figuresOf(c)).blobs, (await figuresOf(b)).blobs]).toEqual([100, 0]);
+  expect([(await c.figures()).blobs, (await b.figures()).blobs]).toEqual([100, 0]);
 });
 
 test('a batch without a second copy is refused, and is called present only once it has one', async () => {
@@ -34,16 +30,16 @@ test('a batch without a second copy is refused, and is called present only once 
   });
   const names = BLOBS.map(({ name }) => name);
   await expect(a.putMany(BLOBS, UPLOAD)).rejects.toMatchObject({ code: 'peerUnreachable' });
-  await expect(a.call({ method: 'missing', names })).rejects.toMatchObject({ code: 'peerUnreachable' });
+  await expect(a.missing(names)).rejects.toMatchObject({ code: 'peerUnreachable' });
   isRefused = false;
-  expect(await b.call({ method: 'missing', names })).toEqual([]);
+  expect(await b.missing(names)).toEqual([]);
   const [atB, atC] = [await b.areHere(names), await c.areHere(names)];
   expect(names.filter((_, at) => !atB[at] && !atC[at])).toEqual([]);
 });
 
 test('a member that has handed over gets no more copies, and does not count its own', async () => {
   const { a, b, c } = await startMembers();
-  await a.call({ method: 'handOver' });
+  await a.handOver();
   await b.putMany(BLOBS.slice(0, 50), UPLOAD);
   await a.putMany(BLOBS.slice(50), UPLOAD);
   for (const host of [b, c]) expect(await host.areHere(BLOBS.map(({ name }) => name))).not.toContain(false);
@@ -52,7 +48,7 @@ test('a member that has handed over gets no more copies, and does not count its 
 test('a large blob in a batch is stored and copied, too', async () => {
   const { a } = await startMembers();
   const stored = await a.putMany([BLOBS[0]!, ...heldBlobs(1, 300_000), BLOBS[1]!], UPLOAD);
-  expect([stored.map(({ size }) => size), (await figuresOf(a)).copied]).toEqual([[4096, 300_000, 4096], 3]);
+  expect([stored.map(({ size }) => size), (await a.figures()).copied]).toEqual([[4096, 300_000, 4096], 3]);
 });
 
 test.each([
@@ -65,13 +61,13 @@ test.each([
   const names = BLOBS.slice(0, 2).map(({ name }) => formatName(name));
   const request = SHORT.encode({ kind: 'giveMany', names, bytes, keepUntil: null, acknowledge: 'durable' });
   await expect(sender.request('b' as NodeId, request, 1000)).rejects.toMatchObject({ code });
-  expect((await figuresOf(b)).blobs).toBe(0);
+  expect((await b.figures()).blobs).toBe(0);
 });
 
 describe('costs', () => {
   test('the copies of a batch take one request to each member', async () => {
     const { a, sent } = await startMembers();
     await a.putMany(BLOBS, UPLOAD);
-    expect([[...sent], (await figuresOf(a)).copied]).toEqual([['giveMany', 'giveMany'], 100]);
+    expect([[...sent], (await a.figures()).copied]).toEqual([['giveMany', 'giveMany'], 100]);
   });
 });

@@ -4,12 +4,27 @@ import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { RemoteBlobs } from '../../../../node/blobs/cluster/remote-blobs.ts';
 import type { Holdings, RemoteBlob } from '../../../../node/blobs/peers/peers.ts';
 import { Holders } from '../../../../node/blobs/peers/holders.ts';
+import { encodeVersioned } from '../../../../node/platform/messages/versioned.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { bytesOf, nameOf, sample } from '../support.ts';
+import { IDS, startMembers } from './start-members.ts';
 
 const BYTES = sample(1, 1000);
+
+test('a member of 0.2 or 0.3 is assigned no pieces, and can read them as ranges', async () => {
+  const { a, network } = await startMembers();
+  await a.put(nameOf(BYTES), singleChunk(BYTES));
+  const old = network.join('old' as NodeId, { open: () => expect.fail(), request: () => expect.fail() });
+  const name = `sha256:${nameOf(BYTES).hash}`;
+  const pieces = { pieceBytes: 500, have: new Uint8Array(2), underWay: [], avoid: [], wanted: 2 };
+  const assigned = old.request(IDS[0]!, encodeVersioned({ kind: 'assignPieces', name, ...pieces }), 1000);
+  await expect(assigned).rejects.toMatchObject({ code: 'invalidRequest' });
+  const read = encodeVersioned({ kind: 'read', name, start: 500, end: 1000 });
+  const [_head, ...chunks] = await Array.fromAsync(old.open(IDS[0]!, read, new AbortController().signal, 1000));
+  expect(Buffer.concat(chunks)).toEqual(BYTES.subarray(500));
+});
 
 describe('a blob that the first search misses', () => {
   const [SELF, LEARNER, ...VOTERS] = ['self', 'learner', 'a', 'b'] as NodeId[] as [NodeId, NodeId, ...NodeId[]];

@@ -8,7 +8,7 @@ import type { NodeId } from '../../../../src/base/ids.ts';
 import { EMPTY_BLOB, formatName } from '../../../../src/content/cas/digest.ts';
 import { wantedHolders } from '../../../../src/content/cas/placement.ts';
 import { digestOf } from '../../../support/digest-of.ts';
-import { PieceCluster } from '../pieces/piece-cluster.ts';
+import { IDS, startMembers } from './start-members.ts';
 import { SHORT } from '../../../../node/blobs/peers/bulk-messages.ts';
 
 const TEXTS = Array.from({ length: 40 }, (_, at) => `blob ${at}`);
@@ -17,11 +17,11 @@ const textsOf = (contents: readonly Uint8Array[]) => contents.map((bytes) => Buf
 
 /** Three members with each blob at its two holders, and the kinds of the reads that they send. */
 async function startWithBlobs() {
-  const cluster = await PieceCluster.start(3);
-  const ids = cluster.members.map(({ id }) => id);
+  const cluster = await startMembers();
+  const hosts = [cluster.a, cluster.b, cluster.c];
   for (const [at, digest] of DIGESTS.entries()) {
-    const [holder] = wantedHolders(digest, ids, 2);
-    const { blobs } = cluster.members.find(({ id }) => id === holder)!;
+    const [holder] = wantedHolders(digest, IDS, 2);
+    const blobs = hosts[IDS.indexOf(holder!)]!;
     await blobs.put(digest, singleChunk(Buffer.from(TEXTS[at]!)), { size: digest.size });
   }
   const reads: string[] = [];
@@ -31,7 +31,7 @@ async function startWithBlobs() {
     if (kind.startsWith('read')) reads.push(kind);
     if (kind === 'readMany' && trouble.error !== null) throw trouble.error;
   };
-  return { cluster, reader: cluster.members[0]!.blobs, reads, trouble };
+  return { cluster, reader: cluster.a, reads, trouble };
 }
 
 describe('a batch of small blobs', () => {
@@ -50,7 +50,7 @@ describe('a batch of small blobs', () => {
 
   it('comes from the other holder when one is gone', async () => {
     const { cluster, reader, reads } = await startWithBlobs();
-    cluster.network.disconnect(cluster.members[1]!.id);
+    cluster.network.disconnect(IDS[1]!);
     expect(textsOf(await reader.readMany(DIGESTS))).toEqual(TEXTS);
     expect(reads).toEqual(['readMany', 'readMany', 'readMany']);
   });

@@ -42,7 +42,6 @@ export async function startMembers(onShort: (kind: string, at: NodeId) => void =
         capacityBytes: 2 ** 30,
         copies: 2,
         trees: { filesFolder: join(folder, 'inputs'), filesBytes: 0 },
-        logLevel: 'silent',
         network: { self, ...keys, listen: { host: '127.0.0.1', port: 0 }, advertise: [] },
         limits: { reviewDelayMs: 10, retryMs: 10, missMs: 600_000 },
       },
@@ -52,8 +51,8 @@ export async function startMembers(onShort: (kind: string, at: NodeId) => void =
     onTestFinished(() => host.close());
     const others = IDS.filter((id) => id !== self);
     const members = others.map((id) => ({ id, addresses: [id], store: null, connected: true, leaving: false }));
-    await host.call({ method: 'members', members, selfLeaves: false });
-    await host.call({ method: 'level', level });
+    await host.setMembers({ members, selfLeaves: false });
+    await host.setLevel(level);
     return host;
   };
   const [a, b, c] = (await Promise.all(IDS.map(start))) as [BlobHost, BlobHost, BlobHost];

@@ -12,7 +12,7 @@ import type { Replica } from '../../../../node/server/replica/replica.ts';
 import { MirroredImages } from '../../../../node/server/blobs/mirrored-images.ts';
 import { type ImageRegistry, startImageRegistry } from '../../../support/images/image-registry.ts';
 import { startSlowRegistry } from '../../../support/images/slow-registry.ts';
-import { HostedBlobs } from '../../blobs/hosted-blobs.ts';
+import { BlobHost } from '../../../../node/blobs/blob-host.ts';
 import { FakeCore } from '../../server/http/fake-core.ts';
 import { serve, type Reply } from '../../server/http/serving.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
@@ -38,8 +38,8 @@ async function mirrorAt(level: number, registries: readonly Pick<ImageRegistry, 
     advertise: [],
   };
   const trees = { filesFolder: join(folder, 'inputs'), filesBytes: 1e6 };
-  const data = { folder, capacityBytes: 1e9, copies: 1, trees, network, logLevel: 'silent', mirrors };
-  const blobs = await HostedBlobs.open({ ...data, limits: { mirrorHoldMs } }, logger);
+  const data = { folder, capacityBytes: 1e9, copies: 1, trees, network, mirrors };
+  const blobs = await BlobHost.open({ ...data, limits: { mirrorHoldMs } }, logger);
   onTestFinished(() => blobs.close());
   const core = new FakeCore();
   if (level > 1) core.replica.system({ kind: 'raiseLevel', level });

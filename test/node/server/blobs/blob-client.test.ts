@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads';
 import { pino } from 'pino';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { BulkSettings } from '../../../../node/blobs/network/start-network.ts';
-import { BlobClient } from '../../../../node/server/blobs/blob-client.ts';
+import { type BlobClient, startBlobClient } from '../../../../node/server/blobs/blob-client.ts';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { createNodeKey, encodeNodeKey, nodeIdOf } from '../../../../node/platform/libp2p/identity.ts';
 import { Fault } from '../../../../src/base/errors.ts';
@@ -33,7 +33,7 @@ async function start(folder: string): Promise<BlobClient> {
 }
 
 async function open(folder: string): Promise<BlobClient> {
-  return await BlobClient.start(
+  return await startBlobClient(
     {
       entry: new URL('../../../../node/layers/blob-thread.ts', import.meta.url),
       logger: pino({ level: 'silent' }),
@@ -154,14 +154,6 @@ test('reading a damaged blob fails, and its file is moved to quarantine', async 
   expect((await blobs.figures()).damaged).toBe(1);
 });
 
-test('a file is stored', async () => {
-  const folder = await tempFolder();
-  const bytes = sample(1, 1000);
-  await writeFile(join(folder, 'log'), bytes);
-  await blobs.putFile(nameOf(bytes), join(folder, 'log'));
-  expect((await bytesOf((await blobs.open(nameOf(bytes))).stream)).equals(bytes)).toBe(true);
-});
-
 test('that content is no longer needed is reported with the next message, or after a while', async () => {
   const posted = vi.spyOn(Worker.prototype, 'postMessage');
   onTestFinished(() => posted.mockRestore());
@@ -170,14 +162,14 @@ test('that content is no longer needed is reported with the next message, or aft
   const need = { project: 'team', use: 'inputs', content: 'blob', digest: `sha256:${name.hash}` } as const;
   const add = { kind: 'some', added: [need], dropped: [] } as const;
   const drop = { kind: 'some', added: [], dropped: [need] } as const;
-  for (const change of [add, drop, add, drop]) void blobs.need(change);
+  for (const change of [add, drop, add, drop]) blobs.need(change);
   const found = blobs.stat(name);
-  for (const change of [add, drop]) void blobs.need(change);
-  const changes = [[add], [drop, add], [drop]].map((some) => ({ changes: some }));
-  expect(sent()).toMatchObject([...changes, { kind: 'call' }, { changes: [add] }]);
+  for (const change of [add, drop]) blobs.need(change);
+  const changes = [[add], [drop, add], [drop]].map((some) => ({ args: [some] }));
+  expect(sent()).toMatchObject([...changes, { kind: 'call' }, { args: [[add]] }]);
   await found;
   await expect.poll(() => posted.mock.calls.length).toBeGreaterThan(0);
-  expect(sent()).toEqual([{ kind: 'need', changes: [drop] }]);
+  expect(sent()).toEqual([{ kind: 'notify', method: 'needAll', args: [[drop]] }]);
 });
 
 test('requests after the stop are refused', async () => {

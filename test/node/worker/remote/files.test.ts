@@ -7,7 +7,7 @@ import { digestHeader, NO_RECEIPT } from '../../../../node/blobs/workers/transfe
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { createNodeKey, encodeNodeKey, nodeIdOf } from '../../../../node/platform/libp2p/identity.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
-import { BlobClient } from '../../../../node/server/blobs/blob-client.ts';
+import { type BlobClient, startBlobClient } from '../../../../node/server/blobs/blob-client.ts';
 import type { StoredCache } from '../../../../node/worker/control/control.ts';
 import { isUnavailable } from '../../../../node/worker/files/file-failures.ts';
 import { JobCaches } from '../../../../node/worker/files/job-caches.ts';
@@ -40,7 +40,7 @@ beforeAll(async () => {
   const network = { ...identity, clusterId: 'test', listen: { host: '127.0.0.1', port: 0 }, advertise: [] };
   const entry = new URL('../../../../node/layers/blob-thread.ts', import.meta.url);
   const trees = { filesFolder: join(folder, 'inputs'), filesBytes: 0 };
-  store = await BlobClient.start(
+  store = await startBlobClient(
     { entry, logger, onFatal: (error) => expect.fail(error.message) },
     { folder, capacityBytes: 1024 * MIB, copies: 1, trees, network },
   );

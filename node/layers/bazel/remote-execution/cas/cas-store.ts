@@ -14,7 +14,7 @@ const PUT = { keepUntil: null, acknowledge: 'written' } as const;
  * The blobs of the cluster as the Remote Execution API defines them: a blob whose size differs from the digest does not
  * exist.
  */
-export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'read' | 'call' | 'folders'>): CasStore {
+export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'missing' | 'folders'>): CasStore {
   const putSmall = smallPuts((blobs) => host.putMany(blobs, PUT));
 
   /**
@@ -24,17 +24,13 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'read' | 'call
    */
   async function rethrowUnavailable(name: BlobName, error: unknown): Promise<never> {
     if (!(error instanceof Fault) || error.code !== 'blobUnavailable') throw error;
-    const missing = (await host.call({
-      method: 'missing',
-      names: [name],
-      acknowledge: 'written',
-    })) as readonly BlobName[];
+    const missing = await host.missing([name], 'written');
     throw missing.length === 0 ? error : new Rejection('notFound', error.message);
   }
 
-  async function read(digest: Digest, range: ByteRange = WHOLE): Promise<AsyncIterable<Uint8Array>> {
+  async function read(digest: Digest, range?: ByteRange): Promise<AsyncIterable<Uint8Array>> {
     const { size, stream } = await host
-      .read(nameOf(digest), range)
+      .open(nameOf(digest), range)
       .catch((error: unknown) => rethrowUnavailable(digest, error));
     if (size === digest.size) return stream;
     await leave(stream);
@@ -47,7 +43,7 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'read' | 'call
     async missing(digests) {
       if (digests.length === 0) return [];
       // The store returns the same objects, in order.
-      return (await host.call({ method: 'missing', names: digests, acknowledge: 'written' })) as readonly Digest[];
+      return (await host.missing(digests, 'written')) as readonly Digest[];
     },
     async put(digest, source, project) {
       const bytes = exactly(digest, source);
@@ -83,8 +79,6 @@ function sizeToReserve({ size }: Digest): number | null {
 async function leave(stream: AsyncIterable<Uint8Array>): Promise<void> {
   for await (const _ of stream) break;
 }
-
-const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 
 /** @throws Rejection `hashMismatch` when the number of bytes differs from the digest */
 async function* exactly(digest: Digest, source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
