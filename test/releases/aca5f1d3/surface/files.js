@@ -2826,7 +2826,7 @@ function permissionsOf(executable, mode) {
 	if (mode !== null) return mode & 511;
 	return executable ? 511 : 438;
 }
-// node/client/write-tree.ts
+// node/client/write-outputs.ts
 async function writeOutputs({ client, id, query }, { folder, onWritten = () => void 0, only, ...call }) {
 	async function* items() {
 		for await (const item of client.jobs.allOutputs(id, query, call)) if (only === void 0 || item.path === only || only.startsWith(`${item.path}/`)) yield item;
