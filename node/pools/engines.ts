@@ -3,9 +3,16 @@ import { identifier, readBy } from '../../src/base/fields.ts';
 import { parseDuration } from '../../src/base/units.ts';
 import { DRIVER_KINDS, type DriverKind } from '../../src/pools/pool.ts';
 
+// The engines in a member's configuration. Their schemas are apart from the drivers, which are loaded at first use.
+
+const ENGINES_MAX = 64;
+
+const path = z.string().min(1).optional();
+const command = z.array(z.string().min(1)).min(1);
+
 const localEngine = z.strictObject({
   /** The words that run `quorate`. Default: the program of this member. */
-  program: z.array(z.string().min(1)).min(1).optional(),
+  program: command.optional(),
   /** Its workers get TERM when the member exits, instead of working on for the other members. */
   endWithMember: z.boolean().default(false),
 });
@@ -25,7 +32,7 @@ export type KubernetesEngine = z.output<typeof kubernetesEngine>;
 
 export const slurmEngine = z.strictObject({
   /** The words that run `quorate` on a compute node. */
-  program: z.array(z.string().min(1)).min(1).default(['quorate']),
+  program: command.default(['quorate']),
   /** Shell text that runs on the compute node before the worker. */
   setup: z.string().optional(),
   /** For Slurm's commands, in addition to the variables of the member. */
@@ -44,8 +51,6 @@ export const slurmEngine = z.strictObject({
 
 export type SlurmEngine = z.output<typeof slurmEngine>;
 
-const path = z.string().min(1).optional();
-
 export const nomadEngine = z
   .strictObject({
     /** Of an agent. Pools cannot change it, so that the credentials below go nowhere else. */
@@ -58,7 +63,7 @@ export const nomadEngine = z
     certFile: path,
     keyFile: path,
     /** The words that run `quorate` in a task. */
-    program: z.array(z.string().min(1)).min(1).default(['quorate']),
+    program: command.default(['quorate']),
     /** Shell text that runs in the task before the worker. */
     setup: z.string().optional(),
   })
@@ -81,8 +86,6 @@ const ec2Engine = z.strictObject({
 });
 
 export type Ec2Engine = z.output<typeof ec2Engine>;
-
-const command = z.array(z.string().min(1)).min(1);
 
 /** One instance group. The settings of plugins can name files and programs, so none of them comes from a pool. */
 export const fleetingEngine = z.strictObject({
@@ -115,14 +118,12 @@ export type FleetingEngine = z.output<typeof fleetingEngine>;
 
 const commandEngine = z.strictObject({
   /** The program and its first arguments. The verb is appended. */
-  command: z.array(z.string().min(1)).min(1),
+  command,
   /** In addition to the variables of the member. */
   env: z.record(z.string(), z.string()).default({}),
 });
 
 export type CommandEngine = z.output<typeof commandEngine>;
-
-const ENGINES_MAX = 64;
 
 const SCHEMAS: Readonly<Record<DriverKind, z.ZodType<object>>> = {
   local: localEngine,

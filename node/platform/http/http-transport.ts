@@ -25,7 +25,7 @@ export interface RequestHead {
   readonly headers: http.OutgoingHttpHeaders;
 }
 
-/** Over TLS, the progress of an upload shows only between writes, so no write may be larger. */
+/** Each write counts as progress, so a large body on a slow connection is not taken for a stall. */
 const WRITE_BYTES_MAX = 64 * 1024;
 
 /** Sends requests over connections of one kind. It chooses no proxy, follows no redirect and repeats nothing. */

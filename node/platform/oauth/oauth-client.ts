@@ -113,7 +113,7 @@ export function createProofKey(): { readonly challenge: Form; readonly verifier:
   return { challenge: { code_challenge: hash, code_challenge_method: 'S256' }, verifier: { code_verifier: key } };
 }
 
-/** The steps of the authorization code flow with PKCE that the command line and the console share. */
+// The steps of the authorization code flow with PKCE that the command line and the console share.
 
 const pushedRequest = z.object({ request_uri: z.string() });
 
@@ -155,15 +155,15 @@ export function pushRequest(client: OAuthClient, pushTo: string, request: Form):
  */
 export async function redeemCode(client: OAuthClient, pending: PendingLogin, fields: Form): Promise<string> {
   const { redirectUri, nonce, verifier } = pending;
-  const grant = { redirect_uri: redirectUri, grant_type: 'authorization_code', code: codeOf(client, fields) };
+  const grant = { redirect_uri: redirectUri, grant_type: 'authorization_code', code: readCode(client, fields) };
   const granted = await client.requestTokens({ ...grant, ...verifier });
-  if (granted.id_token !== undefined && nonceOf(granted.id_token) !== nonce) {
+  if (granted.id_token !== undefined && readNonce(granted.id_token) !== nonce) {
     throw loginFailed(client.provider.name, 'its identity token is not for this login (nonce), or is encrypted');
   }
   return await client.identityTokenOf(granted);
 }
 
-function codeOf({ provider: { name, issuer } }: OAuthClient, fields: Form): string {
+function readCode({ provider: { name, issuer } }: OAuthClient, fields: Form): string {
   const { code, iss = issuer } = fields;
   // The code of another provider must not be sent to this one (RFC 9207).
   if (iss !== issuer) throw loginFailed(name, `the browser came back from another issuer: ${iss}`);
@@ -173,7 +173,7 @@ function codeOf({ provider: { name, issuer } }: OAuthClient, fields: Form): stri
   return code;
 }
 
-function nonceOf(identityToken: string): unknown {
+function readNonce(identityToken: string): unknown {
   try {
     return decodeJwt(identityToken)['nonce'];
   } catch {

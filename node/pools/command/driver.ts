@@ -12,6 +12,35 @@ type Context = DriverContext<CommandOptions, CommandEngine>;
 
 /** Changes only if a program that ignores unknown fields would misunderstand a request. */
 const PROTOCOL_VERSION = 1;
+const ID_LENGTH = 256;
+const MESSAGE_LENGTH = 2000;
+
+const id = z.string().min(1).max(ID_LENGTH);
+const message = z.string().max(MESSAGE_LENGTH);
+
+const machine = z.strictObject({
+  id,
+  name: id,
+  state: z.enum(['pending', 'running', 'stopping', 'ended']),
+  message: message.optional(),
+});
+
+const listAnswer = z.strictObject({
+  machines: z
+    .array(machine)
+    .refine((all) => new Set(all.map((one) => one.id)).size === all.length, 'two machines have the same id'),
+  /** Only from a program that knows dry runs. */
+  checked: message.optional(),
+});
+
+const startAnswer = z.strictObject({ id: id.optional() });
+
+const stopAnswer = z.strictObject({});
+
+/** The program has done nothing. */
+const errorAnswer = z.strictObject({
+  error: z.strictObject({ kind: z.enum(['shortage', 'refused']), message }),
+});
 
 interface Call<Answer> {
   readonly verb: 'start' | 'list' | 'stop';
@@ -76,33 +105,3 @@ async function call<Answer>(context: Context, request: Call<Answer>, signal: Abo
   }
   throw unknownOutcome(`exited with ${exitCode}${stderr === '' ? '' : `: ${stderr}`}`);
 }
-
-const ID_LENGTH = 256;
-const MESSAGE_LENGTH = 2000;
-
-const id = z.string().min(1).max(ID_LENGTH);
-const message = z.string().max(MESSAGE_LENGTH);
-
-const machine = z.strictObject({
-  id,
-  name: id,
-  state: z.enum(['pending', 'running', 'stopping', 'ended']),
-  message: message.optional(),
-});
-
-const listAnswer = z.strictObject({
-  machines: z
-    .array(machine)
-    .refine((all) => new Set(all.map((one) => one.id)).size === all.length, 'two machines have the same id'),
-  /** Only from a program that knows dry runs. */
-  checked: message.optional(),
-});
-
-const startAnswer = z.strictObject({ id: id.optional() });
-
-const stopAnswer = z.strictObject({});
-
-/** The program has done nothing. */
-const errorAnswer = z.strictObject({
-  error: z.strictObject({ kind: z.enum(['shortage', 'refused']), message }),
-});

@@ -110,7 +110,11 @@ class NomadDriver implements Driver {
     if (options.job !== undefined) return `The job ${options.job} of Nomad is suitable for workers.`;
     const id = `${this.#parent}-plan`;
     const body = { Job: workerJob(id, settings.machine, options, 'plain') };
-    const { FailedTGAllocs } = await this.#api.json({ method: 'POST', path: `${pathOf(id)}/plan`, body }, plan, signal);
+    const { FailedTGAllocs } = await this.#api.json(
+      { method: 'POST', path: `${jobPath(id)}/plan`, body },
+      plan,
+      signal,
+    );
     const failure = placementFailure(FailedTGAllocs);
     return `Nomad would accept the job, ${failure === null ? 'and has room for it' : `but cannot place it now: ${failure}`}.`;
   }
@@ -121,7 +125,7 @@ class NomadDriver implements Driver {
       Payload: await this.#payload(request, signal),
       Meta: { [MACHINE_KEY]: this.#prefix + request.name },
     };
-    const path = pathOf(this.#parent);
+    const path = jobPath(this.#parent);
     return this.#lock.run(this.#parent, async () => {
       if (options.job === undefined) {
         const Job = workerJob(this.#parent, settings.machine, options, 'parameterized');
@@ -160,7 +164,7 @@ class NomadDriver implements Driver {
       // The parent goes first, so that a failure leaves a machine for which `stop` is repeated.
       if (ids.length === machines.length && this.#context.options.job === undefined) ids.unshift(this.#parent);
       for (const id of ids)
-        await this.#api.text({ method: 'DELETE', path: pathOf(id), query: { purge: 'true' } }, signal);
+        await this.#api.text({ method: 'DELETE', path: jobPath(id), query: { purge: 'true' } }, signal);
     });
   }
 
@@ -184,16 +188,16 @@ class NomadDriver implements Driver {
 
   async #blocked(signal: AbortSignal): Promise<ReadonlyMap<string, Explanation>> {
     const found = await this.#api.json({ path: 'evaluations', query: { status: 'blocked' } }, evaluations, signal);
-    const reasonOf = (failed: z.output<typeof failedAllocations>): Explanation => ({
+    const explainBlock = (failed: z.output<typeof failedAllocations>): Explanation => ({
       message: `Nomad cannot place the job: ${placementFailure(failed) ?? 'no node fits'}`,
       // Not `refused`, because an autoscaler may add a node for a blocked job.
       ...(!waitsForRoom(failed) && { problem: 'shortage' }),
     });
-    return new Map(found.map(({ JobID, FailedTGAllocs }) => [JobID, reasonOf(FailedTGAllocs)]));
+    return new Map(found.map(({ JobID, FailedTGAllocs }) => [JobID, explainBlock(FailedTGAllocs)]));
   }
 
   async #whyEnded(id: string, signal: AbortSignal): Promise<string | undefined> {
-    const all = await this.#api.json({ path: `${pathOf(id)}/allocations` }, allocations, signal);
+    const all = await this.#api.json({ path: `${jobPath(id)}/allocations` }, allocations, signal);
     const [allocation] = all.toSorted((a, b) => a.CreateIndex - b.CreateIndex);
     if (allocation === undefined) return undefined;
     const why = allocation.DesiredDescription ? ` (${lastLines(allocation.DesiredDescription)})` : '';
@@ -212,7 +216,7 @@ class NomadDriver implements Driver {
   async #variables(signal: AbortSignal): Promise<VariableSources> {
     const { options } = this.#context;
     if (options.job === undefined) return { others: options.image === undefined ? 'unknown' : 'image' };
-    const job = await this.#api.json({ path: pathOf(this.#parent) }, registeredJob, signal);
+    const job = await this.#api.json({ path: jobPath(this.#parent) }, registeredJob, signal);
     const missing = missingInJob(job);
     if (missing.length > 0) throw new EngineError('refused', `the job ${this.#parent} needs ${missing.join('; ')}`);
     return variablesInJob(job);
@@ -229,6 +233,6 @@ class NomadDriver implements Driver {
   }
 }
 
-function pathOf(job: string): string {
+function jobPath(job: string): string {
   return `job/${encodeURIComponent(job)}`;
 }
