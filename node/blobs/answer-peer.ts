@@ -3,7 +3,7 @@ import { TIMED_OUT, withTimeout } from '../../src/async/with-timeout.ts';
 import { type BlobName, formatName, isWanted, type WantedBlob } from '../../src/content/cas/digest.ts';
 import { Fault, Rejection, unreachable } from '../../src/base/errors.ts';
 import type { NodeId } from '../../src/base/ids.ts';
-import { type ByteRange, concat, wrongHash } from './bytes/blob-bytes.ts';
+import { type ByteRange, concat, wrongHash, WHOLE } from './bytes/blob-bytes.ts';
 import { areIntact } from './bytes/blob-hash.ts';
 import {
   BLOB_HEAD,
@@ -27,7 +27,6 @@ import type { Peers } from './peers/peers.ts';
 import type { ResultTable } from './results/result-table.ts';
 
 const NOTHING = new Uint8Array(0);
-const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 
 export interface PeerAnswersDependencies {
   readonly local: LocalStore;
@@ -45,7 +44,7 @@ export interface PeerAnswersDependencies {
  * travel in circles.
  */
 export class PeerAnswers {
-  readonly #parts: PeerAnswersDependencies;
+  readonly #dependencies: PeerAnswersDependencies;
   readonly #local: LocalStore;
   readonly #limits: BlobLimits;
   /** Several members may offer the same blob at the same time; it is fetched once. */
@@ -53,7 +52,7 @@ export class PeerAnswers {
   #accepted = 0;
 
   constructor(dependencies: PeerAnswersDependencies, limits: BlobLimits) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#local = dependencies.local;
     this.#limits = limits;
   }
@@ -82,13 +81,13 @@ export class PeerAnswers {
         return;
       case 'mirror': {
         const { repository, content: kind, name } = request;
-        yield* this.#progressOf(this.#parts.mirror.fetch({ repository, kind, name }));
+        yield* this.#progressOf(this.#dependencies.mirror.fetch({ repository, kind, name }));
         yield COPY_PROGRESS.encode({ state: 'durable' });
         return;
       }
       case 'readArriving': {
         const { repository, content: kind, name, start, end } = request;
-        const { size, stream } = await this.#parts.mirror.openHere({ repository, kind, name }, { start, end });
+        const { size, stream } = await this.#dependencies.mirror.openHere({ repository, kind, name }, { start, end });
         yield BLOB_HEAD.encode({ size });
         yield* stream;
         return;
@@ -117,11 +116,11 @@ export class PeerAnswers {
       case 'have':
         return await this.#have(request);
       case 'append':
-        return SHORT.encodeAnswer('append', { upload: await this.#parts.partUploads.append(request) });
+        return SHORT.encodeAnswer('append', { upload: await this.#dependencies.partUploads.append(request) });
       case 'readResult':
-        return SHORT.encodeAnswer('readResult', { bytes: (await this.#parts.results()).get(request.key) });
+        return SHORT.encodeAnswer('readResult', { bytes: (await this.#dependencies.results()).get(request.key) });
       case 'giveResult':
-        await (await this.#parts.results()).put(request.key, request.bytes);
+        await (await this.#dependencies.results()).put(request.key, request.bytes);
         return NOTHING;
       default:
         return unreachable(request);
@@ -130,7 +129,7 @@ export class PeerAnswers {
 
   /** A hand-over that begins while a copy is being stored may miss it, so that copy is refused too. */
   async #accept(store: () => Promise<void>): Promise<void> {
-    const { holders } = this.#parts;
+    const { holders } = this.#dependencies;
     const isRefused = holders.selfLeaves;
     if (!isRefused) await store();
     if (isRefused || holders.selfLeaves) throw new Rejection('memberRemoved', 'the member is leaving the cluster');
@@ -173,7 +172,7 @@ export class PeerAnswers {
   }
 
   async #have(request: Extract<BulkRequest, { kind: 'have' }>): Promise<Uint8Array> {
-    const { holders, count } = this.#parts;
+    const { holders, count } = this.#dependencies;
     const found = await this.#holdings(request);
     const leaving = holders.selfLeaves;
     const disagrees = request.view !== undefined && !holders.agreesWith(request.view);
@@ -234,7 +233,7 @@ export class PeerAnswers {
 
   async #fetch(from: NodeId, name: BlobName, options: SizedPut): Promise<void> {
     if (await this.#isIntact(name)) return;
-    const { stream } = await this.#parts.peers.read(from, name, { start: 0, end: options.size });
+    const { stream } = await this.#dependencies.peers.read(from, name, { start: 0, end: options.size });
     await this.#local.put(name, stream, options);
     this.#accepted += 1;
   }

@@ -23,7 +23,7 @@ import type { InputSharing, JobTrees, JobTreesOptions, OutputPlaces, TreeBlobs, 
 import type { LogPack, LogPacks } from './api/log-packs.ts';
 import type { Arrival, MirroredContent, MirroredRegistry, RegistryMirror } from './api/registry-mirror.ts';
 import type { CheckedTree, ClaimedTree, ProvenRead, Receipt, WorkerBlobs, WorkerPut } from './api/worker-blobs.ts';
-import type { ByteRange } from './bytes/blob-bytes.ts';
+import { type ByteRange, WHOLE } from './bytes/blob-bytes.ts';
 import { BLOB_LIMITS, type BlobLimits } from './bytes/limits.ts';
 import type { ClusterStore } from './cluster/cluster-store.ts';
 import { SmallReads } from './cluster/small-reads.ts';
@@ -31,15 +31,8 @@ import { exportBlobs, type ExportedStore } from './export/export-blobs.ts';
 import { checkDisk } from './local/check-disk.ts';
 import { FolderCheck } from './local/folder-check.ts';
 import { reportsOf } from './local/kept-shares.ts';
-import type {
-  Acknowledge,
-  BatchOptions,
-  HeldBlob,
-  LocalStore,
-  OpenBlob,
-  PutOptions,
-  Stored,
-} from './local/local-store.ts';
+import type { Acknowledge, BatchOptions, LocalStore, OpenBlob, PutOptions, Stored } from './local/local-store.ts';
+import type { HeldBlob } from './local/pack-format.ts';
 import { openLocalStore } from './local/open-local-store.ts';
 import { Scrubber } from './local/scrubber.ts';
 import { NeededBlobs } from './needed/needed-blobs.ts';
@@ -58,8 +51,6 @@ import { readDirectory, readListed } from './trees/read-directory.ts';
 import type { Uploads } from './uploads.ts';
 import { ProvenReads } from './workers/proven-reads.ts';
 import { checkTree, putForWorker } from './workers/receipts.ts';
-
-const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 
 export interface BlobHostOptions {
   readonly folder: string;

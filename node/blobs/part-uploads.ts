@@ -28,21 +28,21 @@ export interface PartUploadsDependencies {
  * cut without notice does not block its repetition.
  */
 export class PartUploads {
-  readonly #parts: PartUploadsDependencies;
+  readonly #dependencies: PartUploadsDependencies;
   readonly #limits: BlobLimits;
   readonly #lock = new KeyedLock((id: string) => id);
   /** Making the copies may take longer than a connection lasts, and the answer may be lost. */
   readonly #finishing: ReturnType<typeof createLru<string, Promise<unknown>>>;
 
   constructor(dependencies: PartUploadsDependencies, limits: BlobLimits) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#limits = limits;
     this.#finishing = createLru(limits.uploads);
   }
 
   /** As `BlobStore.putPart`. */
   async put(part: BlobPart, source: AsyncIterable<Uint8Array>): Promise<PartResult> {
-    const { self, peers, holders } = this.#parts;
+    const { self, peers, holders } = this.#dependencies;
     const { upload = '', digest, keepUntil, project } = part;
     const keeper = [self, ...holders.reachable()].find((id) => upload.startsWith(`${id}.`));
     const target = { id: idOf(upload, part), name: digest, size: digest.size, keepUntil, project };
@@ -66,14 +66,14 @@ export class PartUploads {
       return { offset, stored };
     } catch (error) {
       this.#finishing.delete(id);
-      await this.#parts.uploads.drop(id).catch(() => {});
+      await this.#dependencies.uploads.drop(id).catch(() => {});
       if (error instanceof Rejection && error.code === 'notFound') return null;
       throw error;
     }
   }
 
   async #begin(part: BlobPart): Promise<PartResult> {
-    const { self, uploads, durability } = this.#parts;
+    const { self, uploads, durability } = this.#dependencies;
     // A member that is cut off must not replace an upload that the others can continue.
     await durability.expectWritable();
     const upload = `${self}.${randomUUID()}`;
@@ -87,7 +87,7 @@ export class PartUploads {
 
   /** @returns the bytes that the upload has afterwards */
   async #write({ id, name, size, offset, bytes, keepUntil, project }: Append): Promise<number> {
-    const { uploads } = this.#parts;
+    const { uploads } = this.#dependencies;
     if (this.#finishing.has(id)) return size;
     const before = await uploads.size(id);
     if (offset > before || offset + bytes.length <= before) return before;

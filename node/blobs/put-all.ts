@@ -5,7 +5,7 @@ import { LIMITS } from '../../src/base/limits.ts';
 import { BadFrame, FrameDecoder } from '../platform/libp2p/framing.ts';
 import { digester } from './bytes/blob-hash.ts';
 import { BLOB_LIMITS } from './bytes/limits.ts';
-import type { HeldBlob } from './local/local-store.ts';
+import type { HeldBlob } from './local/pack-format.ts';
 
 /** Batches of one request that are stored at a time, and so held in memory. */
 const BATCHES_AT_ONCE = 2;

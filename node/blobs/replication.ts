@@ -49,7 +49,7 @@ export class Replication {
   readonly partUploads: PartUploads;
   readonly answers: PeerAnswers;
   readonly repair: Repair;
-  readonly #parts: ReplicationDependencies;
+  readonly #dependencies: ReplicationDependencies;
   readonly #limits: BlobLimits;
   readonly #count = new CopyCount();
   readonly #followed = new Set<NodeId>();
@@ -58,7 +58,7 @@ export class Replication {
   constructor(dependencies: ReplicationDependencies, options: ReplicationOptions) {
     const { self, local, network, clock } = dependencies;
     const { copies, limits } = options;
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#limits = limits;
     if (local.index.blobs > 0) this.#count.lower(1);
     const peers = new Peers(network, limits.stallMs);
@@ -83,7 +83,7 @@ export class Replication {
 
   /** To be awaited before the first request: a node that has handed over may be removed although it has restarted. */
   async resumeLeaving(): Promise<void> {
-    const { local, now } = this.#parts;
+    const { local, now } = this.#dependencies;
     const until = Number(await local.index.note(LEAVES_UNTIL));
     if (until > now()) this.#leaveFor(Math.min(until - now(), this.#limits.leavingMs));
   }
@@ -97,7 +97,7 @@ export class Replication {
 
   /** Stops accepting copies, and hands over for a limited time. @returns as `Repair.handOver` */
   async handOver(): Promise<number> {
-    const { local, clock, now } = this.#parts;
+    const { local, clock, now } = this.#dependencies;
     const { leavingMs, handOverMs } = this.#limits;
     this.#leaveFor(leavingMs);
     this.#membersChanged();

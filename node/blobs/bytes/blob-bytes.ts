@@ -14,6 +14,9 @@ export interface ByteRange {
   readonly end: number;
 }
 
+/** Ranges are clamped to the size of their blob. */
+export const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
+
 /**
  * Reads the whole source and checks its hash.
  * @returns the size in bytes

@@ -2,17 +2,10 @@ import { type BlobName, isEmptyBlob, isWanted, type WantedBlob } from '../../../
 import { Fault } from '../../../src/base/errors.ts';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import type { Durability } from './durability.ts';
-import { type ByteRange, concat } from '../bytes/blob-bytes.ts';
+import { type ByteRange, concat, WHOLE } from '../bytes/blob-bytes.ts';
 import type { Holders } from '../peers/holders.ts';
-import type {
-  Acknowledge,
-  BatchOptions,
-  HeldBlob,
-  LocalStore,
-  OpenBlob,
-  PutOptions,
-  Stored,
-} from '../local/local-store.ts';
+import type { Acknowledge, BatchOptions, LocalStore, OpenBlob, PutOptions, Stored } from '../local/local-store.ts';
+import type { HeldBlob } from '../local/pack-format.ts';
 import type { Held, Peers } from '../peers/peers.ts';
 import { RemoteBlobs, type RemoteBlobsDependencies, type RemoteBlobsOptions } from './remote-blobs.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
@@ -43,14 +36,14 @@ export interface PutCopies extends Stored {
  * absent here are read from other members.
  */
 export class ClusterStore {
-  readonly #parts: ClusterStoreDependencies;
+  readonly #dependencies: ClusterStoreDependencies;
   readonly #options: RemoteBlobsOptions;
   readonly #remote: RemoteBlobs;
   #active = 0;
   #readElsewhere = 0;
 
   constructor(dependencies: ClusterStoreDependencies, options: RemoteBlobsOptions) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#options = options;
     this.#remote = new RemoteBlobs(dependencies, options);
   }
@@ -61,7 +54,7 @@ export class ClusterStore {
   }
 
   get figures(): { readonly copied: number; readonly readElsewhere: number } {
-    return { copied: this.#parts.durability.copied, readElsewhere: this.#readElsewhere };
+    return { copied: this.#dependencies.durability.copied, readElsewhere: this.#readElsewhere };
   }
 
   /** Copies a blob from other members to this node. @returns as `RemoteBlobs.fetch` */
@@ -71,7 +64,7 @@ export class ClusterStore {
 
   /** @throws as `LocalStore.put` and `Durability.copy` */
   async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: PutOptions): Promise<PutCopies> {
-    return await this.replicate(name, () => this.#parts.local.put(name, source, options), options);
+    return await this.replicate(name, () => this.#dependencies.local.put(name, source, options), options);
   }
 
   /** Like `put` for each blob. Small ones share a write, and a request to each member. @throws as `LocalStore.putMany` */
@@ -92,7 +85,7 @@ export class ClusterStore {
   }
 
   async #putSmall(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
-    const { local, peers, durability } = this.#parts;
+    const { local, peers, durability } = this.#dependencies;
     if (blobs.length === 0) return [];
     return await this.#write(async () => {
       const stored = await local.putMany(blobs, options);
@@ -103,12 +96,12 @@ export class ClusterStore {
 
   /** @throws as `LocalStore.adopt` and `Durability.copy` */
   async putFile(name: BlobName, path: string, options: CopyOptions): Promise<PutCopies> {
-    return await this.replicate(name, () => this.#parts.local.adopt(name, path, options), options);
+    return await this.replicate(name, () => this.#dependencies.local.adopt(name, path, options), options);
   }
 
   /** Like `put`, for a blob that `store` adds to this node. */
   async replicate(name: BlobName, store: () => Promise<Stored>, options: CopyOptions): Promise<PutCopies> {
-    const { local, peers, durability } = this.#parts;
+    const { local, peers, durability } = this.#dependencies;
     return await this.#write(async () => {
       const stored = await store();
       const copies = await durability.copy([{ name }], async (to) => {
@@ -125,7 +118,7 @@ export class ClusterStore {
    */
   async read(name: BlobName, range: ByteRange): Promise<OpenBlob> {
     if (isEmptyBlob(name)) return { size: 0, stream: nothing() };
-    const { local } = this.#parts;
+    const { local } = this.#dependencies;
     const here = await local.openIfHere(name, range);
     if (here !== null) return { size: here.size, stream: this.#counting(here.stream) };
     const { size, stream } = await this.#remote.read(name, range);
@@ -136,7 +129,7 @@ export class ClusterStore {
   /** @throws Fault as `read` */
   async stat(name: BlobName): Promise<{ readonly size: number } | null> {
     if (isEmptyBlob(name)) return { size: 0 };
-    const here = await this.#parts.local.stat(name);
+    const here = await this.#dependencies.local.stat(name);
     if (here !== null) return here;
     return await this.#remote.stat(name);
   }
@@ -167,7 +160,7 @@ export class ClusterStore {
 
   /** One copy says nothing about the others: its write may have been refused, or they were evicted. */
   async #lackingCopies(names: readonly WantedBlob[], acknowledge: Acknowledge): Promise<readonly Counted[]> {
-    const { local, holders, peers, durability } = this.#parts;
+    const { local, holders, peers, durability } = this.#dependencies;
     const sizes = await local.useAll(names, acknowledge);
     const required = holders.requiredCopies();
     const own = holders.selfLeaves ? 0 : 1;
@@ -200,14 +193,14 @@ export class ClusterStore {
   }
 
   async #bringHere(name: BlobName): Promise<Stored> {
-    const { local } = this.#parts;
+    const { local } = this.#dependencies;
     const here = (await local.stat(name)) ?? ((await this.#remote.fetch(name)) ? await local.stat(name) : null);
     if (here === null) throw new Fault('peerUnreachable', 'a member no longer has a blob that it has reported');
     return { size: here.size, existed: true };
   }
 
   async #write<Result>(write: () => Promise<Result>): Promise<Result> {
-    const { durability } = this.#parts;
+    const { durability } = this.#dependencies;
     if (!durability.isWritable) await durability.expectWritable();
     this.#active += 1;
     try {
@@ -228,5 +221,3 @@ export class ClusterStore {
 }
 
 async function* nothing(): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {}
-
-const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };

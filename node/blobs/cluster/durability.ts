@@ -31,12 +31,12 @@ const POLL_MS = 50;
  * members that stay in the cluster have stored it.
  */
 export class Durability {
-  readonly #parts: DurabilityDependencies;
+  readonly #dependencies: DurabilityDependencies;
   readonly #options: DurabilityOptions;
   #copied = 0;
 
   constructor(dependencies: DurabilityDependencies, options: DurabilityOptions) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#options = options;
   }
 
@@ -47,13 +47,13 @@ export class Durability {
 
   /** Whether enough members are connected for a write. */
   get isWritable(): boolean {
-    const { holders } = this.#parts;
+    const { holders } = this.#dependencies;
     return holders.accepting().length >= holders.requiredCopies();
   }
 
   /** Waits briefly, because a node that has just started is still connecting. @throws Fault `peerUnreachable` */
   async expectWritable(): Promise<void> {
-    const { holders, sleep } = this.#parts;
+    const { holders, sleep } = this.#dependencies;
     for (let waited = 0; !this.isWritable && waited < this.#options.limits.holdersWaitMs; waited += POLL_MS) {
       await sleep(POLL_MS);
     }
@@ -70,7 +70,7 @@ export class Durability {
     blobs: readonly Blob[],
     send: (to: NodeId, blobs: readonly Blob[]) => Promise<void>,
   ): Promise<number> {
-    const { self, holders, count, logger, onMisplaced, onLeaving } = this.#parts;
+    const { self, holders, count, logger, onMisplaced, onLeaving } = this.#dependencies;
     const { copies: wanted } = this.#options;
     const accepting = holders.accepting();
     const rank = accepting.length > 1 ? holderRanking(accepting) : () => accepting;
@@ -117,7 +117,7 @@ export class Durability {
    * @throws Fault `peerUnreachable` if these are too few copies; `diskFull` if the reason is that all others are full
    */
   expectCopies(copies: number, failures: readonly unknown[]): void {
-    const { holders } = this.#parts;
+    const { holders } = this.#dependencies;
     const required = holders.requiredCopies();
     if (copies >= required) return;
     const [cause] = failures;

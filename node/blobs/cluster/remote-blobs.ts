@@ -3,7 +3,7 @@ import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { rankHolders } from '../../../src/content/cas/placement.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { type ByteRange, clampRange, verified } from '../bytes/blob-bytes.ts';
+import { type ByteRange, clampRange, verified, WHOLE } from '../bytes/blob-bytes.ts';
 import type { Holders } from '../peers/holders.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { LocalStore, OpenBlob } from '../local/local-store.ts';
@@ -35,11 +35,11 @@ interface Found {
  * readable here once that is acknowledged.
  */
 export class RemoteBlobs {
-  readonly #parts: RemoteBlobsDependencies;
+  readonly #dependencies: RemoteBlobsDependencies;
   readonly #options: RemoteBlobsOptions;
 
   constructor(dependencies: RemoteBlobsDependencies, options: RemoteBlobsOptions) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#options = options;
   }
 
@@ -64,7 +64,7 @@ export class RemoteBlobs {
 
   /** Copies a blob from other members to this node. @returns whether it exists @throws Fault as `ClusterStore.read` */
   async fetch(name: BlobName): Promise<boolean> {
-    const { local, logger } = this.#parts;
+    const { local, logger } = this.#dependencies;
     for (let damaged = 0; ;) {
       const found = await this.#search(name, WHOLE);
       if (found === null) return false;
@@ -82,7 +82,7 @@ export class RemoteBlobs {
 
   /** The members that should have the blob first, then all others. */
   #candidates(name: BlobName): NodeId[] {
-    return [...rankHolders(name, this.#parts.holders.reachable())];
+    return [...rankHolders(name, this.#dependencies.holders.reachable())];
   }
 
   /** Null only if the blob is certainly absent. @throws Fault as `ClusterStore.read` */
@@ -95,7 +95,7 @@ export class RemoteBlobs {
    * there, so it cannot escape a second one. It may also be on a member that only the others know yet.
    */
   async #searchAgain(name: BlobName, range: ByteRange): Promise<Found | null> {
-    const { local, peers, holders, onLeaving } = this.#parts;
+    const { local, peers, holders, onLeaving } = this.#dependencies;
     const [view, asked] = [holders.view(), holders.reachable()];
     const answers = await Promise.all(asked.map((id) => peers.report(id, view, [name]).catch(() => null)));
     for (const id of asked.filter((_, at) => answers[at]?.leaving)) onLeaving(id);
@@ -112,7 +112,7 @@ export class RemoteBlobs {
 
   /** @param candidates the members that have not been asked yet; this call removes those that it asks */
   async #find(name: BlobName, range: ByteRange, candidates: NodeId[]): Promise<Found | null> {
-    const { peers } = this.#parts;
+    const { peers } = this.#dependencies;
     let trouble: Fault | null = null;
     for (let from = candidates.shift(); from !== undefined; from = candidates.shift()) {
       try {
@@ -149,7 +149,7 @@ export class RemoteBlobs {
       } catch (error) {
         // After the last byte, the sender reports that its copy is damaged.
         if (at >= end || !(error instanceof Fault || isNotFound(error))) throw error;
-        this.#parts.logger.info(
+        this.#dependencies.logger.info(
           { blob: formatName(name), at, err: error },
           'reading a blob failed at one member and continues at another',
         );
@@ -164,8 +164,6 @@ export class RemoteBlobs {
     }
   }
 }
-
-const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 
 function isNotFound(error: unknown): boolean {
   return error instanceof Rejection && error.code === 'notFound';

@@ -66,7 +66,7 @@ interface Copy {
  * truth.
  */
 export class Repair {
-  readonly #parts: RepairDependencies;
+  readonly #dependencies: RepairDependencies;
   readonly #options: RepairOptions;
   readonly #rate: RateLimiter;
   readonly #semaphore: Semaphore;
@@ -88,7 +88,7 @@ export class Repair {
   #missing = 0;
 
   constructor(dependencies: RepairDependencies, options: RepairOptions) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#options = options;
     this.#rate = new RateLimiter(dependencies.clock, { everyMs: 1000 / options.limits.repairBytesPerSecond, burst: 1 });
     this.#semaphore = new Semaphore(options.limits.repairsAtOnce);
@@ -112,7 +112,7 @@ export class Repair {
   note(name: BlobName): void {
     if (this.#noted.size >= this.#options.limits.noted) this.#all = 'wanted';
     else this.#noted.set(formatName(name), name);
-    const pauseMs = this.#nextNotedAt - this.#parts.clock();
+    const pauseMs = this.#nextNotedAt - this.#dependencies.clock();
     if (pauseMs <= 0) return this.#wakeUp();
     this.#notedTimer ??= setTimeout(() => {
       this.#notedTimer = null;
@@ -135,7 +135,7 @@ export class Repair {
       await this.#waitForWork(pause);
       await sleepOrAbort(limits.reviewDelayMs, { signal: this.#stopping.signal });
       if (this.#isStopped()) return;
-      const { clock, holders, count, logger } = this.#parts;
+      const { clock, holders, count, logger } = this.#dependencies;
       const members = holders.fingerprint();
       const isDue = members !== this.#seen || clock() - reviewedAt >= limits.reviewEveryMs;
       const isLacking = count.least < Math.min(holders.requiredCopies(), holders.all().length);
@@ -147,7 +147,7 @@ export class Repair {
       try {
         const removed = this.#removed;
         const isComplete = await this.#runRound();
-        if (this.#removed > removed) await this.#parts.local.reclaim();
+        if (this.#removed > removed) await this.#dependencies.local.reclaim();
         if (isDue) reviewedAt = clock();
         pause = this.#pauseAfter(isComplete);
       } catch (error) {
@@ -164,7 +164,7 @@ export class Repair {
    * @returns the number of blobs that are not where they should be
    */
   async handOver(until: number): Promise<number> {
-    const { local, clock } = this.#parts;
+    const { local, clock } = this.#dependencies;
     let left = 0;
     let looked = 0;
     for (let after: BlobName | null = null; ;) {
@@ -194,7 +194,7 @@ export class Repair {
 
   #pauseAfter(isComplete: boolean): number {
     const { limits } = this.#options;
-    const { holders, clock } = this.#parts;
+    const { holders, clock } = this.#dependencies;
     const againMs = Math.max(0, this.#againAt - clock());
     return Math.min(isComplete ? limits.reviewEveryMs : limits.retryMs, holders.nextChangeMs() + 1, againMs);
   }
@@ -208,7 +208,7 @@ export class Repair {
 
   /** @returns whether nothing is left to do */
   async #runRound(): Promise<boolean> {
-    const { local } = this.#parts;
+    const { local } = this.#dependencies;
     const lost = await this.#restoreLost();
     if (this.#all === 'wanted') {
       this.#all = 'done';
@@ -216,7 +216,8 @@ export class Repair {
       return (await this.#reviewAll()) && lost;
     }
     const names = [...this.#noted.values()];
-    if (names.length > 0) this.#nextNotedAt = this.#parts.clock() + NOTED_PAUSES * this.#options.limits.reviewDelayMs;
+    if (names.length > 0)
+      this.#nextNotedAt = this.#dependencies.clock() + NOTED_PAUSES * this.#options.limits.reviewDelayMs;
     this.#noted.clear();
     const rows = await local.index.rows(names);
     const blobs = names.flatMap((name, at) => {
@@ -230,7 +231,7 @@ export class Repair {
   }
 
   async #reviewAll(): Promise<boolean> {
-    const { local, holders, count } = this.#parts;
+    const { local, holders, count } = this.#dependencies;
     const required = holders.requiredCopies();
     count.beginReview();
     let missing = 0;
@@ -249,7 +250,7 @@ export class Repair {
 
   /** @returns the blobs that still lack a copy that could be made or is required */
   async #review(blobs: readonly IndexedBlob[]): Promise<readonly BlobName[]> {
-    const { self, holders } = this.#parts;
+    const { self, holders } = this.#dependencies;
     const all = holders.all();
     if (all.length < holders.requiredCopies()) return blobs.map(({ name }) => name);
     const wanted = blobs.map((blob) => ({ blob, at: wantedHolders(blob.name, all, this.#options.copies) }));
@@ -299,7 +300,7 @@ export class Repair {
     wanted: readonly PlacedBlob[],
     keepMs: number,
   ): Promise<ReadonlyMap<NodeId, ReadonlyMap<BlobName, Holding>>> {
-    const { self, peers, logger } = this.#parts;
+    const { self, peers, logger } = this.#dependencies;
     const names = new Map<NodeId, BlobName[]>();
     for (const { blob, at } of wanted) {
       for (const id of at) {
@@ -324,11 +325,11 @@ export class Repair {
 
   /** Whether a member that is full should evict for this blob. Other blobs would only displace each other in turn. */
   async #isWorthRoom({ name, size }: IndexedBlob): Promise<boolean> {
-    return this.#parts.holders.selfLeaves || (await this.#parts.local.isNeeded(name, size));
+    return this.#dependencies.holders.selfLeaves || (await this.#dependencies.local.isNeeded(name, size));
   }
 
   async #keepingOf({ name, lastUse }: IndexedBlob): Promise<Copy['keeping']> {
-    const { local, now } = this.#parts;
+    const { local, now } = this.#dependencies;
     if (lastUse <= now()) return { keepUntil: null };
     return { keepUntil: lastUse, project: await local.index.projectOf(name, { lastUse }) };
   }
@@ -339,7 +340,7 @@ export class Repair {
 
   /** @param copies a large blob, or small ones that the same member keeps alike @returns whether it has them all */
   async #transfer(copies: readonly Copy[]): Promise<boolean> {
-    const { local, peers, logger } = this.#parts;
+    const { local, peers, logger } = this.#dependencies;
     const [first] = copies;
     if (first === undefined || this.#isStopped()) return false;
     const { blob, to } = first;
@@ -359,7 +360,7 @@ export class Repair {
       this.#repaired += made;
       return made === copies.length;
     } catch (error) {
-      if (error instanceof Rejection && error.code === 'memberRemoved') this.#parts.onLeaving(to);
+      if (error instanceof Rejection && error.code === 'memberRemoved') this.#dependencies.onLeaving(to);
       const fields = { blob: formatName(blob.name), blobs: copies.length, at: to, err: error };
       logger.info(fields, 'a blob could not be replicated; it will be retried');
       return false;
@@ -368,14 +369,14 @@ export class Repair {
 
   /** Client requests have priority, up to a maximum delay. */
   async #waitForIdle(): Promise<void> {
-    const { clock, active } = this.#parts;
+    const { clock, active } = this.#dependencies;
     const until = clock() + this.#options.limits.repairYieldMs;
     while (active() > 0 && clock() < until && !this.#isStopped()) await sleep(10);
   }
 
   /** Removes copies that this node need not hold, after the holders have confirmed that theirs stay. */
   async #removeSurplus(surplus: readonly PlacedBlob[]): Promise<void> {
-    const { local, holders, now } = this.#parts;
+    const { local, holders, now } = this.#dependencies;
     // If this node stays after all, the others may never learn that its copies were gone.
     if (holders.selfLeaves) return;
     const { surplusAfterMs, keepMs } = this.#options.limits;
@@ -394,7 +395,7 @@ export class Repair {
 
   /** Whether each blob may be evicted: each other member that should hold it has a copy or no room for one. */
   async mayEvict(names: readonly BlobName[]): Promise<readonly boolean[]> {
-    const { self, holders, peers } = this.#parts;
+    const { self, holders, peers } = this.#dependencies;
     const all = holders.all();
     const wanted = names.map((name) => wantedHolders(name, all, this.#options.copies).filter((id) => id !== self));
     const asked = [...new Set(wanted.flat())];
@@ -417,7 +418,7 @@ export class Repair {
 
   /** @returns whether no lost blob is left that could be restored */
   async #restoreLost(): Promise<boolean> {
-    const { self, local, holders, fetch, logger } = this.#parts;
+    const { self, local, holders, fetch, logger } = this.#dependencies;
     const all = holders.all();
     for (const [key, name] of this.#lost) {
       if (!wantedHolders(name, all, this.#options.copies).includes(self)) {

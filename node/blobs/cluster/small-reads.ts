@@ -29,11 +29,11 @@ const NOTHING = new Uint8Array(0);
  * because a member has an earlier version, is read one by one.
  */
 export class SmallReads {
-  readonly #parts: SmallReadsDependencies;
+  readonly #dependencies: SmallReadsDependencies;
   #readElsewhere = 0;
 
   constructor(dependencies: SmallReadsDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /** Blobs that other members have sent in batches. */
@@ -45,7 +45,7 @@ export class SmallReads {
   async read(digests: readonly Digest[]): Promise<readonly Uint8Array[]> {
     const all = await this.#readBatched(digests);
     await forEachAtOnce(all.filter(isMissing), SINGLE_READS_AT_ONCE, async (wanted) => {
-      wanted.bytes = await this.#parts.readOne(wanted.digest);
+      wanted.bytes = await this.#dependencies.readOne(wanted.digest);
     });
     return all.map(({ bytes }) => bytes ?? NOTHING);
   }
@@ -56,7 +56,7 @@ export class SmallReads {
   }
 
   async #readBatched(digests: readonly Digest[]): Promise<readonly Wanted[]> {
-    const { local, holders } = this.#parts;
+    const { local, holders } = this.#dependencies;
     const here = await local.readMany(digests);
     const all = digests.map((digest, at): Wanted => ({
       digest,
@@ -89,7 +89,7 @@ export class SmallReads {
 
   async #ask(member: NodeId, some: readonly Wanted[]): Promise<void> {
     const digests = some.map(({ digest }) => digest);
-    const sent = await this.#parts.peers.readMany(member, digests);
+    const sent = await this.#dependencies.peers.readMany(member, digests);
     const blobs = digests.map((name, at) => ({ name, bytes: sent[at] ?? NOTHING }));
     const intact = await areIntact(blobs);
     for (const [at, wanted] of some.entries()) {

@@ -15,12 +15,12 @@ export interface BatchPutsDependencies extends Omit<BlobPutsDependencies, 'disk'
 
 /** Adds many small blobs with one reservation, one lock and one write of the index. */
 export class BatchPuts {
-  readonly #parts: BatchPutsDependencies;
+  readonly #dependencies: BatchPutsDependencies;
   readonly #limits: BlobLimits;
   #mayPack = false;
 
   constructor(dependencies: BatchPutsDependencies, limits: BlobLimits) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#limits = limits;
   }
 
@@ -31,7 +31,7 @@ export class BatchPuts {
 
   /** As `LocalStore.putMany`. */
   async put(all: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
-    const { stored, space, locks, makeDurable } = this.#parts;
+    const { stored, space, locks, makeDurable } = this.#dependencies;
     const blobs = [...new Map(all.map((blob) => [formatName(blob.name), blob])).values()];
     assert(
       blobs.every(({ bytes }) => bytes.length <= this.#limits.shortBytes),
@@ -48,7 +48,7 @@ export class BatchPuts {
 
   /** @returns the blobs that were new */
   async #write(blobs: readonly HeldBlob[], options: BatchOptions): Promise<ReadonlySet<HeldBlob>> {
-    const { index, stored, packs, now } = this.#parts;
+    const { index, stored, packs, now } = this.#dependencies;
     const lastUse = Math.max(now(), options.keepUntil ?? 0);
     const rows = await index.rows(blobs.map(({ name }) => name));
     const absent = blobs.filter((_, at) => rows[at] === null);
@@ -75,7 +75,7 @@ export class BatchPuts {
   }
 
   async #addSingly(blobs: readonly HeldBlob[], lastUse: number, { project, acknowledge }: BatchOptions): Promise<void> {
-    const { index, files, unsynced } = this.#parts;
+    const { index, files, unsynced } = this.#dependencies;
     const isEarly = acknowledge === 'written';
     const changes: RowChange[] = [];
     for (const { name, bytes } of blobs) {

@@ -20,8 +20,6 @@ import { type Shortage, Space, type SpaceDependencies } from '../bytes/space.ts'
 import { StoredBlobs } from './stored-blobs.ts';
 import { Unsynced } from './unsynced.ts';
 
-export type { HeldBlob };
-
 export interface PutOptions {
   /** The announced size in bytes; null when it is not known. */
   readonly size: number | null;

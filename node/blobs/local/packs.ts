@@ -34,7 +34,7 @@ const SPARSE_PART = 1 / 2;
 
 /** Files that hold many small blobs each (docs/adr/0093-packs-of-small-blobs.md). */
 export class Packs {
-  readonly #parts: PacksDependencies;
+  readonly #dependencies: PacksDependencies;
   /** Files without a record in the index, which was lost or may not have been written. */
   readonly #unknown: Set<number>;
   readonly #reported = new Set<number>();
@@ -43,13 +43,13 @@ export class Packs {
 
   /** @param onDisk the packs that the folder held when the store was opened */
   constructor(dependencies: PacksDependencies, onDisk: readonly number[]) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#unknown = new Set(onDisk.filter((pack) => !dependencies.index.packs.has(pack)));
   }
 
   /** Stores the blobs durably in a new pack. The caller holds their locks. */
   async add(blobs: readonly PackedBlob[], project?: string): Promise<void> {
-    const { index, files } = this.#parts;
+    const { index, files } = this.#dependencies;
     const pack = newPackId();
     const { start, entries } = encodePackTable(blobs);
     await files.write(pack, [start, ...blobs.map(({ bytes }) => bytes)]);
@@ -76,7 +76,7 @@ export class Packs {
    * @param wastedBytes the bytes of removed blobs that may stay on the disk
    */
   async reclaim(wastedBytes: number): Promise<void> {
-    const { index } = this.#parts;
+    const { index } = this.#dependencies;
     await this.#tidying.run(async () => {
       const wasteful = [...index.packs].filter(([, { bytes, live }]) => live < bytes);
       wasteful.sort(([, a], [, b]) => a.live / a.bytes - b.live / b.bytes);
@@ -97,14 +97,14 @@ export class Packs {
   #skipping(pack: number): (error: unknown) => null {
     return (error) => {
       if (!(error instanceof Fault)) throw error;
-      if (!this.#reported.has(pack)) this.#parts.onFault(error);
+      if (!this.#reported.has(pack)) this.#dependencies.onFault(error);
       this.#reported.add(pack);
       return null;
     };
   }
 
   async #restore(pack: number): Promise<number> {
-    const { index, files, now } = this.#parts;
+    const { index, files, now } = this.#dependencies;
     await files.sync(pack);
     return await this.#withEntries(pack, async (entries) => {
       const absent = await this.#intact(
@@ -124,7 +124,7 @@ export class Packs {
 
   /** The rows decide what is moved, not the record of the pack: after a power loss its count may be wrong. */
   async #rewrite(pack: number): Promise<void> {
-    const { index, files, setAside } = this.#parts;
+    const { index, files, setAside } = this.#dependencies;
     const damaged = await this.#withEntries(pack, async (entries) => {
       const live = entries.filter(({ row }) => row?.packed?.pack === pack);
       // The rows know the place even if the table is damaged.
@@ -146,7 +146,7 @@ export class Packs {
 
   /** Holds the locks of all blobs of the pack. */
   async #withEntries<Result>(pack: number, work: (entries: FoundEntry[]) => Promise<Result>): Promise<Result> {
-    const { index, files, locks } = this.#parts;
+    const { index, files, locks } = this.#dependencies;
     const entries = [...new Map((await files.entries(pack)).map((entry) => [formatName(entry.name), entry])).values()];
     const names = entries.map(({ name }) => name);
     return await locks.runAll(names, async () => {
@@ -156,7 +156,7 @@ export class Packs {
   }
 
   async #intact(pack: number, entries: readonly FoundEntry[]): Promise<(FoundEntry & HeldBlob)[]> {
-    const read = this.#parts.files.read(pack, entries);
+    const read = this.#dependencies.files.read(pack, entries);
     const blobs = entries.map((entry, at) => ({ ...entry, bytes: read[at] ?? new Uint8Array() }));
     const intact = await areIntact(blobs);
     return blobs.filter((_, at) => intact[at]);

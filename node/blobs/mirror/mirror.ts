@@ -9,7 +9,7 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
-import type { ByteRange } from '../bytes/blob-bytes.ts';
+import { type ByteRange, WHOLE } from '../bytes/blob-bytes.ts';
 import type { LocalStore, OpenBlob } from '../local/local-store.ts';
 import type { ClusterStore } from '../cluster/cluster-store.ts';
 import type { Holders } from '../peers/holders.ts';
@@ -41,14 +41,13 @@ interface Fetch {
   readonly done: Promise<void>;
 }
 
-const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 const NOTHING: ByteRange = { start: 0, end: 0 };
 /** What other members ask for has one share of the fetches. If it is used up, they fetch it themselves. */
 const OTHER_MEMBERS = '*members';
 
 /** Fetches content of other registries into the blobs of the cluster, about once for all members. */
 export class Mirror implements RegistryMirror {
-  readonly #parts: MirrorDependencies;
+  readonly #dependencies: MirrorDependencies;
   readonly #limits: BlobLimits;
   readonly #client: RegistryClient;
   readonly #fetches = new Map<string, Fetch>();
@@ -57,7 +56,7 @@ export class Mirror implements RegistryMirror {
   readonly #avoided = new Map<string, number>();
 
   constructor(dependencies: MirrorDependencies, { registries, limits }: MirrorOptions) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#limits = limits;
     this.#count = new SharedLimit('mirrorFetches', limits.mirrorFetches);
     this.#client = new RegistryClient(dependencies, { registries, stallMs: limits.mirrorStallMs });
@@ -74,7 +73,7 @@ export class Mirror implements RegistryMirror {
     const answer = await this.#client.read(repository, { ...request, method: 'GET' });
     const bytes = await answer.bytes(LIMITS.manifestBytes);
     const name: BlobName = { function: 'sha256', hash: createHash('sha256').update(bytes).digest('hex') };
-    await this.#parts.cluster.put(name, singleChunk(bytes), { size: bytes.length, keepUntil: null });
+    await this.#dependencies.cluster.put(name, singleChunk(bytes), { size: bytes.length, keepUntil: null });
     return name;
   }
 
@@ -83,7 +82,7 @@ export class Mirror implements RegistryMirror {
   }
 
   async beginFetch(content: MirroredContent, project = NO_PROJECT): Promise<Arrival | null> {
-    let fetcher = this.#parts.self;
+    let fetcher = this.#dependencies.self;
     const providing = this.#provide(content, project, (id) => (fetcher = id));
     while ((await withTimeout(providing, this.#limits.mirrorHoldMs)) === TIMED_OUT) {
       const at = fetcher;
@@ -95,7 +94,7 @@ export class Mirror implements RegistryMirror {
   }
 
   async openArrival({ content, at }: Arrival, range = WHOLE): Promise<OpenBlob['stream']> {
-    const { self, peers } = this.#parts;
+    const { self, peers } = this.#dependencies;
     const opening =
       at === self ? this.openHere(content, range) : peers.readArriving(at, content, range, this.#limits.mirrorFetchMs);
     return (await opening).stream;
@@ -107,12 +106,12 @@ export class Mirror implements RegistryMirror {
    */
   async openHere(content: MirroredContent, range: ByteRange): Promise<OpenBlob> {
     const fetch = this.#fetches.get(keyOf(content));
-    if (!fetch?.progress.announced) return await this.#parts.local.open(content.name, range);
+    if (!fetch?.progress.announced) return await this.#dependencies.local.open(content.name, range);
     return { size: fetch.progress.announced.size ?? 0, stream: this.#follow(fetch, content.name, range) };
   }
 
   async *#follow({ progress, done }: Fetch, name: BlobName, range: ByteRange): OpenBlob['stream'] {
-    const { local } = this.#parts;
+    const { local } = this.#dependencies;
     let { start } = range;
     for await (const bytes of progress.read(local.disk, range, this.#limits)) {
       start += bytes.length;
@@ -124,15 +123,15 @@ export class Mirror implements RegistryMirror {
   }
 
   async #announcedSize(at: NodeId, content: MirroredContent): Promise<number> {
-    if (at === this.#parts.self) return (await this.openHere(content, NOTHING)).size;
-    const { size, close } = await this.#parts.peers.readArriving(at, content, NOTHING);
+    if (at === this.#dependencies.self) return (await this.openHere(content, NOTHING)).size;
+    const { size, close } = await this.#dependencies.peers.readArriving(at, content, NOTHING);
     close();
     return size;
   }
 
   /** @param onFetcher called with each member that is tried */
   async #provide(content: MirroredContent, project: string, onFetcher: (id: NodeId) => void): Promise<void> {
-    const { self, peers, clock, logger } = this.#parts;
+    const { self, peers, clock, logger } = this.#dependencies;
     const { registry } = content.repository;
     this.#client.expectMirrored(registry);
     if (await this.#isStored(content)) return;
@@ -180,7 +179,7 @@ export class Mirror implements RegistryMirror {
     // It may have arrived since the caller looked for it.
     if (await this.#isStored(content)) return;
     const digest = formatName(name);
-    this.#parts.logger.info({ ...repository, [kind]: digest }, 'fetching from a registry');
+    this.#dependencies.logger.info({ ...repository, [kind]: digest }, 'fetching from a registry');
     // Also ends the answer if it cannot be stored, for example because the disk is full.
     const ended = new AbortController();
     const signal = AbortSignal.any([ended.signal, AbortSignal.timeout(mirrorFetchMs)]);
@@ -190,7 +189,7 @@ export class Mirror implements RegistryMirror {
       const size = Number(answer.headers['content-length']);
       progress.announced = { size: Number.isSafeInteger(size) ? size : null };
       const onWritten = progress.wrote.bind(progress);
-      await this.#parts.cluster.put(name, answer.body(maxBytes), { size: null, keepUntil: null, onWritten });
+      await this.#dependencies.cluster.put(name, answer.body(maxBytes), { size: null, keepUntil: null, onWritten });
     } catch (error) {
       if (!(error instanceof Rejection) || error.code !== 'hashMismatch') throw error;
       throw new Fault('peerUnreachable', `${repository.registry} sent content that does not match ${digest}`);
@@ -200,7 +199,7 @@ export class Mirror implements RegistryMirror {
   }
 
   async #isStored({ name }: MirroredContent): Promise<boolean> {
-    return (await this.#parts.cluster.missing([name], 'durable')).length === 0;
+    return (await this.#dependencies.cluster.missing([name], 'durable')).length === 0;
   }
 
   /**
@@ -208,7 +207,7 @@ export class Mirror implements RegistryMirror {
    * the content at the same time.
    */
   #membersFor({ name, repository }: MirroredContent): readonly NodeId[] {
-    const { self, holders, clock } = this.#parts;
+    const { self, holders, clock } = this.#dependencies;
     const now = clock();
     const reachable = new Set([self, ...holders.reachable()]);
     const ranked = rankHolders(name, holders.all()).filter((id) => reachable.has(id));

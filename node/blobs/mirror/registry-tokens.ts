@@ -29,17 +29,17 @@ const granted = z.object({
 
 /** Anonymous tokens for repositories (https://distribution.github.io/distribution/spec/auth/token/). */
 export class RegistryTokens {
-  readonly #parts: RegistryTokensDependencies;
+  readonly #dependencies: RegistryTokensDependencies;
   readonly #tokens = createLru<string, { readonly token: string; readonly usedUntil: number }>(TOKENS_MAX);
 
   constructor(dependencies: RegistryTokensDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /** Null when there is none, or it is about to expire. */
   find(repository: MirroredRepository): string | null {
     const known = this.#tokens.get(keyOf(repository));
-    return known !== undefined && this.#parts.clock() < known.usedUntil ? known.token : null;
+    return known !== undefined && this.#dependencies.clock() < known.usedUntil ? known.token : null;
   }
 
   forget(repository: MirroredRepository): void {
@@ -51,7 +51,7 @@ export class RegistryTokens {
    * @throws as `refusalOf`
    */
   async request(repository: MirroredRepository, challenge: HttpAnswer, signal: AbortSignal): Promise<string> {
-    const { http, clock } = this.#parts;
+    const { http, clock } = this.#dependencies;
     const requestedAt = clock();
     const url = tokenUrl(repository, challenge);
     const answer = await http.follow(url, { signal, headers: { accept: 'application/json' } });

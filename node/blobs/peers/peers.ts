@@ -16,7 +16,8 @@ import {
   SHORT,
   type View,
 } from './bulk-messages.ts';
-import type { Acknowledge, BatchOptions, HeldBlob, PutOptions } from '../local/local-store.ts';
+import type { Acknowledge, BatchOptions, PutOptions } from '../local/local-store.ts';
+import type { HeldBlob } from '../local/pack-format.ts';
 import type { MirroredContent } from '../api/registry-mirror.ts';
 
 /** Sends requests to members on the bulk network; implemented by `BulkNetwork`. */

@@ -1,10 +1,11 @@
+import type { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
 import { rankHolders } from '../../../src/content/cas/placement.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
+import { createLru } from '../../platform/lru.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Durability } from '../cluster/durability.ts';
 import type { Holders } from '../peers/holders.ts';
-import { MissCache } from '../peers/miss-cache.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { ResultTable } from './result-table.ts';
 
@@ -26,48 +27,50 @@ export type LookUp = 'first' | 'again';
  * again.
  */
 export class Results {
-  readonly #parts: ResultsDependencies;
+  readonly #dependencies: ResultsDependencies;
   readonly #copies: number;
-  /** The keys for which the other members were just asked in vain. */
-  readonly #misses: MissCache;
+  /** The keys for which the other members were asked in vain, and when. */
+  readonly #misses: LRUCache<string, number>;
+  readonly #missMs: number;
 
   constructor(
     dependencies: ResultsDependencies,
     options: { readonly copies: number } & Pick<BlobLimits, 'missMs' | 'misses'>,
   ) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#copies = options.copies;
-    this.#misses = new MissCache({ forMs: options.missMs, size: options.misses });
+    this.#misses = createLru(options.misses);
+    this.#missMs = options.missMs;
   }
 
   /** @param key 64 hexadecimal digits. Never rejects: an unreadable result counts as missing */
   async get(key: string, lookUp: LookUp = 'first'): Promise<Uint8Array | null> {
-    const { self, table, peers, logger } = this.#parts;
+    const { self, table, peers, logger } = this.#dependencies;
     try {
       const here = table.get(key);
       if (here !== null) return here;
     } catch (err) {
       logger.warn({ err, key }, 'a result cannot be read');
     }
-    const name = { function: 'sha256', hash: key } as const;
+    const hasJustMissed = performance.now() - (this.#misses.peek(key) ?? -Infinity) < this.#missMs;
     // One more than the number of holders, since a new member may rank higher than the one that has the result.
     const candidates = this.#ranked(key).slice(0, this.#copies + 1);
-    if (candidates.length === 1 || (lookUp === 'again' && this.#misses.has(name, performance.now()))) return null;
-    this.#misses.remove(name);
+    if (candidates.length === 1 || (lookUp === 'again' && hasJustMissed)) return null;
+    this.#misses.delete(key);
     for (const id of candidates) {
       if (id === self) continue;
       const found = await peers.readResult(id, key).catch(() => null);
       if (found !== null) return found;
     }
-    this.#misses.add(name, performance.now());
+    this.#misses.set(key, performance.now());
     return null;
   }
 
   /** @throws as `Durability.expectCopies` */
   async put(key: string, bytes: Uint8Array): Promise<void> {
-    const { self, table, peers, holders, durability } = this.#parts;
+    const { self, table, peers, holders, durability } = this.#dependencies;
     const name = { function: 'sha256', hash: key } as const;
-    this.#misses.remove(name);
+    this.#misses.delete(key);
     const left = [...rankHolders(name, holders.accepting())];
     const failures: unknown[] = [];
     let copies = 0;
@@ -84,7 +87,7 @@ export class Results {
   }
 
   #ranked(key: string): readonly NodeId[] {
-    const { self, holders } = this.#parts;
+    const { self, holders } = this.#dependencies;
     return rankHolders({ function: 'sha256', hash: key }, [self, ...holders.reachable()]);
   }
 }

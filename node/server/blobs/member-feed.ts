@@ -25,7 +25,7 @@ export interface MemberFeedDependencies {
  * is asked for it whenever it connects.
  */
 export class MemberFeed {
-  readonly #parts: MemberFeedDependencies;
+  readonly #dependencies: MemberFeedDependencies;
   readonly #known = new Map<NodeId, BulkAddresses>();
   readonly #fetching = new Set<NodeId>();
   readonly #timers = new Set<NodeJS.Timeout>();
@@ -34,7 +34,7 @@ export class MemberFeed {
   #stopped = false;
 
   constructor(dependencies: MemberFeedDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     dependencies.network.onConnectivity((peer, state) => {
       if (state === 'up') this.#fetchAddresses(peer);
       this.refresh();
@@ -42,7 +42,7 @@ export class MemberFeed {
   }
 
   start(): void {
-    for (const peer of this.#parts.network.connected()) this.#fetchAddresses(peer);
+    for (const peer of this.#dependencies.network.connected()) this.#fetchAddresses(peer);
     this.refresh();
   }
 
@@ -54,7 +54,7 @@ export class MemberFeed {
   /** Must be called when the membership or a member's requested role has changed. */
   refresh(): void {
     if (this.#stopped) return;
-    const { self, network, members, isLeaving, learners, blobs, logger } = this.#parts;
+    const { self, network, members, isLeaving, learners, blobs, logger } = this.#dependencies;
     const connected = new Set(network.connected());
     const all = [...members().keys()].map((id): BlobMember => {
       const { addresses = null, store = null } = this.#known.get(id) ?? {};
@@ -80,12 +80,13 @@ export class MemberFeed {
       if (answer !== null) {
         this.#known.set(peer, answer);
         this.refresh();
-      } else if (this.#parts.network.connected().includes(peer)) this.#retryLater(() => this.#fetchAddresses(peer));
+      } else if (this.#dependencies.network.connected().includes(peer))
+        this.#retryLater(() => this.#fetchAddresses(peer));
     });
   }
 
   async #requestAddresses(peer: NodeId): Promise<BulkAddresses | null> {
-    const { network, logger } = this.#parts;
+    const { network, logger } = this.#dependencies;
     try {
       return await dispatch(network, peer, { kind: 'tellWhereabouts' }, REQUEST_TIMEOUT_MS);
     } catch (error) {

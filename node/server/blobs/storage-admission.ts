@@ -28,14 +28,14 @@ type Propose = Parameters<ProposalGate['pass']>[2];
  * space (ADR 65). The state does not know what trees contain, so the proposing node measures them in its blob thread.
  */
 export class StorageAdmission implements ProposalGate {
-  readonly #parts: StorageAdmissionDependencies;
+  readonly #dependencies: StorageAdmissionDependencies;
   /** By top-level project: each claim is measured together with those that were admitted before it. */
   readonly #locks = new KeyedLock<string>(topLevelOf);
   /** By principal: resolves once its latest submissions were proposed. */
   readonly #submitting = new Map<string, Promise<void>>();
 
   constructor(dependencies: StorageAdmissionDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   pass(principal: Principal, commands: readonly Command[], propose: Propose): Promise<readonly CommandResult[]> {
@@ -45,7 +45,7 @@ export class StorageAdmission implements ProposalGate {
 
   /** The bytes of the inputs of these projects, each with all below it. `stale`: 0 until this node has caught up. */
   async inputsOf(projects: readonly string[], consistency: Consistency): Promise<readonly number[]> {
-    const { feed, blobs } = this.#parts;
+    const { feed, blobs } = this.#dependencies;
     if (!feed.isReporting && consistency !== 'stale') await feed.ready();
     const sizes = new Map<string, NeededSize>();
     for (const name of new Set(projects.map(topLevelOf))) sizes.set(name, await blobs.measure(name, 'exactJobs'));
@@ -89,7 +89,7 @@ export class StorageAdmission implements ProposalGate {
     commands: readonly Command[],
     held: DisposableStack,
   ): Promise<readonly (Refusal | null)[]> {
-    const { replica, feed } = this.#parts;
+    const { replica, feed } = this.#dependencies;
     const full = new Map<string, Refusal>();
     const admit = async (claim: Claim): Promise<Refusal | null> => {
       if (!feed.isReporting) await feed.ready();
@@ -115,7 +115,7 @@ export class StorageAdmission implements ProposalGate {
 
   /** @param release ends the hold on the content of the claim */
   async #check(claim: Claim, release: () => void): Promise<Refusal | null> {
-    const { replica, blobs } = this.#parts;
+    const { replica, blobs } = this.#dependencies;
     const { project } = claim;
     if (await this.#surelyFits(claim)) return null;
     await replica.barrier();
@@ -134,7 +134,7 @@ export class StorageAdmission implements ProposalGate {
 
   /** By figures that may be too high, but need only what is new to be read. */
   async #surelyFits(claim: Claim): Promise<boolean> {
-    const { replica, blobs } = this.#parts;
+    const { replica, blobs } = this.#dependencies;
     const { project, use } = claim;
     // Names stay whatever their size, so those that other nodes have admitted must be known.
     if (use === 'names') await replica.barrier();
@@ -146,7 +146,7 @@ export class StorageAdmission implements ProposalGate {
   }
 
   #quotaInTheWay({ project, use, namedBytes }: Claim, { inputs }: NeededSize): Quota | null {
-    const { state } = this.#parts.replica;
+    const { state } = this.#dependencies.replica;
     if (use === 'names' && namedBytes <= 0) return null;
     return findAbove(state, project, (name, { storageBytes }) => {
       const bytes = storageOf(state, name).files + inputsIn(inputs, name) + namedBytes;
@@ -157,7 +157,7 @@ export class StorageAdmission implements ProposalGate {
   /** The least recently used caches of the project that have these bytes together; none if they are not enough. */
   #cachesThatGiveWay({ project, names, mayDeleteCaches }: Claim, bytes: number): readonly DeletedName[] {
     if (!mayDeleteCaches || bytes <= 0) return [];
-    const caches = [...this.#parts.replica.state.names.in(CACHE_SPACE, project).values()];
+    const caches = [...this.#dependencies.replica.state.names.in(CACHE_SPACE, project).values()];
     // One that is being replaced goes first, because it is counted together with its replacement.
     const order = (cache: (typeof caches)[number]): number => (names.has(nameKey(cache)) ? 0 : cache.usedAt);
     let sum = 0;
@@ -170,7 +170,7 @@ export class StorageAdmission implements ProposalGate {
   #refusal({ project }: Claim, quota: Quota | null, wanted: NeededSize, now: NeededSize): Refusal {
     if (quota !== null) {
       const { project: name, value, bytes } = quota;
-      const stored = storageOf(this.#parts.replica.state, name).files + inputsIn(now.inputs, name);
+      const stored = storageOf(this.#dependencies.replica.state, name).files + inputsIn(now.inputs, name);
       const what = `the project ${name} stores ${stored} bytes of ${value} in inputs, outputs, caches and images`;
       return refuseOver(
         'storageFull',

@@ -63,7 +63,7 @@ export class ContentClients {
     const isFound = await this.#call(at, kind, [reference], async (store) => {
       try {
         if (kind === 'stat') return (await store.stat(name))?.size === name.size;
-        if (kind === 'fetch') await store.fetchAll([name]);
+        if (kind === 'fetch' && !(await store.fetch(name))) return false;
         return Buffer.compare(await concat((await store.read(name, WHOLE)).stream), bytes) === 0;
       } catch (error) {
         if (error instanceof Rejection && error.code === 'notFound') return false;

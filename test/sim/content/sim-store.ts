@@ -1,7 +1,8 @@
 import { type ByteRange, clampRange, concat } from '../../../node/blobs/bytes/blob-bytes.ts';
 import type { BlobIndex, UsedBlob } from '../../../node/blobs/local/blob-index.ts';
 import { Eviction, type EvictionDependencies } from '../../../node/blobs/local/eviction.ts';
-import type { BatchOptions, HeldBlob, LocalStore, OpenBlob, Stored } from '../../../node/blobs/local/local-store.ts';
+import type { BatchOptions, LocalStore, OpenBlob, Stored } from '../../../node/blobs/local/local-store.ts';
+import type { HeldBlob } from '../../../node/blobs/local/pack-format.ts';
 import { Pins } from '../../../node/blobs/local/pins.ts';
 import { singleChunk } from '../../../node/platform/streams/single-chunk.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
