@@ -20,7 +20,7 @@ import type {
   PutResult,
 } from './api/blob-store.ts';
 import type { InputSharing, JobTrees, JobTreesOptions, OutputPlaces, TreeBlobs, TreePart } from './api/job-trees.ts';
-import type { LogPack, LogPacks } from './api/log-packs.ts';
+import type { LogArchive, LogArchives } from './api/log-packs.ts';
 import type { Arrival, MirroredContent, MirroredRegistry, RegistryMirror } from './api/registry-mirror.ts';
 import type { CheckedTree, ClaimedTree, ProvenRead, Receipt, WorkerBlobs, WorkerPut } from './api/worker-blobs.ts';
 import { type ByteRange, WHOLE } from './bytes/blob-bytes.ts';
@@ -39,7 +39,7 @@ import { NeededBlobs } from './needed/needed-blobs.ts';
 import type { NeededChange, NeededSize, Precision } from './needed/needs.ts';
 import type { BulkHandlers } from './network/bulk-network.ts';
 import { type BlobNetwork, type BulkSettings, type StartNetwork, startNetwork } from './network/start-network.ts';
-import { packLogs } from './pack-logs.ts';
+import { storeLogs } from './pack-logs.ts';
 import type { BlobMember, BlobMembers, Holders } from './peers/holders.ts';
 import { putAll } from './put-all.ts';
 import { Replication } from './replication.ts';
@@ -69,7 +69,7 @@ export interface BlobHostOptions {
  * The blob store of a node: it connects the parts, and has a method for each request. It lives in the blob thread, where
  * the gRPC layers call it directly. The main thread calls it through `BlobClient`.
  */
-export class BlobHost implements BlobStore, JobTrees, LogPacks, RegistryMirror, WorkerBlobs {
+export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirror, WorkerBlobs {
   /** Folders of trees: the jobs of a graph share most of them, and the outputs of one job are soon read by the next. */
   readonly folders: FolderCache;
   readonly uploads: Uploads;
@@ -241,8 +241,8 @@ export class BlobHost implements BlobStore, JobTrees, LogPacks, RegistryMirror, 
     return await this.#trees.checkDisk(removable);
   }
 
-  async packLogs(folder: string, attempts: readonly AttemptKey[], project?: string): Promise<LogPack> {
-    return await packLogs(folder, attempts, (digest, bytes) => {
+  async storeLogs(folder: string, attempts: readonly AttemptKey[], project?: string): Promise<LogArchive> {
+    return await storeLogs(folder, attempts, (digest, bytes) => {
       const keepUntil = Date.now() + LIMITS.retentionMs;
       return this.put(digest, bytes, { size: digest.size, keepUntil, project: reportsOf(project) });
     });

@@ -8,23 +8,23 @@ import type { ArchivedLog } from '../../src/state/proposal.ts';
 import { type AttemptLayout, attemptLayout, type AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import { formatMark, type OutputMark, parseMarks } from '../platform/attempts/output-times.ts';
 import { type OutputExtent, partsInOrder } from '../platform/attempts/parts-in-order.ts';
-import type { LogPack } from './api/log-packs.ts';
+import type { LogArchive } from './api/log-packs.ts';
 
 const KIB = 1024;
 
-/** Internal limits for packing logs into blobs. */
-export const LOG_PACK_LIMITS = {
-  /** A pack is closed when it reaches this size; a larger log gets a pack of its own. */
-  packBytes: 4 * 1024 * KIB,
+/** Internal limits for archiving logs into blobs. */
+export const STORE_LOGS_LIMITS = {
+  /** An archive is closed when it reaches this size; a larger log gets an archive of its own. */
+  archiveBytes: 4 * 1024 * KIB,
   /** Outputs up to this size are read once. Larger ones are read twice: for the hash and for the put. */
   heldBytes: 16 * KIB,
-  /** Logs that are packed before the thread yields to other work. */
+  /** Logs that are archived before the thread yields to other work. */
   logsPerTurn: 64,
 } as const;
 
-export type PutPack = (digest: Digest, bytes: AsyncIterable<Uint8Array>) => Promise<unknown>;
+export type PutArchive = (digest: Digest, bytes: AsyncIterable<Uint8Array>) => Promise<unknown>;
 
-/** Part of a pack: the bytes of a short output, or the path of a long one, which is read when needed. */
+/** Part of an archive: the bytes of a short output, or the path of a long one, which is read when needed. */
 type Segment = Uint8Array | { readonly path: string; readonly size: number };
 
 interface FoundLog {
@@ -35,25 +35,25 @@ interface FoundLog {
 const CHUNK_BYTES = 256 * 1024;
 
 /**
- * See `LogPacks`. Reads synchronously, which blocks this thread for a moment but keeps the thread pool free for syncs
+ * See `LogArchives`. Reads synchronously, which blocks this thread for a moment but keeps the thread pool free for syncs
  * of the consensus log.
  */
-export async function packLogs(folder: string, attempts: readonly AttemptKey[], put: PutPack): Promise<LogPack> {
-  const { packBytes, logsPerTurn } = LOG_PACK_LIMITS;
+export async function storeLogs(folder: string, attempts: readonly AttemptKey[], put: PutArchive): Promise<LogArchive> {
+  const { archiveBytes, logsPerTurn } = STORE_LOGS_LIMITS;
   const logs: ArchivedLog[] = [];
   const large: AttemptKey[] = [];
   const segments: Segment[] = [];
   let size = 0;
   let looked = 0;
   for (const key of attempts) {
-    if (size >= packBytes) break;
+    if (size >= archiveBytes) break;
     looked += 1;
     if (looked % logsPerTurn === 0) await nextTurn();
     const found = findLog(attemptLayout(folder, key));
     if (found === null) continue;
     const { times, stdout, stderr } = found.sizes;
     const bytes = times + stdout + stderr;
-    if (bytes > packBytes && attempts.length > 1) {
+    if (bytes > archiveBytes && attempts.length > 1) {
       large.push(key);
       continue;
     }
@@ -68,16 +68,16 @@ export async function packLogs(folder: string, attempts: readonly AttemptKey[], 
   return { blob: formatName(digest), logs, left, large };
 }
 
-/** The pack of one log that is small enough to be read at once; null if it is missing or larger than `maxBytes`. */
-export function packShortLog(
+/** The archive of one log that is small enough to be read at once; null if it is missing or larger than `maxBytes`. */
+export function readShortLog(
   folder: string,
   key: AttemptKey,
   maxBytes: number,
-): (FoundLog['sizes'] & { readonly pack: Buffer }) | null {
+): (FoundLog['sizes'] & { readonly archive: Buffer }) | null {
   const found = findLog(attemptLayout(folder, key));
   if (found === null || !found.segments.every((segment) => segment instanceof Uint8Array)) return null;
-  const pack = Buffer.concat(found.segments);
-  return pack.length > maxBytes ? null : { ...found.sizes, pack };
+  const archive = Buffer.concat(found.segments);
+  return archive.length > maxBytes ? null : { ...found.sizes, archive };
 }
 
 /** Null when this node has no output of the attempt. */
@@ -120,7 +120,7 @@ function marksOf({ times }: AttemptLayout): readonly OutputMark[] {
 function segmentOf(layout: AttemptLayout, { stream, size }: OutputExtent): readonly Segment[] {
   if (size === 0) return [];
   const segment = { path: layout[stream], size };
-  return [size > LOG_PACK_LIMITS.heldBytes ? segment : Buffer.concat([...chunksOf(segment)])];
+  return [size > STORE_LOGS_LIMITS.heldBytes ? segment : Buffer.concat([...chunksOf(segment)])];
 }
 
 async function nameOf(segments: readonly Segment[]) {

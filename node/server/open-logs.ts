@@ -4,7 +4,7 @@ import type { JobId } from '../../src/base/ids.ts';
 import type { EndedAttempt } from '../../src/jobs/job.ts';
 import { levelOf } from '../../src/state/tables/cluster-level.ts';
 import { isLive, type ClusterState } from '../../src/state/tables/state.ts';
-import type { LogPacks } from '../blobs/api/log-packs.ts';
+import type { LogArchives } from '../blobs/api/log-packs.ts';
 import { systemDisk } from '../blobs/bytes/disk.ts';
 import { runnerLayout, runnerRoot, type AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import type { LogReader } from '../runner/protocol/ports.ts';
@@ -36,14 +36,14 @@ export interface MemberLogs {
 export function openLogs(
   { config: { dataDir }, network, registry, logger }: Foundation,
   replica: Replica,
-  { blobs, jobs }: { readonly blobs: LogPacks; readonly jobs: JobStore },
+  { blobs, jobs }: { readonly blobs: LogArchives; readonly jobs: JobStore },
 ): MemberLogs {
   const { self } = network;
   const shared = {
     self,
     replica,
     logger,
-    packs: blobs,
+    archives: blobs,
     now: Date.now,
     state: () => replica.state,
     level: () => levelOf(replica.state),

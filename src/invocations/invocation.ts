@@ -29,22 +29,22 @@ export interface InvocationFacts {
 /** The stored events. They are durable up to number `last`, counted from 1, in blobs that follow each other. */
 export interface KeptEvents {
   readonly last: number;
-  readonly packs: readonly EventPack[];
-  /** The packs were not in the restored backup. */
+  readonly packs: readonly EventBlob[];
+  /** The blobs were not in the restored backup. */
   readonly lost?: true;
 }
 
-export interface EventPack {
+export interface EventBlob {
   /** For example `sha256:…`. */
   readonly blob: string;
   readonly bytes: number;
 }
 
 /**
- * The maximum number of packs of one invocation. Packs are merged as they arrive, so a long build has hardly more than
+ * The maximum number of event blobs of one invocation. They are merged as they arrive, so a long build has hardly more than
  * a short one.
  */
-export const EVENT_PACKS_MAX = 512;
+export const EVENT_BLOBS_MAX = 512;
 
 export const NO_EVENTS: KeptEvents = { last: 0, packs: [] };
 

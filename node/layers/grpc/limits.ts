@@ -51,7 +51,7 @@ export const GRPC_LIMITS = {
   eventBatchBytes: MIB,
   eventBatchMs: 500,
   /** Maximum bytes of one blob of events. */
-  eventPackBytes: 8 * MIB,
+  eventBlobBytes: 8 * MIB,
   /**
    * Maximum characters of an error's details, which may contain text of the client. They are sent in a header, where a
    * character takes up to 9 bytes, and many clients accept no more than 8 KiB of headers.

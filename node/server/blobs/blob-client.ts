@@ -1,7 +1,7 @@
 import type { Level, Logger } from 'pino';
 import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import type { JobTrees } from '../../blobs/api/job-trees.ts';
-import type { LogPacks } from '../../blobs/api/log-packs.ts';
+import type { LogArchives } from '../../blobs/api/log-packs.ts';
 import type { RegistryMirror } from '../../blobs/api/registry-mirror.ts';
 import type { WorkerBlobs } from '../../blobs/api/worker-blobs.ts';
 import type { BlobHost, BlobHostOptions } from '../../blobs/blob-host.ts';
@@ -15,7 +15,7 @@ export interface BlobClient
   extends
     BlobStore,
     JobTrees,
-    LogPacks,
+    LogArchives,
     RegistryMirror,
     WorkerBlobs,
     Pick<
@@ -36,7 +36,7 @@ export interface BlobClientDependencies {
 
 /** A report that content is no longer needed waits at most this long for another message, instead of waking the thread. */
 const DROPPED_NEEDS_MS = 100;
-const JOB_WRITES: ReadonlySet<string> = new Set<keyof BlobClient>(['keep', 'packLogs', 'putForWorker', 'checkTree']);
+const JOB_WRITES: ReadonlySet<string> = new Set<keyof BlobClient>(['keep', 'storeLogs', 'putForWorker', 'checkTree']);
 const LOG_LEVELS: Readonly<Record<number, Level>> = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error' };
 
 /** Starts the blob thread. @throws Fault `diskFull`, `diskFailed`, `corrupt` when the store cannot be opened */

@@ -6,15 +6,15 @@ import type { EndedCommand } from '../../../src/state/commands/ended.ts';
 import type { KeepLogCommand } from '../../../src/state/commands/keep-log.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { LogRecord } from '../../../src/state/tables/records.ts';
-import type { LogPack, LogPacks } from '../../blobs/api/log-packs.ts';
-import { packShortLog } from '../../blobs/pack-logs.ts';
+import type { LogArchive, LogArchives } from '../../blobs/api/log-packs.ts';
+import { readShortLog } from '../../blobs/pack-logs.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import { createLru } from '../../platform/lru.ts';
 import { COPIES_WAIT_MS, isMachineFault, isUnavailable } from '../../worker/files/file-failures.ts';
 import { LOG_ARCHIVE_LIMITS } from './limits.ts';
 
 export interface DurableEndsDependencies {
-  readonly packs: LogPacks;
+  readonly archives: LogArchives;
   readonly projectOf: (attempt: AttemptKey) => Promise<string | undefined>;
   /** False once its job is being cancelled. */
   readonly canSucceed: (attempt: AttemptKey) => boolean;
@@ -35,8 +35,8 @@ interface Archived {
 export class DurableEnds {
   readonly #dependencies: DurableEndsDependencies;
   readonly #folder: string;
-  /** A report that is repeated does not pack a long log again. */
-  readonly #long = createLru<string, Promise<LogPack>>(LOG_ARCHIVE_LIMITS.longLogs);
+  /** A report that is repeated does not archive a long log again. */
+  readonly #long = createLru<string, Promise<LogArchive>>(LOG_ARCHIVE_LIMITS.longLogs);
   readonly figures = { waiting: 0, archived: 0 };
 
   /** @param folder of the logs, in the layout of the runner */
@@ -47,7 +47,7 @@ export class DurableEnds {
 
   /** Stores a long log ahead of `withLogs`, where it would delay other ends. Never rejects. */
   prepare(ending: Ending): Promise<unknown> | undefined {
-    return isLong(ending) ? this.#packAlone(ending).catch(() => {}) : undefined;
+    return isLong(ending) ? this.#archiveAlone(ending).catch(() => {}) : undefined;
   }
 
   /**
@@ -84,11 +84,11 @@ export class DurableEnds {
       const { job, attempt, end } = ended;
       if ((end.logBytes ?? Infinity) > Math.min(shortLogBytes, room)) continue;
       try {
-        const found = packShortLog(this.#folder, ended, shortLogBytes);
+        const found = readShortLog(this.#folder, ended, shortLogBytes);
         if (found === null) continue;
-        const { pack, ...sizes } = found;
-        short.set(ended, { kind: 'keepLog', job, attempt, ...sizes, bytes: pack.toString('base64') });
-        room -= pack.length;
+        const { archive, ...sizes } = found;
+        short.set(ended, { kind: 'keepLog', job, attempt, ...sizes, bytes: archive.toString('base64') });
+        room -= archive.length;
       } catch {
         // `#archive` reports why the log cannot be read.
       }
@@ -105,7 +105,7 @@ export class DurableEnds {
       const [first] = group;
       if (first === undefined) continue;
       try {
-        const { blob, logs, left, large } = await (isLong(first) ? this.#packAlone(first) : this.#pack(group));
+        const { blob, logs, left, large } = await (isLong(first) ? this.#archiveAlone(first) : this.#archive(group));
         if (blob !== null) records.push({ kind: 'archiveLogs', blob, logs });
         groups.push(among(group, left), ...among(group, large).map((end) => [end]));
       } catch (error) {
@@ -125,21 +125,22 @@ export class DurableEnds {
     return withoutSuccess(noted);
   }
 
-  #packAlone(ending: Ending): Promise<LogPack> {
+  #archiveAlone(ending: Ending): Promise<LogArchive> {
     const key = `${attemptName(ending)} ${ending.end.logBytes}`;
-    const packing = this.#long.get(key) ?? this.#dependencies.projectOf(ending).then((of) => this.#pack([ending], of));
-    this.#long.set(key, packing);
-    packing.catch(() => this.#long.delete(key));
-    return packing;
+    const archiving =
+      this.#long.get(key) ?? this.#dependencies.projectOf(ending).then((of) => this.#archive([ending], of));
+    this.#long.set(key, archiving);
+    archiving.catch(() => this.#long.delete(key));
+    return archiving;
   }
 
-  #pack(endings: readonly Ending[], project?: string): Promise<LogPack> {
+  #archive(endings: readonly Ending[], project?: string): Promise<LogArchive> {
     const attempts = endings.map(({ job, attempt }) => ({ job, attempt }));
-    return this.#dependencies.packs.packLogs(this.#folder, attempts, project);
+    return this.#dependencies.archives.storeLogs(this.#folder, attempts, project);
   }
 }
 
-/** Whether this is a log in the state that `LogArchiver` should still pack. */
+/** Whether this is a log in the state that `LogArchiver` should still archive. */
 export function movesToBlob(log: LogRecord | KeepLogCommand): boolean {
   return 'bytes' in log && log.times + log.stdout + log.stderr > LOG_ARCHIVE_LIMITS.stayingLogBytes;
 }

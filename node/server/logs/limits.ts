@@ -14,7 +14,7 @@ export const LOG_ARCHIVE_LIMITS = {
   /** A longer log is stored alone before its end. This many of them are remembered, in case an end is repeated. */
   longLogBytes: MIB,
   longLogs: 256,
-  /** How long the first log of a pack waits for others. */
+  /** How long the first log of an archive waits for others. */
   gatherMs: 1000,
   /** The largest number of attempts that wait to be archived. Further ones are found on disk once these are done. */
   waiting: 40_000,

@@ -4,7 +4,7 @@ import type { Registry } from 'prom-client';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleepOrAbort, sleep } from '../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { LOGS_PER_PACK } from '../../../src/state/commands/archive-logs.ts';
+import { LOGS_PER_ARCHIVE } from '../../../src/state/commands/archive-logs.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
 import { collectedMetrics } from '../observability/collected-metrics.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -15,12 +15,12 @@ import {
   type AttemptKey,
 } from '../../platform/attempts/attempt-layout.ts';
 import { LOG_ARCHIVE_LIMITS, type LogArchiveLimits } from './limits.ts';
-import type { LogPacks } from '../../blobs/api/log-packs.ts';
+import type { LogArchives } from '../../blobs/api/log-packs.ts';
 
 const FLUSH_POLL_MS = 10;
 
 export interface LogArchiverDependencies {
-  readonly packs: LogPacks;
+  readonly archives: LogArchives;
   readonly replica: Pick<Replica, 'propose' | 'barrier'>;
   /** Whether the job is kept and the location of this attempt's log is not recorded yet. */
   readonly lacksLog: (attempt: AttemptKey) => Promise<boolean>;
@@ -38,7 +38,7 @@ export interface LogArchiverOptions {
 }
 
 /**
- * Logs that wait to be archived, one pack at a time. A pack holds many logs, or a single one that is large or has
+ * Logs that wait to be archived, one archive at a time. An archive holds many logs, or a single one that is large or has
  * failed before.
  */
 interface Lane {
@@ -71,7 +71,7 @@ export class LogArchiver {
     this.#dependencies = dependencies;
     this.#options = options;
     this.#limits = { ...LOG_ARCHIVE_LIMITS, ...options.limits };
-    this.#small = newLane(LOGS_PER_PACK, this.#limits);
+    this.#small = newLane(LOGS_PER_ARCHIVE, this.#limits);
     this.#large = newLane(1, this.#limits);
   }
 
@@ -131,13 +131,13 @@ export class LogArchiver {
 
   /** @returns the attempts that are done in this lane */
   async #archive(waiting: readonly AttemptKey[]): Promise<readonly AttemptKey[]> {
-    const { packs, replica, lacksLog, projectOf } = this.#dependencies;
+    const { archives, replica, lacksLog, projectOf } = this.#dependencies;
     const lacking = await Promise.all(waiting.map(lacksLog));
     const attempts = waiting.filter((_, at) => lacking[at]);
     if (attempts.length === 0) return waiting;
-    // A large log is packed alone, so its project loses it before others lose theirs.
+    // A large log is archived alone, so its project loses it before others lose theirs.
     const project = attempts.length === 1 ? await projectOf(attempts[0] as AttemptKey) : undefined;
-    const { blob, logs, left, large } = await packs.packLogs(this.#options.folder, attempts, project);
+    const { blob, logs, left, large } = await archives.storeLogs(this.#options.folder, attempts, project);
     if (blob !== null) {
       const copied = this.#options.logs === 'copied' ? ({ copied: true } as const) : {};
       const [result] = await replica.propose(SYSTEM, [{ kind: 'archiveLogs', blob, logs, ...copied }]);

@@ -33,7 +33,7 @@ export interface ArchivedLog {
 }
 
 /** Logs in one blob, so that no entry takes long. */
-export const LOGS_PER_PACK = 1000;
+export const LOGS_PER_ARCHIVE = 1000;
 
 export const ARCHIVED_LOG_CHECKS = {
   job: isNewJobId,
@@ -47,7 +47,7 @@ export const archiveLogs: CommandDefinition<ArchiveLogsCommand> = {
   kind: 'archiveLogs',
   isValid: fieldsOf<ArchiveLogsCommand>({
     blob: isName,
-    logs: listOf(LOGS_PER_PACK, shape(ARCHIVED_LOG_CHECKS)),
+    logs: listOf(LOGS_PER_ARCHIVE, shape(ARCHIVED_LOG_CHECKS)),
     copied: optional(oneOf(true)),
   }),
   scope: null,

@@ -7,7 +7,7 @@ import { type CommandDefinition, fieldsOf } from './definition.ts';
 /** A short log in the entry that ends its attempt, where it needs no further sync. */
 export interface KeepLogCommand extends ArchivedLog {
   readonly kind: 'keepLog';
-  /** What a pack with only this log would contain, in base64. */
+  /** What an archive with only this log would contain, in base64. */
   readonly bytes: string;
 }
 

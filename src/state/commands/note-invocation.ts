@@ -1,6 +1,6 @@
 import {
-  EVENT_PACKS_MAX,
-  type EventPack,
+  EVENT_BLOBS_MAX,
+  type EventBlob,
   type Invocation,
   INVOCATION_ID,
   type InvocationFacts,
@@ -39,7 +39,7 @@ export interface NoteInvocationCommand {
   readonly facts: InvocationFacts;
 }
 
-const isEventPack = shape({ blob: isName, bytes: isCount } satisfies ChecksOf<EventPack>);
+const isEventBlob = shape({ blob: isName, bytes: isCount } satisfies ChecksOf<EventBlob>);
 const isFacts = partialShape({
   command: isName,
   user: isName,
@@ -57,7 +57,7 @@ export const noteInvocation: CommandDefinition<NoteInvocationCommand> = {
     id: (id) => isId(id) && INVOCATION_ID.test(id as string),
     project: isName,
     after: isCount,
-    events: shape({ last: isCount, packs: listOf(EVENT_PACKS_MAX, isEventPack) } satisfies ChecksOf<
+    events: shape({ last: isCount, packs: listOf(EVENT_BLOBS_MAX, isEventBlob) } satisfies ChecksOf<
       Omit<KeptEvents, 'lost'>
     >),
     facts: isFacts,

@@ -279,11 +279,11 @@ export interface RetiredKey {
 /** Where the archived log of an attempt lies: `times`, `stdout` and `stderr` bytes, one after the other. */
 export type LogRecord = LogExtent & LogPlace;
 
-/** A blob as `sha256:…`, or a short pack itself in base64. */
+/** A blob as `sha256:…`, or a short archive itself in base64. */
 type LogPlace = { readonly blob: string } | { readonly bytes: string };
 
 interface LogExtent {
-  /** Its offset in the pack. */
+  /** Its offset in the archive. */
   readonly at: number;
   readonly times: number;
   readonly stdout: number;

@@ -2,8 +2,8 @@ import { appendFileSync, mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ArchivedLogs } from '../../../node/server/logs/archived-logs.ts';
-import { LOG_PACK_LIMITS, packLogs } from '../../../node/blobs/pack-logs.ts';
-import type { LogPack } from '../../../node/blobs/api/log-packs.ts';
+import { STORE_LOGS_LIMITS, storeLogs } from '../../../node/blobs/pack-logs.ts';
+import type { LogArchive } from '../../../node/blobs/api/log-packs.ts';
 import { attemptLayout, type AttemptKey } from '../../../node/platform/attempts/attempt-layout.ts';
 import { createLogReader } from '../../../node/worker/logs/log-reader.ts';
 import type { LogOffsets, LogPiece } from '../../../node/runner/protocol/ports.ts';
@@ -33,15 +33,15 @@ function setUp() {
     if (times !== '') writeFileSync(layout.times, times);
     return key;
   }
-  const pack = (...keys: AttemptKey[]) => packLogs(folder, keys, (digest, bytes) => blobs.put(digest, bytes));
+  const archive = (...keys: AttemptKey[]) => storeLogs(folder, keys, (digest, bytes) => blobs.put(digest, bytes));
   const archive = new ArchivedLogs(blobs);
   const read = async (log: LogRecord, from: LogOffsets = BEGINNING, maxBytes: number | null = null) =>
     await Array.fromAsync(archive.read(log, { stream: 'both', from, maxBytes }, never));
-  return { dataDir, folder, blobs, write, pack, archive, read };
+  return { dataDir, folder, blobs, write, archive, archive, read };
 }
 
 /** The records that `apply` would create. */
-function recordsOf({ blob, logs }: LogPack): LogRecord[] {
+function recordsOf({ blob, logs }: LogArchive): LogRecord[] {
   let at = 0;
   return logs.map(({ times, stdout, stderr }) => {
     const record = { blob: blob ?? '', at, times, stdout, stderr };
@@ -53,15 +53,15 @@ function recordsOf({ blob, logs }: LogPack): LogRecord[] {
 const textOf = (pieces: readonly LogPiece[]): string =>
   pieces.map(({ data }) => Buffer.from(data).toString('latin1')).join('');
 
-describe('a pack of logs', () => {
+describe('an archive of logs', () => {
   it('returns each log as its machine would, with times and order', async () => {
-    const { dataDir, write, pack, read } = setUp();
+    const { dataDir, write, archive, read } = setUp();
     const keys = [
       write('one three', 'two ', '1000 4 0\n2000 4 4\n3000 9 4\n'),
       write(Buffer.from(Array.from({ length: 200_000 }, (_, i) => i % 251)), 'x'.repeat(70_000), '5000 100 20\n'),
       write('', 'only errors'),
     ];
-    const records = recordsOf(await pack(...keys));
+    const records = recordsOf(await archive(...keys));
     for (const [i, key] of keys.entries()) {
       const there = createLogReader(dataDir).read(key, { stream: 'both', follow: false, tail: null }, never);
       const expected = (await Array.fromAsync(there)).map((piece) => ({ ...piece, data: Buffer.from(piece.data) }));
@@ -71,9 +71,9 @@ describe('a pack of logs', () => {
   });
 
   it('can be read from any position and in parts', async () => {
-    const { write, pack, read } = setUp();
+    const { write, archive, read } = setUp();
     const key = write('0123456789', 'abcdef', '1000 5 3\n2000 10 6\n');
-    const [log] = recordsOf(await pack(key));
+    const [log] = recordsOf(await archive(key));
     expect(textOf(await read(log!, { stdout: 3, stderr: 4 }))).toBe('3456789ef');
     expect(textOf(await read(log!, { stdout: 10, stderr: 6 }))).toBe('');
     // A reader that followed the log on a lost machine may have seen more than was archived.
@@ -84,41 +84,41 @@ describe('a pack of logs', () => {
   });
 
   it('finds the start of the last lines', async () => {
-    const { write, pack, archive } = setUp();
-    const log = recordsOf(await pack(write('other\n'), write('a\nb\nc\n', `${'x'.repeat(200_000)}\nlast`)))[1];
+    const { write, archive, archive } = setUp();
+    const log = recordsOf(await archive(write('other\n'), write('a\nb\nc\n', `${'x'.repeat(200_000)}\nlast`)))[1];
     expect(await archive.tail(log!, 1)).toEqual({ stdout: 4, stderr: 200_001 });
     expect(await archive.tail(log!, 9)).toEqual(BEGINNING);
   });
 
   it('skips attempts without output and those that are gone', async () => {
-    const { write, pack, blobs } = setUp();
+    const { write, archive, blobs } = setUp();
     const gone = { job: randomJob(), attempt: 3 };
     const key = write('here');
-    expect((await pack(gone, write(''), key)).logs).toMatchObject([{ ...key, stdout: 4, stderr: 0 }]);
+    expect((await archive(gone, write(''), key)).logs).toMatchObject([{ ...key, stdout: 4, stderr: 0 }]);
     blobs.stored.clear();
-    expect(await pack(gone)).toEqual({ blob: null, logs: [], left: [], large: [] });
+    expect(await archive(gone)).toEqual({ blob: null, logs: [], left: [], large: [] });
     expect(blobs.stored.size).toBe(0);
   });
 
   it('is closed when it is full, and accepts a larger log only alone', async () => {
-    const { write, pack } = setUp();
-    const half = Buffer.alloc(LOG_PACK_LIMITS.packBytes / 2);
-    const large = write(Buffer.alloc(LOG_PACK_LIMITS.packBytes + 1));
+    const { write, archive } = setUp();
+    const half = Buffer.alloc(STORE_LOGS_LIMITS.archiveBytes / 2);
+    const large = write(Buffer.alloc(STORE_LOGS_LIMITS.archiveBytes + 1));
     const keys = [write(half), large, write(half), write('more')];
-    const first = await pack(...keys);
+    const first = await archive(...keys);
     expect(first.logs.map(({ job }) => job)).toEqual([keys[0]?.job, keys[2]?.job]);
     expect([first.left, first.large]).toEqual([[keys[3]], [large]]);
-    expect((await pack(large)).logs).toMatchObject([{ job: large.job, stdout: LOG_PACK_LIMITS.packBytes + 1 }]);
+    expect((await archive(large)).logs).toMatchObject([{ job: large.job, stdout: STORE_LOGS_LIMITS.archiveBytes + 1 }]);
   });
 
   it('is refused when a log changes meanwhile', async () => {
     const { folder, write, blobs } = setUp();
     const key = write(Buffer.alloc(100_000));
-    const put: Parameters<typeof packLogs>[2] = async (digest, bytes) => {
+    const put: Parameters<typeof storeLogs>[2] = async (digest, bytes) => {
       writeFileSync(attemptLayout(folder, key).stdout, 'emptied');
       appendFileSync(attemptLayout(folder, key).stdout, Buffer.alloc(200_000));
       return await blobs.put(digest, bytes);
     };
-    await expect(packLogs(folder, [key], put)).rejects.toMatchObject({ code: 'hashMismatch' });
+    await expect(storeLogs(folder, [key], put)).rejects.toMatchObject({ code: 'hashMismatch' });
   });
 });

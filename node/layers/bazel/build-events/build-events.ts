@@ -10,7 +10,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { shortText } from '../../../../src/base/fields.ts';
 import { harmlessEvent } from '../../../../src/invocations/harmless-event.ts';
 import {
-  type EventPack,
+  type EventBlob,
   INVOCATION_ID,
   type InvocationFacts,
   type KeptEvents,
@@ -30,7 +30,7 @@ import {
   type PublishLifecycleEventRequest,
 } from '../protocol/gen/google/devtools/build/v1/publish_build_event_pb.js';
 import { casStore } from '../remote-execution/cas/cas-store.ts';
-import { EventPacks } from './event-packs.ts';
+import { EventBlobs } from './event-packs.ts';
 import { factsOfEvent } from './facts-of-event.ts';
 import { inBatches } from './in-batches.ts';
 
@@ -42,8 +42,8 @@ export interface BuildEventServiceDependencies {
 
 /** Google's PublishBuildEvent service, which Bazel uses with --bes_backend. */
 export function buildEventService({ host, core, clientEnv }: BuildEventServiceDependencies): ServiceRegistration {
-  const packs = new EventPacks({ host, store: casStore(host), now: Date.now });
-  const events = new BuildEvents({ core, packs, clientEnv });
+  const blobs = new EventBlobs({ host, store: casStore(host), now: Date.now });
+  const events = new BuildEvents({ core, blobs, clientEnv });
   return registration({
     service: PublishBuildEvent,
     scopes: { publishLifecycleEvent: 'jobs:write', publishBuildToolEventStream: 'jobs:write' },
@@ -60,7 +60,7 @@ export function buildEventService({ host, core, clientEnv }: BuildEventServiceDe
 
 export interface BuildEventsDependencies {
   readonly core: Pick<CoreCalls, 'invocation' | 'noteInvocation'>;
-  readonly packs: Pick<EventPacks, 'add'>;
+  readonly blobs: Pick<EventBlobs, 'add'>;
   /** The names of variables of the client that are kept. */
   readonly clientEnv: readonly string[];
 }
@@ -142,7 +142,7 @@ class BuildEvents {
       const facts: InvocationFacts = Object.assign({}, ...payloads.map(factsOfEvent));
       const bytes = delimited(payloads);
       return {
-        events: { last: last + fresh.length, packs: await this.#parts.packs.add(packs, bytes, source.project) },
+        events: { last: last + fresh.length, packs: await this.#parts.blobs.add(packs, bytes, source.project) },
         facts,
       };
     });
@@ -173,7 +173,7 @@ class BuildEvents {
 
 function eventsOf(known: InvocationView | null): KeptEvents {
   if (known === null) return NO_EVENTS;
-  const packs = known.events.blobs.map(({ hash, size }): EventPack => ({ blob: `sha256:${hash}`, bytes: size }));
+  const packs = known.events.blobs.map(({ hash, size }): EventBlob => ({ blob: `sha256:${hash}`, bytes: size }));
   return { last: known.events.count, packs };
 }
 

@@ -1,28 +1,28 @@
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type Digest, formatName, parseName } from '../../../../src/content/cas/digest.ts';
-import type { EventPack } from '../../../../src/invocations/invocation.ts';
+import type { EventBlob } from '../../../../src/invocations/invocation.ts';
 import type { BlobHost } from '../../../blobs/blob-host.ts';
 import { reportsOf } from '../../../blobs/local/kept-shares.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import { GRPC_LIMITS } from '../../grpc/limits.ts';
 import { type CasStore, digestOfBytes } from '../remote-execution/cas/store.ts';
 
-export interface EventPacksDependencies {
+export interface EventBlobsDependencies {
   readonly host: Pick<BlobHost, 'put'>;
   readonly store: Pick<CasStore, 'readWhole'>;
   readonly now: () => number;
 }
 
 /**
- * Stores events in a sequence of blobs. New events are merged with preceding packs of less than twice their size. Until
- * packs are full, both the number of packs and the number of times that each byte is written grow with the logarithm of
+ * Stores events in a sequence of blobs. New events are merged with preceding blobs of less than twice their size. Until
+ * blobs are full, both the number of blobs and the number of times that each byte is written grow with the logarithm of
  * the build's length.
  */
-export class EventPacks {
-  readonly #parts: EventPacksDependencies;
+export class EventBlobs {
+  readonly #parts: EventBlobsDependencies;
 
-  constructor(dependencies: EventPacksDependencies) {
+  constructor(dependencies: EventBlobsDependencies) {
     this.#parts = dependencies;
   }
 
@@ -31,10 +31,10 @@ export class EventPacks {
    * @param project that of the build
    * @throws Rejection `tooLarge` (invocationBytes); Fault `diskFull`, `diskFailed`
    */
-  async add(packs: readonly EventPack[], bytes: Uint8Array, project?: string): Promise<readonly EventPack[]> {
-    if (bytes.length === 0) return packs;
-    expectRoom(packs, bytes.length);
-    const before = [...packs];
+  async add(blobs: readonly EventBlob[], bytes: Uint8Array, project?: string): Promise<readonly EventBlob[]> {
+    if (bytes.length === 0) return blobs;
+    expectRoom(blobs, bytes.length);
+    const before = [...blobs];
     const parts = [bytes];
     let size = bytes.length;
     for (let last = before.at(-1); last !== undefined && shouldMerge(last, size); last = before.at(-1)) {
@@ -55,20 +55,20 @@ export class EventPacks {
     return [...before, { blob: formatName(digest), bytes: whole.length }];
   }
 
-  /** Null when the pack cannot be read now; it is then kept unchanged. */
-  async #read({ blob, bytes }: EventPack): Promise<Uint8Array | null> {
+  /** Null when the blob cannot be read now; it is then kept unchanged. */
+  async #read({ blob, bytes }: EventBlob): Promise<Uint8Array | null> {
     const digest: Digest = { ...parseName(blob), size: bytes };
     return await this.#parts.store.readWhole(digest).catch(() => null);
   }
 }
 
-function shouldMerge({ bytes }: EventPack, size: number): boolean {
-  return bytes < 2 * size && bytes + size <= GRPC_LIMITS.eventPackBytes;
+function shouldMerge({ bytes }: EventBlob, size: number): boolean {
+  return bytes < 2 * size && bytes + size <= GRPC_LIMITS.eventBlobBytes;
 }
 
-function expectRoom(packs: readonly EventPack[], more: number): void {
+function expectRoom(blobs: readonly EventBlob[], more: number): void {
   const value = LIMITS.invocationBytes;
-  if (packs.reduce((sum, { bytes }) => sum + bytes, more) <= value) return;
+  if (blobs.reduce((sum, { bytes }) => sum + bytes, more) <= value) return;
   throw new Rejection('tooLarge', `the events of one build may have at most ${value} bytes`, {
     limit: { name: 'invocationBytes', value },
   });

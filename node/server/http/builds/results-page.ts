@@ -16,11 +16,11 @@ export interface ResultQuery {
   readonly state?: readonly BuildResult['state'][] | undefined;
   readonly search?: string | undefined;
   readonly limit: number;
-  /** The number of bytes to skip. It stays valid when packs are merged. */
+  /** The number of bytes to skip. It stays valid when blobs are merged. */
   readonly cursor?: string | undefined;
 }
 
-/** A page begins no further pack after it has examined this much. */
+/** A page begins no further blob after it has examined this much. */
 const BYTES_PER_PAGE = 4 * 1024 * 1024;
 /** How much is examined before other work has its turn: this thread also runs consensus. */
 const BYTES_PER_TURN = 32 * 1024;
@@ -43,7 +43,7 @@ export async function resultsPage(
     if (end <= from) continue;
     if (start - from >= BYTES_PER_PAGE) return { items, nextCursor: String(start) };
     const { stream } = await blobs.open(parseName(blob)).catch(throwGone('the event log of this build'));
-    // A pack is read from its beginning, so that no cursor can make a part of an event pass for an event.
+    // A blob is read from its beginning, so that no cursor can make a part of an event pass for an event.
     for await (const [offset, event] of eventsIn(await concat(stream), from - start)) {
       const result = resultOf(event && harmless(event));
       if (result === null || !matches(result, query)) continue;
@@ -58,16 +58,16 @@ export async function resultsPage(
   return { items, nextCursor: null };
 }
 
-/** The events that begin at `from` or later, with their offsets. Null: the pack ends inside an event. */
-async function* eventsIn(pack: Uint8Array, from: number): AsyncGenerator<readonly [number, Uint8Array | null], void> {
-  for (let at = 0, pausedAt = 0; at < pack.length;) {
+/** The events that begin at `from` or later, with their offsets. Null: the blob ends inside an event. */
+async function* eventsIn(blob: Uint8Array, from: number): AsyncGenerator<readonly [number, Uint8Array | null], void> {
+  for (let at = 0, pausedAt = 0; at < blob.length;) {
     if (at - pausedAt >= BYTES_PER_TURN) {
       pausedAt = at;
       await nextTurn();
     }
-    const { size, offset } = sizeDelimitedPeek(pack.subarray(at));
+    const { size, offset } = sizeDelimitedPeek(blob.subarray(at));
     const next = size === null ? Infinity : at + offset + size;
-    if (at >= from) yield [at, next > pack.length ? null : pack.subarray(at + (offset ?? 0), next)];
+    if (at >= from) yield [at, next > blob.length ? null : blob.subarray(at + (offset ?? 0), next)];
     at = next;
   }
 }

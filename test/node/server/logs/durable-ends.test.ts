@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { packLogs } from '../../../../node/blobs/pack-logs.ts';
+import { storeLogs } from '../../../../node/blobs/pack-logs.ts';
 import { type AttemptKey, attemptLayout } from '../../../../node/platform/attempts/attempt-layout.ts';
 import { ArchivedLogs } from '../../../../node/server/logs/archived-logs.ts';
 import { DurableEnds } from '../../../../node/server/logs/durable-ends.ts';
@@ -20,10 +20,10 @@ function setUp() {
     if (world.failure !== null) throw world.failure;
     world.puts += 1;
   };
-  const packs = { packLogs: (at: string, attempts: readonly AttemptKey[]) => packLogs(at, attempts, put) };
+  const archives = { storeLogs: (at: string, attempts: readonly AttemptKey[]) => storeLogs(at, attempts, put) };
   const ends = new DurableEnds(
     {
-      packs,
+      archives,
       projectOf: async () => 'web',
       level: () => world.level,
       now: () => world.now,

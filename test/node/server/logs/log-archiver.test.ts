@@ -4,7 +4,7 @@ import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { afterEach, describe, expect, it } from 'vitest';
 import { LogArchiver, registerLogMetrics } from '../../../../node/server/logs/log-archiver.ts';
-import type { LogPack } from '../../../../node/blobs/api/log-packs.ts';
+import type { LogArchive } from '../../../../node/blobs/api/log-packs.ts';
 import { attemptName, type AttemptKey } from '../../../../node/platform/attempts/attempt-layout.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { Command, CommandResult } from '../../../../src/state/proposal.ts';
@@ -16,7 +16,7 @@ afterEach(() => {
   for (const archiver of open.splice(0)) archiver.stop();
 });
 
-/** A pack waits long enough for all logs that one turn of the event loop adds. */
+/** An archive waits long enough for all logs that one turn of the event loop adds. */
 const LIMITS = { gatherMs: 10, retryMs: 10, retryMsMax: 40 };
 
 const attempt = (n: number): AttemptKey => ({ job: jobId(n), attempt: 1 });
@@ -27,7 +27,7 @@ function setUp() {
   const noted: string[] = [];
   const proposed: Command[] = [];
   const behaviour = {
-    pack: async (attempts: readonly AttemptKey[]): Promise<LogPack> => {
+    archive: async (attempts: readonly AttemptKey[]): Promise<LogArchive> => {
       const logs = attempts.map((key) => ({ ...key, times: 0, stdout: 1, stderr: 0 }));
       return { blob: 'sha256:00', logs, left: [], large: [] };
     },
@@ -43,18 +43,18 @@ function setUp() {
       return [behaviour.answer];
     },
   };
-  const packs = {
-    packLogs: async (_folder: string, attempts: readonly AttemptKey[], project?: string) => {
+  const archives = {
+    storeLogs: async (_folder: string, attempts: readonly AttemptKey[], project?: string) => {
       expect(project).toBe(attempts.length === 1 ? 'web' : undefined);
       asked.push([...attempts]);
-      return await behaviour.pack(attempts);
+      return await behaviour.archive(attempts);
     },
   };
   const lacksLog = async (key: AttemptKey) => !noted.includes(attemptName(key));
   const create = (logs: 'own' | 'copied' = 'own'): LogArchiver => {
     const logger = pino({ level: 'silent' });
     const archiver = new LogArchiver(
-      { packs, replica, lacksLog, projectOf: async () => 'web', logger },
+      { archives, replica, lacksLog, projectOf: async () => 'web', logger },
       { folder, logs, limits: LIMITS },
     );
     open.push(archiver);
@@ -73,7 +73,7 @@ it('the metrics add up the logs of all archivers of a node', async () => {
 });
 
 describe('LogArchiver', () => {
-  it('packs the logs of attempts that end at about the same time together', async () => {
+  it('archives the logs of attempts that end at about the same time together', async () => {
     const { asked, noted, create } = setUp();
     const archiver = create();
     for (let n = 1; n <= 50; n += 1) archiver.ended(attempt(n));
@@ -83,12 +83,12 @@ describe('LogArchiver', () => {
     await expect.poll(() => archiver.figures).toEqual({ waiting: 0, archived: 50 });
   });
 
-  it('archives what did not fit in another pack, and large logs alone', async () => {
+  it('archives what did not fit in another archive, and large logs alone', async () => {
     const { asked, noted, behaviour, create } = setUp();
-    const { pack } = behaviour;
-    behaviour.pack = async (attempts) => {
-      if (attempts.length === 1) return await pack(attempts);
-      return { ...(await pack(attempts.slice(0, 1))), large: attempts.slice(1, 2), left: attempts.slice(2) };
+    const { archive } = behaviour;
+    behaviour.archive = async (attempts) => {
+      if (attempts.length === 1) return await archive(attempts);
+      return { ...(await archive(attempts.slice(0, 1))), large: attempts.slice(1, 2), left: attempts.slice(2) };
     };
     const archiver = create();
     for (const n of [1, 2, 3]) archiver.ended(attempt(n));
@@ -108,21 +108,21 @@ describe('LogArchiver', () => {
 
   it('retries while the disk is full', async () => {
     const { noted, behaviour, create } = setUp();
-    const { pack } = behaviour;
-    behaviour.pack = async () => {
-      behaviour.pack = pack;
+    const { archive } = behaviour;
+    behaviour.archive = async () => {
+      behaviour.archive = archive;
       throw new Fault('diskFull', 'there is no room');
     };
     create().ended(attempt(1));
     await expect.poll(() => noted).toEqual([attemptName(attempt(1))]);
   });
 
-  it('archives the other logs of a pack when one cannot be read', async () => {
+  it('archives the other logs of an archive when one cannot be read', async () => {
     const { noted, behaviour, create } = setUp();
-    const { pack } = behaviour;
-    behaviour.pack = async (attempts) => {
+    const { archive } = behaviour;
+    behaviour.archive = async (attempts) => {
       if (attempts.some(({ job }) => job === jobId(3))) throw new Error('EIO: i/o error, read');
-      return await pack(attempts);
+      return await archive(attempts);
     };
     const archiver = create();
     for (const n of [1, 2, 3]) archiver.ended(attempt(n));
@@ -131,10 +131,10 @@ describe('LogArchiver', () => {
 
   it('gives up on a refused log and continues with others', { timeout: 120_000 }, async () => {
     const { noted, behaviour, create } = setUp();
-    const { pack } = behaviour;
-    behaviour.pack = async (attempts) => {
+    const { archive } = behaviour;
+    behaviour.archive = async (attempts) => {
       if (attempts[0]?.job === jobId(1)) throw new Rejection('hashMismatch', 'it is being written to');
-      return await pack(attempts);
+      return await archive(attempts);
     };
     const archiver = create();
     archiver.ended(attempt(1));

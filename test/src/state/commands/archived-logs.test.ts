@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { LOGS_PER_PACK } from '../../../../src/state/commands/archive-logs.ts';
+import { LOGS_PER_ARCHIVE } from '../../../../src/state/commands/archive-logs.ts';
 import { copiedLogKey, logKey } from '../../../../src/state/tables/log-key.ts';
 import { archiveLogs, jobId, LOCAL, TestReplica } from '../../builders.ts';
 
@@ -44,7 +44,7 @@ describe('logs that are archived', () => {
   it('are reported only by the cluster itself, with a limit per command', () => {
     const replica = TestReplica.founded();
     expect(replica.propose(LOCAL, [archiveLogs(PACK, 1, 1)])).toMatchObject([{ ok: false, code: 'forbidden' }]);
-    const tooMany = archiveLogs(PACK, 1, ...Array.from({ length: LOGS_PER_PACK + 1 }, (_, n) => n));
+    const tooMany = archiveLogs(PACK, 1, ...Array.from({ length: LOGS_PER_ARCHIVE + 1 }, (_, n) => n));
     expect(replica.system(tooMany)).toMatchObject([{ ok: false, code: 'invalidRequest' }]);
   });
 });
