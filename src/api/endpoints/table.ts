@@ -1,8 +1,7 @@
 import type { z } from 'zod';
 import type { Wire } from '../fields/wire.ts';
 import * as audit from './audit.ts';
-import * as backupSchedule from './backups.ts';
-import * as backupContent from './backups.ts';
+import * as backups from './backups.ts';
 import * as blobs from './blobs.ts';
 import * as cluster from './cluster.ts';
 import type { AnswerBody, Endpoint, Responses } from './endpoint.ts';
@@ -30,7 +29,6 @@ import * as secrets from './secrets.ts';
 import * as sessions from './sessions.ts';
 import * as testRuns from './test-runs.ts';
 import * as tokens from './tokens.ts';
-import * as workers from './tokens.ts';
 
 /** Every endpoint is an export of one of these files. */
 const FILES = [
@@ -41,15 +39,13 @@ const FILES = [
   queues,
   projects,
   cluster,
-  backupContent,
-  backupSchedule,
+  backups,
   logs,
   exec,
   events,
   audit,
   schedules,
   runners,
-  workers,
   pools,
   load,
   tokens,
