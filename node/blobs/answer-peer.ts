@@ -1,10 +1,17 @@
 import { SharedTasks } from '../../src/async/shared-tasks.ts';
 import { TIMED_OUT, withTimeout } from '../../src/async/with-timeout.ts';
-import { type BlobName, formatName, isWanted, type WantedBlob } from '../../src/content/cas/digest.ts';
 import { Fault, Rejection, unreachable } from '../../src/base/errors.ts';
 import type { NodeId } from '../../src/base/ids.ts';
+import { type BlobName, formatName, isWanted, type WantedBlob } from '../../src/content/cas/digest.ts';
+import { singleChunk } from '../platform/streams/single-chunk.ts';
+import type { PutOptions } from './api/blob-store.ts';
 import { type ByteRange, concat, wrongHash, WHOLE } from './bytes/blob-bytes.ts';
 import { areIntact } from './bytes/blob-hash.ts';
+import type { BlobLimits } from './bytes/limits.ts';
+import type { CopyCount } from './cluster/durability.ts';
+import type { LocalStore } from './local/local-store.ts';
+import type { Mirror } from './mirror/mirror.ts';
+import type { PartUploads } from './part-uploads.ts';
 import {
   BLOB_HEAD,
   BULK,
@@ -16,13 +23,7 @@ import {
   type ShortBlob,
   type ShortRequest,
 } from './peers/bulk-messages.ts';
-import { singleChunk } from '../platform/streams/single-chunk.ts';
-import type { BlobLimits } from './bytes/limits.ts';
-import type { LocalStore, PutOptions } from './local/local-store.ts';
-import type { Mirror } from './mirror/mirror.ts';
-import type { CopyCount } from './cluster/copy-count.ts';
 import type { Holders } from './peers/holders.ts';
-import type { PartUploads } from './part-uploads.ts';
 import type { Peers } from './peers/peers.ts';
 import type { ResultTable } from './results/result-table.ts';
 

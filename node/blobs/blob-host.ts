@@ -11,35 +11,38 @@ import type { AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import type { NetworkKeys } from '../platform/libp2p/cluster-key.ts';
 import { gathered } from '../platform/threads/thread-streams.ts';
 import type {
+  Acknowledge,
+  BatchOptions,
   BlobFigures,
   BlobPart,
   BlobStore,
   BulkAddresses,
   HandOver,
+  HeldBlob,
+  OpenBlob,
   PartResult,
+  PutOptions,
   PutResult,
+  Stored,
 } from './api/blob-store.ts';
 import type { InputSharing, JobTrees, JobTreesOptions, OutputPlaces, TreeBlobs, TreePart } from './api/job-trees.ts';
-import type { LogArchive, LogArchives } from './api/log-packs.ts';
 import type { Arrival, MirroredContent, MirroredRegistry, RegistryMirror } from './api/registry-mirror.ts';
 import type { CheckedTree, ClaimedTree, ProvenRead, Receipt, WorkerBlobs, WorkerPut } from './api/worker-blobs.ts';
 import { type ByteRange, WHOLE } from './bytes/blob-bytes.ts';
 import { BLOB_LIMITS, type BlobLimits } from './bytes/limits.ts';
 import type { ClusterStore } from './cluster/cluster-store.ts';
 import { SmallReads } from './cluster/small-reads.ts';
-import { exportBlobs, type ExportedStore } from './export/export-blobs.ts';
-import { checkDisk } from './local/check-disk.ts';
+import { exportBlobs, type ExportedStore } from './export-blobs.ts';
 import { FolderCheck } from './local/folder-check.ts';
-import { reportsOf } from './local/kept-shares.ts';
-import type { Acknowledge, BatchOptions, LocalStore, OpenBlob, PutOptions, Stored } from './local/local-store.ts';
-import type { HeldBlob } from './local/pack-format.ts';
-import { openLocalStore } from './local/open-local-store.ts';
+import { reportsAccount } from './local/kept-shares.ts';
+import type { LocalStore } from './local/local-store.ts';
+import { checkDisk, openLocalStore } from './local/open-local-store.ts';
 import { Scrubber } from './local/scrubber.ts';
+import { type LogArchive, type LogArchives, storeLogs } from './log-archives.ts';
 import { NeededBlobs } from './needed/needed-blobs.ts';
 import type { NeededChange, NeededSize, Precision } from './needed/needs.ts';
 import type { BulkHandlers } from './network/bulk-network.ts';
 import { type BlobNetwork, type BulkSettings, type StartNetwork, startNetwork } from './network/start-network.ts';
-import { storeLogs } from './pack-logs.ts';
 import type { BlobMember, BlobMembers, Holders } from './peers/holders.ts';
 import { putAll } from './put-all.ts';
 import { Replication } from './replication.ts';
@@ -244,7 +247,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   async storeLogs(folder: string, attempts: readonly AttemptKey[], project?: string): Promise<LogArchive> {
     return await storeLogs(folder, attempts, (digest, bytes) => {
       const keepUntil = Date.now() + LIMITS.retentionMs;
-      return this.put(digest, bytes, { size: digest.size, keepUntil, project: reportsOf(project) });
+      return this.put(digest, bytes, { size: digest.size, keepUntil, project: reportsAccount(project) });
     });
   }
 

@@ -1,11 +1,11 @@
 import { forEachAtOnce } from '../../src/async/for-each-at-once.ts';
-import { formatName } from '../../src/content/cas/digest.ts';
 import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
+import { formatName } from '../../src/content/cas/digest.ts';
 import { BadFrame, FrameDecoder } from '../platform/libp2p/framing.ts';
+import type { HeldBlob } from './api/blob-store.ts';
 import { digester } from './bytes/blob-hash.ts';
 import { BLOB_LIMITS } from './bytes/limits.ts';
-import type { HeldBlob } from './local/pack-format.ts';
 
 /** Batches of one request that are stored at a time, and so held in memory. */
 const BATCHES_AT_ONCE = 2;

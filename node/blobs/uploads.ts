@@ -1,17 +1,17 @@
 import { randomUUID } from 'node:crypto';
 import { withTimeout } from '../../src/async/with-timeout.ts';
+import { Rejection } from '../../src/base/errors.ts';
 import { NO_PROJECT } from '../../src/base/shares.ts';
 import type { BlobName } from '../../src/content/cas/digest.ts';
-import { Rejection } from '../../src/base/errors.ts';
 import { SharedLimit } from '../platform/shared-limit.ts';
+import type { PutOptions, PutResult } from './api/blob-store.ts';
 import { consume, readFile, tooLarge, wrongHash } from './bytes/blob-bytes.ts';
 import { type BlobHash, blobHash } from './bytes/blob-hash.ts';
-import type { ClusterStore } from './cluster/cluster-store.ts';
+import { SyncedFile } from './bytes/disk.ts';
 import type { BlobLimits } from './bytes/limits.ts';
-import type { LocalStore, PutOptions } from './local/local-store.ts';
-import type { PutResult } from './api/blob-store.ts';
 import type { Reservation, ReserveOptions } from './bytes/space.ts';
-import { SyncedFile } from './bytes/synced-file.ts';
+import type { ClusterStore } from './cluster/cluster-store.ts';
+import type { LocalStore } from './local/local-store.ts';
 
 export interface UploadsDependencies {
   readonly local: Pick<LocalStore, 'disk' | 'layout' | 'space' | 'addVerified'>;

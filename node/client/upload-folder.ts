@@ -1,11 +1,11 @@
 import { openAsBlob, readFileSync } from 'node:fs';
 import { forEachAtOnce } from '../../src/async/for-each-at-once.ts';
-import { type Digest, formatName } from '../../src/content/cas/digest.ts';
-import type { CallOptions } from '../../src/client/http/calls.ts';
-import type { QuorateClient } from '../../src/client/client.ts';
 import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
-import { inBatches } from '../blobs/bytes/in-batches.ts';
+import type { QuorateClient } from '../../src/client/client.ts';
+import type { CallOptions } from '../../src/client/http/calls.ts';
+import { type Digest, formatName } from '../../src/content/cas/digest.ts';
+import { inBatches } from '../blobs/bytes/blob-batch.ts';
 import type { FolderFile, FolderTree } from '../blobs/trees/tree-of-folder.ts';
 
 /** The number of concurrent requests. */

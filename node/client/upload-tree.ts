@@ -1,12 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { CallOptions } from '../../src/client/http/calls.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
+import type { CallOptions } from '../../src/client/http/calls.ts';
 import { LENGTH_BYTES } from '../../src/client/resources/blobs-client.ts';
 import { type Digest, formatName } from '../../src/content/cas/digest.ts';
 import { BLOB_LIMITS } from '../blobs/bytes/limits.ts';
-import type { FileHolder } from '../blobs/trees/held-files.ts';
 import type { ScannedEntry } from '../blobs/trees/scan-folder.ts';
-import { treeOf } from '../blobs/trees/tree-of-folder.ts';
+import { type FileHolder, treeOf } from '../blobs/trees/tree-of-folder.ts';
 import { putHeld, sendMissing } from './upload-folder.ts';
 
 /** Batches that are on their way while the next one is read. */

@@ -1,4 +1,4 @@
-import { parseMirroredRegistry } from '../../node/blobs/mirror/mirrored-registry.ts';
+import { parseMirroredRegistry } from '../../node/blobs/api/registry-mirror.ts';
 import { checksumOf } from '../../node/layers/bazel/translation/checksum.ts';
 import { parseLogStream } from '../../node/layers/bazel/translation/log-stream.ts';
 import { specOfPlatform } from '../../node/layers/bazel/translation/platform.ts';

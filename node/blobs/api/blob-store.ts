@@ -1,6 +1,52 @@
 import type { BlobName, Digest, WantedBlob } from '../../../src/content/cas/digest.ts';
 import type { ByteRange } from '../bytes/blob-bytes.ts';
 
+/** A blob in memory. Its bytes have been checked against its name. */
+export interface HeldBlob {
+  readonly name: BlobName;
+  readonly bytes: Uint8Array;
+}
+
+export interface PutOptions {
+  /** The announced size in bytes; null when it is not known. */
+  readonly size: number | null;
+  /** Milliseconds since the epoch: until then, blobs without this are evicted first. Null for no such time. */
+  readonly keepUntil: number | null;
+  /** The project that keeps the blob until then, or whose token uploads it. Absent: it is not known. */
+  readonly project?: string | undefined;
+  readonly acknowledge?: Acknowledge;
+  /** Called while the bytes are written to a temporary file, if they are. They are not verified yet. */
+  readonly onWritten?: (file: WrittenFile) => void;
+}
+
+export type BatchOptions = Pick<PutOptions, 'keepUntil' | 'project' | 'acknowledge'>;
+
+export interface WrittenFile {
+  readonly path: string;
+  /** Its bytes so far. */
+  readonly size: number;
+}
+
+/**
+ * When a put is acknowledged: once the bytes are durable, or once they are `written`, for data that can be produced
+ * again. `written` affects only small blobs. If the disk loses one, the next reader notices and the blob counts as
+ * absent.
+ */
+export type Acknowledge = 'durable' | 'written';
+
+export interface Stored {
+  readonly size: number;
+  /** The blob was present before the put. */
+  readonly existed: boolean;
+}
+
+export interface OpenBlob {
+  /** The size of the whole blob, even when only a range is read. */
+  readonly size: number;
+  /** A blob that is read completely is verified; the stream fails at its end when the hash is wrong. */
+  readonly stream: AsyncIterable<Uint8Array<ArrayBuffer>>;
+}
+
 /** The blob store as the rest of the node uses it. */
 export interface BlobStore {
   /**
@@ -31,7 +77,7 @@ export interface BlobStore {
   stat(name: BlobName): Promise<{ readonly size: number } | null>;
   /** The blobs that no member has, in the given order. */
   missing(names: readonly WantedBlob[]): Promise<readonly BlobName[]>;
-  /** The blobs in the format of `export/export-format.ts`, for a backup. */
+  /** The blobs in the format of `node/blobs/export-blobs.ts`, for a backup. */
   exportAll(names: readonly WantedBlob[]): Promise<AsyncIterable<Uint8Array>>;
   readonly uploads: BlobUploads;
 }

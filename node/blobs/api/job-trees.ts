@@ -1,6 +1,6 @@
 import type { BlobName, Digest, DigestFunction } from '../../../src/content/cas/digest.ts';
 import type { Outputs } from '../../../src/jobs/job.ts';
-import type { Acknowledge } from '../local/local-store.ts';
+import type { Acknowledge } from './blob-store.ts';
 
 /** A tree and the folder in which it is placed; an empty path is the root. */
 export interface TreePart {

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
+import { isLoopback } from '../../platform/net/address.ts';
 import type { ByteRange } from '../bytes/blob-bytes.ts';
 
 /** A registry whose content this cluster may fetch and keep. */
@@ -45,4 +46,20 @@ export interface RegistryMirror {
   beginFetch(content: MirroredContent, project?: string): Promise<Arrival | null>;
   /** The bytes while they arrive. The last one of the content follows only if its hash is right. */
   openArrival(arrival: Arrival, range?: ByteRange): Promise<AsyncIterable<Uint8Array>>;
+}
+
+/** Docker Hub does not answer under the name that its images have. */
+const ADDRESSES: Readonly<Record<string, string>> = { 'docker.io': 'registry-1.docker.io' };
+const FORM = /^(?:(https?):\/\/)?(([a-z0-9]+(?:[.-]+[a-z0-9]+)*)(?::\d{1,5})?)$/;
+
+/**
+ * Reads `HOST`, `HOST:PORT` or either with `http://` for a registry without encryption. As for docker, that is the default
+ * for a registry on this machine. Null: it is none of these, or no name of an image could begin so.
+ */
+export function parseMirroredRegistry(text: string): MirroredRegistry | null {
+  const [, given, name = '', host = ''] = FORM.exec(text) ?? [];
+  if (!/[.:]/.test(name)) return null;
+  const scheme = given ?? (isLoopback(host) ? 'http' : 'https');
+  const url = URL.parse(`${scheme}://${ADDRESSES[name] ?? name}`);
+  return url === null ? null : { name, origin: url.origin };
 }

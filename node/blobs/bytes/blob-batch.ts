@@ -1,6 +1,6 @@
 import { BLOB_LIMITS } from './limits.ts';
 
-export interface BatchLimits {
+interface BatchLimits {
   readonly batchBytes: number;
   readonly batchBlobs: number;
 }
@@ -25,4 +25,18 @@ export class BlobBatch<Item> {
     this.#bytes += size;
     return full;
   }
+}
+
+/** Divides items, in their order, into batches within the limits. A larger item is a batch of its own. */
+export function* inBatches<Item>(
+  items: Iterable<Item>,
+  sizeOf: (item: Item) => number,
+  limits?: BatchLimits,
+): Generator<Item[], void> {
+  const batch = new BlobBatch<Item>(limits);
+  for (const item of items) {
+    const full = batch.add(item, sizeOf(item));
+    if (full !== null) yield full;
+  }
+  if (batch.items.length > 0) yield batch.items;
 }

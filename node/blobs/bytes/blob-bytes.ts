@@ -1,11 +1,9 @@
-import type { BlobName } from '../../../src/content/cas/digest.ts';
-import { formatName } from '../../../src/content/cas/digest.ts';
 import { assert, Fault, Rejection } from '../../../src/base/errors.ts';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { blobHash, digester } from './blob-hash.ts';
-import type { Disk } from './disk.ts';
+import { type Disk, SyncedFile } from './disk.ts';
 import type { BlobLimits } from './limits.ts';
 import type { Reservation } from './space.ts';
-import { SyncedFile } from './synced-file.ts';
 import { WriteBehind } from './write-behind.ts';
 
 export interface ByteRange {

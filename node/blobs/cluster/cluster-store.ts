@@ -1,14 +1,14 @@
-import { type BlobName, isEmptyBlob, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
-import { Fault } from '../../../src/base/errors.ts';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
-import type { Durability } from './durability.ts';
-import { type ByteRange, concat, WHOLE } from '../bytes/blob-bytes.ts';
-import type { Holders } from '../peers/holders.ts';
-import type { Acknowledge, BatchOptions, LocalStore, OpenBlob, PutOptions, Stored } from '../local/local-store.ts';
-import type { HeldBlob } from '../local/pack-format.ts';
-import type { Held, Peers } from '../peers/peers.ts';
-import { RemoteBlobs, type RemoteBlobsDependencies, type RemoteBlobsOptions } from './remote-blobs.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import { type BlobName, isEmptyBlob, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
+import type { Acknowledge, BatchOptions, HeldBlob, OpenBlob, PutOptions, Stored } from '../api/blob-store.ts';
+import { type ByteRange, concat, WHOLE } from '../bytes/blob-bytes.ts';
+import type { LocalStore } from '../local/local-store.ts';
+import type { Holders } from '../peers/holders.ts';
+import type { Held, Peers } from '../peers/peers.ts';
+import type { Durability } from './durability.ts';
+import { RemoteBlobs, type RemoteBlobsDependencies, type RemoteBlobsOptions } from './remote-blobs.ts';
 
 export interface ClusterStoreDependencies extends RemoteBlobsDependencies {
   readonly local: LocalStore;

@@ -5,7 +5,6 @@ import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { holderRanking } from '../../../src/content/cas/placement.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Holders } from '../peers/holders.ts';
-import type { CopyCount } from './copy-count.ts';
 
 export interface DurabilityDependencies {
   readonly self: NodeId;
@@ -133,4 +132,29 @@ export class Durability {
 function isFull(error: unknown): boolean {
   if (error instanceof Fault) return error.code === 'diskFull';
   return error instanceof Rejection && (error.code === 'storageFull' || error.code === 'tooLarge');
+}
+
+/** A lower bound for the copies of the blobs on this node. With it, others can tell that a blob is absent while it is down. */
+export class CopyCount {
+  #least = Number.POSITIVE_INFINITY;
+  #leastSinceReview = Number.POSITIVE_INFINITY;
+
+  /** Of the blobs that were acknowledged, and that no member has evicted. */
+  get least(): number {
+    return this.#least;
+  }
+
+  lower(copies: number): void {
+    this.#least = Math.min(this.#least, copies);
+    this.#leastSinceReview = Math.min(this.#leastSinceReview, copies);
+  }
+
+  beginReview(): void {
+    this.#leastSinceReview = Number.POSITIVE_INFINITY;
+  }
+
+  /** The review has found at least this many copies of every blob. */
+  endReview(copies: number): void {
+    this.#least = Math.max(this.#least, Math.min(copies, this.#leastSinceReview));
+  }
 }

@@ -1,14 +1,15 @@
 import type { Logger } from 'pino';
-import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
-import { rankHolders } from '../../../src/content/cas/placement.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import { rankHolders } from '../../../src/content/cas/placement.ts';
+import type { OpenBlob } from '../api/blob-store.ts';
 import { type ByteRange, clampRange, verified, WHOLE } from '../bytes/blob-bytes.ts';
-import type { Holders } from '../peers/holders.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import type { LocalStore, OpenBlob } from '../local/local-store.ts';
-import type { Peers, RemoteBlob } from '../peers/peers.ts';
+import type { LocalStore } from '../local/local-store.ts';
 import { isDamage } from '../local/stored-blobs.ts';
+import type { Holders } from '../peers/holders.ts';
+import type { Peers, RemoteBlob } from '../peers/peers.ts';
 
 export interface RemoteBlobsDependencies {
   readonly local: Pick<LocalStore, 'openIfHere' | 'put'>;

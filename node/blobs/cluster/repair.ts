@@ -1,21 +1,22 @@
 import type { Logger } from 'pino';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 import { sleep, sleepOrAbort } from '../../../src/async/sleep.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { wantedHolders } from '../../../src/content/cas/placement.ts';
-import type { NodeId } from '../../../src/base/ids.ts';
 import { RateLimiter } from '../../platform/rate-limiter.ts';
+import type { BatchOptions } from '../api/blob-store.ts';
+import { inBatches } from '../bytes/blob-batch.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
 import type { IndexedBlob } from '../local/blob-index.ts';
+import type { LocalStore } from '../local/local-store.ts';
 import type { Holding } from '../peers/bulk-messages.ts';
 import type { Holders } from '../peers/holders.ts';
-import { inBatches } from '../bytes/in-batches.ts';
-import type { BlobLimits } from '../bytes/limits.ts';
-import type { BatchOptions, LocalStore } from '../local/local-store.ts';
-import { Rejection } from '../../../src/base/errors.ts';
-import type { CopyCount } from './copy-count.ts';
 import type { Peers } from '../peers/peers.ts';
-import { Semaphore } from '../../../src/async/semaphore.ts';
+import type { CopyCount } from './durability.ts';
 
 export interface RepairDependencies {
   readonly self: NodeId;

@@ -1,11 +1,11 @@
-import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { assert } from '../../../src/base/errors.ts';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import type { BatchOptions, HeldBlob, Stored } from '../api/blob-store.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { RowChange } from './blob-index.ts';
-import type { BlobRow } from './blob-row.ts';
 import type { BlobPutsDependencies } from './blob-puts.ts';
-import type { BatchOptions, Stored } from './local-store.ts';
-import { bytesIn, type HeldBlob } from './pack-format.ts';
+import type { BlobRow } from './index-format.ts';
+import { bytesIn } from './pack-files.ts';
 import type { Packs } from './packs.ts';
 
 export interface BatchPutsDependencies extends Omit<BlobPutsDependencies, 'disk'> {

@@ -2,23 +2,25 @@ import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Batcher } from '../../../src/async/batcher.ts';
-import type { BlobName, DigestFunction } from '../../../src/content/cas/digest.ts';
 import { Fault } from '../../../src/base/errors.ts';
+import type { BlobName, DigestFunction } from '../../../src/content/cas/digest.ts';
 import { type Database, openDatabase, repairDatabase } from '../../platform/fs/database.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import {
   blobKey,
-  blobsOf,
+  type BlobRow,
   bytesKey,
-  endOf,
+  hashPrefixKey,
+  keyAfterPrefix,
   LETTERS,
   noteKey,
   readName,
+  readRow,
   readUseKey,
+  rowBytes,
   useKey,
   usesAt,
-} from './blob-keys.ts';
-import { type BlobRow, readRow, rowBytes } from './blob-row.ts';
+} from './index-format.ts';
 import { type Operation, PACK_RECORDS, type PackChange, type PackRecord, PackRecords } from './pack-records.ts';
 
 export interface IndexedBlob extends BlobRow {
@@ -276,17 +278,19 @@ export class BlobIndex {
 
   /** The blobs whose hash starts with these digits. @param digits an even number of hexadecimal digits */
   async listByPrefix(digestFunction: DigestFunction, digits: string): Promise<readonly IndexedBlob[]> {
-    const prefix = blobsOf(digestFunction, digits);
-    return await this.#indexed({ gte: prefix, lt: endOf(prefix) });
+    const prefix = hashPrefixKey(digestFunction, digits);
+    return await this.#indexed({ gte: prefix, lt: keyAfterPrefix(prefix) });
   }
 
   /**
    * The first blob whose hash comes after all those that start with these digits. @param digits null: the first of all
    */
   async firstAfter(digestFunction: DigestFunction, digits: string | null): Promise<BlobName | null> {
-    const ofFunction = blobsOf(digestFunction, '');
-    const from = digits === null ? ofFunction : endOf(blobsOf(digestFunction, digits));
-    const keys = await this.#reading(() => this.#database.keys({ gte: from, lt: endOf(ofFunction), limit: 1 }).all());
+    const ofFunction = hashPrefixKey(digestFunction, '');
+    const from = digits === null ? ofFunction : keyAfterPrefix(hashPrefixKey(digestFunction, digits));
+    const keys = await this.#reading(() =>
+      this.#database.keys({ gte: from, lt: keyAfterPrefix(ofFunction), limit: 1 }).all(),
+    );
     return keys[0] === undefined ? null : readName(keys[0].subarray(1));
   }
 

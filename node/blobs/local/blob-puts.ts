@@ -1,19 +1,18 @@
 import type { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { SharedTasks } from '../../../src/async/shared-tasks.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
-import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import type { PutOptions, Stored } from '../api/blob-store.ts';
 import { consume, gather, readFile, tooLarge } from '../bytes/blob-bytes.ts';
-import type { BlobFiles } from './blob-files.ts';
-import type { BlobIndex } from './blob-index.ts';
-import { type BlobRow, hasFile } from './blob-row.ts';
-import { compareUpload } from './compare-upload.ts';
 import type { Disk } from '../bytes/disk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import type { PutOptions, Stored } from './local-store.ts';
 import type { Reservation, Space } from '../bytes/space.ts';
+import type { BlobFiles } from './blob-files.ts';
+import type { BlobIndex } from './blob-index.ts';
+import { compareUpload } from './compare-upload.ts';
+import { type BlobRow, hasFile } from './index-format.ts';
 import type { StoredBlobs } from './stored-blobs.ts';
-import type { Unsynced } from './unsynced.ts';
 
 export interface BlobPutsDependencies {
   readonly stored: StoredBlobs;
@@ -230,4 +229,48 @@ export class BlobPuts {
 
 function throwRemoved(name: BlobName): never {
   throw new Rejection('conflict', `the blob ${formatName(name)} was removed during this request; try again`);
+}
+
+export interface UnsyncedOptions {
+  /** Milliseconds. This clock may jump: that matters only if the machine loses power. */
+  readonly now: () => number;
+  /** After this time the operating system has written the data by itself. */
+  readonly forMs: number;
+}
+
+/** Old entries are removed at intervals of this part of `forMs`. */
+const SWEEP_PART = 1 / 64;
+
+/** Blobs that were acknowledged before they were durable. A caller that needs durability syncs them first. */
+export class Unsynced {
+  readonly #now: () => number;
+  readonly #forMs: number;
+  /** Name to time of the write, oldest first. */
+  readonly #written = new Map<string, number>();
+  #sweptAt = Number.NEGATIVE_INFINITY;
+
+  constructor({ now, forMs }: UnsyncedOptions) {
+    this.#now = now;
+    this.#forMs = forMs;
+  }
+
+  add(name: BlobName): void {
+    const now = this.#now();
+    this.#written.set(formatName(name), now);
+    // An iterator of a Map passes over the entries that were deleted before, so a sweep for each blob would be quadratic.
+    if (Math.abs(now - this.#sweptAt) < this.#forMs * SWEEP_PART) return;
+    this.#sweptAt = now;
+    for (const [oldest, at] of this.#written) {
+      if (now - at < this.#forMs) return;
+      this.#written.delete(oldest);
+    }
+  }
+
+  has(name: BlobName): boolean {
+    return this.#written.size > 0 && this.#written.has(formatName(name));
+  }
+
+  remove(name: BlobName): void {
+    this.#written.delete(formatName(name));
+  }
 }

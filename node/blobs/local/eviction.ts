@@ -1,10 +1,10 @@
-import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { NO_PROJECT } from '../../../src/base/shares.ts';
-import type { BlobIndex, UsedBlob } from './blob-index.ts';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Shortage } from '../bytes/space.ts';
-import { KeptShares, type Victims } from './kept-shares.ts';
 import type { NeededBlobs } from '../needed/needed-blobs.ts';
+import type { BlobIndex, UsedBlob } from './blob-index.ts';
+import { KeptShares, type Victims } from './kept-shares.ts';
 
 export interface EvictionDependencies {
   readonly index: Pick<BlobIndex, 'leastUsed'>;
@@ -134,4 +134,36 @@ function takeEnough(blobs: UsedBlob[], bytes: number): readonly UsedBlob[] {
   let sum = 0;
   const last = blobs.findIndex(({ size }) => (sum += size) >= bytes * 2);
   return blobs.splice(0, last === -1 ? blobs.length : last + 1);
+}
+
+/** Blobs that other nodes rely on, each until some time. */
+export class Pins {
+  readonly #now: () => number;
+  /** Name to the time in milliseconds until which the blob stays, oldest pin first. */
+  readonly #until = new Map<string, number>();
+
+  /** @param now milliseconds since the epoch */
+  constructor(now: () => number) {
+    this.#now = now;
+  }
+
+  get size(): number {
+    return this.#until.size;
+  }
+
+  add(name: BlobName, forMs: number): void {
+    const now = this.#now();
+    const key = formatName(name);
+    const until = Math.max(now + forMs, this.#until.get(key) ?? 0);
+    this.#until.delete(key);
+    this.#until.set(key, until);
+    for (const [oldest, end] of this.#until) {
+      if (end > now) return;
+      this.#until.delete(oldest);
+    }
+  }
+
+  has(name: BlobName): boolean {
+    return (this.#until.get(formatName(name)) ?? 0) > this.#now();
+  }
 }

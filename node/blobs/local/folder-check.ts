@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { isHash } from '../../../src/content/cas/digest.ts';
-import { nameOfFile, type Shard } from './blob-layout.ts';
 import type { Disk } from '../bytes/disk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
+import { nameOfFile, type Shard } from './blob-files.ts';
 import type { LocalStore } from './local-store.ts';
 
 export interface FolderCheckDependencies {

@@ -16,7 +16,7 @@ const PROTECTED_PART = 1 / 2;
  * The name under which a project keeps logs and build events. They do not count towards its limit `storage`; those of all
  * projects together are treated like one more project, which is divided among them.
  */
-export function reportsOf(project: string | undefined): string {
+export function reportsAccount(project: string | undefined): string {
   return project === undefined ? NO_PROJECT : `${NO_PROJECT}/${project}`;
 }
 

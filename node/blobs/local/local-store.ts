@@ -1,64 +1,21 @@
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
-import { type BlobName, formatName, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import { type Fault, Rejection } from '../../../src/base/errors.ts';
-import { type ByteRange, clampRange, verified } from '../bytes/blob-bytes.ts';
-import { BlobFiles } from './blob-files.ts';
-import { BatchPuts } from './batch-puts.ts';
-import type { BlobIndex } from './blob-index.ts';
-import { type BlobRow, hasFile } from './blob-row.ts';
-import type { PackFiles } from './pack-files.ts';
-import type { HeldBlob } from './pack-format.ts';
-import { Packs } from './packs.ts';
-import type { BlobLayout } from './blob-layout.ts';
-import { BlobPuts } from './blob-puts.ts';
-import type { Disk } from '../bytes/disk.ts';
-import { Eviction, type EvictionDependencies } from './eviction.ts';
+import { type BlobName, formatName, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
+import type { Acknowledge, BatchOptions, HeldBlob, OpenBlob, PutOptions, Stored } from '../api/blob-store.ts';
+import { type ByteRange, clampRange, verified } from '../bytes/blob-bytes.ts';
+import type { Disk } from '../bytes/disk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import { Pins } from './pins.ts';
 import { type Shortage, Space, type SpaceDependencies } from '../bytes/space.ts';
+import { BatchPuts } from './batch-puts.ts';
+import { BlobFiles, type BlobLayout } from './blob-files.ts';
+import type { BlobIndex } from './blob-index.ts';
+import { BlobPuts, Unsynced } from './blob-puts.ts';
+import { Eviction, type EvictionDependencies, Pins } from './eviction.ts';
+import { type BlobRow, hasFile } from './index-format.ts';
+import type { PackFiles } from './pack-files.ts';
+import { Packs } from './packs.ts';
 import { StoredBlobs } from './stored-blobs.ts';
-import { Unsynced } from './unsynced.ts';
-
-export interface PutOptions {
-  /** The announced size in bytes; null when it is not known. */
-  readonly size: number | null;
-  /** Milliseconds since the epoch: until then, blobs without this are evicted first. Null for no such time. */
-  readonly keepUntil: number | null;
-  /** The project that keeps the blob until then, or whose token uploads it. Absent: it is not known. */
-  readonly project?: string | undefined;
-  readonly acknowledge?: Acknowledge;
-  /** Called while the bytes are written to a temporary file, if they are. They are not verified yet. */
-  readonly onWritten?: (file: WrittenFile) => void;
-}
-
-export type BatchOptions = Pick<PutOptions, 'keepUntil' | 'project' | 'acknowledge'>;
-
-export interface WrittenFile {
-  readonly path: string;
-  /** Its bytes so far. */
-  readonly size: number;
-}
-
-/**
- * When a put is acknowledged: once the bytes are durable, or once they are `written`, for data that can be produced
- * again. `written` affects only small blobs. If the disk loses one, the next reader notices and the blob counts as
- * absent.
- */
-export type Acknowledge = 'durable' | 'written';
-
-export interface Stored {
-  readonly size: number;
-  /** The blob was present before the put. */
-  readonly existed: boolean;
-}
-
-export interface OpenBlob {
-  /** The size of the whole blob, even when only a range is read. */
-  readonly size: number;
-  /** A blob that is read completely is verified; the stream fails at its end when the hash is wrong. */
-  readonly stream: AsyncIterable<Uint8Array<ArrayBuffer>>;
-}
 
 export interface LocalStoreDependencies {
   readonly layout: BlobLayout;

@@ -1,12 +1,12 @@
+import { Semaphore } from '../../../src/async/semaphore.ts';
 import { createFolder } from '../../platform/fs/create-folder.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
-import { BlobIndex } from './blob-index.ts';
-import { type BlobLayout, blobLayout } from './blob-layout.ts';
 import { type Disk, systemDisk } from '../bytes/disk.ts';
 import { BLOB_LIMITS, type BlobLimits } from '../bytes/limits.ts';
+import { type BlobLayout, blobLayout } from './blob-files.ts';
+import { BlobIndex } from './blob-index.ts';
 import { LocalStore } from './local-store.ts';
 import { PackFiles } from './pack-files.ts';
-import { Semaphore } from '../../../src/async/semaphore.ts';
 
 export interface OpenStoreOptions {
   readonly capacityBytes: number;
@@ -46,4 +46,32 @@ async function makeFolders(disk: Disk, layout: BlobLayout): Promise<void> {
   for (const path of [layout.incoming, layout.damaged]) await disk.makeFolder(path);
   for (const { name } of await disk.list(layout.incoming)) await disk.remove(`${layout.incoming}/${name}`);
   await disk.syncFolder(layout.folder);
+}
+
+/** Not empty, because an empty file needs no block on the disk. */
+const BYTES = Buffer.alloc(4096, 1);
+
+/**
+ * Writes a small file in the same way as a blob, and removes it.
+ * @param removable bytes that count as free
+ * @throws Fault `diskFull`, `diskFailed` while this node cannot store blobs because of its disk
+ */
+export async function checkDisk(
+  { disk, layout, space }: Pick<LocalStore, 'disk' | 'layout' | 'space'>,
+  { spaceStepBytes }: Pick<BlobLimits, 'spaceStepBytes'>,
+  removable = 0,
+): Promise<void> {
+  await space.expectDisk(spaceStepBytes - removable);
+  const path = layout.newIncoming();
+  try {
+    const file = await disk.create(path);
+    try {
+      await file.write(BYTES);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+  } finally {
+    await disk.remove(path).catch(() => undefined);
+  }
 }

@@ -1,5 +1,5 @@
 import type { Database } from '../../platform/fs/database.ts';
-import { LETTERS, PACK_ID_BYTES, packKey } from './blob-keys.ts';
+import { LETTERS, PACK_ID_BYTES, packKey } from './index-format.ts';
 
 export interface PackRecord {
   /** The bytes of all blobs that were written to the pack. */

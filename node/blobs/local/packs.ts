@@ -2,11 +2,11 @@ import type { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import type { HeldBlob } from '../api/blob-store.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
 import type { BlobIndex, RowChange } from './blob-index.ts';
-import type { BlobRow } from './blob-row.ts';
-import { newPackId, type PackFiles } from './pack-files.ts';
-import { bytesIn, encodePackTable, type HeldBlob, type PackEntry } from './pack-format.ts';
+import type { BlobRow } from './index-format.ts';
+import { bytesIn, encodePackTable, newPackId, type PackEntry, type PackFiles } from './pack-files.ts';
 
 export interface PacksDependencies {
   readonly index: BlobIndex;

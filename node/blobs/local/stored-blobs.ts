@@ -1,15 +1,15 @@
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import type { KeyedLock } from '../../../src/async/keyed-lock.ts';
-import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { errorCode, Fault, Rejection } from '../../../src/base/errors.ts';
+import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { ByteRange } from '../bytes/blob-bytes.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
 import type { BlobFiles } from './blob-files.ts';
 import type { BlobIndex } from './blob-index.ts';
-import { type BlobRow, hasFile } from './blob-row.ts';
-import type { PackFiles } from './pack-files.ts';
 import type { StoredBytes } from './compare-upload.ts';
-import type { BlobLimits } from '../bytes/limits.ts';
+import { type BlobRow, hasFile } from './index-format.ts';
+import type { PackFiles } from './pack-files.ts';
 
 export interface StoredBlobsDependencies {
   readonly index: BlobIndex;

@@ -1,23 +1,25 @@
 import { createHash } from 'node:crypto';
 import type { Logger } from 'pino';
+import { Condition } from '../../../src/async/wait.ts';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { NO_PROJECT } from '../../../src/base/shares.ts';
 import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { rankHolders } from '../../../src/content/cas/placement.ts';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
-import type { NodeId } from '../../../src/base/ids.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
-import { type ByteRange, WHOLE } from '../bytes/blob-bytes.ts';
-import type { LocalStore, OpenBlob } from '../local/local-store.ts';
-import type { ClusterStore } from '../cluster/cluster-store.ts';
-import type { Holders } from '../peers/holders.ts';
-import type { BlobLimits } from '../bytes/limits.ts';
-import type { Peers } from '../peers/peers.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
+import type { OpenBlob, WrittenFile } from '../api/blob-store.ts';
 import type { Arrival, MirroredContent, MirroredRegistry, RegistryMirror } from '../api/registry-mirror.ts';
-import { FetchProgress } from './fetch-progress.ts';
+import { type ByteRange, readFile, WHOLE } from '../bytes/blob-bytes.ts';
+import type { Disk } from '../bytes/disk.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { ClusterStore } from '../cluster/cluster-store.ts';
+import type { LocalStore } from '../local/local-store.ts';
+import type { Holders } from '../peers/holders.ts';
+import type { Peers } from '../peers/peers.ts';
 import { RegistryClient } from './registry-client.ts';
 
 export interface MirrorDependencies {
@@ -105,7 +107,7 @@ export class Mirror implements RegistryMirror {
    * @throws as `LocalStore.open`, also until the registry has answered
    */
   async openHere(content: MirroredContent, range: ByteRange): Promise<OpenBlob> {
-    const fetch = this.#fetches.get(keyOf(content));
+    const fetch = this.#fetches.get(fetchKey(content));
     if (!fetch?.progress.announced) return await this.#dependencies.local.open(content.name, range);
     return { size: fetch.progress.announced.size ?? 0, stream: this.#follow(fetch, content.name, range) };
   }
@@ -158,7 +160,7 @@ export class Mirror implements RegistryMirror {
 
   /** Fetches content to this node, once for all that wait for it. @throws as `provide` */
   async fetch(content: MirroredContent, project = OTHER_MEMBERS): Promise<void> {
-    const key = keyOf(content);
+    const key = fetchKey(content);
     const underWay = this.#fetches.get(key);
     if (underWay !== undefined) return await underWay.done;
     this.#count.take(project);
@@ -218,7 +220,7 @@ export class Mirror implements RegistryMirror {
 }
 
 /** Another repository with the same content may have other answers. */
-function keyOf({ repository, kind, name }: MirroredContent): string {
+function fetchKey({ repository, kind, name }: MirroredContent): string {
   return `${repository.registry}/${repository.path} ${kind} ${formatName(name)}`;
 }
 
@@ -233,4 +235,47 @@ function isUnreachable(error: unknown): error is Fault {
 
 function isBusy(error: unknown): boolean {
   return error instanceof Rejection && error.code === 'tooManyRequests';
+}
+
+/**
+ * How far the fetch of a blob has come. Readers follow it in the temporary file of the store, each at its own speed, so
+ * none of them delays the fetch or costs memory.
+ */
+class FetchProgress {
+  /** Null until the registry has answered. Its size is null if the registry did not name one. */
+  announced: { readonly size: number | null } | null = null;
+  #file: WrittenFile = { path: '', size: 0 };
+  #isOver = false;
+  readonly #changed = new Condition();
+
+  wrote(file: WrittenFile): void {
+    this.#file = file;
+    this.#changed.notify();
+  }
+
+  /** Call this when the fetch has succeeded or failed. */
+  end(): void {
+    this.#isOver = true;
+    this.#changed.notify();
+  }
+
+  /**
+   * The start of the range while it is written. It ends when the file is gone, and always before the last byte of the blob:
+   * that must be read from the store, so that content with a wrong hash never arrives complete.
+   */
+  async *read(disk: Disk, range: ByteRange, limits: BlobLimits): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+    let start = range.start;
+    try {
+      while (start < range.end && !this.#isOver) {
+        const { path, size } = this.#file;
+        const end = Math.min(size - 1, range.end);
+        if (end > start) yield* readFile({ disk, path }, { start, end }, limits);
+        else await this.#changed.next();
+        start = Math.max(start, end);
+      }
+    } catch (error) {
+      const isGone = error instanceof Fault && error.code === 'corrupt';
+      if (!isGone) throw error;
+    }
+  }
 }

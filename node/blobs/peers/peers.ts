@@ -1,7 +1,9 @@
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
-import { type BlobName, type Digest, formatName, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
+import { type BlobName, type Digest, formatName, type WantedBlob } from '../../../src/content/cas/digest.ts';
+import type { Acknowledge, BatchOptions, HeldBlob, PutOptions } from '../api/blob-store.ts';
+import type { MirroredContent } from '../api/registry-mirror.ts';
 import type { ByteRange } from '../bytes/blob-bytes.ts';
 import {
   type Append,
@@ -16,9 +18,6 @@ import {
   SHORT,
   type View,
 } from './bulk-messages.ts';
-import type { Acknowledge, BatchOptions, PutOptions } from '../local/local-store.ts';
-import type { HeldBlob } from '../local/pack-format.ts';
-import type { MirroredContent } from '../api/registry-mirror.ts';
 
 /** Sends requests to members on the bulk network; implemented by `BulkNetwork`. */
 export interface BulkOpener {

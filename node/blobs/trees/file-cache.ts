@@ -7,7 +7,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
 import { AMPLE, isFreeBelow, NEARLY_FULL, type Room, roomNow } from '../../platform/fs/disk-room.ts';
 import { blobHash, digester } from '../bytes/blob-hash.ts';
-import { type InputFile, modeOf, nameOf, timeOf } from './file-kinds.ts';
+import { type InputFile, fileMode, cacheFileName, modificationTime } from './file-kinds.ts';
 
 export interface FileCacheOptions {
   /** Maximum total size; the least recently used files are removed first. */
@@ -23,7 +23,7 @@ export const UNFINISHED = '.part';
 export const FILES_PER_TURN = 128;
 
 /**
- * The input files that a machine keeps between jobs, by `nameOf`. A file that a job has changed is detected by its time,
+ * The input files that a machine keeps between jobs, by `cacheFileName`. A file that a job has changed is detected by its time,
  * size and mode. Nothing is synced, so the files of an earlier process are used only after their hash was checked.
  */
 export class FileCache {
@@ -71,7 +71,7 @@ export class FileCache {
 
   /** Records a use. @returns the path of the file; null if it is absent, changed or not verified yet */
   use(file: InputFile): string | null {
-    const name = nameOf(file);
+    const name = cacheFileName(file);
     const { size } = file.digest;
     if (this.#sizes.get(name) !== size || this.#unverified.has(name)) return null;
     const path = this.pathOf(name);
@@ -87,7 +87,7 @@ export class FileCache {
 
   /** Checks a file of an earlier process. @returns whether `use` accepts it now */
   async verify(file: InputFile): Promise<boolean> {
-    const name = nameOf(file);
+    const name = cacheFileName(file);
     const path = this.pathOf(name);
     if (!this.#unverified.has(name) || !isUnchanged(path, file)) return false;
     // A file that cannot be read is replaced like a wrong one.
@@ -100,7 +100,7 @@ export class FileCache {
    * @param create creates the complete file at a path, or fails with `EEXIST` or `ENOENT`
    */
   add(file: InputFile, create: (path: string) => void): void {
-    const name = nameOf(file);
+    const name = cacheFileName(file);
     const path = this.pathOf(name);
     this.#forget(name);
     try {
@@ -210,8 +210,8 @@ export class FileCache {
 
 function isUnchanged(path: string, { digest, kind }: InputFile): boolean {
   const stats = lstatSync(path, { throwIfNoEntry: false });
-  if (stats === undefined || (stats.mode & 0o7777) !== modeOf(kind, 'shared')) return false;
-  return stats.size === digest.size && stats.mtimeMs === timeOf('shared') * 1000;
+  if (stats === undefined || (stats.mode & 0o7777) !== fileMode(kind, 'shared')) return false;
+  return stats.size === digest.size && stats.mtimeMs === modificationTime('shared') * 1000;
 }
 
 async function hashOf(path: string, digest: Digest): Promise<string> {

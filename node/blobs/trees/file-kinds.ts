@@ -30,7 +30,7 @@ const CACHE_TIME = Date.UTC(1999, 0, 1) / 1000;
 const OWNER_MAY_WRITE = 0o200;
 const OTHERS_MAY_READ = 0o004;
 
-export function modeOf(kind: FileKind, sharing: InputSharing): number {
+export function fileMode(kind: FileKind, sharing: InputSharing): number {
   return KINDS[kind].mode | (sharing === 'writable' || sharing === 'cache' ? OWNER_MAY_WRITE : 0);
 }
 
@@ -38,18 +38,18 @@ export function modeOf(kind: FileKind, sharing: InputSharing): number {
  * The user of a job can read a private file only as its owner, so it needs a copy. Small ones are copied here, where
  * that is much cheaper than the processes that the runner would start for each.
  */
-export function sharingOf({ digest, kind }: InputFile, wanted: InputSharing): InputSharing {
+export function chooseSharing({ digest, kind }: InputFile, wanted: InputSharing): InputSharing {
   const isCopied = (KINDS[kind].mode & OTHERS_MAY_READ) === 0 && digest.size <= LIMITS.batchedBlobBytes;
   return wanted === 'shared' && isCopied ? 'own' : wanted;
 }
 
 /** In seconds since the epoch. */
-export function timeOf(sharing: InputSharing): number {
+export function modificationTime(sharing: InputSharing): number {
   return sharing === 'cache' ? CACHE_TIME : INPUT_TIME;
 }
 
 /** Files with the same name can be links to each other. */
-export function nameOf({ digest, kind }: InputFile): string {
+export function cacheFileName({ digest, kind }: InputFile): string {
   return digest.hash + KINDS[kind].suffix;
 }
 
@@ -58,8 +58,8 @@ export function createFile(path: string, bytes: Uint8Array, kind: FileKind, shar
   const file = openSync(path, 'wx', 0o600);
   try {
     for (let at = 0; at < bytes.length;) at += writeSync(file, bytes, at, bytes.length - at);
-    fchmodSync(file, modeOf(kind, sharing));
-    futimesSync(file, timeOf(sharing), timeOf(sharing));
+    fchmodSync(file, fileMode(kind, sharing));
+    futimesSync(file, modificationTime(sharing), modificationTime(sharing));
   } finally {
     closeSync(file);
   }

@@ -7,7 +7,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
 import type { InputSharing, TreeBlobs } from '../api/job-trees.ts';
 import { FileCache, type FileCacheOptions, FILES_PER_TURN, UNFINISHED } from './file-cache.ts';
-import { createFile, type FileKind, type InputFile, modeOf, nameOf, timeOf } from './file-kinds.ts';
+import { createFile, type FileKind, type InputFile, fileMode, cacheFileName, modificationTime } from './file-kinds.ts';
 import { expectSize } from './read-directory.ts';
 
 export interface InputBlobs extends Required<Pick<TreeBlobs, 'readMany' | 'areHere'>> {
@@ -36,7 +36,7 @@ const NEW_COPY = constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE;
 export class InputFiles {
   readonly #cache: FileCache;
   readonly #blobs: InputBlobs;
-  /** The files that are being fetched, by `keyOf`. Other jobs wait for them. */
+  /** The files that are being fetched, by `fetchKey`. Other jobs wait for them. */
   readonly #making = new Map<string, Promise<void>>();
 
   private constructor(cache: FileCache, blobs: InputBlobs) {
@@ -80,8 +80,8 @@ export class InputFiles {
     const later: PlacedFile[] = [];
     let placed = 0;
     for (const file of files) {
-      const key = keyOf(file);
-      if (this.#cache.isUnverified(nameOf(file))) await this.#cache.verify(file);
+      const key = fetchKey(file);
+      if (this.#cache.isUnverified(cacheFileName(file))) await this.#cache.verify(file);
       signal.throwIfAborted();
       if (this.#making.has(key)) later.push(file);
       else if (missing.has(key)) missing.get(key)?.push(file);
@@ -91,13 +91,13 @@ export class InputFiles {
     if (missing.size > 0) await this.#make([...missing.keys()], this.#fetch([...missing.values()], sharing, signal));
     if (later.length === 0) return;
     // The other job may be aborted or fail for a reason of its own.
-    await Promise.allSettled(new Set(later.flatMap((file) => this.#making.get(keyOf(file)) ?? [])));
+    await Promise.allSettled(new Set(later.flatMap((file) => this.#making.get(fetchKey(file)) ?? [])));
     await this.placeSmall(later, sharing, signal);
   }
 
   /** @throws Fault `diskFull`; the errors of the blob's writer; a system error */
   async placeLarge(file: PlacedFile, sharing: InputSharing, signal: AbortSignal): Promise<void> {
-    const key = keyOf(file);
+    const key = fetchKey(file);
     for (;;) {
       signal.throwIfAborted();
       if (sharing === 'shared' ? this.placeKnown(file, sharing) : await this.#copy(file, sharing)) return;
@@ -116,7 +116,7 @@ export class InputFiles {
     const seen = new Set<string>();
     let [missing, cached] = [0, 0];
     for await (const file of files) {
-      const [name, { size }] = [nameOf(file), file.digest];
+      const [name, { size }] = [cacheFileName(file), file.digest];
       if (sharing !== 'shared') missing += size;
       if (seen.has(name)) continue;
       seen.add(name);
@@ -160,7 +160,7 @@ export class InputFiles {
         if (sharing === 'shared') this.#cache.add(file, (path) => linkSync(file.path, path));
         else if (isFirst && !areHere[at]) this.#cache.add(file, (path) => createFile(path, bytes, file.kind, 'shared'));
       }
-      last = nameOf(equal[0]);
+      last = cacheFileName(equal[0]);
     }
     await this.#cache.trim(last);
   }
@@ -168,7 +168,7 @@ export class InputFiles {
   /** @returns false when the file must be written first @throws Fault `diskFull`; a system error */
   async #copy(file: PlacedFile, sharing: InputSharing): Promise<boolean> {
     if (this.#cache.use(file) === null) return false;
-    await this.#cache.makeRoom(file.digest.size, nameOf(file));
+    await this.#cache.makeRoom(file.digest.size, cacheFileName(file));
     const cached = this.#cache.use(file);
     if (cached === null) return false;
     try {
@@ -184,7 +184,7 @@ export class InputFiles {
 
   async #write(file: InputFile): Promise<void> {
     if (await this.#cache.verify(file)) return;
-    const name = nameOf(file);
+    const name = cacheFileName(file);
     await this.#cache.remove(name);
     await this.#cache.makeRoom(file.digest.size);
     this.#cache.makeShard(name);
@@ -202,8 +202,8 @@ export class InputFiles {
 }
 
 /** With the size, so that a job whose tree declares a wrong one fails alone. */
-function keyOf(file: InputFile): string {
-  return `${nameOf(file)}/${file.digest.size}`;
+function fetchKey(file: InputFile): string {
+  return `${cacheFileName(file)}/${file.digest.size}`;
 }
 
 /** @returns false if the file has as many links as the file system allows, so that the caller writes a new one */
@@ -218,6 +218,6 @@ function tryLink(cached: string, path: string): boolean {
 }
 
 function finish(path: string, kind: FileKind, sharing: InputSharing): void {
-  chmodSync(path, modeOf(kind, sharing));
-  lutimesSync(path, timeOf(sharing), timeOf(sharing));
+  chmodSync(path, fileMode(kind, sharing));
+  lutimesSync(path, modificationTime(sharing), modificationTime(sharing));
 }

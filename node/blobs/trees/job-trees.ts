@@ -6,7 +6,7 @@ import type { Outputs } from '../../../src/jobs/job.ts';
 import { diskUsage } from '../../platform/fs/disk-room.ts';
 import { withStorageErrors } from '../../platform/fs/storage-error.ts';
 import type { InputSharing, JobTrees, JobTreesOptions, OutputPlaces, TreeBlobs, TreePart } from '../api/job-trees.ts';
-import { sharingOf } from './file-kinds.ts';
+import { chooseSharing } from './file-kinds.ts';
 import { findOutputs, foldersOf } from './find-outputs.ts';
 import { type InputBlobs, InputFiles } from './input-files.ts';
 import { materialise, type TreeSource } from './materialise.ts';
@@ -75,9 +75,9 @@ export class DiskJobTrees implements JobTrees {
       read: (name) => this.#blobs.readFolder(name),
       prefetch: async (folders) => await this.#blobs.prefetchFolders?.(folders),
       expectRoom: (most, files) => this.#files.expectRoom(most, files, sharing),
-      placeKnown: (file) => this.#files.placeKnown(file, sharingOf(file, sharing)),
+      placeKnown: (file) => this.#files.placeKnown(file, chooseSharing(file, sharing)),
       placeSmall: async (files, stopped) => {
-        for (const [how, some] of Map.groupBy(files, (file) => sharingOf(file, sharing))) {
+        for (const [how, some] of Map.groupBy(files, (file) => chooseSharing(file, sharing))) {
           await this.#files.placeSmall(some, how, stopped);
         }
       },

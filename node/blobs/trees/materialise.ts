@@ -1,17 +1,16 @@
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Condition } from '../../../src/async/wait.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
 import { invalid } from '../../../src/content/cas/directory.ts';
 import { expectWithin, measureTree, type TreeEntry, TreeFolders, walkTree } from '../../../src/content/cas/tree.ts';
 import type { TreePart } from '../api/job-trees.ts';
-import { inBatches } from '../bytes/in-batches.ts';
-import { BlobBatch } from '../bytes/blob-batch.ts';
+import { BlobBatch, inBatches } from '../bytes/blob-batch.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
 import type { FileKind, InputFile } from './file-kinds.ts';
 import type { PlacedFile } from './input-files.ts';
-import { TaskWindow } from './task-window.ts';
 
 /** The source of a tree's folders and files. The errors of all methods end the whole operation. */
 export interface TreeSource {
@@ -55,7 +54,7 @@ export async function materialise(
     expectWithin('treeEntries', (entries += size.entries));
     bytes += size.bytes;
   }
-  await source.expectRoom(bytes, filesOf(parts, folders));
+  await source.expectRoom(bytes, listFiles(parts, folders));
   try {
     await createEntries(parts, { folder, folders, source }, signal);
   } catch (error) {
@@ -139,7 +138,7 @@ async function createEntries(
   }
 }
 
-async function* filesOf(parts: readonly TreePart[], folders: TreeFolders): AsyncGenerator<InputFile, void> {
+async function* listFiles(parts: readonly TreePart[], folders: TreeFolders): AsyncGenerator<InputFile, void> {
   for (const { root } of parts) {
     for await (const entry of walkTree(root, folders)) {
       if (entry.kind === 'file') yield { digest: entry.digest, kind: kindOf(entry) };
@@ -160,4 +159,68 @@ function kindOf({ executable, mode }: Extract<TreeEntry, { readonly kind: 'file'
   const isPrivate = mode !== null && (mode & 0o004) === 0;
   if (isPrivate) return executable ? 'privateExecutable' : 'private';
   return executable ? 'executable' : 'plain';
+}
+
+/**
+ * Runs tasks beside the one caller that starts them, up to a number of each kind. The first failure aborts `signal`,
+ * and so does disposal while tasks are running. Nobody waits for the remaining tasks then.
+ */
+export class TaskWindow<Kind extends string> {
+  readonly #free: Record<Kind, number>;
+  readonly #failed = new AbortController();
+  readonly #outer: AbortSignal;
+  #running = 0;
+  readonly #changed = new Condition();
+
+  constructor(limits: Readonly<Record<Kind, number>>, outer: AbortSignal) {
+    this.#free = { ...limits };
+    this.#outer = outer;
+    if (outer.aborted) this.#failed.abort(outer.reason);
+    outer.addEventListener('abort', this.#onAbort);
+  }
+
+  get signal(): AbortSignal {
+    return this.#failed.signal;
+  }
+
+  /** Resolves when the task has started. @throws the first failure */
+  async start(kind: Kind, task: () => Promise<void>): Promise<void> {
+    while (this.#free[kind] === 0) await this.#waitForChange();
+    this.signal.throwIfAborted();
+    this.#free[kind] -= 1;
+    this.#running += 1;
+    void this.#run(kind, task);
+  }
+
+  /** @throws the first failure */
+  async finish(): Promise<void> {
+    while (this.#running > 0) await this.#waitForChange();
+    this.signal.throwIfAborted();
+  }
+
+  [Symbol.dispose](): void {
+    this.#outer.removeEventListener('abort', this.#onAbort);
+    if (this.#running > 0) this.#failed.abort();
+  }
+
+  async #run(kind: Kind, task: () => Promise<void>): Promise<void> {
+    try {
+      await task();
+    } catch (error) {
+      this.#failed.abort(error);
+    }
+    this.#free[kind] += 1;
+    this.#running -= 1;
+    this.#changed.notify();
+  }
+
+  async #waitForChange(): Promise<void> {
+    this.signal.throwIfAborted();
+    await this.#changed.next();
+  }
+
+  readonly #onAbort = (): void => {
+    this.#failed.abort(this.#outer.reason);
+    this.#changed.notify();
+  };
 }

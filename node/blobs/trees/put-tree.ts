@@ -1,12 +1,12 @@
 import { open } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
 import { decodeDirectory, invalid } from '../../../src/content/cas/directory.ts';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { KeepOptions, TreeBlob, TreeBlobs } from '../api/job-trees.ts';
+import { inBatches } from '../bytes/blob-batch.ts';
 import { digester } from '../bytes/blob-hash.ts';
-import { inBatches } from '../bytes/in-batches.ts';
 import { BLOB_LIMITS } from '../bytes/limits.ts';
 import { type FolderFile, type FolderTree, READ_ONLY, readSmallFile } from './tree-of-folder.ts';
 import { pathOf } from './user-outputs.ts';

@@ -1,14 +1,14 @@
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 import { open } from 'node:fs/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
+import { assert, Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest, DigestFunction } from '../../../src/content/cas/digest.ts';
 import { invalid } from '../../../src/content/cas/directory.ts';
 import { type BuiltTree, buildTree, type TreeEntry } from '../../../src/content/cas/tree.ts';
-import { assert, Rejection } from '../../../src/base/errors.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
 import { blobHash, digester } from '../bytes/blob-hash.ts';
 import { BLOB_LIMITS } from '../bytes/limits.ts';
-import { type FileHolder, HeldFiles } from './held-files.ts';
 import type { ScannedEntry } from './scan-folder.ts';
 
 export interface FolderFile {
@@ -187,4 +187,48 @@ function tooMany(): Rejection {
   return new Rejection('tooLarge', `the folder contains more than ${value} files, folders and links`, {
     limit: { name: 'treeEntries', value },
   });
+}
+
+/** Provides the memory into which small files are read: a buffer for each would cost as much as reading it. */
+export interface FileHolder {
+  /** Memory for the next file, which the one after it overwrites unless it is kept. */
+  room(size: number): Uint8Array;
+  /**
+   * Called for each file whose content is new.
+   * @param bytes the start of the last `room`
+   * @returns null when they are not held
+   */
+  keep(digest: Digest, bytes: Uint8Array): Uint8Array | null;
+  /** Called after some files, to let other work run. */
+  pause(): Promise<void>;
+}
+
+/** Bytes of small files that are held in memory for the puts that follow. */
+const KEPT_BYTES = 4 * 1024 * 1024;
+const BUFFER_BYTES_MAX = 1024 * 1024;
+
+/** Holds the first files. Its buffers grow, because most jobs have few outputs. */
+class HeldFiles implements FileHolder {
+  #left = KEPT_BYTES;
+  #free: Uint8Array = new Uint8Array();
+  #nextBytes = 0;
+
+  room(size: number): Uint8Array {
+    if (this.#free.length < size) {
+      this.#nextBytes = Math.max(size, Math.min(this.#nextBytes * 4, BUFFER_BYTES_MAX));
+      this.#free = new Uint8Array(this.#nextBytes);
+    }
+    return this.#free.subarray(0, size);
+  }
+
+  keep(_digest: Digest, bytes: Uint8Array): Uint8Array | null {
+    if (bytes.length > this.#left) return null;
+    this.#left -= bytes.length;
+    this.#free = this.#free.subarray(bytes.length);
+    return bytes;
+  }
+
+  async pause(): Promise<void> {
+    await nextTurn();
+  }
 }

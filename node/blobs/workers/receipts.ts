@@ -4,12 +4,12 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { type BlobName, type Digest, formatDigest } from '../../../src/content/cas/digest.ts';
 import { measureTree, TreeFolders } from '../../../src/content/cas/tree.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
+import type { Stored } from '../api/blob-store.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
 import type { CheckedTree, ClaimedTree, Receipt, WorkerPut } from '../api/worker-blobs.ts';
 import { wrongHash } from '../bytes/blob-bytes.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
 import type { ClusterStore } from '../cluster/cluster-store.ts';
-import type { Stored } from '../local/local-store.ts';
 import { BATCH, combineReceipts, NO_RECEIPT, readDigestHeader, tooLargeForNode } from './transfer-format.ts';
 
 /**

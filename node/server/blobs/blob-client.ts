@@ -1,14 +1,14 @@
 import type { Level, Logger } from 'pino';
 import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import type { JobTrees } from '../../blobs/api/job-trees.ts';
-import type { LogArchives } from '../../blobs/api/log-packs.ts';
 import type { RegistryMirror } from '../../blobs/api/registry-mirror.ts';
 import type { WorkerBlobs } from '../../blobs/api/worker-blobs.ts';
 import type { BlobHost, BlobHostOptions } from '../../blobs/blob-host.ts';
 import type { BlobThreadCalls, BlobThreadData, MainThreadCalls } from '../../blobs/blob-thread.ts';
+import type { LogArchives } from '../../blobs/log-archives.ts';
 import type { NeededChange } from '../../blobs/needed/needs.ts';
-import { Thread } from '../../platform/threads/thread.ts';
 import { forwardCalls } from '../../platform/threads/thread-calls.ts';
+import { Thread } from '../../platform/threads/thread.ts';
 
 /** The methods of `BlobHost` that the main thread can call. */
 export interface BlobClient

@@ -5,10 +5,9 @@ import type { ContentName } from '../../../src/content/content-name.ts';
 import { isFinal, isFinalState, type Job } from '../../../src/jobs/job.ts';
 import type { Schedule } from '../../../src/schedules/schedule.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
-import type { Need, NeededChange, StorageLimits } from '../../blobs/needed/needs.ts';
+import { keyOfNeed, type Need, type NeededChange, type StorageLimits } from '../../blobs/needed/needs.ts';
 import type { Replica } from '../replica/replica.ts';
-import { NeededCounts } from './needed-counts.ts';
-import { exemptOf, needsOfName, needsOfSpec, storageLimitsOf, type TeamsState } from './needs-of.ts';
+import { exemptProjects, needsOfName, needsOfSpec, readStorageLimits, type TeamsState } from './storage-claims.ts';
 
 const RETRY_MS = 500;
 
@@ -208,12 +207,12 @@ export class NeedFeed {
     const { state } = this.#dependencies.replica;
     // Identity providers have no events.
     if (state.identityProviders.size !== this.#reportedFor.providers) return true;
-    return changes.some(({ kind }) => kind === 'token') && exemptOf(state) !== this.#reportedFor.exempt;
+    return changes.some(({ kind }) => kind === 'token') && exemptProjects(state) !== this.#reportedFor.exempt;
   }
 
   #reportLimits(): void {
     const { state } = this.#dependencies.replica;
-    const limits = storageLimitsOf(state);
+    const limits = readStorageLimits(state);
     this.#reportedFor = { exempt: limits.exempt, providers: state.identityProviders.size };
     this.#dependencies.blobs.need({ kind: 'limits', limits });
   }
@@ -246,5 +245,50 @@ export class NeedFeed {
     }
     this.#finding = false;
     this.#report();
+  }
+}
+
+/** Counts how often each project needs each tree and blob, and collects the resulting changes. */
+class NeededCounts {
+  readonly #counts = new Map<string, { readonly need: Need; count: number }>();
+  readonly #added = new Map<string, Need>();
+  readonly #dropped = new Map<string, Need>();
+
+  has(need: Need): boolean {
+    return this.#counts.has(keyOfNeed(need));
+  }
+
+  add(need: Need): void {
+    const key = keyOfNeed(need);
+    const counted = this.#counts.getOrInsert(key, { need, count: 0 });
+    if ((counted.count += 1) === 1 && !this.#dropped.delete(key)) this.#added.set(key, need);
+  }
+
+  drop(need: Need): void {
+    const key = keyOfNeed(need);
+    const counted = this.#counts.get(key);
+    if (counted === undefined || (counted.count -= 1) > 0) return;
+    this.#counts.delete(key);
+    if (!this.#added.delete(key)) this.#dropped.set(key, need);
+  }
+
+  clear(): void {
+    for (const map of [this.#counts, this.#added, this.#dropped]) map.clear();
+  }
+
+  /** Everything that is needed. */
+  takeAll(): NeededChange {
+    this.#added.clear();
+    this.#dropped.clear();
+    return { kind: 'all', needed: Array.from(this.#counts.values(), ({ need }) => need) };
+  }
+
+  /** What has changed since the last call of this or `takeAll`; null for nothing. */
+  take(): NeededChange | null {
+    if (this.#added.size === 0 && this.#dropped.size === 0) return null;
+    const change = { kind: 'some', added: [...this.#added.values()], dropped: [...this.#dropped.values()] } as const;
+    this.#added.clear();
+    this.#dropped.clear();
+    return change;
   }
 }

@@ -1,5 +1,6 @@
 import type { Principal } from '../../../src/access/auth.ts';
-import { nameKey, permitNames } from '../../../src/content/content-name.ts';
+import { type ContentName, nameKey, permitNames } from '../../../src/content/content-name.ts';
+import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { topLevelOf } from '../../../src/projects/project-settings.ts';
 import { type Caller, identify, mayIn } from '../../../src/state/access/permissions.ts';
@@ -12,8 +13,40 @@ import {
 } from '../../../src/state/commands/record-test-run.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
-import { isExempt, type Need } from '../../blobs/needed/needs.ts';
-import { exemptOf, needsOfName, needsOfSpec } from './needs-of.ts';
+import { isExempt, type Need, type StorageLimits } from '../../blobs/needed/needs.ts';
+
+export type TeamsState = Pick<ClusterState, 'projects' | 'tokens' | 'identityProviders'>;
+
+const NONE: readonly Need[] = [];
+
+/** What a job or a schedule keeps from eviction by its spec. */
+export function needsOfSpec({ inputs, project = DEFAULT_NAME }: JobSpec): readonly Need[] {
+  const digest = inputs?.rootDigest;
+  return digest === undefined ? NONE : [{ project, use: 'inputs', content: 'tree', digest }];
+}
+
+export function needsOfName(name: Pick<ContentName, 'project' | 'digest' | 'content' | 'parts'>): readonly Need[] {
+  const { project, digest, content, parts } = name;
+  const whole: Need = { project, use: 'names', content, digest };
+  return [whole, ...parts.map((part): Need => ({ ...whole, content: 'blob', digest: part }))];
+}
+
+export function readStorageLimits(state: TeamsState): StorageLimits {
+  const quotas = new Map<string, number>();
+  for (const [name, { limits }] of state.projects)
+    if (limits.storageBytes !== null) quotas.set(name, limits.storageBytes);
+  return { quotas, exempt: exemptProjects(state) };
+}
+
+/**
+ * A cluster in which no project has settings is taken to be that of one team. If no caller can be limited to projects
+ * either, each can choose any project, and shares would protect nobody.
+ */
+export function exemptProjects({ projects, tokens, identityProviders }: TeamsState): StorageLimits['exempt'] {
+  if (projects.size > 0) return 'none';
+  const hasTeams = identityProviders.size > 0 || tokens.values().some(({ grants = [] }) => grants.length > 0);
+  return hasTeams ? 'default' : 'all';
+}
 
 /** The content that a command makes one project keep from eviction. */
 export interface Claim {
@@ -44,7 +77,7 @@ export function claimsOf(state: ClusterState, principal: Principal, command: Com
   if ('code' in caller) return [];
   const change = namesChangedBy(state, command);
   const claims = change === null ? ofInputs(caller, specOf(command)) : ofNames(state, caller, change);
-  const exempt = exemptOf(state);
+  const exempt = exemptProjects(state);
   return claims.filter(({ project }) => !isExempt(topLevelOf(project), exempt));
 }
 

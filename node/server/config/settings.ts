@@ -6,7 +6,7 @@ import { parseJson } from '../../../src/base/parse-json.ts';
 import { expandSizeUnit, parseDuration, parseSize } from '../../../src/base/units.ts';
 import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { devices, resources } from '../../../src/resources/resource-settings.ts';
-import { parseMirroredRegistry } from '../../blobs/mirror/mirrored-registry.ts';
+import { parseMirroredRegistry } from '../../blobs/api/registry-mirror.ts';
 import { parseAddress, type Address } from '../../platform/net/address.ts';
 import { enginesOfKinds, namedEngines } from '../../pools/engines.ts';
 import { LOG_LEVELS } from './config.ts';

@@ -17,7 +17,7 @@ export interface ArchivedLogQuery {
   readonly maxBytes: number | null;
 }
 
-/** Reads logs from the archives that `pack-logs.ts` writes, on any member. */
+/** Reads logs from the archives that `log-archives.ts` writes, on any member. */
 export class ArchivedLogs {
   readonly #blobs: Pick<BlobStore, 'open'>;
 

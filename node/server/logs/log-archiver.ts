@@ -3,19 +3,19 @@ import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleepOrAbort, sleep } from '../../../src/async/sleep.ts';
+import { Backoff } from '../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LOGS_PER_ARCHIVE } from '../../../src/state/commands/archive-logs.ts';
-import { Backoff } from '../../../src/base/backoff.ts';
-import { collectedMetrics } from '../observability/collected-metrics.ts';
-import type { Replica } from '../replica/replica.ts';
+import type { LogArchives } from '../../blobs/log-archives.ts';
 import {
   attemptName,
   OWN_FOLDER_MODE,
   parseAttemptName,
   type AttemptKey,
 } from '../../platform/attempts/attempt-layout.ts';
+import { collectedMetrics } from '../observability/collected-metrics.ts';
+import type { Replica } from '../replica/replica.ts';
 import { LOG_ARCHIVE_LIMITS, type LogArchiveLimits } from './limits.ts';
-import type { LogArchives } from '../../blobs/api/log-packs.ts';
 
 const FLUSH_POLL_MS = 10;
 

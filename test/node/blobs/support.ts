@@ -2,14 +2,13 @@ import { createHash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { ClusterStore } from '../../../node/blobs/cluster/cluster-store.ts';
+import type { HeldBlob } from '../../../node/blobs/api/blob-store.ts';
 import { BLOB_LIMITS, type BlobLimits } from '../../../node/blobs/bytes/limits.ts';
+import type { ClusterStore } from '../../../node/blobs/cluster/cluster-store.ts';
 import type { LocalStore } from '../../../node/blobs/local/local-store.ts';
-import type { HeldBlob } from '../../../node/blobs/local/pack-format.ts';
 import { openLocalStore, type OpenStoreOptions } from '../../../node/blobs/local/open-local-store.ts';
 import { Uploads } from '../../../node/blobs/uploads.ts';
-import type { BlobName } from '../../../src/content/cas/digest.ts';
-import { blobName } from '../../../src/content/cas/digest.ts';
+import { blobName, type BlobName } from '../../../src/content/cas/digest.ts';
 
 const GIB = 1024 ** 3;
 

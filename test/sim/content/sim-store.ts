@@ -1,9 +1,8 @@
+import type { BatchOptions, HeldBlob, OpenBlob, Stored } from '../../../node/blobs/api/blob-store.ts';
 import { type ByteRange, clampRange, concat } from '../../../node/blobs/bytes/blob-bytes.ts';
 import type { BlobIndex, UsedBlob } from '../../../node/blobs/local/blob-index.ts';
-import { Eviction, type EvictionDependencies } from '../../../node/blobs/local/eviction.ts';
-import type { BatchOptions, LocalStore, OpenBlob, Stored } from '../../../node/blobs/local/local-store.ts';
-import type { HeldBlob } from '../../../node/blobs/local/pack-format.ts';
-import { Pins } from '../../../node/blobs/local/pins.ts';
+import { Eviction, type EvictionDependencies, Pins } from '../../../node/blobs/local/eviction.ts';
+import type { LocalStore } from '../../../node/blobs/local/local-store.ts';
 import { singleChunk } from '../../../node/platform/streams/single-chunk.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';

@@ -1,9 +1,9 @@
 import { cp, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BlobIndex, type IndexedBlob } from '../../../node/blobs/local/blob-index.ts';
-import { hasFile } from '../../../node/blobs/local/blob-row.ts';
-import type { NodeProcess } from './node-process.ts';
+import { hasFile } from '../../../node/blobs/local/index-format.ts';
 import { makeTempFolder } from '../temp-folder.ts';
+import type { NodeProcess } from './node-process.ts';
 
 const BATCH = 10_000;
 

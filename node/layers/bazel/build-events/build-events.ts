@@ -30,7 +30,7 @@ import {
   type PublishLifecycleEventRequest,
 } from '../protocol/gen/google/devtools/build/v1/publish_build_event_pb.js';
 import { casStore } from '../remote-execution/cas/cas-store.ts';
-import { EventBlobs } from './event-packs.ts';
+import { EventBlobs } from './event-blobs.ts';
 import { factsOfEvent } from './facts-of-event.ts';
 import { inBatches } from './in-batches.ts';
 

@@ -5,7 +5,7 @@ import { type BlobName, type Digest, formatName, isEmptyBlob } from '../../../..
 import { decodeDirectory } from '../../../../src/content/cas/directory.ts';
 import { expectWithin } from '../../../../src/content/cas/tree.ts';
 import type { KeepOptions, TreeBlob, TreeBlobs } from '../../../blobs/api/job-trees.ts';
-import { inBatches } from '../../../blobs/bytes/in-batches.ts';
+import { inBatches } from '../../../blobs/bytes/blob-batch.ts';
 import { DIRECTORY_BYTES_MAX } from '../../../blobs/trees/read-directory.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import type { Downloads, Route } from './downloads.ts';

@@ -4,7 +4,7 @@ import type { BackupClient } from '../../../../node/backups/engine/cluster-blobs
 import { type BackupOptions, makeBackup } from '../../../../node/backups/engine/make-backup.ts';
 import { FolderTarget } from '../../../../node/backups/targets/folder-target.ts';
 import type { Target } from '../../../../node/backups/targets/target.ts';
-import { exportBlobs, type ExportedStore } from '../../../../node/blobs/export/export-blobs.ts';
+import { exportBlobs, type ExportedStore } from '../../../../node/blobs/export-blobs.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { encodeBackup } from '../../../../node/server/storage/backup-codec.ts';
 import { encodeDump } from '../../../../node/server/storage/dump-codec.ts';

@@ -1,8 +1,7 @@
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import type { BlobHost } from '../../../../node/blobs/blob-host.ts';
-import { CopyCount } from '../../../../node/blobs/cluster/copy-count.ts';
-import { Durability } from '../../../../node/blobs/cluster/durability.ts';
+import { CopyCount, Durability } from '../../../../node/blobs/cluster/durability.ts';
 import { Holders } from '../../../../node/blobs/peers/holders.ts';
 import { Peers } from '../../../../node/blobs/peers/peers.ts';
 import { Fault } from '../../../../src/base/errors.ts';

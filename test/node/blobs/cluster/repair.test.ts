@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import { CopyCount } from '../../../../node/blobs/cluster/copy-count.ts';
+import { CopyCount } from '../../../../node/blobs/cluster/durability.ts';
 import { Repair, type RepairDependencies } from '../../../../node/blobs/cluster/repair.ts';
 import { Holders } from '../../../../node/blobs/peers/holders.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { Level } from 'level';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BlobIndex } from '../../../../node/blobs/local/blob-index.ts';
+import { blobKey, bytesKey, useKey } from '../../../../node/blobs/local/index-format.ts';
 import { openDatabase } from '../../../../node/platform/fs/database.ts';
-import { blobKey, bytesKey, useKey } from '../../../../node/blobs/local/blob-keys.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
 import { nameOf, sample } from '../support.ts';
 

@@ -1,12 +1,13 @@
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, it, test } from 'vitest';
+import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import type { Shortage } from '../../../../node/blobs/bytes/space.ts';
 import type { BlobIndex, UsedBlob } from '../../../../node/blobs/local/blob-index.ts';
-import { Eviction } from '../../../../node/blobs/local/eviction.ts';
-import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import { reportsOf } from '../../../../node/blobs/local/kept-shares.ts';
+import { Eviction, Pins } from '../../../../node/blobs/local/eviction.ts';
+import { reportsAccount } from '../../../../node/blobs/local/kept-shares.ts';
 import { NO_PROJECT } from '../../../../src/base/shares.ts';
 import { type BlobName, blobName } from '../../../../src/content/cas/digest.ts';
+import { digestOf } from '../../../support/digest-of.ts';
 
 interface Planned {
   readonly size: number;
@@ -193,7 +194,7 @@ describe('blobs that projects keep until some time', () => {
   });
 
   test('do not exceed the quota by logs, of which the project with most loses first', async () => {
-    const [a, b] = [reportsOf('a'), reportsOf('b')];
+    const [a, b] = [reportsAccount('a'), reportsAccount('b')];
     expect(await after(`a ${b} ${a} ${a} ${a}`, shortage(20), { a: 10 })).toBe(`a ${b} ${a}`);
   });
 
@@ -210,4 +211,18 @@ describe('blobs that projects keep until some time', () => {
   test('are not protected while the log lacks room', async () => {
     expect(await after('b a', shortage(100, { room: -Infinity }))).toBe('');
   });
+});
+
+it('pins blobs for some time and then forgets them', () => {
+  let now = 0;
+  const pins = new Pins(() => now);
+  const names = Array.from({ length: 100 }, (_, at) => digestOf(Buffer.of(at)));
+  for (const name of names) pins.add(name, 1000);
+  pins.add(names[1]!, 10);
+  now = 999;
+  expect(names.every((name) => pins.has(name))).toBe(true);
+  now = 1000;
+  expect(names.some((name) => pins.has(name))).toBe(false);
+  pins.add(names[0]!, 1000);
+  expect(pins.size).toBe(1);
 });

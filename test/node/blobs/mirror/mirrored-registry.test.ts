@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseMirroredRegistry } from '../../../../node/blobs/mirror/mirrored-registry.ts';
+import { parseMirroredRegistry } from '../../../../node/blobs/api/registry-mirror.ts';
 
 it.each([
   ['docker.io', 'docker.io', 'https://registry-1.docker.io'],

@@ -1,11 +1,11 @@
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { checkDisk } from '../../../../node/blobs/local/check-disk.ts';
 import { systemDisk } from '../../../../node/blobs/bytes/disk.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import { Semaphore } from '../../../../src/async/semaphore.ts';
+import { checkDisk } from '../../../../node/blobs/local/open-local-store.ts';
 import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
+import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
 import { openStore, sample } from '../support.ts';
 

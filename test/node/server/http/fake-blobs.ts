@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { PartResult, PutResult } from '../../../../node/blobs/api/blob-store.ts';
-import { exportBlobs, type ExportedStore } from '../../../../node/blobs/export/export-blobs.ts';
+import { exportBlobs, type ExportedStore } from '../../../../node/blobs/export-blobs.ts';
 import { putAll } from '../../../../node/blobs/put-all.ts';
 import type { ServedBlobs } from '../../../../node/server/http/routes/blobs.ts';
-import type { BlobName } from '../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import type { BlobName } from '../../../../src/content/cas/digest.ts';
 
 /** Blobs in memory. */
 export class FakeBlobs implements ServedBlobs {

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { storeLogs } from '../../../../node/blobs/pack-logs.ts';
+import { storeLogs } from '../../../../node/blobs/log-archives.ts';
 import { type AttemptKey, attemptLayout } from '../../../../node/platform/attempts/attempt-layout.ts';
 import { ArchivedLogs } from '../../../../node/server/logs/archived-logs.ts';
 import { DurableEnds } from '../../../../node/server/logs/durable-ends.ts';

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { HeldBlob } from '../../../../blobs/api/blob-store.ts';
 import { BLOB_LIMITS } from '../../../../blobs/bytes/limits.ts';
-import type { HeldBlob } from '../../../../blobs/local/pack-format.ts';
 
 interface Batch {
   readonly blobs: HeldBlob[];

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import type { HeldBlob } from '../../../../../../node/blobs/api/blob-store.ts';
 import { BLOB_LIMITS } from '../../../../../../node/blobs/bytes/limits.ts';
-import type { HeldBlob } from '../../../../../../node/blobs/local/pack-format.ts';
 import { blobsService } from '../../../../../../node/layers/bazel/remote-execution/cas/blobs-service.ts';
 import { casStore } from '../../../../../../node/layers/bazel/remote-execution/cas/cas-store.ts';
 import { status } from '../../../../../../node/layers/grpc/status.ts';

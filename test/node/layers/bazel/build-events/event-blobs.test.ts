@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { EventBlobs } from '../../../../../node/layers/bazel/build-events/event-packs.ts';
+import { EventBlobs } from '../../../../../node/layers/bazel/build-events/event-blobs.ts';
 import { GRPC_LIMITS } from '../../../../../node/layers/grpc/limits.ts';
-import type { EventBlob } from '../../../../../src/invocations/invocation.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
+import type { EventBlob } from '../../../../../src/invocations/invocation.ts';
 
 function useStore() {
   const blobs = new Map<string, Uint8Array>();

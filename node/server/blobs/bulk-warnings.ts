@@ -1,6 +1,7 @@
 import { errorMessage } from '../../../src/base/errors.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { isUnavailable } from '../../worker/files/file-failures.ts';
+import type { BlobClient } from './blob-client.ts';
 
 /** Longer than the time between two tries of a job that waits. */
 const SHOWN_MS = 2 * 60_000;
@@ -32,4 +33,24 @@ export class CopiesWarning {
     this.#warnings.set('bulkUnreachable', detail);
     if (detail !== null) this.#timer = setTimeout(() => this.#set(null), SHOWN_MS).unref();
   }
+}
+
+/**
+ * The blob thread takes a free port if the configured one is in use, and a firewall may block that. Call it only when
+ * there are other members: it makes the thread listen.
+ * @param port the configured one; 0 for any
+ * @throws as `bulkAddresses`
+ */
+export async function checkBulkPort(
+  {
+    blobs,
+    warnings,
+  }: { readonly blobs: Pick<BlobClient, 'bulkAddresses'>; readonly warnings: Pick<NodeWarnings, 'set'> },
+  port: number,
+): Promise<void> {
+  if (port === 0) return;
+  const { addresses } = await blobs.bulkAddresses();
+  const used = Number(/\/tcp\/(\d+)/.exec(addresses[0] ?? '')?.[1] ?? port);
+  const detail = `the port ${port} of --bulk was in use, so other members must reach the port ${used} for blobs`;
+  warnings.set('bulkPortInUse', used === port ? null : detail);
 }

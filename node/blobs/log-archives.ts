@@ -1,14 +1,37 @@
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, readFileSync, readSync, statSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { blobName, type Digest, formatName } from '../../src/content/cas/digest.ts';
 import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
+import { blobName, type Digest, formatName } from '../../src/content/cas/digest.ts';
 import type { ArchivedLog } from '../../src/state/proposal.ts';
-import { type AttemptLayout, attemptLayout, type AttemptKey } from '../platform/attempts/attempt-layout.ts';
+import { type AttemptKey, attemptLayout, type AttemptLayout } from '../platform/attempts/attempt-layout.ts';
 import { formatMark, type OutputMark, parseMarks } from '../platform/attempts/output-times.ts';
 import { type OutputExtent, partsInOrder } from '../platform/attempts/parts-in-order.ts';
-import type { LogArchive } from './api/log-packs.ts';
+
+/** Archives logs of this machine into blobs, in the blob thread. */
+export interface LogArchives {
+  /**
+   * Archives as many logs as fit into one blob, in the given order. A larger log is archived only when it is requested
+   * alone.
+   * @param folder the folder in which the runner keeps its attempts
+   * @param project that of all attempts, if it is known
+   * @throws Fault `diskFull`, `diskFailed`; Rejection `hashMismatch` when a log is still being written; an Error when
+   *   one cannot be read
+   */
+  storeLogs(folder: string, attempts: readonly AttemptKey[], project?: string): Promise<LogArchive>;
+}
+
+export interface LogArchive {
+  /** The blob as `sha256:…`; null when none of the attempts has output on this node. */
+  readonly blob: string | null;
+  /** In the order in which they are stored in the blob. */
+  readonly logs: readonly ArchivedLog[];
+  /** Not archived yet; request them again. */
+  readonly left: readonly AttemptKey[];
+  /** Too large to share an archive; request each of them alone. */
+  readonly large: readonly AttemptKey[];
+}
 
 const KIB = 1024;
 
@@ -63,8 +86,8 @@ export async function storeLogs(folder: string, attempts: readonly AttemptKey[],
   }
   const left = attempts.slice(looked);
   if (logs.length === 0) return { blob: null, logs, left, large };
-  const digest = { ...(await nameOf(segments)), size };
-  await put(digest, bytesOf(segments));
+  const digest = { ...(await hashSegments(segments)), size };
+  await put(digest, readSegments(segments));
   return { blob: formatName(digest), logs, left, large };
 }
 
@@ -82,18 +105,18 @@ export function readShortLog(
 
 /** Null when this node has no output of the attempt. */
 function findLog(layout: AttemptLayout): FoundLog | null {
-  const stdout = look(layout, 'stdout');
-  const stderr = look(layout, 'stderr');
+  const stdout = measureOutput(layout, 'stdout');
+  const stderr = measureOutput(layout, 'stderr');
   if (stdout.size + stderr.size === 0) return null;
-  const times = Buffer.from(timesOf([stdout, stderr], layout));
-  const outputs = [stdout, stderr].flatMap((extent) => segmentOf(layout, extent));
+  const times = Buffer.from(formatTimes([stdout, stderr], layout));
+  const outputs = [stdout, stderr].flatMap((extent) => prepareSegment(layout, extent));
   return {
     sizes: { times: times.length, stdout: stdout.size, stderr: stderr.size },
     segments: [times, ...outputs],
   };
 }
 
-function look(layout: AttemptLayout, stream: OutputExtent['stream']): OutputExtent {
+function measureOutput(layout: AttemptLayout, stream: OutputExtent['stream']): OutputExtent {
   const stats = statSync(layout[stream], { throwIfNoEntry: false });
   const size = Math.min(stats?.size ?? 0, LIMITS.logBytes);
   return { stream, from: 0, size, writtenAt: Math.floor(stats?.mtimeMs ?? 0) };
@@ -103,46 +126,46 @@ function look(layout: AttemptLayout, stream: OutputExtent['stream']): OutputExte
  * The times at which the output was written. They are stored because the files, and their modification times, will be
  * removed.
  */
-function timesOf(extents: readonly OutputExtent[], layout: AttemptLayout): string {
+function formatTimes(extents: readonly OutputExtent[], layout: AttemptLayout): string {
   let text = '';
   let mark: OutputMark = { at: 0, stdout: 0, stderr: 0 };
-  for (const { stream, end, at } of partsInOrder(extents, marksOf(layout))) {
+  for (const { stream, end, at } of partsInOrder(extents, readMarks(layout))) {
     mark = { ...mark, at, [stream]: end };
     text += formatMark(mark);
   }
   return text;
 }
 
-function marksOf({ times }: AttemptLayout): readonly OutputMark[] {
+function readMarks({ times }: AttemptLayout): readonly OutputMark[] {
   return statSync(times, { throwIfNoEntry: false }) === undefined ? [] : parseMarks(readFileSync(times, 'latin1'));
 }
 
-function segmentOf(layout: AttemptLayout, { stream, size }: OutputExtent): readonly Segment[] {
+function prepareSegment(layout: AttemptLayout, { stream, size }: OutputExtent): readonly Segment[] {
   if (size === 0) return [];
   const segment = { path: layout[stream], size };
-  return [size > STORE_LOGS_LIMITS.heldBytes ? segment : Buffer.concat([...chunksOf(segment)])];
+  return [size > STORE_LOGS_LIMITS.heldBytes ? segment : Buffer.concat([...readChunks(segment)])];
 }
 
-async function nameOf(segments: readonly Segment[]) {
+async function hashSegments(segments: readonly Segment[]) {
   const hash = createHash('sha256');
-  for await (const bytes of bytesOf(segments)) hash.update(bytes);
+  for await (const bytes of readSegments(segments)) hash.update(bytes);
   return blobName('sha256', hash.digest('hex'));
 }
 
-async function* bytesOf(segments: readonly Segment[]): AsyncGenerator<Uint8Array, void> {
+async function* readSegments(segments: readonly Segment[]): AsyncGenerator<Uint8Array, void> {
   for (const segment of segments) {
     if (segment instanceof Uint8Array) {
       yield segment;
       continue;
     }
-    for (const chunk of chunksOf(segment)) {
+    for (const chunk of readChunks(segment)) {
       yield chunk;
       await nextTurn();
     }
   }
 }
 
-function* chunksOf({ path, size }: Exclude<Segment, Uint8Array>): Generator<Uint8Array, void> {
+function* readChunks({ path, size }: Exclude<Segment, Uint8Array>): Generator<Uint8Array, void> {
   const fd = openSync(path, 'r');
   try {
     for (let at = 0; at < size;) {

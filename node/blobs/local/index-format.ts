@@ -1,3 +1,4 @@
+import { Fault } from '../../../src/base/errors.ts';
 import { type BlobName, DIGEST_FUNCTIONS, type DigestFunction } from '../../../src/content/cas/digest.ts';
 
 /**
@@ -17,7 +18,7 @@ export function writeName(target: Buffer, at: number, { function: digestFunction
 }
 
 /** @param gap bytes between the letter and the name, for the caller to fill */
-function keyOf(letter: number, name: BlobName, gap = 0): Buffer {
+function encodeKey(letter: number, name: BlobName, gap = 0): Buffer {
   const key = Buffer.allocUnsafe(2 + gap + DIGEST_FUNCTIONS[name.function].hashBytes);
   key[0] = letter;
   writeName(key, 1 + gap, name);
@@ -25,12 +26,12 @@ function keyOf(letter: number, name: BlobName, gap = 0): Buffer {
 }
 
 /** Writes a safe integer as a big-endian u64, without a BigInt. */
-export function writeU64(target: Buffer, at: number, value: number): void {
+function writeU64(target: Buffer, at: number, value: number): void {
   target.writeUInt32BE(Math.floor(value / 2 ** 32), at);
   target.writeUInt32BE(value % 2 ** 32, at + 4);
 }
 
-export function readU64(bytes: Buffer, at: number): number {
+function readU64(bytes: Buffer, at: number): number {
   return bytes.readUInt32BE(at) * 2 ** 32 + bytes.readUInt32BE(at + 4);
 }
 
@@ -49,25 +50,25 @@ const FUNCTION_OF: ReadonlyMap<number, DigestFunction> = new Map(
 );
 
 export function blobKey(name: BlobName): Buffer {
-  return keyOf(LETTERS.blob, name);
+  return encodeKey(LETTERS.blob, name);
 }
 
 /** The key of an inline blob's bytes. They are stored apart from the rows, which are scanned. */
 export function bytesKey(name: BlobName): Buffer {
-  return keyOf(LETTERS.bytes, name);
+  return encodeKey(LETTERS.bytes, name);
 }
 
 /**
  * The key prefix of all blobs whose hash starts with these digits.
  * @param digits an even number of hexadecimal digits
  */
-export function blobsOf(digestFunction: DigestFunction, digits: string): Buffer {
+export function hashPrefixKey(digestFunction: DigestFunction, digits: string): Buffer {
   return Buffer.concat([Buffer.of(LETTERS.blob, DIGEST_FUNCTIONS[digestFunction].code), Buffer.from(digits, 'hex')]);
 }
 
 /** Sorts blobs by last use. @param lastUse milliseconds since the epoch */
 export function useKey(name: BlobName, lastUse: number): Buffer {
-  const key = keyOf(LETTERS.use, name, USE_BYTES);
+  const key = encodeKey(LETTERS.use, name, USE_BYTES);
   writeU64(key, 1, lastUse);
   return key;
 }
@@ -98,7 +99,7 @@ export function noteKey(name: string): Buffer {
 }
 
 /** The first key after all keys with this prefix. */
-export function endOf(prefix: Uint8Array): Buffer {
+export function keyAfterPrefix(prefix: Uint8Array): Buffer {
   const end = Buffer.from(prefix);
   for (let at = end.length - 1; at >= 0; at -= 1) {
     const byte = end[at] ?? 0;
@@ -108,4 +109,56 @@ export function endOf(prefix: Uint8Array): Buffer {
     }
   }
   return Buffer.from([0xff]);
+}
+
+/** The index entry of a blob on this node's disk. */
+export interface BlobRow {
+  readonly size: number;
+  /**
+   * Milliseconds since the epoch; a blob that must be kept until some time has that future time here. The lowest value
+   * is evicted first.
+   */
+  readonly lastUse: number;
+  /** The bytes are stored in the index and not in a file. */
+  readonly inline: boolean;
+  /** The bytes are in a pack, at this offset, and not in a file of their own. */
+  readonly packed?: { readonly pack: number; readonly at: number };
+}
+
+/** The first byte of a row says where the bytes of the blob are stored. */
+const PLACES = { file: 1, inline: 2, pack: 3 } as const;
+const ROW_BYTES = 1 + 8 + 8;
+const PACKED_ROW_BYTES = ROW_BYTES + PACK_ID_BYTES + 4;
+
+/** Whether the blob is in a file of its own. */
+export function hasFile({ inline, packed }: BlobRow): boolean {
+  return !inline && packed === undefined;
+}
+
+export function rowBytes({ size, lastUse, inline, packed }: BlobRow): Uint8Array {
+  const bytes = Buffer.allocUnsafe(packed === undefined ? ROW_BYTES : PACKED_ROW_BYTES);
+  bytes[0] = inline ? PLACES.inline : PLACES.file;
+  writeU64(bytes, 1, size);
+  writeU64(bytes, 9, lastUse);
+  if (packed === undefined) return bytes;
+  bytes[0] = PLACES.pack;
+  bytes.writeUInt32BE(packed.at, bytes.writeUIntBE(packed.pack, ROW_BYTES, PACK_ID_BYTES));
+  return bytes;
+}
+
+/** @throws Fault `corrupt` */
+export function readRow(value: Uint8Array): BlobRow {
+  const bytes = Buffer.isBuffer(value) ? value : Buffer.from(value);
+  const place = bytes[0] ?? 0;
+  const isPacked = place === PLACES.pack;
+  if (place < PLACES.file || place > PLACES.pack || bytes.length !== (isPacked ? PACKED_ROW_BYTES : ROW_BYTES)) {
+    throw new Fault('corrupt', 'a row of the blob index cannot be read');
+  }
+  const [size, lastUse] = [readU64(bytes, 1), readU64(bytes, 9)];
+  if (!isPacked) return { size, lastUse, inline: place === PLACES.inline };
+  const packed = {
+    pack: bytes.readUIntBE(ROW_BYTES, PACK_ID_BYTES),
+    at: bytes.readUInt32BE(ROW_BYTES + PACK_ID_BYTES),
+  };
+  return { size, lastUse, inline: false, packed };
 }

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { TaskWindow } from '../../../../node/blobs/trees/task-window.ts';
+import { TaskWindow } from '../../../../node/blobs/trees/materialise.ts';
 
 const never = new AbortController().signal;
 const endless = () => new Promise<void>(() => {});

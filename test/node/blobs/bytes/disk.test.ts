@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SyncedFile } from '../../../../node/blobs/bytes/synced-file.ts';
+import { SyncedFile } from '../../../../node/blobs/bytes/disk.ts';
 
 test.each([1, 2, 3])('the failure of sync %i is not lost when several writes run at the same time', async (failing) => {
   let syncs = 0;

@@ -1,15 +1,14 @@
 import { appendFileSync, mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { ArchivedLogs } from '../../../node/server/logs/archived-logs.ts';
-import { STORE_LOGS_LIMITS, storeLogs } from '../../../node/blobs/pack-logs.ts';
-import type { LogArchive } from '../../../node/blobs/api/log-packs.ts';
+import { type LogArchive, STORE_LOGS_LIMITS, storeLogs } from '../../../node/blobs/log-archives.ts';
 import { attemptLayout, type AttemptKey } from '../../../node/platform/attempts/attempt-layout.ts';
-import { createLogReader } from '../../../node/worker/logs/log-reader.ts';
 import type { LogOffsets, LogPiece } from '../../../node/runner/protocol/ports.ts';
+import { ArchivedLogs } from '../../../node/server/logs/archived-logs.ts';
+import { createLogReader } from '../../../node/worker/logs/log-reader.ts';
 import type { LogRecord } from '../../../src/state/tables/records.ts';
-import { FakeBlobs } from '../server/http/fake-blobs.ts';
 import { randomJob, tempDataDir } from '../runner/support.ts';
+import { FakeBlobs } from '../server/http/fake-blobs.ts';
 
 const never = new AbortController().signal;
 const BEGINNING = { stdout: 0, stderr: 0 };
