@@ -61,7 +61,7 @@ export class DurableEnds {
       .filter((one) => one.end.outcome !== 'succeeded' || this.#dependencies.canSucceed(one));
     if (ends.length === 0) return commands;
     const short = this.#shortLogs(ends);
-    const { records, failures } = await this.#archive(ends.filter((end) => !short.has(end)));
+    const { records, failures } = await this.#archiveAll(ends.filter((end) => !short.has(end)));
     const logs = [...short.values(), ...records.flatMap((record) => record.logs)];
     const sizes = new Map(logs.map((log) => [attemptName(log), log.stdout + log.stderr]));
     const checked = commands.map((command) => {
@@ -89,13 +89,13 @@ export class DurableEnds {
         short.set(ended, { kind: 'keepLog', job, attempt, ...sizes, bytes: archive.toString('base64') });
         room -= archive.length;
       } catch {
-        // `#archive` reports why the log cannot be read.
+        // `#archiveAll` reports why the log cannot be read.
       }
     }
     return short;
   }
 
-  async #archive(ends: readonly EndedCommand[]): Promise<Archived> {
+  async #archiveAll(ends: readonly EndedCommand[]): Promise<Archived> {
     const records: ArchiveLogsCommand[] = [];
     const failures = new Map<EndedCommand, unknown>();
     // The loop also visits the groups that it adds.
