@@ -1,6 +1,6 @@
 import type { Stream } from '@libp2p/interface';
+import { asError } from '../../../src/base/errors.ts';
 import { BadFrame, FRAME_HEADER_BYTES, FrameDecoder, joinFrames } from './framing.ts';
-import { type Shortcut, shortcutOf } from './shortcut.ts';
 import type { TrafficMeter } from './traffic.ts';
 
 export interface FrameStreamDependencies {
@@ -18,8 +18,8 @@ export interface FrameStreamOptions {
 }
 
 /**
- * Sends and receives frames on a libp2p stream. `send` never waits: frames of one turn of the event loop are sent
- * together, and a limited number of bytes is buffered while the stream is full.
+ * Sends and receives frames on a libp2p stream. `send` never waits: a limited number of bytes is buffered while the
+ * stream is full.
  */
 export class FrameStream {
   readonly stream: Stream;
@@ -27,10 +27,6 @@ export class FrameStream {
   readonly #onClose: FrameStreamDependencies['onClose'];
   readonly #options: FrameStreamOptions;
   readonly #decoder: FrameDecoder;
-  readonly #shortcut: Shortcut | null;
-  #waiting: Uint8Array[] = [];
-  #waitingBytes = 0;
-  #flush: 'none' | 'planned' | 'blocked' = 'none';
   #closed = false;
 
   constructor(dependencies: FrameStreamDependencies, options: FrameStreamOptions) {
@@ -39,10 +35,7 @@ export class FrameStream {
     this.#onClose = dependencies.onClose;
     this.#options = options;
     this.#decoder = new FrameDecoder((frame) => this.#closed || dependencies.onFrame(frame), options);
-    this.#shortcut = shortcutOf(this.stream);
-    this.#shortcut?.receiveWith((bytes) => this.#receive(bytes));
     this.stream.addEventListener('message', (event) => this.#receive(event.data));
-    this.stream.addEventListener('drain', () => this.#unblock());
     this.stream.addEventListener('remoteCloseWrite', () => this.#remoteClosed());
     this.stream.addEventListener('close', (event) => this.#finish(event.error ?? null));
     // The stream may have closed after it was opened.
@@ -53,28 +46,20 @@ export class FrameStream {
     return !this.#closed;
   }
 
-  get bufferedBytes(): number {
-    return this.#waitingBytes + this.stream.writeBufferLength;
-  }
-
   send(frame: Uint8Array): 'sent' | 'closed' | 'full' | 'tooLarge' {
     if (this.#closed) return 'closed';
     if (frame.length > this.#options.maxFrameBytes || frame.length === 0) return 'tooLarge';
     const bytes = frame.length + FRAME_HEADER_BYTES;
-    if (this.bufferedBytes + bytes > this.#options.maxBufferedBytes) return 'full';
-    if (this.#waiting.length === 0 && this.#shortcut?.sendFrame(frame) === true) {
-      this.#meter.sent(bytes);
-      return 'sent';
+    if (this.stream.writeBufferLength + bytes > this.#options.maxBufferedBytes) return 'full';
+    try {
+      for (const part of joinFrames([frame])) this.stream.send(part);
+    } catch (error) {
+      // The sender does not expect `onClose` during its call.
+      queueMicrotask(() => this.abort(asError(error)));
+      return 'closed';
     }
-    this.#waiting.push(frame);
-    this.#waitingBytes += bytes;
-    if (this.#flush === 'none') this.#scheduleFlush();
+    this.#meter.sent(bytes);
     return 'sent';
-  }
-
-  /** Writes small frames now instead of at the end of this turn, if nothing holds them back. */
-  flush(): void {
-    this.#shortcut?.flush();
   }
 
   /** Closes the stream at once and notifies the peer. */
@@ -86,43 +71,12 @@ export class FrameStream {
   /** Sends the buffered frames, then closes the stream normally. The signal limits how long this takes. */
   async close(signal: AbortSignal): Promise<void> {
     if (this.#closed) return;
-    this.#write();
     try {
       await this.stream.close({ signal });
     } catch (error) {
       this.stream.abort(asError(error));
     }
     this.#finish(null);
-  }
-
-  /**
-   * Runs after all promise callbacks of this turn and before the next event, so that the answers they produce are sent
-   * together.
-   */
-  #scheduleFlush(): void {
-    this.#flush = 'planned';
-    queueMicrotask(() => process.nextTick(() => this.#write()));
-  }
-
-  #write(): void {
-    if (this.#closed || this.#waiting.length === 0) {
-      this.#flush = 'none';
-      return;
-    }
-    const frames = this.#waiting;
-    this.#waiting = [];
-    this.#meter.sent(this.#waitingBytes);
-    this.#waitingBytes = 0;
-    try {
-      for (const part of joinFrames(frames)) this.stream.send(part);
-      this.#flush = this.stream.writableNeedsDrain ? 'blocked' : 'none';
-    } catch (error) {
-      this.abort(asError(error));
-    }
-  }
-
-  #unblock(): void {
-    if (this.#flush === 'blocked') this.#scheduleFlush();
   }
 
   #receive(data: Uint8Array | Iterable<Uint8Array>): void {
@@ -151,12 +105,6 @@ export class FrameStream {
   #finish(error: Error | null): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#waiting = [];
-    this.#waitingBytes = 0;
     this.#onClose(error);
   }
-}
-
-export function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error));
 }

@@ -11,7 +11,7 @@ import { startListening, type TransportDependencies, transportOptions, tcpOption
 import type { NetworkLimits } from './limits.ts';
 import type { ClusterProtocols } from './protocols.ts';
 
-export type Host = Libp2p<{ identify: Identify; pubsub: GossipSub; dht: KadDHT; events: EventTarget }>;
+export type Host = Libp2p<{ identify: Identify; pubsub: GossipSub; dht: KadDHT }>;
 
 export interface HostDependencies extends TransportDependencies {
   readonly protocols: ClusterProtocols;
@@ -39,25 +39,9 @@ export async function startHost(dependencies: HostDependencies, options: HostOpt
   return host;
 }
 
-/**
- * Stops the host and cancels two timers that libp2p 3.3 leaves running, which would delay the exit of the process by a
- * second.
- */
-export async function stopHost(host: Host): Promise<void> {
-  const { events, pubsub } = host.services;
-  // The address manager schedules a write of its addresses one second after the last listener was closed.
-  const dispatch = events.dispatchEvent.bind(events);
-  events.dispatchEvent = (event) => event.type === 'transport:close' || dispatch(event);
-  // Gossipsub does not cancel the timer of its next heartbeat.
-  const { status } = pubsub as { readonly status?: { readonly heartbeatTimeout?: NodeJS.Timeout } };
-  clearTimeout(status?.heartbeatTimeout);
-  await host.stop();
-}
-
 function services({ protocols, gate }: HostDependencies, limits: NetworkLimits) {
   return {
     identify: identify(),
-    events: ({ events }: { readonly events: EventTarget }) => events,
     ping: guarded(gate, ping()),
     dht: guarded(
       gate,

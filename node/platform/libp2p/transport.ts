@@ -1,7 +1,9 @@
-import type { Libp2p, PrivateKey, Listener, Transport } from '@libp2p/interface';
+import type { ListenOptions } from 'node:net';
+import type { Libp2p, Libp2pEvents, Listener, PrivateKey, TypedEventTarget } from '@libp2p/interface';
 import type { Libp2pOptions } from 'libp2p';
 import type { Logger } from 'pino';
-import { tcp, type TCPComponents } from '@libp2p/tcp';
+import { tcp, type TCPComponents, type TCPSocketOptions } from '@libp2p/tcp';
+import { isPrivate } from '@libp2p/utils';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { type Address, formatAddress } from '../net/address.ts';
 import { listenError } from '../net/listen-error.ts';
@@ -72,6 +74,8 @@ function connectionOptions(limits: NetworkLimits) {
 }
 
 const LINK_LOCAL_IPV4 = '169.254.';
+/** libp2p passes these options on to Node's server. */
+const DUAL_STACK: TCPSocketOptions & ListenOptions = { ipv6Only: false };
 
 /**
  * The options with which a host listens at an address. As with the other servers of a node, `::` includes IPv4.
@@ -79,22 +83,18 @@ const LINK_LOCAL_IPV4 = '169.254.';
  */
 export function tcpOptions(listen: Address, announce: readonly Multiaddr[]) {
   let listener: Listener | null = null;
-  const createTransport = (components: TCPComponents): Transport => {
-    const transport = tcp()(components);
-    const createListener = transport.createListener.bind(transport);
-    transport.createListener = (options) => {
-      // libp2p passes the options that it does not know to `server.listen`.
-      const dualStack = { ...options, ipv6Only: false };
-      listener = createListener(dualStack);
-      if (listen.host === '::') addIpv4Addresses(listener);
-      return listener;
-    };
-    return transport;
+  const createTransport = (components: TCPComponents & { readonly events: TypedEventTarget<Libp2pEvents> }) => {
+    components.events.addEventListener('transport:listening', ({ detail }) => (listener = detail));
+    return tcp({ listenOpts: DUAL_STACK })(components);
   };
   const announceFilter = (verified: readonly Multiaddr[]): Multiaddr[] => {
     if (announce.length > 0) return [...announce];
+    const bound = listener?.getAddrs() ?? [];
+    // For `::`, libp2p lists only the IPv6 addresses of the machine.
+    const ipv4 = listen.host === '::' && bound[0] !== undefined ? listIpv4Addresses(portOf(bound[0])) : [];
     // libp2p considers only private addresses verified, but a machine may have only public ones.
-    const candidates = verified.every(isLoopback) ? (listener?.getAddrs() ?? []) : verified;
+    const preferred = [...ipv4.filter(isPrivate), ...verified];
+    const candidates = preferred.every(isLoopback) ? [...ipv4, ...bound] : preferred;
     return preferReachable(candidates).slice(0, OWN_ADDRESSES_MAX);
   };
   return {
@@ -103,16 +103,8 @@ export function tcpOptions(listen: Address, announce: readonly Multiaddr[]) {
   } satisfies Libp2pOptions;
 }
 
-/** For `::`, libp2p lists only the IPv6 addresses of the machine. */
-function addIpv4Addresses(listener: Listener): void {
-  const listIpv6 = listener.getAddrs.bind(listener);
-  listener.getAddrs = () => {
-    const ipv6 = listIpv6();
-    if (ipv6[0] === undefined) return [];
-    const port = portOf(ipv6[0]);
-    const ipv4 = interfaceAddresses()
-      .filter(({ family, address }) => family === 'IPv4' && !address.startsWith(LINK_LOCAL_IPV4))
-      .map(({ address }) => multiaddrOf({ host: address, port }));
-    return [...ipv4, ...ipv6];
-  };
+function listIpv4Addresses(port: number): Multiaddr[] {
+  return interfaceAddresses()
+    .filter(({ family, address }) => family === 'IPv4' && !address.startsWith(LINK_LOCAL_IPV4))
+    .map(({ address }) => multiaddrOf({ host: address, port }));
 }

@@ -5,18 +5,18 @@ import type { Multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import type { Address } from '../../platform/net/address.ts';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { asError, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { parseAddress, withPeer } from '../../platform/libp2p/addresses.ts';
 import { BulkConnections } from '../../blobs/network/bulk-connections.ts';
 import { BytesResponder, type OpenHandler, openStream, readBytes } from '../../platform/libp2p/bytes-channel.ts';
 import { CapacityGossip } from './capacity-gossip.ts';
 import { DuplexStream, readFirstFrame, writeFirstFrame } from '../../platform/libp2p/duplex-stream.ts';
-import { asError, FrameStream } from '../../platform/libp2p/frame-stream.ts';
+import { FrameStream } from '../../platform/libp2p/frame-stream.ts';
 import type { ClusterKeySource } from '../../platform/libp2p/cluster-key.ts';
 import { Gate } from '../../platform/libp2p/gate.ts';
 import { requestJoin, type JoinHandler, JoinResponder } from './join-protocol.ts';
-import { type Host, startHost, stopHost } from '../../platform/libp2p/libp2p-host.ts';
+import { type Host, startHost } from '../../platform/libp2p/libp2p-host.ts';
 import { type NetworkLimits, withLimits } from '../../platform/libp2p/limits.ts';
 import { LinkMetrics } from './link-metrics.ts';
 import type { ConnectHandler, NetworkStats, PeerNetwork } from './network.ts';
@@ -286,7 +286,7 @@ class Libp2pNetwork implements PeerNetwork {
       await connection.close({ signal }).catch((error: unknown) => connection.abort(asError(error)));
     });
     await Promise.all(closing);
-    await stopHost(this.#host);
+    await this.#host.stop();
   }
 
   #createLink(peer: NodeId): PeerLink {

@@ -78,9 +78,7 @@ export class PeerSession {
     return this.#raft.current?.send(frame) === 'sent' ? 'sent' : 'dropped';
   }
 
-  flushRaft(): void {
-    this.#raft.current?.flush();
-  }
+  flushRaft(): void {}
 
   /** A frame has arrived on a stream that the peer opened on this connection. */
   heard(): void {

@@ -1,15 +1,18 @@
-import { randomBytes } from 'node:crypto';
+import { createHmac, randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { noise } from '@chainsafe/libp2p-noise';
 import type { Connection, Stream } from '@libp2p/interface';
+import { preSharedKey } from '@libp2p/pnet';
 import { tcp } from '@libp2p/tcp';
+import { byteStream, streamPair } from '@libp2p/utils';
 import { createLibp2p } from 'libp2p';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
-import { encryption, RECORDS_PROTOCOL } from '../../../../node/platform/libp2p/encryption.ts';
+import { encryption, KEYED_NOISE_PROTOCOL } from '../../../../node/platform/libp2p/encryption.ts';
 import { FrameStream } from '../../../../node/platform/libp2p/frame-stream.ts';
 import { NETWORK_LIMITS } from '../../../../node/platform/libp2p/limits.ts';
 import { muxer } from '../../../../node/platform/libp2p/muxer.ts';
+import { enterPrivateNetwork } from '../../../../node/platform/libp2p/private-network.ts';
 import { TrafficMeter } from '../../../../node/platform/libp2p/traffic.ts';
 import { eventually } from '../../server/p2p/support.ts';
 
@@ -19,7 +22,13 @@ const PROTOCOL = '/test/1';
 type Encryption = ReturnType<typeof encryption>;
 
 const current = (): Encryption => encryption(KEY);
-const earlier = (): Encryption => ({ ...current(), connectionEncrypters: [noise()] });
+/** Only the libraries, as in version 0.1. */
+const earlier = (): Encryption => ({
+  connectionProtector: preSharedKey({
+    psk: Buffer.from(`/key/swarm/psk/1.0.0/\n/base16/\n${Buffer.from(KEY).toString('hex')}\n`),
+  }),
+  connectionEncrypters: [noise()],
+});
 
 function framesOf(stream: Stream, onFrame: (frame: Uint8Array) => void = () => {}): FrameStream {
   return new FrameStream(
@@ -64,7 +73,7 @@ function socketOf(connection: Connection): Socket {
 
 describe('a connection between members', () => {
   it.each([
-    ['two of this version', current, current, RECORDS_PROTOCOL],
+    ['two of this version', current, current, KEYED_NOISE_PROTOCOL],
     ['this version and an earlier listener', current, earlier, '/noise'],
     ['an earlier dialler and this version', earlier, current, '/noise'],
   ])('carries frames of all sizes in order between %s', async (_who, dialler, listener, protocol) => {
@@ -82,37 +91,39 @@ describe('a connection between members', () => {
   });
 
   it('is refused to a peer that passes the private network but shakes hands without the cluster key', async () => {
-    const stranger = encryption(KEY);
-    const { connectionEncrypters } = encryption(createClusterKey());
-    await expect(connect({ ...stranger, connectionEncrypters }, current())).rejects.toThrow(/chacha20poly1305/);
+    const connectionProtector: Encryption['connectionProtector'] = () => ({
+      protect: async (transport) =>
+        Object.assign(await enterPrivateNetwork(transport, [KEY]), { clusterKey: createClusterKey() }),
+    });
+    await expect(connect({ ...current(), connectionProtector }, current())).rejects.toThrow(/chacha20poly1305/);
   });
 
   it('is accepted with each key of a rotation, and with no other', async () => {
     const next = createClusterKey();
     const both = () => encryption(() => [next, KEY]);
     for (const dialler of [current(), encryption(next), both()])
-      expect((await connect(dialler, both())).connection.encryption).toBe(RECORDS_PROTOCOL);
+      expect((await connect(dialler, both())).connection.encryption).toBe(KEYED_NOISE_PROTOCOL);
     await expect(connect(encryption(createClusterKey()), both(), 500)).rejects.toThrow(/./);
   });
 
-  it('carries more small frames than a window holds, all without the events of the library', async () => {
-    const { received, accepted, open } = await connect(current(), current());
-    const frames = await open();
-    const events = vi.fn<() => void>();
-    accepted[0]?.addEventListener('message', events);
-    const send = vi.spyOn(frames.stream, 'send');
-    const frame = Buffer.alloc(15_000);
-    const count = Math.ceil((2 * NETWORK_LIMITS.streamWindowBytes) / frame.length);
-    for (let sent = 1; sent <= count; sent += 1) {
-      frames.send(frame);
-      await eventually(() => received.length === sent);
-    }
-    expect([events.mock.calls.length, send.mock.calls.length]).toEqual([0, 0]);
+  it('begins with a nonce in which a listener of version 0.3 recognises the key', async () => {
+    const [dialler, listener] = await streamPair();
+    const nonce = byteStream(listener).read({ bytes: 24 });
+    listener.send(randomBytes(24));
+    await enterPrivateNetwork(dialler, [KEY]);
+    const sent = Buffer.from((await nonce).subarray());
+    const mac = createHmac('sha256', KEY).update('quorate nonce 1').update(sent.subarray(0, 16)).digest();
+    expect(sent.subarray(16)).toEqual(mac.subarray(0, 8));
+  });
+
+  it('is not begun with a key of another length', async () => {
+    const [dialler] = await streamPair();
+    await expect(enterPrivateNetwork(dialler, [new Uint8Array(16)])).rejects.toThrow(/has 16 bytes/);
   });
 
   it('is ended by bytes that the peer did not encrypt', async () => {
     const { connection } = await connect(current(), current());
-    socketOf(connection).write(Buffer.concat([Buffer.of(0, 0, 0, 40), Buffer.alloc(40)]));
+    socketOf(connection).write(Buffer.concat([Buffer.of(0, 40), Buffer.alloc(40)]));
     await eventually(() => connection.status !== 'open');
   });
 
@@ -125,15 +136,17 @@ describe('a connection between members', () => {
 });
 
 describe('costs', () => {
-  it('of the small frames of all streams in one turn are one encrypted write, and 16 bytes for each', async () => {
+  it('of a small frame are one write, which is encrypted only by Noise', async () => {
     const { connection, received, open } = await connect(current(), current());
-    const streams = [await open(), await open()];
+    const frames = await open();
     const write = vi.spyOn(socketOf(connection), 'write');
     const frame = Buffer.from('a secret');
-    for (const stream of [...streams, ...streams]) stream.send(frame);
-    await eventually(() => received.length === 4);
-    const written = write.mock.calls.map(([bytes]) => bytes as Buffer);
-    expect(written.map(({ length }) => length)).toEqual([20 + 4 * (16 + frame.length)]);
+    frames.send(frame);
+    await eventually(() => received.length === 1);
+    const written = write.mock.calls.map(([bytes]) => Buffer.from(bytes));
+    // The header of yamux, the frame with its length, and the tag of Noise.
+    const length = 12 + 4 + frame.length + 16;
+    expect(written.map((bytes) => [bytes.readUInt16BE(), bytes.length])).toEqual([[length, 2 + length]]);
     expect(written[0]?.includes(frame)).toBe(false);
   });
 });

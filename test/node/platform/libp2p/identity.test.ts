@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { createClusterKey, formatSwarmKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import {
   createNodeKey,
   decodeNodeKey,
@@ -7,7 +6,7 @@ import {
   loadNodeKey,
   nodeIdOf,
 } from '../../../../node/platform/libp2p/identity.ts';
-import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import { Fault } from '../../../../src/base/errors.ts';
 
 function folder(read: (stored: Map<string, string>, name: string) => string | null) {
   const stored = new Map<string, string>();
@@ -43,18 +42,5 @@ describe("the node's key", () => {
   test('causes a fault when it is damaged', async () => {
     await expect(loadNodeKey(folder(() => 'AAAA'))).rejects.toThrow(Fault);
     await expect(loadNodeKey(folder(() => ''))).rejects.toThrow(Fault);
-  });
-});
-
-describe("the cluster's key", () => {
-  test('is formatted as pnet expects it', () => {
-    const key = createClusterKey();
-    const lines = Buffer.from(formatSwarmKey(key)).toString().split('\n');
-    expect(lines.slice(0, 2)).toEqual(['/key/swarm/psk/1.0.0/', '/base16/']);
-    expect(lines[2]).toBe(Buffer.from(key).toString('hex'));
-  });
-
-  test('is refused with another length', () => {
-    expect(() => formatSwarmKey(new Uint8Array(16))).toThrow(Rejection);
   });
 });

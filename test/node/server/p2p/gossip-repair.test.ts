@@ -4,7 +4,7 @@ import { CapacityGossip } from '../../../../node/server/p2p/capacity-gossip.ts';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { Gate } from '../../../../node/platform/libp2p/gate.ts';
 import { createNodeKey, nodeIdOf } from '../../../../node/platform/libp2p/identity.ts';
-import { type Host, startHost, stopHost } from '../../../../node/platform/libp2p/libp2p-host.ts';
+import { type Host, startHost } from '../../../../node/platform/libp2p/libp2p-host.ts';
 import { withLimits } from '../../../../node/platform/libp2p/limits.ts';
 import { clusterProtocols } from '../../../../node/platform/libp2p/protocols.ts';
 import { bytes, CLUSTER_ID, eventually, pause, QUIET } from './support.ts';
@@ -23,7 +23,7 @@ async function startMember(key: Awaited<ReturnType<typeof createNodeKey>>, clust
     { logger: QUIET, privateKey: key, clusterKey, protocols, gate },
     { listen: { host: '127.0.0.1', port: 0 }, announce: [], limits },
   );
-  closers.unshift(() => stopHost(host));
+  closers.unshift(async () => host.stop());
   const connections: Connection[] = [];
   const topic = protocols.capacityTopic;
   const gossip = new CapacityGossip({ host, gate, topic, logger: QUIET, connections: () => connections }, limits);

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { Gate } from '../../../../node/platform/libp2p/gate.ts';
 import { createNodeKey } from '../../../../node/platform/libp2p/identity.ts';
-import { type Host, startHost, stopHost } from '../../../../node/platform/libp2p/libp2p-host.ts';
+import { type Host, startHost } from '../../../../node/platform/libp2p/libp2p-host.ts';
 import { NETWORK_LIMITS } from '../../../../node/platform/libp2p/limits.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import { clusterProtocols } from '../../../../node/platform/libp2p/protocols.ts';
@@ -30,7 +30,7 @@ const intruders = new Set<Host>();
 const protocols = clusterProtocols(CLUSTER_ID);
 
 afterEach(async () => {
-  await Promise.all([...intruders].map(stopHost));
+  await Promise.all([...intruders].map(async (host) => host.stop()));
   intruders.clear();
   await cluster.close();
 });
