@@ -22,6 +22,7 @@ import { bootClockMs, createLease } from './connection/lease.ts';
 import { startRunnerServer, type RunnerServer } from './connection/runner-server.ts';
 import { chooseSocketPath, removeDeadSockets, removeSocket } from './connection/socket-path.ts';
 import { chooseOpenTerminal } from './exec/open-terminal.ts';
+import { AttemptStore, type AttemptStoreDependencies } from './folders/attempt-store.ts';
 import { OutcomeSlots } from './folders/outcome-slots.ts';
 import { createRemover } from './folders/remover.ts';
 import { createRetention } from './folders/retention.ts';
@@ -113,16 +114,13 @@ async function startRunner(
     { logger, removeForeign: async (folder) => removeAsRoot(await root, folder) },
     { folder: layout.removed },
   );
-  const retention = createRetention({ remover }, { folder: layout.attempts, limits: options.kept });
-  const recovered = recover({ logger, remover, retention }, { folder: layout.attempts, silentList: layout.silentList });
-  const spares = createSpareFolders({ remover }, { folder: layout.attempts });
-  const silentList = openSilentList(layout.silentList, { linesMax: options.kept.attempts });
+  const store = openStore({ logger, launcher, remover }, layout, options);
   const { groups, unenforced } =
     options.processes === 'groups'
       ? openJobGroups({ logger, launcher }, layout.root)
       : { groups: null, unenforced: null };
   const processes = groups ?? searchProcesses({ launcher });
-  logger.info({ launcher: launcher.name, recovered: recovered.length }, 'jobs can be started');
+  logger.info({ launcher: launcher.name, recovered: store.unconfirmed.length }, 'jobs can be started');
   const lease = createLease({ clockMs: bootClockMs });
   const tryEnclosure = createTryEnclosure({ logger, launcher, processes, makePipe, remover }, layout.root);
   const { enclosures, missing, complete } = detectEnclosures(
@@ -143,10 +141,7 @@ async function startRunner(
       makeInputPipe,
       openTerminal,
       remover,
-      retention,
-      spares,
-      silentList,
-      slots: new OutcomeSlots(layout.outcomes),
+      store,
       lease,
       diskUsage: async (...what) => diskUsageAsRoot(await root, ...what),
       send: (message, reserve) => server.send(message, reserve),
@@ -156,7 +151,6 @@ async function startRunner(
       processes: groups === null ? 'search' : 'groups',
       folder: layout.attempts,
       incarnation: own.incarnation,
-      recovered,
     },
   );
   // Nothing is sent before the first message arrives, and that requires the server.
@@ -176,6 +170,21 @@ async function startRunner(
     await server.close();
   };
   return { runner, server, close };
+}
+
+/** Also kills the jobs that an earlier runner process has left. */
+function openStore(
+  dependencies: Pick<AttemptStoreDependencies, 'logger' | 'launcher' | 'remover'>,
+  layout: RunnerLayout,
+  { kept }: RunnerOptions,
+): AttemptStore {
+  const folder = layout.attempts;
+  const retention = createRetention(dependencies, { folder, limits: kept });
+  const recovered = recover({ ...dependencies, retention }, { folder, silentList: layout.silentList });
+  const spares = createSpareFolders(dependencies, { folder });
+  const silentList = openSilentList(layout.silentList, { linesMax: kept.attempts });
+  const slots = new OutcomeSlots(layout.outcomes);
+  return new AttemptStore({ ...dependencies, retention, spares, silentList, slots }, { folder, recovered });
 }
 
 function demoteJobs(logger: Logger, launcher: Launcher): Promise<Launcher> {

@@ -25,18 +25,17 @@ import type { Launcher } from './launch/launcher.ts';
 import type { Outbox } from './connection/outbox.ts';
 import { ifExpired, type Lease } from './connection/lease.ts';
 import type { MakeInputPipe, MakePipe } from './system/make-pipe.ts';
-import type { FromRunner, ToRunner } from './protocol/messages.ts';
+import type { AttemptEvent, ToRunner } from './protocol/messages.ts';
 import type { Assignment } from './protocol/ports.ts';
-import type { OutcomeSlots } from './folders/outcome-slots.ts';
+import type { AttemptStore } from './folders/attempt-store.ts';
 import type { Remover } from './folders/remover.ts';
-import type { Retention } from './folders/retention.ts';
-import type { SilentList } from './folders/silent-list.ts';
-import type { SpareFolders } from './folders/spare-folders.ts';
 
 /** Jobs must have ended after the lease expires and before the leader declares the runner lost. */
 const LEASE_GRACE_MS = 2_000;
 
-type WatchOptions = Pick<RunnerOptions, 'disk' | 'diskLimit' | 'memoryBytes' | 'processes'>;
+type WatchOptions = Pick<RunnerOptions, 'disk' | 'diskLimit' | 'memoryBytes' | 'processes'> & {
+  readonly folder: string;
+};
 
 export interface RunnerDependencies {
   readonly logger: Logger;
@@ -54,10 +53,7 @@ export interface RunnerDependencies {
   /** Null where this machine offers no terminals. */
   readonly openTerminal: OpenTerminal | null;
   readonly remover: Remover;
-  readonly retention: Retention;
-  readonly spares: SpareFolders;
-  readonly silentList: SilentList;
-  readonly slots: OutcomeSlots;
+  readonly store: AttemptStore;
   readonly lease: Lease;
   readonly diskUsage: DiskWatchDependencies['usage'];
   readonly send: Outbox['send'];
@@ -80,23 +76,10 @@ export class Runner {
   constructor(dependencies: RunnerDependencies, options: AttemptsOptions & SuccessorsOptions & WatchOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
-    const emit = (event: Extract<FromRunner, { kind: 'event' }>['event']) => {
-      if (event.kind === 'started') {
-        this.#onStart?.();
-        return dependencies.send({ kind: 'event', event });
-      }
-      dependencies.send({ kind: 'event', event }, this.#successors.reserveAfter(event));
-      // This runs before the next message, so `withdraw` does not reach an attempt whose predecessor was reported.
-      Promise.resolve()
-        .then(() => {
-          this.#devices.advance();
-          this.#successors.advance(event);
-        })
-        .catch((err: unknown) => dependencies.logger.error({ err }, 'a waiting attempt could not be started'));
-    };
+    const emit = (event: AttemptEvent) => this.#report(event);
     const watches = this.#openWatches(options);
     this.#disk = watches.disk;
-    this.#exec = new ExecProcesses({ ...dependencies, entranceOf: (key) => this.#attempts.entranceOf(key) }, options);
+    this.#exec = new ExecProcesses({ ...dependencies, entranceOf: (key) => this.#attempts.findEntrance(key) }, options);
     const onExit = (key: AttemptKey) => this.#exec.jobEnded(key);
     void dependencies.detection.then(() => {
       this.#isDetecting = false;
@@ -117,30 +100,68 @@ export class Runner {
     );
   }
 
-  #openWatches({ disk, diskLimit, memoryBytes, processes }: WatchOptions) {
-    const { logger, diskUsage: usage } = this.#dependencies;
-    const { folder } = this.#options;
-    const users = () => this.#attempts.users;
-    const ofDisk = {
-      room: () => roomWithInodes(folder),
-      isReadOnly: () => isReadOnly(folder),
-      limit: diskLimit && new DiskLimit({ room: roomNow, usage: (...what) => usage(...what, 'bytes') }, diskLimit),
-      endedFolders: () => this.#attempts.endedFolders,
-    };
-    const killProcess = (pid: number) => signalProcess(pid, 'SIGKILL');
-    const watchMemory = () =>
-      new MemoryWatch(
-        { logger, users, files: GROUP_FILES, container: findSharedMemory(), killProcess },
-        { offeredBytes: memoryBytes ?? Infinity },
-      );
-    return {
-      disk: new DiskWatch({ logger, users, usage, ...ofDisk }, disk),
-      memory: processes === 'search' && process.platform === 'linux' ? watchMemory() : null,
-    };
+  receive(message: ToRunner): void {
+    switch (message.kind) {
+      case 'hello':
+        this.#dependencies.processes.nodeConnected?.();
+        return this.#welcome();
+      case 'start':
+        return this.#ifValid(message.assignment, () => this.#start(message.assignment, message.after));
+      case 'withdraw':
+        return this.#withdraw(message.key);
+      case 'stop':
+        this.#successors.remove(message.key);
+        return this.#ifValid(message.key, () =>
+          this.#devices.stop(message.key, stopCause(message.why), message.graceMs),
+        );
+      case 'forget':
+        return this.#ifValid(message.key, () => this.#attempts.forget(message.key));
+      case 'renew':
+        return this.#dependencies.lease.renew(message.ms, message.until);
+      case 'shutdown':
+        return this.#onShutdown?.();
+      default:
+        unreachable(message);
+    }
+  }
+
+  /** Most attempts start at once. Some first wait for a predecessor, for the trial of their isolation, or for devices. */
+  #start(assignment: Assignment, after?: AttemptKey): void {
+    const { enclosures, detection, logger } = this.#dependencies;
+    const { job, attempt, incarnation = this.#options.incarnation, isolation = 'process' } = assignment;
+    if (this.#stopping) return;
+    if (incarnation !== this.#options.incarnation) {
+      return logger.warn({ job, attempt }, 'ignored an assignment for an earlier runner process');
+    }
+    const isNew = this.#attempts.stateOf(assignment) === 'unknown';
+    if (after !== undefined && isNew) return this.#successors.add(assignment, after);
+    this.#successors.remove(assignment);
+    // After an update, this process may get jobs that were meant for the previous one. A job that is stopped meanwhile
+    // does not start.
+    if (this.#isDetecting && !enclosures.has(isolation)) void detection.then(() => this.#start(assignment));
+    else if (assignment.devices !== undefined) this.#devices.start(assignment);
+    else this.#attempts.start(assignment);
+  }
+
+  /** Sends a start or an end to the node. An end also starts the attempts that have waited for it. */
+  #report(event: AttemptEvent): void {
+    const { send, logger } = this.#dependencies;
+    if (event.kind === 'started') {
+      this.#onStart?.();
+      return send({ kind: 'event', event });
+    }
+    send({ kind: 'event', event }, this.#successors.reserveAfter(event));
+    // This runs before the next message, so `withdraw` does not reach an attempt whose predecessor was reported.
+    Promise.resolve()
+      .then(() => {
+        this.#devices.advance();
+        this.#successors.advance(event);
+      })
+      .catch((err: unknown) => logger.error({ err }, 'a waiting attempt could not be started'));
   }
 
   get live(): number {
-    return this.#attempts.live;
+    return this.#attempts.running.length;
   }
 
   /** No attempt is running, and every end was confirmed. */
@@ -160,31 +181,6 @@ export class Runner {
     this.#onStart = listener;
   }
 
-  receive(message: ToRunner): void {
-    switch (message.kind) {
-      case 'hello':
-        this.#dependencies.processes.nodeConnected?.();
-        return this.#welcome();
-      case 'start':
-        return this.#start(message.assignment, message.after);
-      case 'withdraw':
-        return this.#withdraw(message.key);
-      case 'stop':
-        this.#successors.remove(message.key);
-        return this.#ifValid(message.key, () =>
-          this.#devices.stop(message.key, stopCause(message.why), message.graceMs),
-        );
-      case 'forget':
-        return this.#ifValid(message.key, () => this.#attempts.forget(message.key));
-      case 'renew':
-        return this.#dependencies.lease.renew(message.ms, message.until);
-      case 'shutdown':
-        return this.#onShutdown?.();
-      default:
-        unreachable(message);
-    }
-  }
-
   /** Starts a process in a running attempt for the client of this connection. */
   openExec(request: ExecRequest, client: Duplex): ExecConnection {
     return this.#exec.open(request, client);
@@ -196,10 +192,10 @@ export class Runner {
       const reason = 'its runner had no contact with the cluster until its lease expired';
       this.#endAll({ outcome: 'lost', reason }, LEASE_GRACE_MS);
     });
-    this.#attempts.check();
+    this.#attempts.checkOutputs();
     this.#dependencies.processes.check();
     void this.#disk.look();
-    this.#dependencies.retention.removeOld(Date.now());
+    this.#dependencies.store.maintain();
   }
 
   /** Ends all jobs and accepts no new ones. */
@@ -254,26 +250,25 @@ export class Runner {
     if (this.#attempts.stateOf(key) === 'unknown') this.#dependencies.send({ kind: 'withdrawn', key });
   }
 
-  #start(assignment: Assignment, after?: AttemptKey): void {
-    if (this.#stopping) return;
-    this.#ifValid(assignment, () => {
-      if (assignment.incarnation !== undefined && assignment.incarnation !== this.#options.incarnation) {
-        this.#dependencies.logger.warn(
-          { job: assignment.job, attempt: assignment.attempt },
-          'ignored an assignment for an earlier runner process',
-        );
-        return;
-      }
-      const isNew = this.#attempts.stateOf(assignment) === 'unknown';
-      if (after !== undefined && isNew) return this.#successors.add(assignment, after);
-      this.#successors.remove(assignment);
-      const { isolation = 'process' } = assignment;
-      // After an update, this process may get jobs that were meant for the previous one. A job that is stopped meanwhile
-      // does not start.
-      if (this.#isDetecting && !this.#dependencies.enclosures.has(isolation)) {
-        void this.#dependencies.detection.then(() => this.#start(assignment));
-      } else this.#devices.start(assignment);
-    });
+  #openWatches({ folder, disk, diskLimit, memoryBytes, processes }: WatchOptions) {
+    const { logger, store, diskUsage: usage } = this.#dependencies;
+    const users = () => this.#attempts.running.map(({ user }) => user);
+    const ofDisk = {
+      room: () => roomWithInodes(folder),
+      isReadOnly: () => isReadOnly(folder),
+      limit: diskLimit && new DiskLimit({ room: roomNow, usage: (...what) => usage(...what, 'bytes') }, diskLimit),
+      endedFolders: () => store.unconfirmed.map(({ layout }) => layout.root),
+    };
+    const killProcess = (pid: number) => signalProcess(pid, 'SIGKILL');
+    const watchMemory = () =>
+      new MemoryWatch(
+        { logger, users, files: GROUP_FILES, container: findSharedMemory(), killProcess },
+        { offeredBytes: memoryBytes ?? Infinity },
+      );
+    return {
+      disk: new DiskWatch({ logger, users, usage, ...ofDisk }, disk),
+      memory: processes === 'search' && process.platform === 'linux' ? watchMemory() : null,
+    };
   }
 
   /** Validates the key, because it becomes part of a path. */
@@ -287,9 +282,6 @@ export class Runner {
   }
 }
 
-function stopCause(why: 'cancelled' | 'lost'): {
-  readonly outcome: 'cancelled' | 'lost';
-  readonly reason: string | null;
-} {
+function stopCause(why: 'cancelled' | 'lost'): EndCause {
   return { outcome: why, reason: why === 'lost' ? 'the cluster had declared its runner lost' : null };
 }

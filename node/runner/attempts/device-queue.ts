@@ -30,8 +30,7 @@ export class DeviceQueue {
 
   start(assignment: Assignment): void {
     const { attempts } = this.#dependencies;
-    if (assignment.devices === undefined || attempts.stateOf(assignment) !== 'unknown')
-      return attempts.start(assignment);
+    if (attempts.stateOf(assignment) !== 'unknown') return attempts.start(assignment);
     this.#waiting.set(attemptName(assignment), assignment);
     this.advance();
   }

@@ -77,6 +77,9 @@ const REST_CHECK_MS = { first: 1, most: 20 };
 /**
  * A job lasts until its first process has ended and no other can write its output: one that filters the output may be
  * the last. If the runner ends the job, all its processes get the grace period. What is left is killed.
+ *
+ * The result of an interrupted job always has a cause, whatever its exit code. A machine that shuts down may signal the
+ * job before the runner, so `holdExit` delays each exit, and a stop of the runner during that time still counts.
  */
 export function startProcess(
   { launcher, output, processes, onExit }: ProcessDependencies,

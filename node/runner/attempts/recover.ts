@@ -4,13 +4,13 @@ import type { Logger } from 'pino';
 import {
   attemptLayout,
   parseAttemptName,
-  type AttemptKey,
   type AttemptLayout,
   type RunnerLayout,
 } from '../../platform/attempts/attempt-layout.ts';
 import { endLeftGroups } from '../cgroups/left-groups.ts';
+import type { RecoveredEnding } from '../folders/attempt-store.ts';
 import { readMeta } from '../folders/meta-file.ts';
-import { markForgotten, readOutcome, type Ending } from '../folders/outcome-file.ts';
+import { markForgotten, readOutcome } from '../folders/outcome-file.ts';
 import type { Remover } from '../folders/remover.ts';
 import type { KeptAttempt, Retention } from '../folders/retention.ts';
 import { readRunnerFile } from '../folders/runner-file.ts';
@@ -19,8 +19,6 @@ import { isSpareFolder } from '../folders/spare-folders.ts';
 import { signalGroup, signalProcess } from '../processes/process-group.ts';
 import { allPids, isAlive } from '../processes/process-identity.ts';
 import { belongsToFolder } from '../processes/process-search.ts';
-
-export type RecoveredEnding = AttemptKey & { readonly ending: Ending; readonly bytes: number };
 
 interface RecoverDependencies {
   readonly logger: Logger;

@@ -1,3 +1,4 @@
+import { Rejection } from '../../../src/base/errors.ts';
 import { USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import { demandFromSpec } from '../../../src/jobs/demand.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
@@ -5,14 +6,15 @@ import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { signalOfExitCode } from '../../../src/jobs/retry.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import type { Entrance } from '../exec/exec-processes.ts';
-import type { EnteringProcess, Enclosures } from '../launch/enclosure.ts';
+import { prepareFolder } from '../folders/attempt-folder.ts';
+import type { Enclosures, Preparation } from '../launch/enclosure.ts';
+import { DEFAULT_PATH, jobEnvironment } from '../launch/job-environment.ts';
 import type { JobProcesses, JobProcessesFactory, ProcessesReport } from '../launch/job-processes.ts';
-import { machineUnable } from '../launch/launch-failure.ts';
+import { failed, machineFailed, machineUnable } from '../launch/launch-failure.ts';
 import type { Launcher } from '../launch/launcher.ts';
 import { JobOutput, type JobOutputDependencies } from '../output/job-output.ts';
 import type { Assignment } from '../protocol/ports.ts';
 import { startProcess, type JobProcess, type JobProcessLimits, type ProcessResult } from './job-process.ts';
-import { prepareLaunch } from './prepare-launch.ts';
 import type { ResourceUser } from './resource-users.ts';
 
 export interface StartDependencies extends JobOutputDependencies {
@@ -44,16 +46,29 @@ export interface AttemptResult {
   readonly notes: readonly string[];
 }
 
-export type Start =
-  /** If its pid is null, `ended` was called before this is returned. */
-  | {
-      readonly kind: 'started';
-      readonly process: JobProcess;
-      readonly entrance: Entrance | null;
-      readonly user: ResourceUser;
-    }
-  /** The attempt cannot run, and the listener is not called. */
-  | { readonly kind: 'refused'; readonly end: AttemptEnd };
+export interface Started {
+  readonly kind: 'started';
+  /** If its pid is null, `ended` may have been called already. */
+  readonly process: JobProcess;
+  /** Null when its isolation offers none. */
+  readonly entrance: Entrance | null;
+  readonly user: ResourceUser;
+}
+
+/** The attempt cannot run, and the listener is not called. */
+type Refused = Extract<Preparation, { kind: 'refused' }>;
+
+/** What an attempt holds on this machine while it runs. */
+interface Acquired {
+  readonly kind: 'acquired';
+  readonly assignment: Assignment;
+  readonly layout: AttemptLayout;
+  readonly isolation: Extract<Preparation, { kind: 'ready' }>;
+  readonly allProcesses: JobProcesses;
+  /** Without those that only serve the job. */
+  readonly processes: JobProcesses;
+  readonly output: JobOutput;
+}
 
 export interface AttemptListener {
   /** The first process has ended; others may still write its output. */
@@ -69,112 +84,156 @@ export function startAttempt(
   assignment: Assignment,
   layout: AttemptLayout,
   listener: AttemptListener,
-): Start {
-  const { launcher, enclosures } = dependencies;
+): Started | Refused {
   const startedAt = performance.now();
-  let all: JobProcesses;
-  try {
-    all = dependencies.processes.create(assignment, layout);
-  } catch (error) {
-    return { kind: 'refused', end: machineUnable('this machine could not create the control group for it', error) };
-  }
-  const prepared = prepareLaunch(assignment, layout, { path: options.path, enclosures, groups: all.groups });
-  if (prepared.kind === 'refused') {
-    all.close();
-    return prepared;
-  }
-  const { request, owner, select = (found) => found, start = (launch) => launch(), failure, release, enter } = prepared;
-  /** What throws when an attempt ends would end this process, and with it the jobs of others. */
-  function guard<Result>(call: (() => Result) | undefined): Result | undefined {
-    try {
-      return call?.();
-    } catch (err) {
-      const { job, attempt } = assignment;
-      dependencies.logger.error({ err, job, attempt }, 'the resources of an attempt could not be cleaned up');
-      return undefined;
-    }
-  }
-
-  const processes = select(all);
-  let output: JobOutput;
-  try {
-    output = new JobOutput(dependencies, layout, assignment, owner);
-  } catch (error) {
-    processes.close();
-    guard(release);
-    return { kind: 'refused', end: machineUnable('this machine could not create the pipes for its output', error) };
-  }
-  const limits = {
-    timeoutMs: assignment.timeoutMs,
-    graceMs: options.graceMs,
-    openOutputMs: options.openOutputMs,
-    signalOrder: options.signalOrder,
-  };
+  const acquired = acquire(dependencies, options, assignment, layout);
+  if (acquired.kind === 'refused') return acquired;
+  const { isolation, processes, output } = acquired;
+  const { start = (launch) => launch() } = isolation;
+  const { graceMs, openOutputMs, signalOrder } = options;
   const process = startProcess(
     {
-      launcher: { launch: (...what) => start(() => launcher.launch(...what)) },
+      launcher: { launch: (...what) => start(() => dependencies.launcher.launch(...what)) },
       output,
       processes,
       onExit: () => listener.exited(),
     },
-    { ...request, ...output.paths },
-    limits,
-    (result) => {
-      const lostOutput = output.end();
-      const together = processes.close();
-      const notStarted = guard(failure) ?? null;
-      guard(release);
-      const reported = prepared.first === 'monitor' ? ofProgram(result) : result;
-      const command = request.argv[0] ?? '';
-      const { notes = [] } = prepared;
-      const ended = () =>
-        listener.ended({
-          process: reported,
-          command,
-          failure: notStarted,
-          together,
-          lostOutput,
-          hasWritten: output.hasWritten,
-          notes,
-        });
-      if (prepared.settle === undefined || result.kind !== 'exited') ended();
-      else prepared.settle(ended);
+    { ...isolation.request, ...output.paths },
+    { timeoutMs: assignment.timeoutMs, graceMs, openOutputMs, signalOrder },
+    (ended) => {
+      const result = release(dependencies, acquired, ended);
+      if (isolation.settle === undefined || ended.kind !== 'exited') listener.ended(result);
+      else isolation.settle(() => listener.ended(result));
     },
   );
   output.opened();
   output.watch();
+  const user = createResourceUser(acquired, process, startedAt);
+  return { kind: 'started', process, entrance: createEntrance(acquired, process), user };
+}
+
+/** Creates the control group, the isolation and the pipes: all of them, or none. */
+function acquire(
+  dependencies: StartDependencies,
+  options: StartOptions,
+  assignment: Assignment,
+  layout: AttemptLayout,
+): Acquired | Refused {
+  let allProcesses: JobProcesses;
+  try {
+    allProcesses = dependencies.processes.create(assignment, layout);
+  } catch (error) {
+    return refused(machineUnable('this machine could not create the control group for it', error));
+  }
+  const isolation = prepareLaunch(dependencies, options, assignment, layout, allProcesses);
+  if (isolation.kind === 'refused') {
+    allProcesses.close();
+    return isolation;
+  }
+  const processes = isolation.select?.(allProcesses) ?? allProcesses;
+  try {
+    const output = new JobOutput(dependencies, layout, assignment, isolation.owner);
+    return { kind: 'acquired', assignment, layout, isolation, allProcesses, processes, output };
+  } catch (error) {
+    processes.close();
+    tryCleanUp(dependencies, assignment, isolation.release);
+    return refused(machineUnable('this machine could not create the pipes for its output', error));
+  }
+}
+
+/** Fills the folder, and turns the spec into what the launcher starts. */
+function prepareLaunch(
+  { enclosures }: StartDependencies,
+  { path }: StartOptions,
+  assignment: Assignment,
+  layout: AttemptLayout,
+  { groups }: JobProcesses,
+): Preparation {
+  const isolation = assignment.isolation ?? 'process';
+  const enclose = enclosures.get(isolation);
+  if (enclose === undefined) return refused(machineUnable(`this machine does not offer the isolation "${isolation}"`));
+  let folder: ReturnType<typeof prepareFolder>;
+  try {
+    folder = prepareFolder(layout, assignment);
+  } catch (error) {
+    if (error instanceof Rejection) return refused(failed(null, error.message));
+    return refused(machineFailed('this machine could not fill its folder', error));
+  }
+  const env = jobEnvironment(assignment, layout, { path: path ?? DEFAULT_PATH });
+  return enclose(assignment, layout, { command: assignment.spec.command, env, groups, ...folder });
+}
+
+function refused(end: AttemptEnd): Refused {
+  return { kind: 'refused', end };
+}
+
+/** Frees what `acquire` has created, and collects what each part knows about the end. */
+function release(dependencies: StartDependencies, acquired: Acquired, ended: ProcessResult): AttemptResult {
+  const { assignment, isolation, processes, output } = acquired;
+  const lostOutput = output.end();
+  const together = processes.close();
+  const failure = tryCleanUp(dependencies, assignment, isolation.failure) ?? null;
+  tryCleanUp(dependencies, assignment, isolation.release);
+  return {
+    process: isolation.first === 'monitor' ? translateMonitorExit(ended) : ended,
+    command: isolation.request.argv[0] ?? '',
+    failure,
+    together,
+    lostOutput,
+    hasWritten: output.hasWritten,
+    notes: isolation.notes ?? [],
+  };
+}
+
+/** An exception at the end of an attempt would end this process, and with it all other jobs. */
+function tryCleanUp<Result>(
+  { logger }: StartDependencies,
+  { job, attempt }: Assignment,
+  step: (() => Result) | undefined,
+): Result | undefined {
+  try {
+    return step?.();
+  } catch (err) {
+    logger.error({ err, job, attempt }, 'the resources of an attempt could not be cleaned up');
+    return undefined;
+  }
+}
+
+function createEntrance(acquired: Acquired, process: JobProcess): Entrance | null {
+  const { assignment, layout, isolation, processes, output } = acquired;
+  const { owner, enter } = isolation;
   const { pid } = process;
-  const isOpen = pid !== null && enter !== undefined;
-  const { project = DEFAULT_NAME } = assignment.spec;
-  const entrance = isOpen
-    ? {
-        project,
-        processes,
-        tmp: layout.tmp,
-        owner,
-        output,
-        ending: () => process.ending(),
-        enter: (wanted: EnteringProcess) => enter(wanted, pid),
-      }
-    : null;
-  const user: ResourceUser = {
+  if (pid === null || enter === undefined) return null;
+  return {
+    project: assignment.spec.project ?? DEFAULT_NAME,
+    processes,
+    tmp: layout.tmp,
+    owner,
+    output,
+    ending: () => process.ending(),
+    enter: (wanted) => enter(wanted, pid),
+  };
+}
+
+function createResourceUser(acquired: Acquired, process: JobProcess, startedAt: number): ResourceUser {
+  const { assignment, layout, allProcesses } = acquired;
+  return {
     key: { job: assignment.job, attempt: assignment.attempt },
     folder: layout.root,
     startedAt,
     limits: assignment.limits ?? USUAL_LIMITS,
     isPlain: (assignment.isolation ?? 'process') === 'process' && assignment.user === undefined,
     requested: () => demandFromSpec(assignment.spec.resources),
-    pids: () => (pid === null ? [] : (all.list?.(pid) ?? [])),
+    pids: () => (process.pid === null ? [] : (allProcesses.list?.(process.pid) ?? [])),
     kill: (cause) => process.end(cause, 0),
   };
-  return { kind: 'started', process, entrance, user };
 }
 
 /**
  * How the job's program ended, from what its monitor reports. A program that ends by itself with the code of a signal, as
  * shells do after one has ended their last command, looks the same.
  */
-function ofProgram(result: ProcessResult): ProcessResult {
+function translateMonitorExit(result: ProcessResult): ProcessResult {
   if (result.kind !== 'exited') return result;
   const { exitCode, signal } = result.exit;
   const ended = exitCode === null ? null : signalOfExitCode(exitCode);

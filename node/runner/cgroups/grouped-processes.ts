@@ -1,9 +1,8 @@
 import type { Logger } from 'pino';
 import { type AttemptLimits, type LimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
 import { withVariables } from '../isolation/users/job-account.ts';
-import type { EnteringRequest } from '../launch/enclosure.ts';
 import type { JobProcesses, OutOfMemory, ProcessesReport, CombinedUsage } from '../launch/job-processes.ts';
-import type { Launcher } from '../launch/launcher.ts';
+import type { EnteringRequest, Launcher } from '../launch/launcher.ts';
 import { signalProcess } from '../processes/process-group.ts';
 import type { ControlGroup } from './control-group.ts';
 import type { GroupFiles } from './group-files.ts';

@@ -1,11 +1,10 @@
 import type { Duplex } from 'node:stream';
 import { unreachable } from '../../../src/base/errors.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
-import type { EnteringRequest } from '../launch/enclosure.ts';
 import { holdExit, type HoldOptions } from '../launch/exit-hold.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { systemCode } from '../launch/launch-failure.ts';
-import type { Launcher, ProcessExit } from '../launch/launcher.ts';
+import type { EnteringRequest, Launcher, ProcessExit } from '../launch/launcher.ts';
 import type { JoinedOutput } from '../output/job-output.ts';
 import { signalGroup } from '../processes/process-group.ts';
 import { allPidsIfReadable, readProcessStat } from '../processes/process-identity.ts';

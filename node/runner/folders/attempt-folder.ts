@@ -1,4 +1,6 @@
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { lstatSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Rejection } from '../../../src/base/errors.ts';
 import {
   FILE_MODE,
   OPEN_FOLDER_MODE,
@@ -6,33 +8,15 @@ import {
   type AttemptLayout,
 } from '../../platform/attempts/attempt-layout.ts';
 import type { Assignment } from '../protocol/ports.ts';
-import { alreadyExists, type SpareFolders, type WorkFolder } from './spare-folders.ts';
-import { createWorkdir } from './workdir.ts';
 
-/**
- * The state of an attempt's folder after it was claimed: empty, complete except for the work folder, or complete; or it
- * existed already, because the attempt has ended and was forgotten, or because an earlier start was interrupted.
- */
-export type FolderState = 'bare' | 'withoutWork' | 'complete' | 'forgotten' | 'unfinished';
+/** `brought`: the attempt has a folder that becomes its work folder. `wanted`: it needs an empty one. */
+export type WorkFolder = 'wanted' | 'brought';
 
-/**
- * Creating the folder is atomic, so an attempt starts only once, however often the start is requested.
- * @throws a system error
- */
-export function createFolder(layout: AttemptLayout, spares: Pick<SpareFolders, 'take'>, work: WorkFolder): FolderState {
-  try {
-    const taken = spares.take(layout, work);
-    if (taken !== 'nothing') return taken;
-    mkdirSync(layout.root, OWN_FOLDER_MODE);
-    return 'bare';
-  } catch (error) {
-    if (!alreadyExists(error)) throw error;
-    return existsSync(layout.forgotten) ? 'forgotten' : 'unfinished';
-  }
-}
+/** What a newly claimed folder contains: nothing, everything except the work folder, or everything. */
+export type FolderContent = 'bare' | 'withoutWork' | 'complete';
 
 /** Creates what the claimed folder lacks. @throws a system error */
-export function completeFolder(layout: AttemptLayout, folder: FolderState, work: WorkFolder): void {
+export function completeFolder(layout: AttemptLayout, folder: FolderContent, work: WorkFolder): void {
   if (folder === 'complete') return;
   if (work === 'wanted') mkdirSync(layout.work, OPEN_FOLDER_MODE);
   if (folder === 'withoutWork') return;
@@ -55,4 +39,38 @@ export function prepareFolder(
   if (spec.stdin === undefined) return { cwd, stdin: '/dev/null' };
   writeFileSync(layout.stdin, spec.stdin, { mode: FILE_MODE, flag: 'wx' });
   return { cwd, stdin: layout.stdin };
+}
+
+/** Whether QUORATE_OUTPUTS has entries, so that outputs are collected even if the spec names none. */
+export function hasOutputs({ outputs }: AttemptLayout): boolean {
+  try {
+    return readdirSync(outputs).length > 0;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Creates `relative` inside `base`, one folder at a time, so that no symbolic link can lead outside.
+ * @throws Rejection `invalidRequest`
+ */
+export function createWorkdir(base: string, relative: string): string {
+  let folder = base;
+  for (const part of relative.split('/')) {
+    if (part === '' || part === '.') continue;
+    if (part === '..') throw outsideWorkFolder(relative);
+    folder = join(folder, part);
+    try {
+      mkdirSync(folder, 0o755);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+      if (!lstatSync(folder).isDirectory()) throw outsideWorkFolder(relative);
+    }
+  }
+  if (relative.startsWith('/')) throw outsideWorkFolder(relative);
+  return folder;
+}
+
+function outsideWorkFolder(relative: string): Rejection {
+  return new Rejection('invalidRequest', `workdir ${relative} leaves the job's work folder`, { field: 'workdir' });
 }

@@ -8,6 +8,7 @@ import {
   OWN_FOLDER_MODE,
   type AttemptLayout,
 } from '../../platform/attempts/attempt-layout.ts';
+import type { FolderContent, WorkFolder } from './attempt-folder.ts';
 import { OUTCOME_BYTES } from './outcome-file.ts';
 import type { Remover } from './remover.ts';
 
@@ -21,13 +22,7 @@ export const SPARE_PREFIX = 'spare-';
  */
 const SETTLED_MS = 50;
 
-/** `brought`: the attempt has a folder that becomes its work folder. `wanted`: it needs an empty one. */
-export type WorkFolder = 'wanted' | 'brought';
-
 type OutcomePlace = 'inFolder' | 'elsewhere';
-
-/** What the reused folder contains; `withoutWork` means everything except the work folder. */
-type Taken = 'complete' | 'withoutWork' | 'nothing';
 
 /**
  * Reuses the complete folders of attempts that wrote nothing. A rename costs a tenth of creating a folder with its
@@ -35,8 +30,11 @@ type Taken = 'complete' | 'withoutWork' | 'nothing';
  * process still uses the folder.
  */
 export interface SpareFolders {
-  /** @throws a system error; `alreadyExists` is true for it when the attempt already has a folder */
-  take(layout: AttemptLayout, work: WorkFolder): Taken;
+  /**
+   * @returns null if there is no spare folder
+   * @throws a system error; `alreadyExists` is true for it when the attempt already has a folder
+   */
+  take(layout: AttemptLayout, work: WorkFolder): FolderContent | null;
   /**
    * Restores the initial state of a folder, except for the outcome and possibly without a work folder.
    * @param outcome whether the folder must contain one
@@ -130,7 +128,7 @@ export function createSpareFolders(
           throw error;
         }
       }
-      return 'nothing';
+      return null;
     },
     restore(layout, outcome) {
       if (whole.length + withoutWork.length >= SPARES_MAX || !hasUsualFiles(layout, outcome)) return false;

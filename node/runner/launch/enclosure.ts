@@ -3,7 +3,7 @@ import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import type { ExecRole } from '../protocol/exec-messages.ts';
 import type { JobProcesses } from './job-processes.ts';
-import type { LaunchRequest } from './launcher.ts';
+import type { EnteringRequest, LaunchRequest } from './launcher.ts';
 import type { Assignment } from '../protocol/ports.ts';
 
 /** What a job asks for, before it is known how its machine starts it. */
@@ -25,9 +25,6 @@ export interface EnteringProcess {
   readonly env: Readonly<Record<string, string>>;
   readonly role?: ExecRole | undefined;
 }
-
-/** What the launcher starts for it, without its streams. */
-export type EnteringRequest = Pick<LaunchRequest, 'executable' | 'argv' | 'env' | 'cwd' | 'files' | 'signals'>;
 
 export type Entry =
   | {

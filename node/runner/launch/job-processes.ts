@@ -1,6 +1,6 @@
 import type { LimitName } from '../../../src/jobs/attempt-limits.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
-import type { EnteringRequest } from './enclosure.ts';
+import type { EnteringRequest } from './launcher.ts';
 import type { Assignment } from '../protocol/ports.ts';
 
 /** The processes of one attempt: the first one, which the launcher starts, and all that descend from it. */

@@ -27,6 +27,9 @@ export interface LaunchRequest {
   readonly signals?: 'blocked';
 }
 
+/** What the launcher starts for a further process in an attempt, without its streams. */
+export type EnteringRequest = Pick<LaunchRequest, 'executable' | 'argv' | 'env' | 'cwd' | 'files' | 'signals'>;
+
 export interface ProcessExit {
   /** Null when a signal terminated the process. */
   readonly exitCode: number | null;

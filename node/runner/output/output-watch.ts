@@ -1,12 +1,19 @@
 import { statSync, truncateSync } from 'node:fs';
+import type { Logger } from 'pino';
+import type { Timestamp } from '../../../src/base/time.ts';
+import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
-import type { OutputStream } from '../../platform/attempts/output-times.ts';
+import { type OutputStream, OutputTimes } from '../../platform/attempts/output-times.ts';
 
-/**
- * The output files are checked at intervals and at the end, and truncated to the limit. They are opened for appending, so
- * the next write continues at the new end without leaving a hole.
- */
-export interface OutputSizes {
+export interface OutputWatchOptions {
+  readonly layout: AttemptLayout;
+  /** The limit of each output. */
+  readonly logBytes: number;
+  /** Null or absent: the attempt is never idle. */
+  readonly idleTimeoutMs?: number | null;
+}
+
+interface OutputSizes {
   readonly stdout: number;
   readonly stderr: number;
   /** The sum of both. */
@@ -14,7 +21,66 @@ export interface OutputSizes {
   readonly cut: readonly OutputStream[];
 }
 
-export function limitOutput(layout: AttemptLayout, limitBytes: number): OutputSizes {
+/** Checks the output files of one attempt at intervals and at its end. */
+export class OutputWatch {
+  readonly idleTimeoutMs: number | null;
+  readonly #logger: Logger;
+  readonly #options: OutputWatchOptions;
+  readonly #idle: IdleWatch | null;
+  readonly #times: OutputTimes;
+  /** The outputs that were truncated so far. */
+  readonly #cut = new Set<OutputStream>();
+
+  constructor({ logger }: { readonly logger: Logger }, options: OutputWatchOptions) {
+    this.#logger = logger;
+    this.#options = options;
+    this.idleTimeoutMs = options.idleTimeoutMs ?? null;
+    this.#idle = this.idleTimeoutMs === null ? null : new IdleWatch(this.idleTimeoutMs, performance.now());
+    this.#times = new OutputTimes(options.layout.times);
+  }
+
+  /** Truncates the outputs to their limit, and records when they grew. */
+  check(): 'busy' | 'idle' {
+    const sizes = this.#limit();
+    if (sizes === null) return 'busy';
+    try {
+      this.#times.note({ at: Date.now(), stdout: sizes.stdout, stderr: sizes.stderr });
+    } catch (err) {
+      // Logged at debug level: on a full disk this happens several times per second for each job that writes.
+      this.#logger.debug({ err, path: this.#options.layout.root }, 'the time of an output could not be recorded');
+    }
+    return this.#idle?.look(sizes, performance.now()) ?? 'busy';
+  }
+
+  /** Truncates the outputs for the last time, and adds their size and any truncation to the end of the attempt. */
+  addToEnd(end: AttemptEnd, startedAt: Timestamp | null): AttemptEnd {
+    const bytes = this.#limit()?.bytes;
+    const cut = [...this.#cut];
+    const note = `${cut.join(' and ')} cut at ${this.#options.logBytes} bytes`;
+    return {
+      ...end,
+      ...(cut.length > 0 && { cut, reason: end.reason === null ? note : `${end.reason}; ${note}` }),
+      ...(bytes === 0 && startedAt !== null && { silent: true }),
+      ...(bytes !== undefined && bytes > 0 && { logBytes: bytes }),
+    };
+  }
+
+  /** Null when the sizes could not be read or reduced. */
+  #limit(): OutputSizes | null {
+    const { layout, logBytes } = this.#options;
+    try {
+      const sizes = limitOutput(layout, logBytes);
+      for (const stream of sizes.cut) this.#cut.add(stream);
+      return sizes;
+    } catch (err) {
+      this.#logger.warn({ err, path: layout.root }, 'the size of an output could not be checked or limited');
+      return null;
+    }
+  }
+}
+
+/** The files are open for appending, so the next write continues at the new end without leaving a hole. */
+function limitOutput(layout: AttemptLayout, limitBytes: number): OutputSizes {
   const cut: OutputStream[] = [];
   const sizes = { stdout: 0, stderr: 0 };
   for (const stream of ['stdout', 'stderr'] as const) {

@@ -1,8 +1,7 @@
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { type LimitName, limitNames, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
-import type { EnteringRequest } from '../launch/enclosure.ts';
 import type { JobProcesses, JobProcessesFactory, ProcessesReport } from '../launch/job-processes.ts';
-import type { Launcher } from '../launch/launcher.ts';
+import type { EnteringRequest, Launcher } from '../launch/launcher.ts';
 import { isInContainer } from './container-processes.ts';
 import { isGroupLeft, signalGroup, signalProcess } from './process-group.ts';
 import { allPidsIfReadable, type ProcessStat, readProcessStat } from './process-identity.ts';

@@ -18,7 +18,7 @@ import type { RunnerEvent } from '../../../node/runner/protocol/ports.ts';
 import { readProcessStat } from '../../../node/runner/processes/process-identity.ts';
 import { USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import { CHECK } from '../../../node/worker/machine/machine-check.ts';
-import { createWorkdir } from '../../../node/runner/folders/workdir.ts';
+import { createWorkdir } from '../../../node/runner/folders/attempt-folder.ts';
 import {
   connectNode,
   type Ended,

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { endOf } from '../../../../node/runner/attempts/attempt-end.ts';
+import { judgeExit } from '../../../../node/runner/attempts/attempt-end.ts';
 import { type ProcessResult, startProcess } from '../../../../node/runner/attempts/job-process.ts';
 import { ControlGroup, type GroupPlace, killGroup } from '../../../../node/runner/cgroups/control-group.ts';
 import { findGroups, GROUP_FILES } from '../../../../node/runner/cgroups/group-files.ts';
@@ -11,9 +11,8 @@ import { JobGroups } from '../../../../node/runner/cgroups/job-groups.ts';
 import { endLeftGroups, recordGroups } from '../../../../node/runner/cgroups/left-groups.ts';
 import { tryGroup, tryLimits } from '../../../../node/runner/cgroups/open-job-groups.ts';
 import { prepareUnified } from '../../../../node/runner/cgroups/unified-place.ts';
-import type { EnteringRequest } from '../../../../node/runner/launch/enclosure.ts';
 import type { JobProcessesFactory } from '../../../../node/runner/launch/job-processes.ts';
-import type { LaunchListener, LaunchRequest } from '../../../../node/runner/launch/launcher.ts';
+import type { EnteringRequest, LaunchListener, LaunchRequest } from '../../../../node/runner/launch/launcher.ts';
 import { searchProcesses } from '../../../../node/runner/processes/process-search.ts';
 import { USUAL_LIMITS, type AttemptLimits } from '../../../../src/jobs/attempt-limits.ts';
 import { needs } from '../../../support/needs/needs.ts';
@@ -143,7 +142,7 @@ test('limits without a controller are reported by the trial, and by each attempt
   function reasonWith(factory: JobProcessesFactory, limits: Partial<AttemptLimits>): string | null {
     const processes = factory.create({ limits: { ...USUAL_LIMITS, ...limits } }, { root: '/attempt' });
     processes.start(() => undefined);
-    return endOf({ exitCode: 0, signal: null, usage: null }, null, processes.close()).reason;
+    return judgeExit({ exitCode: 0, signal: null, usage: null }, null, processes.close()).reason;
   }
   const [groups, none] = [new JobGroups({ logger: silent, launcher, files }, place), searchProcesses({ launcher })];
   const limits = { memoryBytes: 2 ** 25, processes: 10 };
@@ -152,7 +151,7 @@ test('limits without a controller are reported by the trial, and by each attempt
   expect(reasonWith(none, limits)).toBe('its machine could not enforce its limits: memory, processes');
   const stopped = { outcome: 'lost', reason: 'stopped' } as const;
   const report = { used: null, outOfMemory: null, unenforced: ['memory'] } as const;
-  expect(endOf({ exitCode: 0, signal: null, usage: null }, stopped, report).reason).toBe('stopped');
+  expect(judgeExit({ exitCode: 0, signal: null, usage: null }, stopped, report).reason).toBe('stopped');
 });
 
 test('groups that a job removes while they are read have no processes', () => {

@@ -1,0 +1,241 @@
+import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import type { Logger } from 'pino';
+import { assert } from '../../../src/base/errors.ts';
+import {
+  type AttemptKey,
+  attemptLayout,
+  type AttemptLayout,
+  attemptName,
+  OPEN_FOLDER_MODE,
+  OWN_FOLDER_MODE,
+} from '../../platform/attempts/attempt-layout.ts';
+import type { Launcher } from '../launch/launcher.ts';
+import { completeFolder, type FolderContent, type WorkFolder } from './attempt-folder.ts';
+import { type Ending, markForgotten, writeOutcome } from './outcome-file.ts';
+import type { OutcomeSlots } from './outcome-slots.ts';
+import type { Remover } from './remover.ts';
+import type { Retention } from './retention.ts';
+import type { SilentList } from './silent-list.ts';
+import { alreadyExists, type SpareFolders } from './spare-folders.ts';
+
+export interface AttemptStoreDependencies {
+  readonly logger: Logger;
+  readonly launcher: Pick<Launcher, 'leftBehind'>;
+  readonly remover: Remover;
+  readonly retention: Retention;
+  readonly spares: SpareFolders;
+  readonly silentList: SilentList;
+  readonly slots: OutcomeSlots;
+}
+
+export interface AttemptStoreOptions {
+  readonly folder: string;
+  /** Ends of attempts of earlier runner processes that the node has not confirmed yet. */
+  readonly recovered: readonly RecoveredEnding[];
+}
+
+export type RecoveredEnding = AttemptKey & { readonly ending: Ending; readonly bytes: number };
+
+/** An attempt with its paths on this machine. */
+export interface LocalAttempt {
+  readonly key: AttemptKey;
+  readonly layout: AttemptLayout;
+}
+
+/** Why an attempt was claimed before: it has ended and was released, or an earlier start was interrupted. */
+type EarlierClaim = 'forgotten' | 'unfinished';
+
+type Claim =
+  | { readonly kind: 'claimed' | EarlierClaim }
+  /** `incomplete`: the folder exists and can hold an outcome, but lacks some of its entries. */
+  | { readonly kind: 'incomplete' | 'noFolder'; readonly error: unknown };
+
+interface Unconfirmed extends LocalAttempt {
+  readonly ending: Ending;
+  /** The size of its log. */
+  readonly bytes: number;
+  /** Whether no process of the attempt is left that could use its folder. */
+  readonly allExited: boolean;
+  /** Where its outcome is if it has given up its folder. */
+  readonly slot: number | null;
+}
+
+/**
+ * What the runner process keeps of attempts on disk: a folder from `claim` on, an outcome from `storeOutcome` on, and
+ * after `release` only the log. The folder of an attempt without a log is reused.
+ */
+export class AttemptStore {
+  readonly #dependencies: AttemptStoreDependencies;
+  readonly #folder: string;
+  readonly #unconfirmed = new Map<string, Unconfirmed>();
+  /** Those whose outcome could not be written yet. */
+  readonly #unwritten = new Set<Unconfirmed>();
+
+  constructor(dependencies: AttemptStoreDependencies, { folder, recovered }: AttemptStoreOptions) {
+    this.#dependencies = dependencies;
+    this.#folder = folder;
+    for (const { ending, bytes, ...key } of recovered) {
+      this.#unconfirmed.set(attemptName(key), { ...this.locate(key), ending, bytes, allExited: false, slot: null });
+    }
+    for (const { key, ending, slot } of dependencies.slots.recovered) {
+      this.#unconfirmed.set(attemptName(key), { ...this.locate(key), ending, bytes: 0, allExited: true, slot });
+    }
+  }
+
+  /** The attempts that have an outcome and are not released yet. */
+  get unconfirmed(): readonly Unconfirmed[] {
+    return [...this.#unconfirmed.values()];
+  }
+
+  locate({ job, attempt }: AttemptKey): LocalAttempt {
+    const key = { job, attempt };
+    return { key, layout: attemptLayout(this.#folder, key) };
+  }
+
+  /** Creating the folder is atomic, so an attempt starts only once, however often the start is requested. */
+  claim(attempt: LocalAttempt, work: WorkFolder): Claim {
+    const { layout } = attempt;
+    let content: FolderContent | EarlierClaim | undefined;
+    try {
+      content = this.#createOnce(attempt, () => this.#dependencies.spares.take(layout, work) ?? createBare(layout));
+      if (content === 'forgotten' || content === 'unfinished') return { kind: content };
+      completeFolder(layout, content, work);
+      return { kind: 'claimed' };
+    } catch (error) {
+      return { kind: content === undefined ? 'noFolder' : 'incomplete', error };
+    }
+  }
+
+  /** Claims a folder that will hold nothing but an outcome. @throws a system error */
+  claimEmpty(attempt: LocalAttempt): FolderContent | EarlierClaim {
+    return this.#createOnce(attempt, () => createBare(attempt.layout));
+  }
+
+  /** If the write fails, `maintain` repeats it. */
+  storeOutcome(attempt: LocalAttempt, ending: Ending): void {
+    const allExited = this.#dependencies.launcher.leftBehind() === 'nothing';
+    const ended = { ...attempt, ending, bytes: ending.end.logBytes ?? 0, allExited, slot: null };
+    this.#unconfirmed.set(attemptName(attempt.key), ended);
+    this.#writeOutcome(ended);
+  }
+
+  /**
+   * Stores the outcome of an attempt without a log outside its folder, and reuses the folder at once.
+   * @returns false if nothing was stored, because the attempt has left files or processes
+   */
+  storeInSlot({ key, layout }: LocalAttempt, ending: Ending): boolean {
+    const { launcher, spares, silentList, slots, logger } = this.#dependencies;
+    if (launcher.leftBehind() !== 'nothing') return false;
+    try {
+      if (!spares.restore(layout, 'elsewhere')) return false;
+      silentList.add({ name: attemptName(key), endedAt: ending.endedAt });
+      const slot = slots.write(key, ending);
+      if (slot === null) return false;
+      spares.passOn(layout);
+      this.#unconfirmed.set(attemptName(key), { key, layout, ending, bytes: 0, allExited: true, slot });
+      return true;
+    } catch (err) {
+      logger.warn({ err, path: layout.root }, 'the folder of an attempt could not be reused');
+      return false;
+    }
+  }
+
+  /** Drops the outcome and the files of an attempt whose end is committed. */
+  release(key: AttemptKey): void {
+    const { slots, retention, logger } = this.#dependencies;
+    const name = attemptName(key);
+    const ended = this.#unconfirmed.get(name);
+    assert(ended !== undefined, 'only attempts with an outcome are released');
+    this.#unconfirmed.delete(name);
+    this.#unwritten.delete(ended);
+    const hasFolder = ended.slot === null && !this.#reuseFolder(ended);
+    try {
+      if (ended.slot !== null) slots.free(ended.slot);
+      if (hasFolder) this.#keepOnlyLog(ended.layout);
+    } catch (err) {
+      logger.warn({ err, ...ended.key }, 'the folder of an attempt could not be cleaned up');
+    }
+    // Its age counts from now, as after a restart: a node that was away for long has not archived its log yet.
+    retention.keep({ name, endedAt: Date.now(), bytes: ended.bytes, hasFolder });
+  }
+
+  /** Called several times per second. Repeats failed writes of outcomes, and removes old logs. */
+  maintain(): void {
+    for (const ended of this.#unwritten) this.#writeOutcome(ended);
+    this.#dependencies.retention.removeOld(Date.now());
+  }
+
+  /** Removes the contents of folders that the node may still read. */
+  emptyFolders(paths: readonly string[]): void {
+    const { remover, logger } = this.#dependencies;
+    for (const path of paths) {
+      if (isEmptyFolder(path) || !remover.remove(path)) continue;
+      try {
+        mkdirSync(path, OPEN_FOLDER_MODE);
+      } catch (err) {
+        logger.warn({ err, path }, 'the empty folder of an attempt could not be created');
+      }
+    }
+  }
+
+  #createOnce({ key, layout }: LocalAttempt, create: () => FolderContent): FolderContent | EarlierClaim {
+    if (this.#dependencies.retention.keeps(attemptName(key))) return 'forgotten';
+    try {
+      return create();
+    } catch (error) {
+      if (!alreadyExists(error)) throw error;
+      return existsSync(layout.forgotten) ? 'forgotten' : 'unfinished';
+    }
+  }
+
+  #writeOutcome(ended: Unconfirmed): void {
+    const { layout, ending } = ended;
+    try {
+      writeOutcome(layout, ending);
+      this.#unwritten.delete(ended);
+    } catch (err) {
+      this.#dependencies.logger.error({ err, path: layout.outcome }, 'an outcome cannot be stored; it will be retried');
+      this.#unwritten.add(ended);
+    }
+  }
+
+  /** An attempt without a log needs no folder: a line in the silent list replaces it. */
+  #reuseFolder({ key, layout, ending, bytes, allExited }: Unconfirmed): boolean {
+    const { spares, silentList, logger } = this.#dependencies;
+    if (!allExited || bytes > 0) return false;
+    try {
+      if (!spares.restore(layout, 'inFolder')) return false;
+      // The list is written first, because a reader that finds no folder looks there.
+      silentList.add({ name: attemptName(key), endedAt: ending.endedAt });
+      spares.add(layout);
+      return true;
+    } catch (err) {
+      logger.warn({ err, path: layout.root }, 'the folder of an attempt could not be reused');
+      return false;
+    }
+  }
+
+  /**
+   * Empty folders stay and are removed later with the rest: removing is the most expensive call, and some file systems
+   * are slow to reuse recently freed space.
+   */
+  #keepOnlyLog(layout: AttemptLayout): void {
+    const { remover } = this.#dependencies;
+    markForgotten(layout);
+    for (const path of [layout.work, layout.outputs, layout.tmp]) if (!isEmptyFolder(path)) remover.remove(path);
+    for (const path of [layout.stdin, layout.meta]) rmSync(path, { force: true });
+  }
+}
+
+function createBare({ root }: AttemptLayout): FolderContent {
+  mkdirSync(root, OWN_FOLDER_MODE);
+  return 'bare';
+}
+
+function isEmptyFolder(path: string): boolean {
+  try {
+    return readdirSync(path).length === 0;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ENOENT';
+  }
+}
