@@ -1,0 +1,95 @@
+import { levelHas } from '../../../src/base/features.ts';
+import { attemptLimits } from '../../../src/jobs/attempt-limits.ts';
+import type { Isolation } from '../../../src/jobs/isolation.ts';
+import type { LiveJob } from '../../../src/jobs/job.ts';
+import type { JobSpec } from '../../../src/jobs/spec.ts';
+import { type DeviceRequest, deviceRequests, GPU_KIND } from '../../../src/resources/devices.ts';
+import type { Assignment } from '../../runner/protocol/ports.ts';
+import type { Assignments, Secrets } from '../control/control.ts';
+import { enclosureOf, type WantedIsolation } from '../machine/isolation-here.ts';
+import type { RunnerConfig } from '../machine/machine.ts';
+
+interface AssignmentSources {
+  readonly assignments: Pick<Assignments, 'memoryRule' | 'level'>;
+  readonly secrets: Secrets;
+}
+
+export type MachineSettings = Pick<WantedIsolation, 'jobUser' | 'sandboxPaths'> &
+  Pick<RunnerConfig, 'devices' | 'gpus' | 'gpuVariables' | 'variables'>;
+
+/** What the runner process needs to run an attempt, except for secrets and prepared files. It has the whole spec. */
+export function createAssignment(
+  { assignments, secrets }: AssignmentSources,
+  machine: MachineSettings,
+  job: LiveJob,
+  isolation: Isolation,
+): Assignment {
+  const { attempt, incarnation } = job.current;
+  const devices = requestDevices(machine, job);
+  const leavesNothing = needsNoFiles(job.spec) && job.spec.outputs === undefined;
+  return {
+    job: job.id,
+    attempt,
+    incarnation,
+    spec: addMachineVariables(machine, job, isolation),
+    timeoutMs: job.plan.timeoutMs,
+    idleTimeoutMs: job.plan.idleTimeoutMs,
+    env: clusterVariables(secrets, job),
+    limits: attemptLimits(job, assignments.memoryRule(job.plan.queue)),
+    ...(leavesNothing && levelHas(assignments.level(), 'outcomeSlots') && { leavesNothing }),
+    ...enclosureOf(isolation, machine),
+    ...(devices.length > 0 && { devices }),
+  };
+}
+
+function requestDevices({ devices, gpus }: MachineSettings, { plan: { demand } }: LiveJob): readonly DeviceRequest[] {
+  const requests = deviceRequests(demand.custom, devices);
+  if (gpus === undefined || demand.gpu === 0) return requests;
+  return [...requests, { kind: GPU_KIND, count: demand.gpu, among: gpus }];
+}
+
+/** Adds the variables of this machine, which do not describe the files of an image. */
+function addMachineVariables(machine: MachineSettings, { spec }: LiveJob, isolation: Isolation): JobSpec {
+  const { variables, gpuVariables } = machine;
+  if (isolation === 'image' || (variables ?? gpuVariables) === undefined) return spec;
+  // A job may choose among the GPUs that it shares.
+  const forced = Object.entries(gpuVariables ?? {}).filter(
+    ([name, ids]) => !spec.env?.[name]?.split(',').every((id) => id === '-1' || ids.split(',').includes(id)),
+  );
+  return {
+    ...spec,
+    env: {
+      ...(spec.baseEnv !== 'none' && variables),
+      ...spec.env,
+      ...(isolation === 'process' && Object.fromEntries(forced)),
+    },
+  };
+}
+
+/** A job with an empty base environment gets no extra variables, which also saves creating a token. */
+function clusterVariables(secrets: Secrets, job: LiveJob): Readonly<Record<string, string>> {
+  if (job.spec.baseEnv === 'none') return {};
+  return {
+    ...secrets.apiEnvironment({ id: job.id, attempt: job.current.attempt }),
+    ...(job.spec.access === 'project' && { QUORATE_ACCESS: 'project' }),
+    ...scheduleVariables(job),
+    ...traceVariables(job.spec, secrets.traceparent?.(job)),
+  };
+}
+
+export function needsNoFiles({ inputs, caches, image, commandLine }: JobSpec): boolean {
+  return inputs === undefined && caches === undefined && image === undefined && commandLine !== true;
+}
+
+/** Environment variables that describe the schedule that submitted the job. */
+function scheduleVariables({ schedule }: LiveJob): Readonly<Record<string, string>> {
+  if (schedule === undefined) return {};
+  const { name, due } = schedule;
+  return { QUORATE_SCHEDULE: name, ...(due === null ? {} : { QUORATE_SCHEDULE_DUE: new Date(due).toISOString() }) };
+}
+
+/** A job that sets the variable itself keeps its value. */
+function traceVariables({ env, secrets }: JobSpec, traceparent: string | undefined): Readonly<Record<string, string>> {
+  if (traceparent === undefined || env?.['TRACEPARENT'] !== undefined || secrets?.includes('TRACEPARENT')) return {};
+  return { TRACEPARENT: traceparent };
+}

@@ -1,0 +1,276 @@
+import type { Logger } from 'pino';
+import { levelHas } from '../../../src/base/features.ts';
+import type { Incarnation, JobId } from '../../../src/base/ids.ts';
+import type { Isolation } from '../../../src/jobs/isolation.ts';
+import type { Job, LiveJob, UnfinishedJob } from '../../../src/jobs/job.ts';
+import { cancelGraceMsOf } from '../../../src/jobs/plan.ts';
+import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
+import { STOPPED_RUNNER } from '../../runner/attempts/job-process.ts';
+import type { RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
+import { attemptOf, type Control, type EndedEvent } from '../control/control.ts';
+import type { JobFiles } from '../files/job-files.ts';
+import { PlannedEnd } from './planned-end.ts';
+import { Reports } from './reports.ts';
+import { StartQueue } from './start-queue.ts';
+import { isToStop, Starter, type StarterDependencies, type StarterOptions } from './starter.ts';
+
+export interface LifecycleDependencies
+  extends
+    Pick<Control, 'self' | 'assignments' | 'reports' | 'secrets' | 'logs'>,
+    Pick<StarterDependencies, 'images' | 'commandLine'> {
+  readonly supervisor: RunnerSupervisor;
+  readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard' | 'withOutputs' | 'canStore'>;
+  readonly runner: RunnerStatus;
+  readonly logger: Logger;
+}
+
+/** The current state of the runner process and of its registration. */
+export interface RunnerStatus {
+  /** Null while no runner process is connected. */
+  incarnation(): Incarnation | null;
+  /** The isolations that are known to work. */
+  isolations(): readonly Isolation[];
+  isRegistered(): boolean;
+  hasLease(): boolean;
+  /** Resolves once the assignments include everything from before the restart of this node. */
+  caughtUp(): Promise<void>;
+}
+
+/**
+ * The life of an attempt in the node: the cluster assigns it, the runner process runs it, and the cluster commits its
+ * end. Each step is idempotent by (job, attempt), so after a restart or a snapshot `reconcile` can simply repeat them.
+ */
+export class AttemptLifecycle {
+  readonly plannedEnd: PlannedEnd;
+  readonly #dependencies: LifecycleDependencies;
+  readonly #startQueue: StartQueue;
+  readonly #starter: Starter;
+  readonly #reports: Reports;
+  /** Attempts that the runner process holds and has not reported since the connection was made. */
+  readonly #unreported = new Set<string>();
+  /** The jobs of ended attempts whose outputs are being stored, which may take any time. The keys are attempts. */
+  readonly #storing = new Map<string, JobId>();
+  /** Nothing is started any more; ends may still be reported. */
+  #isStopping = false;
+
+  constructor(dependencies: LifecycleDependencies, options: Omit<StarterOptions, 'incarnation' | 'failed'>) {
+    const { supervisor, runner } = dependencies;
+    this.#dependencies = dependencies;
+    this.#startQueue = new StartQueue({
+      ...dependencies,
+      begin: (job) => this.#start(job),
+      sendAhead: (job, after) => this.#sendAhead(job, after),
+      withdraw: (attempt) => supervisor.withdraw(attempt),
+    });
+    this.#starter = new Starter(dependencies, {
+      ...options,
+      incarnation: () => (this.#isStopping ? null : runner.incarnation()),
+      failed: (event) => this.#reports.ended(event, this.#startQueue.ended(event)),
+    });
+    this.#reports = new Reports({ ...dependencies, settled: (event) => this.#committed(event) });
+    this.plannedEnd = new PlannedEnd(dependencies, {
+      unreported: () => this.uncommittedEnds,
+      report: (event) => {
+        this.#preventStart(event);
+        this.#reports.ended(event, 'free');
+      },
+    });
+  }
+
+  // The normal case, in order.
+
+  /** 1. An applied entry has changed a job. If it is assigned here, it waits for its capacity, which is usually free. */
+  jobChanged(job: Job, before: Job['state'] | null): void {
+    const { self, runner } = this.#dependencies;
+    if (job.state !== 'assigned' && job.state !== 'running') return this.#unassigned(job, before);
+    if (job.current.runner !== self || job.current.incarnation !== runner.incarnation()) return;
+    if (isToStop(job)) return this.#cancel(job);
+    if (job.state === 'assigned' && !this.#awaitsReconcile(job)) this.#startQueue.assigned(job);
+  }
+
+  /** 2. Its capacity is free. The starter prepares its inputs and its image, and passes it to the runner process. */
+  #start(job: LiveJob): void {
+    if (!this.#isStopping) this.#starter.begin(job);
+  }
+
+  /** 3. The runner process has started it. */
+  started(event: Extract<RunnerEvent, { kind: 'started' }>): void {
+    const incarnation = this.#dependencies.runner.incarnation();
+    this.#unreported.delete(attemptName(event));
+    if (incarnation !== null) this.#reports.started(event, incarnation);
+  }
+
+  /** 4. It has ended. Its capacity is free at once, and its end is proposed once its outputs and its log are stored. */
+  async ended(reported: EndedEvent): Promise<void> {
+    const { assignments, files, logs } = this.#dependencies;
+    const event = this.#isStopping ? addStopCause(reported) : reported;
+    const name = attemptName(event);
+    if (this.#storing.has(name)) return;
+    const room = this.#startQueue.ended(event);
+
+    this.#storing.set(name, event.job);
+    const delivery = event.end.silent === true ? undefined : logs.deliver?.(event);
+    for (const prerequisite of this.#prerequisites(event)) await prerequisite;
+    // A registration need not wait for the outputs, because it lists the jobs in `#storing`.
+    this.#unreported.delete(name);
+    const job = assignments.job(event.job);
+    const end =
+      job !== undefined && mayHaveOutputs(event, job) ? await files.withOutputs(event, job, event.end) : event.end;
+    if (delivery !== undefined) await delivery;
+    this.#storing.delete(name);
+    // A new runner process may have listed it again meanwhile.
+    this.#unreported.delete(name);
+
+    this.#reports.ended({ ...event, end }, room);
+    this.#starter.ended(event);
+  }
+
+  /** 5. The cluster has committed or refused its end, so the runner process may drop the outcome. */
+  #committed({ job, attempt, startedAt, end }: EndedEvent): void {
+    const { supervisor, logs } = this.#dependencies;
+    supervisor.forget({ job, attempt });
+    if (startedAt !== null && end.silent !== true) logs.ended({ job, attempt });
+  }
+
+  // Short jobs, which wait for their predecessors in the runner process.
+
+  #sendAhead(job: LiveJob, after: AttemptKey): boolean {
+    const { supervisor, runner } = this.#dependencies;
+    if (this.#isStopping || !levelHas(supervisor.level, 'runnerSuccessors')) return false;
+    return this.#starter.sendAhead(job, after, runner.isolations());
+  }
+
+  withdrawn(attempt: AttemptKey): void {
+    this.#startQueue.withdrawn(attempt);
+  }
+
+  // Attempts that the cluster no longer wants.
+
+  /** The runner treats preemption like cancellation, but with its usual grace period; the state holds the reason. */
+  #cancel(job: LiveJob): void {
+    const attempt = attemptOf(job);
+    this.#preventStart(attempt);
+    const graceMs = job.preempt === undefined ? cancelGraceMsOf(job.spec) : undefined;
+    this.#dependencies.supervisor.stop(attempt, 'cancelled', graceMs);
+  }
+
+  /** The job has no live attempt. One that the cluster has declared lost may still be running here. */
+  #unassigned(job: Job, before: Job['state'] | null): void {
+    if (before !== 'assigned' && before !== 'running') return;
+    const last = job.past.at(-1);
+    const attempt = { job: job.id, attempt: last?.attempt ?? 0 };
+    if (last?.runner === this.#dependencies.self && last.outcome === 'lost') this.drop(attempt);
+    else this.#startQueue.gone(attempt);
+  }
+
+  /** Stops an attempt that is no longer assigned here. */
+  drop(attempt: AttemptKey): void {
+    this.#startQueue.gone(attempt);
+    this.#starter.stop(attempt);
+    this.#dependencies.supervisor.stop(attempt, 'lost');
+  }
+
+  #preventStart(attempt: AttemptKey): void {
+    this.#startQueue.stopped(attempt.job);
+    this.#starter.stop(attempt);
+  }
+
+  // Restarts, outages and snapshots.
+
+  /** A runner process that holds these attempts was connected. */
+  connected(held: readonly AttemptKey[]): void {
+    this.#startQueue.clear();
+    this.#starter.connected(held);
+    this.#unreported.clear();
+    for (const attempt of held) this.#unreported.add(attemptName(attempt));
+  }
+
+  /** The runner process may now be able to run attempts that were held back. */
+  abilitiesChanged(): void {
+    this.#starter.resume();
+  }
+
+  /** A snapshot has replaced the state, so no event reports the attempts that were lost meanwhile. */
+  dropUnassigned(): void {
+    const assigned = new Set(this.#dependencies.assignments.list().map((job) => attemptName(attemptOf(job))));
+    for (const attempt of this.#startQueue.keepOnly(assigned)) this.drop(attempt);
+  }
+
+  /** Starts what is assigned here, and stops those of the held attempts that are not. */
+  reconcile(held: readonly AttemptKey[]): void {
+    const { assignments, supervisor, runner } = this.#dependencies;
+    const wanted = new Set<string>();
+    const heldHere = new Set(held.map(attemptName));
+    for (const job of assignments.list()) {
+      if (job.current.incarnation !== runner.incarnation()) continue;
+      const name = attemptName(attemptOf(job));
+      wanted.add(name);
+      if (heldHere.has(name)) this.#startQueue.found(job, 'held');
+      else if (!isToStop(job) && runner.hasLease()) this.#startQueue.found(job, 'notHeld');
+      if (isToStop(job)) this.#cancel(job);
+    }
+    for (const attempt of held) {
+      if (!wanted.has(attemptName(attempt)) && !this.#storing.has(attemptName(attempt)))
+        supervisor.stop(attempt, 'lost');
+    }
+  }
+
+  /**
+   * Without a lease, the runner process would end the attempt as lost. Before the registration, a successor may be one
+   * that an earlier run of this node has handed back.
+   */
+  #awaitsReconcile({ current }: LiveJob): boolean {
+    const { runner } = this.#dependencies;
+    return !runner.hasLease() || (current.takesOverFrom !== undefined && !runner.isRegistered());
+  }
+
+  /** What has to happen before an end is processed; usually nothing. */
+  #prerequisites({ job, incarnation, end }: EndedEvent): readonly Promise<void>[] {
+    const { assignments, runner } = this.#dependencies;
+    const pending: Promise<void>[] = [];
+    // The cluster must know that the runner process has stopped, or it would assign the job to it again.
+    if (end.causedBy === 'stoppedRunner') pending.push(this.plannedEnd.announce(incarnation));
+    // After a restart, the state may not have the job yet, and with it the list of its outputs.
+    if (assignments.job(job) === undefined && !runner.isRegistered()) pending.push(runner.caughtUp());
+    return pending;
+  }
+
+  /** Whether the runner process has yet to report a held attempt, or an end waits for its proposal. */
+  get hasPendingReports(): boolean {
+    return this.#unreported.size > 0 || this.#reports.waitingEnds > 0;
+  }
+
+  /** The jobs whose attempts have ended here, and whose ends are not committed yet. */
+  get uncommittedEnds(): readonly JobId[] {
+    return [...this.#storing.values(), ...this.#reports.uncommitted];
+  }
+
+  // The end of this node.
+
+  /** Ends all attempts, and reports that. */
+  endAll(): Promise<void> {
+    this.#isStopping = true;
+    return this.plannedEnd.run(this.#dependencies.runner.incarnation());
+  }
+
+  stop(): void {
+    this.#isStopping = true;
+    this.plannedEnd.stop();
+    this.#reports.stop();
+    this.#startQueue.stop();
+  }
+}
+
+/** A runner process of an earlier version does not say that its stop is the cause. */
+function addStopCause(event: EndedEvent): EndedEvent {
+  const { end } = event;
+  return end.outcome === 'lost' && end.reason === STOPPED_RUNNER.reason
+    ? { ...event, end: { ...end, ...STOPPED_RUNNER } }
+    : event;
+}
+
+/** An attempt that has ended in the state, or whose job is final, is no longer live, and its end will be refused. */
+function mayHaveOutputs({ attempt, startedAt, end, left }: EndedEvent, job: UnfinishedJob): boolean {
+  if (job.past.length >= attempt || startedAt === null || end.outcome === 'lost') return false;
+  return left !== 'nothing' || (job.spec.outputs ?? []).length > 0 || job.spec.caches !== undefined;
+}
