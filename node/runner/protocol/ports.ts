@@ -1,13 +1,12 @@
 import type { Duplex } from 'node:stream';
-import type { Timestamp } from '../../../src/base/time.ts';
 import type { LogEvent } from '../../../src/api/views/views.ts';
 import type { Incarnation, JobId } from '../../../src/base/ids.ts';
-import type { AttemptEnd } from '../../../src/jobs/job.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import type { AttemptLimits } from '../../../src/jobs/attempt-limits.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
+import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import type { DeviceRequest } from '../../../src/resources/devices.ts';
-import type { ContainerImages } from './container-image.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { ExecRequest } from './exec-messages.ts';
 
@@ -183,4 +182,33 @@ export interface LogReader {
   sizes(attempt: AttemptKey): LogOffsets;
   /** The positions at which the last lines of each output start. @throws Fault `logUnavailable` */
   tail(attempt: AttemptKey, lines: number): Promise<LogOffsets>;
+}
+
+/** An image whose layers are on this machine's disk, so that containers can start from it immediately. */
+export interface ContainerImage {
+  readonly id: string;
+  /** The folders of its layers, the topmost first. */
+  readonly layers: readonly string[];
+  /** `NAME=VALUE` each. */
+  readonly env: readonly string[];
+  readonly entrypoint: readonly string[];
+  readonly command: readonly string[];
+  /** As in a Dockerfile: a name or number, possibly with `:GROUP`. Empty: root. */
+  readonly user: string;
+  /** Empty if the image has none. */
+  readonly workdir: string;
+  /** The TCP ports that it declares. */
+  readonly ports: readonly number[];
+  /** The paths that it declares as volumes. Default: none. */
+  readonly volumes?: readonly string[];
+  /** A name or number, as in a Dockerfile. Empty or left out: TERM. */
+  readonly stopSignal?: string;
+  /** The names of the fields of its configuration that are set, but have no effect on jobs. Default: none. */
+  readonly ignored?: readonly string[];
+}
+
+export interface ContainerImages {
+  readonly job: ContainerImage;
+  /** In the order of the spec. */
+  readonly services: readonly ContainerImage[];
 }

@@ -77,7 +77,7 @@ export class Starter {
     const sharing =
       spec.inputs?.writable === true
         ? 'writable'
-        : inputSharingOf(typeof isolation === 'string' ? isolation : 'process', this.#options.jobUser);
+        : chooseInputSharing(typeof isolation === 'string' ? isolation : 'process', this.#options.jobUser);
     const [inputs, pulled, installed] = await Promise.all([
       spec.inputs === undefined && spec.caches === undefined
         ? NOTHING
@@ -190,7 +190,7 @@ export function isToStop({ cancel, preempt }: LiveJob): boolean {
  * Plain processes share them nevertheless, because nothing else separates them either.
  * @param jobUser the user as which jobs run; null for that of this process, or `nobody` for a sandbox of root
  */
-export function inputSharingOf(isolation: Isolation, jobUser: string | null): InputSharing {
+export function chooseInputSharing(isolation: Isolation, jobUser: string | null): InputSharing {
   if (isolation === 'process') return 'shared';
   return isolation === 'sandbox' && process.getuid?.() === 0 && !isRoot(jobUser) ? 'shared' : 'own';
 }

@@ -6,7 +6,7 @@ import { isRegistry } from '../../../src/content/images/image-name.ts';
 import type { Platform } from '../../../src/content/images/platform.ts';
 import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import { concat } from '../../blobs/bytes/blob-bytes.ts';
-import type { ContainerImage } from '../../runner/protocol/container-image.ts';
+import type { ContainerImage } from '../../runner/protocol/ports.ts';
 
 export interface StoredImage extends ContainerImage {
   readonly platform: Platform;

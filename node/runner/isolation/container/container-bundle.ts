@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { errorCode, Rejection } from '../../../../src/base/errors.ts';
 import { DEFAULT_PATH, withCommandLine } from '../../launch/job-environment.ts';
-import type { ContainerImage } from '../../protocol/container-image.ts';
+import type { ContainerImage } from '../../protocol/ports.ts';
 import { findUser } from '../users/container-user.ts';
 import { pathInside, type SystemFiles } from '../users/path-inside.ts';
 import { commandIn, containerConfig, type ContainerProcess, type SharedPath, variablesOf } from './container-config.ts';

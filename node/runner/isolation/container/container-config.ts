@@ -1,7 +1,7 @@
 import { quote } from '../../../../src/base/quote.ts';
-import type { ContainerImage } from '../../protocol/container-image.ts';
-import type { ContainerSeccomp } from './container-seccomp.ts';
+import type { ContainerImage } from '../../protocol/ports.ts';
 import type { ContainerUser } from '../users/container-user.ts';
+import type { ContainerSeccomp } from './container-seccomp.ts';
 
 /**
  * As podman's defaults: enough for package managers and for servers that drop the privileges they start with. The

@@ -1,8 +1,8 @@
+import { quote } from '../../../../src/base/quote.ts';
 import { aliasesOf } from '../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { quote } from '../../../../src/base/quote.ts';
+import type { ContainerImage } from '../../protocol/ports.ts';
 import { bundleOf, type WantedContainer } from './container-bundle.ts';
-import type { ContainerImage } from '../../protocol/container-image.ts';
 
 type ServiceSpec = NonNullable<JobSpec['services']>[number];
 

@@ -4,7 +4,7 @@ import type { Remover } from '../../folders/remover.ts';
 import type { Enclose, TryEnclosure } from '../../launch/enclosure.ts';
 import { tryPromises } from '../../launch/isolation-promises.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
-import type { ContainerImages } from '../../protocol/container-image.ts';
+import type { ContainerImages } from '../../protocol/ports.ts';
 import { createAllocator, createArena, loadLibrary } from '../../system/libc.ts';
 import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
 import { CAPABILITIES, CAPABILITY_BITS } from './container-config.ts';

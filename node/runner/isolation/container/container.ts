@@ -15,8 +15,7 @@ import type { Enclose, EnteringProcess, Preparation, WantedProcess } from '../..
 import { DEFAULT_PATH, ownVariables } from '../../launch/job-environment.ts';
 import { failed, machineFailed, machineUnable } from '../../launch/launch-failure.ts';
 import { jobInContainer, killContainer, mountName, type StopSignal } from '../../processes/container-processes.ts';
-import type { ContainerImage, ContainerImages } from '../../protocol/container-image.ts';
-import type { Assignment } from '../../protocol/ports.ts';
+import type { Assignment, ContainerImage, ContainerImages } from '../../protocol/ports.ts';
 import { type JobNetwork, type JobNetworks, wantedNetwork, withApi } from '../network/job-networks.ts';
 import { resolverInside } from '../network/resolver.ts';
 import { giveInputs } from '../users/job-folders.ts';

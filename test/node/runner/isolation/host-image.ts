@@ -3,7 +3,7 @@ import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
-import type { ContainerImage } from '../../../../node/runner/protocol/container-image.ts';
+import type { ContainerImage } from '../../../../node/runner/protocol/ports.ts';
 import { copyPrograms } from '../../../support/host-system.ts';
 
 /** Part of every Debian system. It opens and uses ports. */

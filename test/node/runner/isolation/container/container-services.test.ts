@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { hostsFileOf, servicesOf } from '../../../../../node/runner/isolation/container/container-services.ts';
-import type { ContainerImage } from '../../../../../node/runner/protocol/container-image.ts';
+import type { ContainerImage } from '../../../../../node/runner/protocol/ports.ts';
 
 type Specs = Parameters<typeof servicesOf>[0];
 

@@ -9,20 +9,18 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { runnerLayout, runnerRoot } from '../../../../../node/platform/attempts/attempt-layout.ts';
-import type { ContainerImage } from '../../../../../node/runner/protocol/container-image.ts';
 import type { Terminal } from '../../../../../node/runner/protocol/exec-messages.ts';
-import type { Assignment } from '../../../../../node/runner/protocol/ports.ts';
-import { ExecClient } from '../../exec/exec-client.ts';
+import type { Assignment, ContainerImage } from '../../../../../node/runner/protocol/ports.ts';
+import { needs } from '../../../../support/needs/needs.ts';
 import { USER } from '../../../../support/user-without-root.ts';
+import { ExecClient } from '../../exec/exec-client.ts';
 import { connectNode, runs, tempDataDir, until, useSharedNode } from '../../support.ts';
 import { hostSystem, imageOf } from '../host-image.ts';
 import { startRunnerOfUser } from '../start-runner-of-user.ts';
-import { needs } from '../../../../support/needs/needs.ts';
 
 describe.each(['with', 'without'])('a job in an image, of a node %s root', needs('containers'), (root) => {
   const options = { graceMs: 3_000 };
