@@ -72,7 +72,7 @@ async function bundleModules(folder: string): Promise<void> {
         'utf-8-validate',
       ],
       checks: { ineffectiveDynamicImport: false },
-      plugins: [inlineTextFiles(), findEntries(addEntry), omitSubprocessesOfCommander()],
+      plugins: [inlineTextFiles(), findEntries(addEntry)],
     });
     await bundle.write({ ...OUTPUT, dir: modules });
   }
@@ -122,17 +122,6 @@ function findEntries(addEntry: AddEntry): Plugin {
             const name = relative(join(ROOT, 'node'), source).replaceAll('/', '-').replace(/\.ts$/, '');
             return `new URL('./${addEntry(name, source)}', import.meta.url)`;
           }),
-    },
-  };
-}
-
-/** Commander needs the module only for commands that are programs of their own, and it takes long to load. */
-function omitSubprocessesOfCommander(): Plugin {
-  return {
-    name: 'commander',
-    transform: {
-      filter: { id: /\/commander\/lib\/command\.js$/ },
-      handler: (code) => code.replace("require('node:child_process')", 'null'),
     },
   };
 }

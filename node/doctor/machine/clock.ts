@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import { createAllocator, loadLibrary } from '../../runner/system/libc.ts';
 import { asRoot, type Finding, ok, repair, warning } from '../report/finding.ts';
 
@@ -9,7 +8,7 @@ const TIME_ERROR = 5;
 
 /** @throws Error where the kernel cannot be asked */
 export async function checkClock(): Promise<Finding> {
-  const adjtimex = (await withoutWarnings(loadLibrary)).getFunction('adjtimex', {
+  const adjtimex = (await loadLibrary()).getFunction('adjtimex', {
     return: 'i32',
     arguments: ['pointer'],
   });
@@ -19,16 +18,4 @@ export async function checkClock(): Promise<Finding> {
   if (state !== TIME_ERROR) return ok('clock', 'the clock is synchronised');
   const remedy = repair('turn on NTP', asRoot('timedatectl set-ntp true'));
   return warning('clock', 'no program keeps the clock of this machine synchronised', remedy);
-}
-
-/** Node reports on standard error that its interface to C is experimental. Runner processes have a flag against that. */
-async function withoutWarnings<Value>(load: () => Promise<Value>): Promise<Value> {
-  const listeners = process.listeners('warning');
-  process.removeAllListeners('warning');
-  try {
-    return await load();
-  } finally {
-    await setImmediate();
-    for (const listener of listeners) process.on('warning', listener);
-  }
 }

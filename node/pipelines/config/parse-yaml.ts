@@ -1,6 +1,7 @@
 import {
   type Alias,
   Composer,
+  CST,
   type Document,
   isAlias,
   isMap,
@@ -39,20 +40,23 @@ export function parseYaml(text: string, file: string): readonly Tree[] {
     const { line, col } = lineCounter.linePos(offset);
     return { file, line, column: col };
   };
-  const documents = compose(source, lenientLexer(), positionAt);
+  const documents = compose(lexLeniently(source), positionAt);
   const lenientError = firstError(documents);
   if (lenientError !== undefined) {
     // Indentation shows where a quote or bracket should have been closed.
-    const error = firstError(compose(source, new Lexer(), positionAt)) ?? lenientError;
+    const error = firstError(compose(new Lexer().lex(source), positionAt)) ?? lenientError;
     fail(positionAt(error.offset), `invalid YAML syntax: ${error.message}`);
   }
   const builder = new TreeBuilder(positionAt);
   return documents.map((document) => builder.buildDocument(document));
 }
 
-function compose(source: string, lexer: Lexer, positionAt: (offset: number) => Position): readonly Document.Parsed[] {
+function compose(
+  lexemes: Generator<string, void>,
+  positionAt: (offset: number) => Position,
+): readonly Document.Parsed[] {
   const parser = new Parser();
-  const tokens = lexer.lex(source).flatMap((lexeme) => {
+  const tokens = lexemes.flatMap((lexeme) => {
     // The package is recursive. Besides the open collections, its stack holds the document and a scalar.
     const depth = parser.stack.length - 2;
     checkDepth(depth, positionAt(parser.offset));
@@ -144,31 +148,50 @@ function toReference(tree: Tree): Tree {
   return { ...tree, kind: 'reference' };
 }
 
-/** Private members of the lexer. The tests of `parseYaml` fail if an update of the package changes them. */
-interface LexerState {
-  indentNext: number;
-  parseQuotedScalar(): Generator<string, unknown>;
-  parseFlowCollection(): Generator<string, unknown>;
-}
+/** Lexemes that stand for no text of the source. */
+const MARKERS = new Set([CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]);
 
 /**
- * A lexer that ignores indentation between quotes and between brackets. The standard forbids that and the package has
- * no option for it, but GitLab does it, and long conditions and lists in real files depend on it.
+ * Splits YAML into lexemes, and ignores indentation between quotes and between brackets. The standard forbids that and
+ * the package has no option for it, but GitLab does it, and long conditions and lists in real files depend on it.
+ *
+ * The first value of a document needs no indentation. So where the lexer cuts off a value, a new one begins with it.
  */
-function lenientLexer(): Lexer {
-  const lexer = new Lexer();
-  const state = lexer as unknown as LexerState;
-  for (const method of ['parseQuotedScalar', 'parseFlowCollection'] as const) {
-    const parse = state[method].bind(state);
-    state[method] = function* () {
-      const { indentNext } = state;
-      state.indentNext = 0;
-      const next = yield* parse();
-      state.indentNext = indentNext;
-      return next;
-    };
+function* lexLeniently(source: string): Generator<string, void> {
+  let start: number | null = 0;
+  while (start !== null) start = yield* lexUntilCut(source, start);
+}
+
+/** @returns the offset of the first value after `start` that was cut off, or null at the end of the source */
+function* lexUntilCut(source: string, start: number): Generator<string, number | null> {
+  /** The lexemes since `heldOffset`, which wait until all brackets are closed. */
+  const held: string[] = [];
+  let [heldOffset, offset, depth] = [start, start, 0];
+  let isText = false;
+  // A lexer that continues a document must not announce a new one.
+  for (const lexeme of new Lexer().lex(source.slice(start)).drop(start === 0 ? 0 : 1)) {
+    if (!isText) {
+      if (heldOffset > start && (lexeme === CST.FLOW_END || lacksClosingQuote(lexeme))) return heldOffset;
+      if (lexeme === '[' || lexeme === '{') depth += 1;
+      else if (lexeme === ']' || lexeme === '}') depth = Math.max(depth - 1, 0);
+      else if (lexeme === CST.FLOW_END) depth = 0;
+    }
+    if (isText || !MARKERS.has(lexeme)) offset += lexeme.length;
+    isText = !isText && lexeme === CST.SCALAR;
+    held.push(lexeme);
+    if (depth > 0) continue;
+    yield* held.splice(0);
+    heldOffset = offset;
   }
-  return lexer;
+  yield* held;
+  return null;
+}
+
+function lacksClosingQuote(lexeme: string): boolean {
+  const [quote] = lexeme;
+  if (quote !== '"' && quote !== "'") return false;
+  const escapes = quote === '"' ? /\\./gs : /''/g;
+  return !lexeme.slice(1).replaceAll(escapes, '').endsWith(quote);
 }
 
 const INTEGER = /^[-+]?(?:0b[01][01_,]*|0x[\da-fA-F][\da-fA-F_,]*|0[0-7_,]*|[1-9](?:[_,]?\d)*)$/;

@@ -16,7 +16,7 @@ const MODERATE_PRESSURE = 1;
 
 /** A function that this build of Node lacks does nothing. V8 then shrinks the heap later, and by less. */
 export function loadNativeMemory(): NativeMemory {
-  const library = optional(() => new (loadFfi().DynamicLibrary)(null));
+  const library = optional(() => new (process.getBuiltinModule('node:ffi').DynamicLibrary)(null));
   const current = optional(() => library?.getFunction(CURRENT_ISOLATE, { return: 'pointer', arguments: [] }));
   const notify = optional(() =>
     library?.getFunction(NOTIFY_PRESSURE, { return: 'void', arguments: ['pointer', 'i32'] }),
@@ -28,17 +28,6 @@ export function loadNativeMemory(): NativeMemory {
     },
     trim: () => void trim?.(0n),
   };
-}
-
-/** Node's warning that the module is experimental would be a line of the log that is not JSON. */
-function loadFfi() {
-  const { emitWarning } = process;
-  process.emitWarning = () => {};
-  try {
-    return process.getBuiltinModule('node:ffi');
-  } finally {
-    process.emitWarning = emitWarning;
-  }
 }
 
 function optional<Value>(load: () => Value): Value | undefined {

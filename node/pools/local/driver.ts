@@ -27,7 +27,12 @@ process.once('exit', () => {
 /** Machines are worker processes on this member. Each has a session of its own, so it outlives a crash of the member. */
 export function openDriver({ engine, folder, settings }: DriverContext<object, LocalEngine>): Driver {
   const folders = new MachineFolders(folder);
-  const program = engine.program ?? [process.execPath, '--disable-sigusr1', process.argv[1] ?? ''];
+  const program = engine.program ?? [
+    process.execPath,
+    '--disable-sigusr1',
+    '--disable-warning=ExperimentalWarning',
+    process.argv[1] ?? '',
+  ];
 
   /** A worker hides only its own data folder from sandboxes, and not that of the member around it. */
   function expectHiddenData(): void {

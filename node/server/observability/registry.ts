@@ -30,7 +30,10 @@ export function createRegistry(): { readonly registry: Registry; stop(): void } 
   const registry = new Registry();
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: LIBRARY_TIMER_MS });
   for (const name of MISNAMED_TOTALS) {
-    Object.assign(registry.getSingleMetric(`${name}_total`) ?? {}, { help: `Deprecated: use the sum of ${name}.` });
+    const total = registry.getSingleMetric(`${name}_total`);
+    if (total === undefined) continue;
+    const read = async (): Promise<number> => (await total.get()).values[0]?.value ?? 0;
+    replaceGauge(registry, `${name}_total`, read, `Deprecated: use the sum of ${name}.`);
   }
   const delay = monitorEventLoopDelay(EACH_TURN);
   delay.enable();
@@ -58,15 +61,19 @@ export function createRegistry(): { readonly registry: Registry; stop(): void } 
   return { registry, stop: () => delay.disable() };
 }
 
-function replaceGauge(registry: Registry, name: string, read: () => number): void {
-  const { help } = registry.getMetricsAsArray().find((metric) => metric.name === name) ?? { help: name };
+function replaceGauge(
+  registry: Registry,
+  name: string,
+  read: () => number | Promise<number>,
+  help = registry.getMetricsAsArray().find((metric) => metric.name === name)?.help ?? name,
+): void {
   registry.removeSingleMetric(name);
   new Gauge({
     name,
     help,
     registers: [registry],
-    collect() {
-      this.set(read());
+    async collect() {
+      this.set(await read());
     },
   });
 }

@@ -131,7 +131,7 @@ async function installNode(path: string, staging: string): Promise<void> {
 async function installScript(path: string, build: string, staging: string): Promise<void> {
   const staged = join(staging, 'script');
   const script = `#!/bin/sh
-exec "\${0%/*}/../node" --disable-sigusr1 "\${0%/*}/../${BUILDS}/${build}/lib/program/main.js" "$@"
+exec "\${0%/*}/../node" --disable-sigusr1 --disable-warning=ExperimentalWarning "\${0%/*}/../${BUILDS}/${build}/lib/program/main.js" "$@"
 `;
   await writeFile(staged, script);
   await chmod(staged, EXECUTABLE);

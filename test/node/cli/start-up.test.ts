@@ -102,9 +102,7 @@ describe('costs of the bundled `quorate run`', () => {
     const loaded = JSON.parse(await readFile(list, 'utf8')) as Record<'files' | 'builtIn', readonly string[]>;
     expect(loaded.files.filter((file) => file !== recorder).length).toBeLessThanOrEqual(4);
     expect(loaded.builtIn).toContain('NativeModule http');
-    expect(loaded.builtIn.filter((name) => /crypto\/|undici|webstreams|child_process|fs\/promises/.test(name))).toEqual(
-      [],
-    );
+    expect(loaded.builtIn.filter((name) => /crypto\/|undici|webstreams|fs\/promises/.test(name))).toEqual([]);
   });
 });
 

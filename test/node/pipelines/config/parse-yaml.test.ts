@@ -12,6 +12,12 @@ test.each([
   ['missing keys and values', '- {a, : b}\n- [c: d]\n-', [{ a: null, '': 'b' }, [{ c: 'd' }], null]],
   ['quotes without indentation', "a:\n  - if: 'b &&\n    c'\n    d: e", { a: [{ if: 'b && c', d: 'e' }] }],
   ['brackets without indentation', 'a:\n  b: [\n  c,\nd\n]\n  e: f\ng: h', { a: { b: ['c', 'd'], e: 'f' }, g: 'h' }],
+  ['escaped quotes at the end of a line', `a: "b\\"\nc"\nd: ['e''\nf']`, { a: 'b" c', d: ["e' f"] }],
+  [
+    'a block after missing indentation',
+    'a:\n  b: [\nc]\n  d: |\n    "e\n  f: g',
+    { a: { b: ['c'], d: '"e\n', f: 'g' } },
+  ],
   ['Windows line endings', 'a: |\r\n  b\r\n  c\r\n', { a: 'b\nc\n' }],
 ])('reads %s as GitLab does', (_, text, expected) => {
   expect(parseYaml(text, 'f').map(toJson)).toEqual([expected]);

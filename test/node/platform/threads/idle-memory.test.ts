@@ -114,7 +114,13 @@ describe('this version of Node', () => {
         collections.disconnect();
       }
       native.trim();`;
-    const flags = ['--no-memory-reducer', '--input-type=module', '--eval', script];
+    const flags = [
+      '--disable-warning=ExperimentalWarning',
+      '--no-memory-reducer',
+      '--input-type=module',
+      '--eval',
+      script,
+    ];
     expect(await promisify(execFile)(process.execPath, flags, { timeout: 20_000 })).toEqual({ stdout: '', stderr: '' });
   });
 });
