@@ -8,7 +8,7 @@ import { decodePackTable, encodePackTable } from '../../node/blobs/local/pack-fi
 import { BLOB_HEAD, BULK, COPY_PROGRESS, SHORT } from '../../node/blobs/peers/bulk-messages.ts';
 import { decodeError, encodeError } from '../../node/platform/libp2p/error-codec.ts';
 import { BadFrame, FrameDecoder, joinFrames } from '../../node/platform/libp2p/framing.ts';
-import { decodeRpcFrame, encodeRpcFrame } from '../../node/platform/libp2p/rpc-frames.ts';
+import { decodeRpcFrame, encodeRpcFrame } from '../../node/platform/libp2p/rpc-channel.ts';
 import { createFrameDecoder, encodeFrame } from '../../node/runner/protocol/frames.ts';
 import { decodeGrowth } from '../../node/server/logs/log-mirror.ts';
 import { DISPATCH } from '../../node/server/p2p/dispatch-messages.ts';

@@ -10,7 +10,7 @@ import {
 } from '@bufbuild/protobuf';
 import type { GenService, GenServiceMethods } from '@bufbuild/protobuf/codegenv2';
 import { Client, credentials, Metadata, type ServiceError, type status } from '@grpc/grpc-js';
-import { pathOf } from '../../node/layers/grpc/service.ts';
+import { methodPath } from '../../node/layers/grpc/service.ts';
 
 type Methods = GenServiceMethods;
 type Streams<Kind extends string, One, Many> = Kind extends 'client_streaming' | 'bidi_streaming' ? Many : One;
@@ -111,7 +111,7 @@ export class GrpcClient {
 function definitionOf(method: DescMethod) {
   const { input, output, methodKind } = method;
   return {
-    path: pathOf(method),
+    path: methodPath(method),
     requestStream: methodKind === 'client_streaming' || methodKind === 'bidi_streaming',
     responseStream: methodKind === 'server_streaming' || methodKind === 'bidi_streaming',
     requestSerialize(this: void, message: Message): Buffer {

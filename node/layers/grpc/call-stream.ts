@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Metadata } from './call.ts';
-import { ACCEPTED_ENCODINGS, MessageReader } from './message-reader.ts';
+import { ACCEPTED_ENCODINGS, MessageReader } from './message-frames.ts';
 import { CallStatus, status } from './status.ts';
 
 const HEADERS = {
@@ -27,7 +27,7 @@ export class CallStream {
   constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders) {
     this.#stream = stream;
     this.#headers = headers;
-    this.metadata = { get: (name) => valuesOf(name, headers[name]) };
+    this.metadata = { get: (name) => readHeaderValues(name, headers[name]) };
     stream.on('close', () => this.#release());
     const timeout = headers['grpc-timeout'];
     if (timeout !== undefined) this.#endAfter(String(timeout));
@@ -113,7 +113,7 @@ export class CallStream {
   }
 }
 
-function valuesOf(name: string, header: string | readonly string[] | undefined): readonly (string | Buffer)[] {
+function readHeaderValues(name: string, header: string | readonly string[] | undefined): readonly (string | Buffer)[] {
   const values = typeof header === 'string' ? [header] : (header ?? []);
   if (!name.endsWith('-bin')) return values;
   return values.flatMap((joined) => joined.split(',')).map((value) => Buffer.from(value, 'base64'));

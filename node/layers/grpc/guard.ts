@@ -1,12 +1,17 @@
 import type { DescMethod } from '@bufbuild/protobuf';
+import { isDenial } from '../../../src/access/audit/entry.ts';
 import { allows, type Identity, type Principal } from '../../../src/access/auth.ts';
+import { allowsSomewhere } from '../../../src/access/grants.ts';
 import { expectProjectAccess } from '../../../src/access/job-access.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { allowsSomewhere } from '../../../src/access/grants.ts';
 import type { RefusedRequest } from '../../server/identity/access-notes.ts';
-import type { CallGuard, Metadata } from './call.ts';
-import { refusedCall } from './refused-call.ts';
+import { watchAccess } from '../../server/identity/watch-access.ts';
+import type { CallStream } from './call-stream.ts';
+import type { Call, CallGuard, Metadata } from './call.ts';
+import { ServedCall } from './served-call.ts';
 import type { ServiceRegistration } from './service-registration.ts';
+import type { Admit } from './service.ts';
+import { statusOf } from './status.ts';
 
 export interface GuardDependencies {
   /** Receives the token as sent, or null. @throws Rejection `unauthenticated` */
@@ -22,7 +27,7 @@ export function createCallGuard(
   return async (method, metadata, address) => {
     let principal: Principal | null = null;
     try {
-      const identity = await authenticate(bearerOf(metadata));
+      const identity = await authenticate(readBearerToken(metadata));
       principal = identity.principal;
       expectScope(identity, method, services.get(method.parent.typeName));
       return address === null ? identity : { ...identity, principal: { ...principal, address } };
@@ -46,10 +51,44 @@ function expectScope(identity: Identity, { localName }: DescMethod, service: Ser
   throw new Rejection('forbidden', `this needs the scope ${needed} in the whole cluster`);
 }
 
-function bearerOf(metadata: Metadata): string | null {
+function readBearerToken(metadata: Metadata): string | null {
   const [value] = metadata.get('authorization');
   if (value === undefined) return null;
   const match = /^bearer +(.+)$/i.exec(String(value));
   if (match?.[1] === undefined) throw new Rejection('unauthenticated', 'Authorization must be `Bearer TOKEN`');
   return match[1];
+}
+
+/** The audit entry for a failed call; null if it was not refused for lack of permission. */
+export function refusedCall(
+  error: unknown,
+  { parent, name }: DescMethod,
+  { principal, address }: { readonly principal: Principal | null; readonly address: string | null },
+): RefusedRequest | null {
+  if (!isDenial(error)) return null;
+  const action = `${parent.name}.${name}`;
+  return { principal, address, action, kind: 'service', object: parent.typeName, code: error.code };
+}
+
+export class AdmittedCall extends ServedCall implements Call {
+  readonly identity: Identity;
+
+  constructor(identity: Identity, call: CallStream) {
+    super(call);
+    this.identity = identity;
+  }
+}
+
+/**
+ * Authenticates a call before its request is read, so that unauthenticated clients cannot exhaust the memory, and ends
+ * it with its token or with the quorum of its member.
+ */
+export function admission(guard: CallGuard): Admit<AdmittedCall> {
+  return async (method, call, address) => {
+    const authorize = (): Promise<Identity> => guard(method, call.metadata, address);
+    const identity = await authorize();
+    // The status waits behind the messages that the client has not read, but the handler stops at once.
+    call.onEnd(watchAccess(authorize, (reason) => call.end(statusOf(reason))));
+    return new AdmittedCall(identity, call);
+  };
 }

@@ -1,12 +1,22 @@
+import { hash } from 'node:crypto';
 import { MessageChannel } from 'node:worker_threads';
+import { allows, type Identity } from '../../../src/access/auth.ts';
+import { toInvocationView } from '../../../src/api/views/invocation-view.ts';
+import type { LogEvent } from '../../../src/api/views/views.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import type { JobId } from '../../../src/base/ids.ts';
+import { toRejection } from '../../../src/base/refusal.ts';
+import type { JobState } from '../../../src/jobs/job.ts';
+import { continuedInvocation } from '../../../src/state/commands/note-invocation.ts';
 import { formatAddress, type Address } from '../../platform/net/address.ts';
 import { listenError } from '../../platform/net/listen-error.ts';
 import { isOnLoopback } from '../../platform/net/loopback.ts';
 import { ThreadConnection } from '../../platform/threads/thread-calls.ts';
 import type { GrpcEdgeDependencies, GrpcOptions } from '../../server/layer-port.ts';
-import { answerCoreCalls } from './answer-core-calls.ts';
-import type { EdgeCalls } from './core-calls.ts';
+import type { Core } from '../../server/service/core.ts';
+import type { FollowedJob } from '../../server/service/jobs/job-service.ts';
+import type { CoreCalls, EdgeCalls, JobOutput } from './core-calls.ts';
+import { GRPC_LIMITS } from './limits.ts';
 
 /**
  * Starts the gRPC server in the blob thread and answers its calls to the node.
@@ -41,4 +51,74 @@ export async function openGrpcEdge(
   channel.port1.unref();
   const { port } = await blobs.serveGrpc(options, channel.port2);
   return { host: listen.host, port };
+}
+
+/** The node's implementation of the calls from the gRPC server. */
+export function answerCoreCalls(core: Core): CoreCalls {
+  const changed = (id: JobId, from: JobState | null, signal: AbortSignal): Promise<FollowedJob> =>
+    core.jobs.changed(id, from, GRPC_LIMITS.stageMs, signal);
+  return {
+    authenticate(bearer) {
+      const loss = core.quorum.loss();
+      return loss === null ? core.tokens.authenticate(bearer) : Promise.reject(loss);
+    },
+    async checkJob(identity, scope, id) {
+      await core.jobTokenAccess.check(identity, { kind: 'job', id });
+      if (!allows(identity.scopes, scope)) await core.projectAccess.check(identity, scope, { kind: 'job', id });
+    },
+    noteRefusal: async (request) => core.accessNotes.refused(request),
+    async share(identity, spec, key, signal) {
+      const shareKey = keyFor(identity, key);
+      const [result] = await core.submitter.submit(identity, [{ spec, idempotency: null, shareKey }]);
+      // Return the id even if following the job fails: the caller must be able to remove itself from the waiters.
+      if (result?.ok === true) return { id: result.id, job: await changed(result.id, null, signal).catch(() => null) };
+      if (result === undefined) throw new Rejection('conflict', 'the submission was not answered');
+      throw toRejection(result);
+    },
+    addWaiter: (identity, id) => core.jobs.addWaiter(identity, id),
+    removeWaiter: (identity, id) => core.jobs.removeWaiter(identity, id),
+    job: (id) => core.jobs.get(id, 'linearizable'),
+    changedJob: changed,
+    async cancelJob(identity, id) {
+      await core.jobs.cancel(identity, id, 'any');
+    },
+    async invocation(id, project) {
+      const found = await core.state.read('linearizable', (state) => continuedInvocation(state, { id, project }));
+      return found === undefined ? null : toInvocationView(found);
+    },
+    noteInvocation: (identity, note) =>
+      core.state.propose(identity, { kind: 'noteInvocation', ...note }, () => undefined),
+    async followOutput({ job, attempt, stream, from }, signal) {
+      const position = { attempt, stdout: 0, stderr: 0, [stream]: from };
+      return copied(await core.logs.read(job, { stream, follow: true, tail: null, attempt, from: position }, signal));
+    },
+    output: (id, attempt, maxBytes) => readOutput(core, id, attempt, maxBytes),
+  };
+}
+
+/** The work of a job ends with that job and is not visible to others, so it is not shared with them. */
+function keyFor({ principal: { job } }: Identity, key: string): string {
+  return job === undefined ? key : hash('sha256', `${job.id} ${key}`);
+}
+
+/**
+ * Copies the bytes, because all readers of a log on this node share them and the other thread takes ownership of what
+ * it receives.
+ */
+async function* copied(events: AsyncIterable<LogEvent>): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  for await (const { data } of events) yield new Uint8Array(data);
+}
+
+async function readOutput(core: Core, id: JobId, attempt: number, maxBytes: number): Promise<JobOutput> {
+  const chunks = { stdout: [] as Uint8Array[], stderr: [] as Uint8Array[] };
+  const left = { stdout: maxBytes, stderr: maxBytes };
+  const enough = new AbortController();
+  const query = { stream: 'both', follow: false, tail: null, attempt } as const;
+  for await (const { stream, data } of await core.logs.read(id, query, enough.signal)) {
+    if (left[stream] > 0) chunks[stream].push(data.subarray(0, left[stream]));
+    left[stream] -= data.length;
+    if (left.stdout <= 0 && left.stderr <= 0) break;
+  }
+  enough.abort();
+  return { stdout: Buffer.concat(chunks.stdout), stderr: Buffer.concat(chunks.stderr) };
 }

@@ -1,12 +1,11 @@
 import { allows, type Identity, type Scope } from '../../../src/access/auth.ts';
-import { Rejection } from '../../../src/base/errors.ts';
 import { allowsIn, onlyNamedProject } from '../../../src/access/grants.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import type { Call } from './call.ts';
 import type { CoreCalls } from './core-calls.ts';
-import type { GuardDependencies } from './guard.ts';
-import { refusedCall } from './refused-call.ts';
+import { type GuardDependencies, refusedCall } from './guard.ts';
 import type { ServiceRegistration } from './service-registration.ts';
 
 /** What a request is about. Clients call a project an instance. */

@@ -1,19 +1,20 @@
+import { once } from 'node:events';
 import type { Logger } from 'pino';
+import { Fault } from '../../../src/base/errors.ts';
+import type { Address } from '../../platform/net/address.ts';
 import type { ReportCertificate } from '../../platform/net/certificate-watch.ts';
 import type { TlsConfig } from '../../platform/net/tls-config.ts';
-import type { Address } from '../../platform/net/address.ts';
-import { admission } from './admission.ts';
-import type { CallGuard } from './call.ts';
 import { CallStream } from './call-stream.ts';
-import { healthService } from './health.ts';
+import type { CallGuard, PublicCall } from './call.ts';
+import { admission } from './guard.ts';
 import { Listener, type ListenerDependencies } from './listener.ts';
-import { Health } from './protocol/gen/grpc/health/v1/health_pb.js';
+import { Health, HealthCheckResponse_ServingStatus as Serving } from './protocol/gen/grpc/health/v1/health_pb.js';
 import { ServerReflection } from './protocol/gen/grpc/reflection/v1/reflection_pb.js';
 import { ServerReflection as AlphaReflection } from './protocol/gen/grpc/reflection/v1alpha/reflection_pb.js';
 import { Reflection } from './reflection.ts';
 import { ServedCall } from './served-call.ts';
-import { type Admit, type Route, routesOf } from './service.ts';
 import type { ServiceRegistration } from './service-registration.ts';
+import { type Admit, createRoutes, type Handlers, type Route } from './service.ts';
 import { CallStatus, status } from './status.ts';
 
 export interface GrpcServer {
@@ -38,7 +39,7 @@ export async function startGrpcServer(
   const closing = new AbortController();
   const admit = admission(guard);
   const routes = new Map([
-    ...registrations.flatMap(({ service, handlers }) => routesOf(service, handlers, admit)),
+    ...registrations.flatMap(({ service, handlers }) => createRoutes(service, handlers, admit)),
     ...publicRoutes(registrations, closing.signal),
   ]);
   const listener = new Listener({ logger, reportCertificate, onRequest: dispatchTo(routes) }, tls);
@@ -76,8 +77,31 @@ function publicRoutes(
   const names = services.map(({ typeName }) => typeName);
   const reflection = new Reflection([...services, Health, ServerReflection, AlphaReflection]);
   return [
-    ...routesOf(Health, healthService(names, closing), open),
-    ...routesOf(ServerReflection, { serverReflectionInfo: (requests) => reflection.answer(requests) }, open),
-    ...routesOf(AlphaReflection, { serverReflectionInfo: (requests) => reflection.answer(requests) }, open),
+    ...createRoutes(Health, healthService(names, closing), open),
+    ...createRoutes(ServerReflection, { serverReflectionInfo: (requests) => reflection.answer(requests) }, open),
+    ...createRoutes(AlphaReflection, { serverReflectionInfo: (requests) => reflection.answer(requests) }, open),
   ];
+}
+
+/**
+ * The health checks of gRPC. All services are served as long as the server runs.
+ * @param closing aborted when the server closes, which ends the calls to Watch
+ */
+function healthService(services: readonly string[], closing: AbortSignal): Handlers<typeof Health.method, PublicCall> {
+  // The empty name stands for the whole server.
+  const names = new Set(['', ...services]);
+  return {
+    async check({ service }) {
+      if (names.has(service)) return { status: Serving.SERVING };
+      throw new CallStatus(status.NOT_FOUND, `Health status unknown for service ${service}`);
+    },
+    async *watch({ service }, { signal }) {
+      yield { status: names.has(service) ? Serving.SERVING : Serving.SERVICE_UNKNOWN };
+      if (!closing.aborted) await once(closing, 'abort', { signal });
+      throw new Fault('stopping', 'this node is stopping');
+    },
+    async list() {
+      return { statuses: Object.fromEntries([...names].map((name) => [name, { status: Serving.SERVING }])) };
+    },
+  };
 }

@@ -7,9 +7,9 @@ import {
   type MessageShape,
 } from '@bufbuild/protobuf';
 import type { GenService, GenServiceMethods } from '@bufbuild/protobuf/codegenv2';
-import type { Call, PublicCall } from './call.ts';
 import type { CallStream } from './call-stream.ts';
-import { messageWriter } from './message-writer.ts';
+import type { Call, PublicCall } from './call.ts';
+import { messageWriter } from './message-frames.ts';
 import type { ServedCall } from './served-call.ts';
 import { CallStatus, status, statusOf } from './status.ts';
 
@@ -42,23 +42,23 @@ export type Route = (call: CallStream, address: string | null) => Promise<void>;
 type AnyMethod = (request: unknown, call: ServedCall) => Promise<object> | AsyncIterable<object>;
 
 /** The path of the method in a gRPC request. */
-export function pathOf({ parent, name }: DescMethod): string {
+export function methodPath({ parent, name }: DescMethod): string {
   return `/${parent.typeName}/${name}`;
 }
 
 /** The methods of a service with their paths. */
-export function routesOf<Methods extends GenServiceMethods, Context extends ServedCall>(
+export function createRoutes<Methods extends GenServiceMethods, Context extends ServedCall>(
   service: GenService<Methods>,
   handlers: Handlers<Methods, Context>,
   admit: Admit<Context>,
 ): readonly (readonly [string, Route])[] {
   return service.methods.map((method) => {
     const handler = handlers[method.localName] as unknown as AnyMethod;
-    return [pathOf(method), routeOf(method, handler, admit)];
+    return [methodPath(method), createRoute(method, handler, admit)];
   });
 }
 
-function routeOf(method: DescMethod, handler: AnyMethod, admit: Admit<ServedCall>): Route {
+function createRoute(method: DescMethod, handler: AnyMethod, admit: Admit<ServedCall>): Route {
   const { input, output, methodKind } = method;
   const write = messageWriter(output);
   const hasOneRequest = methodKind === 'unary' || methodKind === 'server_streaming';
@@ -92,21 +92,21 @@ function routeOf(method: DescMethod, handler: AnyMethod, admit: Admit<ServedCall
 
 async function onlyRequest(call: CallStream, type: DescMessage): Promise<Message> {
   const bytes = await call.receive();
-  if (bytes !== null && (await call.receive()) === null) return requestOf(bytes, type);
+  if (bytes !== null && (await call.receive()) === null) return readRequest(bytes, type);
   throw new CallStatus(status.UNIMPLEMENTED, 'this method needs exactly one request message');
 }
 
 /** A request that cannot be read ends the call, whatever the handler makes of the error. */
 async function* requests(call: CallStream, type: DescMessage): AsyncGenerator<Message, void> {
   try {
-    for (let bytes = await call.receive(); bytes !== null; bytes = await call.receive()) yield requestOf(bytes, type);
+    for (let bytes = await call.receive(); bytes !== null; bytes = await call.receive()) yield readRequest(bytes, type);
   } catch (error) {
     call.end(statusOf(error));
     throw error;
   }
 }
 
-function requestOf(bytes: Uint8Array, type: DescMessage): Message {
+function readRequest(bytes: Uint8Array, type: DescMessage): Message {
   try {
     return fromBinary(type, bytes);
   } catch {

@@ -1,20 +1,27 @@
 import type { ListenOptions } from 'node:net';
-import type { Libp2p, Libp2pEvents, Listener, PrivateKey, TypedEventTarget } from '@libp2p/interface';
-import type { Libp2pOptions } from 'libp2p';
-import type { Logger } from 'pino';
+import type {
+  ComponentLogger,
+  Libp2p,
+  Libp2pEvents,
+  Listener,
+  Logger as Libp2pLogger,
+  PrivateKey,
+  TypedEventTarget,
+} from '@libp2p/interface';
 import { tcp, type TCPComponents, type TCPSocketOptions } from '@libp2p/tcp';
 import { isPrivate } from '@libp2p/utils';
+import { yamux } from '@libp2p/yamux';
 import type { Multiaddr } from '@multiformats/multiaddr';
+import type { Libp2pOptions } from 'libp2p';
+import type { Logger } from 'pino';
 import { type Address, formatAddress } from '../net/address.ts';
+import { interfaceAddresses } from '../net/interface-addresses.ts';
 import { listenError } from '../net/listen-error.ts';
+import { isLoopback, multiaddrOf, OWN_ADDRESSES_MAX, portOf, preferReachable } from './addresses.ts';
 import type { ClusterKeySource } from './cluster-key.ts';
 import { encryption } from './encryption.ts';
 import type { Gate } from './gate.ts';
-import { libp2pLogger } from './libp2p-logger.ts';
 import type { NetworkLimits } from './limits.ts';
-import { muxer } from './muxer.ts';
-import { interfaceAddresses } from '../net/interface-addresses.ts';
-import { isLoopback, multiaddrOf, OWN_ADDRESSES_MAX, portOf, preferReachable } from './addresses.ts';
 
 export interface TransportDependencies {
   readonly logger: Logger;
@@ -107,4 +114,41 @@ function listIpv4Addresses(port: number): Multiaddr[] {
   return interfaceAddresses()
     .filter(({ family, address }) => family === 'IPv4' && !address.startsWith(LINK_LOCAL_IPV4))
     .map(({ address }) => multiaddrOf({ host: address, port }));
+}
+
+/** Carries the streams between two members over one connection. */
+export function muxer(limits: NetworkLimits): ReturnType<typeof yamux> {
+  return yamux({
+    maxInboundStreams: limits.streamsPerConnection,
+    maxOutboundStreams: limits.streamsPerConnection,
+    // Limits streams that arrive before this side can accept them. With the default of 10, the connection is aborted.
+    maxEarlyStreams: limits.streamsPerConnection,
+    streamOptions: {
+      // A paused stream may still receive a full window. If that exceeded the read buffer, the stream would be reset.
+      maxStreamWindowSize: limits.streamWindowBytes,
+      maxReadBufferLength: limits.readBufferBytes,
+    },
+  });
+}
+
+/**
+ * libp2p logs every frame, and its own formatter would run for each, so only errors are forwarded. They are normal
+ * network events, such as a refused dial or a reset stream, and are logged at level `trace`.
+ */
+function libp2pLogger(logger: Logger): ComponentLogger {
+  return { forComponent: (component) => componentLogger(logger, component) };
+}
+
+function componentLogger(logger: Logger, component: string): Libp2pLogger {
+  const silent = (): void => {};
+  const error = (format: unknown, ...details: unknown[]): void => {
+    if (!logger.isLevelEnabled('trace')) return;
+    logger.trace({ component, format, details: details.map(String) }, 'libp2p');
+  };
+  return Object.assign(silent, {
+    error,
+    trace: silent,
+    enabled: false,
+    newScope: (name: string) => componentLogger(logger, `${component}:${name}`),
+  });
 }

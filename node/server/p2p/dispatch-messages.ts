@@ -1,3 +1,4 @@
+import type { Logger } from 'pino';
 import { z } from 'zod';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { poolName } from '../../../src/pools/settings.ts';
@@ -10,8 +11,8 @@ import {
   noFields,
   text,
 } from '../../platform/messages/message-shapes.ts';
-import type { PeerNetwork } from './network.ts';
 import { MemberProtocol } from '../../platform/messages/versioned.ts';
+import type { PeerNetwork } from './network.ts';
 
 const BULK_ADDRESSES_MAX = 64;
 
@@ -174,4 +175,29 @@ export async function dispatch<Request extends DispatchRequest>(
 ): Promise<DispatchAnswer<Request['kind']>> {
   const answer = await network.request(to, 'dispatch', DISPATCH.encode(request), { timeoutMs });
   return DISPATCH.decodeAnswer<Request['kind']>(request.kind, answer);
+}
+
+interface LeaderAccess {
+  readonly self: NodeId;
+  readonly network: Pick<PeerNetwork, 'request'>;
+  readonly logger: Logger;
+  readonly leader: NodeId | null;
+  readonly renewHere: () => Renewal;
+}
+
+/** Renews the lease of a runner at the leader, which may be this node. `notLeader` also if it does not answer. */
+export async function renewAtLeader(
+  { self, network, logger, leader, renewHere }: LeaderAccess,
+  { jobs, ...runner }: RenewalRequest,
+  { timeoutMs }: { readonly timeoutMs: number },
+): Promise<Renewal> {
+  if (leader === null) return 'notLeader';
+  if (leader === self) return renewHere();
+  const request = { kind: 'renewLease' as const, ...runner, ...(jobs && { jobs }) };
+  try {
+    return await dispatch(network, leader, request, timeoutMs);
+  } catch (error) {
+    logger.debug({ err: error, leader }, 'the lease was not renewed');
+    return 'notLeader';
+  }
 }

@@ -1,14 +1,16 @@
 import type { Connection, PeerId } from '@libp2p/interface';
 import type { Logger } from 'pino';
+import { Counter, type Registry } from 'prom-client';
 import type { BulkConnections } from '../../blobs/network/bulk-connections.ts';
 import type { Host } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
-import type { PeerFinder } from './peer-finder.ts';
-import { PeerSession } from './peer-session.ts';
 import type { ClusterProtocols } from '../../platform/libp2p/protocols.ts';
-import { Redial } from './redial.ts';
 import type { RpcMetrics } from '../../platform/libp2p/rpc-channel.ts';
 import type { TrafficMeter } from '../../platform/libp2p/traffic.ts';
+import { collectedMetrics } from '../observability/collected-metrics.ts';
+import type { NetworkStats } from './network.ts';
+import { PeerSession } from './peer-session.ts';
+import { type PeerFinder, Redial } from './redial.ts';
 
 export interface PeerLinkDependencies {
   readonly host: Host;
@@ -217,5 +219,28 @@ export class PeerLink {
     this.#retiring.delete(session);
     session.end(reason);
     if (session.connection.direction === 'outbound') session.connection.abort(reason);
+  }
+}
+
+/** Metrics of the connected members and of connection changes. */
+export class LinkMetrics {
+  readonly #changes: Counter<'state'> | null;
+
+  constructor(registry: Registry | undefined, stats: () => NetworkStats) {
+    this.#changes = null;
+    if (registry === undefined) return;
+    const { gauge } = collectedMetrics(registry);
+    gauge('quorate_p2p_members', 'Other members that this node keeps a connection to.', () => stats().members);
+    gauge('quorate_p2p_connected_members', 'Other members that respond.', () => stats().connected);
+    this.#changes = new Counter({
+      name: 'quorate_p2p_connectivity_changes_total',
+      help: 'Connections to members that came up or went down; more ups than members indicate reconnects.',
+      labelNames: ['state'],
+      registers: [registry],
+    });
+  }
+
+  changed(state: 'up' | 'down'): void {
+    this.#changes?.inc({ state });
   }
 }

@@ -2,13 +2,12 @@ import type { Connection, PeerId } from '@libp2p/interface';
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
+import { Backoff } from '../../../src/base/backoff.ts';
 import { asError } from '../../../src/base/errors.ts';
 import { withPeer } from '../../platform/libp2p/addresses.ts';
-import { Backoff } from '../../../src/base/backoff.ts';
 import type { Host } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
 import { CLOSED_EARLY, dial, KEY_MISMATCH } from './dial.ts';
-import type { PeerFinder } from './peer-finder.ts';
 
 export interface RedialDependencies {
   readonly host: Host;
@@ -123,5 +122,36 @@ function readAddress(text: string, peer: PeerId): Multiaddr | null {
     return withPeer(multiaddr(text), peer.toString());
   } catch {
     return null;
+  }
+}
+
+/** Looks up new addresses of unreachable members in the DHT, one at a time and with limited frequency. */
+export class PeerFinder {
+  readonly #host: Host;
+  readonly #logger: Logger;
+  readonly #limits: NetworkLimits;
+  #next = 0;
+
+  constructor(dependencies: { readonly host: Host; readonly logger: Logger }, limits: NetworkLimits) {
+    this.#host = dependencies.host;
+    this.#logger = dependencies.logger;
+    this.#limits = limits;
+  }
+
+  /** Adds the addresses to the peer store. Does nothing if the last lookup was a moment ago. */
+  async find(peer: PeerId, signal: AbortSignal): Promise<void> {
+    const now = performance.now();
+    if (now < this.#next) return;
+    this.#next = now + this.#limits.lookupIntervalMs;
+    try {
+      const timeout = AbortSignal.timeout(this.#limits.lookupTimeoutMs);
+      const { multiaddrs } = await this.#host.peerRouting.findPeer(peer, {
+        signal: AbortSignal.any([signal, timeout]),
+      });
+      await this.#host.peerStore.merge(peer, { multiaddrs });
+      this.#logger.debug({ peer: peer.toString(), addresses: multiaddrs.length }, 'looked up a member in the DHT');
+    } catch (error) {
+      this.#logger.debug({ peer: peer.toString(), reason: String(error) }, 'could not find a member in the DHT');
+    }
   }
 }

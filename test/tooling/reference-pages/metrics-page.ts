@@ -8,7 +8,7 @@ import { createHttpMetrics } from '../../../node/server/http/requests/http-metri
 import { createComparisonCounter } from '../../../node/server/leader/state-comparer.ts';
 import { registerLogMetrics } from '../../../node/server/logs/log-archiver.ts';
 import { createRegistry, registerNodeMetrics } from '../../../node/server/observability/registry.ts';
-import { LinkMetrics } from '../../../node/server/p2p/link-metrics.ts';
+import { LinkMetrics } from '../../../node/server/p2p/peer-link.ts';
 import { registerReplicaMetrics } from '../../../node/server/replica/metrics.ts';
 import type { Replica } from '../../../node/server/replica/replica.ts';
 import { QuorumWatch } from '../../../node/server/service/cluster/quorum-watch.ts';

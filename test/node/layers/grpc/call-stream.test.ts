@@ -11,10 +11,10 @@ import {
   WriteRequestSchema,
 } from '../../../../node/layers/bazel/protocol/gen/google/bytestream/bytestream_pb.js';
 import { GRPC_LIMITS } from '../../../../node/layers/grpc/limits.ts';
-import { messageWriter } from '../../../../node/layers/grpc/message-writer.ts';
+import { messageWriter } from '../../../../node/layers/grpc/message-frames.ts';
 import { startGrpcServer } from '../../../../node/layers/grpc/server.ts';
-import type { Handlers } from '../../../../node/layers/grpc/service.ts';
 import { registration } from '../../../../node/layers/grpc/service-registration.ts';
+import type { Handlers } from '../../../../node/layers/grpc/service.ts';
 import { status } from '../../../../node/layers/grpc/status.ts';
 import { tokenIdentity } from '../../../support/roles.ts';
 

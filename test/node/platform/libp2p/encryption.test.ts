@@ -11,9 +11,9 @@ import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.t
 import { encryption, KEYED_NOISE_PROTOCOL } from '../../../../node/platform/libp2p/encryption.ts';
 import { FrameStream } from '../../../../node/platform/libp2p/frame-stream.ts';
 import { NETWORK_LIMITS } from '../../../../node/platform/libp2p/limits.ts';
-import { muxer } from '../../../../node/platform/libp2p/muxer.ts';
 import { enterPrivateNetwork } from '../../../../node/platform/libp2p/private-network.ts';
 import { TrafficMeter } from '../../../../node/platform/libp2p/traffic.ts';
+import { muxer } from '../../../../node/platform/libp2p/transport.ts';
 import { eventually } from '../../server/p2p/support.ts';
 
 const KEY = createClusterKey();

@@ -7,9 +7,9 @@ import { Gate } from '../../../../node/platform/libp2p/gate.ts';
 import { createNodeKey } from '../../../../node/platform/libp2p/identity.ts';
 import { type Host, startHost } from '../../../../node/platform/libp2p/libp2p-host.ts';
 import { NETWORK_LIMITS } from '../../../../node/platform/libp2p/limits.ts';
-import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import { clusterProtocols } from '../../../../node/platform/libp2p/protocols.ts';
-import { RPC_TYPES } from '../../../../node/platform/libp2p/rpc-frames.ts';
+import { RPC_TYPES } from '../../../../node/platform/libp2p/rpc-channel.ts';
+import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import {
   bytes,

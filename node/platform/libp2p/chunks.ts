@@ -1,10 +1,26 @@
 import type { Stream } from '@libp2p/interface';
 import { Fault } from '../../../src/base/errors.ts';
-import { CHUNK_TYPES } from './chunk-frames.ts';
 import { decodeError } from './error-codec.ts';
-import { BadFrame, FrameDecoder } from './framing.ts';
+import { BadFrame, FRAME_HEADER_BYTES, FrameDecoder } from './framing.ts';
 import type { NetworkLimits } from './limits.ts';
 import type { TrafficMeter } from './traffic.ts';
+
+/** The frames on an `open()` stream consist of a type (u8) and a payload. Type numbers are never reused. */
+export const CHUNK_TYPES = { request: 0, chunk: 1, end: 2, error: 3 } as const;
+
+const NOTHING = new Uint8Array(0);
+
+/** The complete frame including its length. */
+export function encodeChunk(
+  type: (typeof CHUNK_TYPES)[keyof typeof CHUNK_TYPES],
+  payload: Uint8Array = NOTHING,
+): Uint8Array {
+  const frame = Buffer.allocUnsafe(FRAME_HEADER_BYTES + 1 + payload.length);
+  frame.writeUInt32BE(1 + payload.length, 0);
+  frame.writeUInt8(type, FRAME_HEADER_BYTES);
+  frame.set(payload, FRAME_HEADER_BYTES + 1);
+  return frame;
+}
 
 /** Maximum bytes of an error frame, including its message. */
 const ERROR_BYTES = 64 * 1024;

@@ -1,12 +1,14 @@
 import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { gunzip, inflate } from 'node:zlib';
+import { create, type DescMessage, type MessageInitShape, ScalarType, toBinary } from '@bufbuild/protobuf';
+import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { errorCode } from '../../../src/base/errors.ts';
 import { GRPC_LIMITS } from './limits.ts';
 import { CallStatus, status } from './status.ts';
 
 /** Before each message: one byte that says whether it is compressed, and its length in four. */
-export const PREFIX_BYTES = 5;
+const PREFIX_BYTES = 5;
 
 const DECOMPRESS = new Map([
   ['gzip', promisify(gunzip)],
@@ -98,7 +100,7 @@ export class MessageReader {
   }
 }
 
-export function messageTooLarge(): CallStatus {
+function messageTooLarge(): CallStatus {
   return new CallStatus(status.RESOURCE_EXHAUSTED, `a message may have at most ${GRPC_LIMITS.messageBytes} bytes`);
 }
 
@@ -114,4 +116,32 @@ async function decompressed(bytes: Buffer, encoding: string): Promise<Buffer> {
     if (errorCode(error) === 'ERR_BUFFER_TOO_LARGE') throw messageTooLarge();
     throw new CallStatus(status.INTERNAL, `a message is not valid ${encoding}`);
   }
+}
+
+/** A message with its prefix, as parts that are sent one after the other. @throws CallStatus when it is too large */
+export type MessageWriter = (message: object) => readonly Uint8Array[];
+
+const NOTHING = new Uint8Array(0);
+
+export function messageWriter(type: DescMessage): MessageWriter {
+  const whole: MessageWriter = (message) =>
+    framed(toBinary(type, create(type, message as MessageInitShape<DescMessage>)), NOTHING);
+  const [field, ...others] = type.fields;
+  if (field?.fieldKind !== 'scalar' || field.scalar !== ScalarType.BYTES || others.length > 0) return whole;
+  // The bytes of a download are sent from where they are: `toBinary` would copy them twice.
+  return (message) => {
+    const bytes = (message as Record<string, Uint8Array | undefined>)[field.localName];
+    if (bytes === undefined || bytes.length === 0) return whole(message);
+    return framed(new BinaryWriter().tag(field.number, WireType.LengthDelimited).uint32(bytes.length).finish(), bytes);
+  };
+}
+
+function framed(copied: Uint8Array, rest: Uint8Array): readonly Uint8Array[] {
+  const length = copied.length + rest.length;
+  if (length > GRPC_LIMITS.messageBytes) throw messageTooLarge();
+  const head = Buffer.allocUnsafe(PREFIX_BYTES + copied.length);
+  head[0] = 0;
+  head.writeUInt32BE(length, 1);
+  head.set(copied, PREFIX_BYTES);
+  return rest.length === 0 ? [head] : [head, rest];
 }
