@@ -1,5 +1,4 @@
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
-import type { Metadata } from './call.ts';
 import { ACCEPTED_ENCODINGS, MessageReader } from './message-frames.ts';
 import { CallStatus, status } from './status.ts';
 
@@ -13,6 +12,12 @@ const SUCCESS = { 'grpc-status': status.OK };
 const UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
 /** A timer with a longer delay would fire at once. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
+
+/** The headers of a call. */
+export interface Metadata {
+  /** @param name in lower case @returns bytes if the name ends with `-bin` */
+  get(name: string): readonly (string | Buffer)[];
+}
 
 /** One call as a stream of HTTP/2: https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md */
 export class CallStream {

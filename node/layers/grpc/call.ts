@@ -1,11 +1,6 @@
 import type { DescMethod } from '@bufbuild/protobuf';
 import type { Identity } from '../../../src/access/auth.ts';
-
-/** The headers of a call. */
-export interface Metadata {
-  /** @param name in lower case @returns bytes if the name ends with `-bin` */
-  get(name: string): readonly (string | Buffer)[];
-}
+import type { Metadata } from './call-stream.ts';
 
 /** The context of a call for its handler, in services that need no token. */
 export interface PublicCall {

@@ -10,10 +10,9 @@ import {
   type ServerHttp2Stream,
 } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
-import { type Address, formatAddress } from '../../platform/net/address.ts';
+import { type Address, formatAddress, plainAddress } from '../../platform/net/address.ts';
 import { CertificateWatch, type CertificateWatchDependencies } from '../../platform/net/certificate-watch.ts';
 import { listenError } from '../../platform/net/listen-error.ts';
-import { plainAddress } from '../../platform/net/plain-address.ts';
 import type { TlsConfig } from '../../platform/net/tls-config.ts';
 import { GRPC_LIMITS } from './limits.ts';
 

@@ -1,27 +1,11 @@
 import { allows, type Identity, type Scope } from '../../../src/access/auth.ts';
 import { allowsIn, onlyNamedProject } from '../../../src/access/grants.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import type { JobId } from '../../../src/base/ids.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import type { Call } from './call.ts';
 import type { CoreCalls } from './core-calls.ts';
 import { type GuardDependencies, refusedCall } from './guard.ts';
-import type { ServiceRegistration } from './service-registration.ts';
-
-/** What a request is about. Clients call a project an instance. */
-export type Subject =
-  | { readonly kind: 'instance'; readonly name: string }
-  | { readonly kind: 'job'; readonly id: JobId };
-
-/**
- * The field that names the project, or how the subject is found in a request. Null: this message of a stream does not
- * name it again.
- */
-export type ProjectRule<Request> = TextField<Request> | ((request: Request) => Subject | null);
-
-type TextField<Request> = {
-  [Name in keyof Request]: string extends Request[Name] ? Name : never;
-}[keyof Request];
+import type { ProjectRule, ServiceRegistration } from './service-registration.ts';
 
 type MethodKind = 'unary' | 'server_streaming' | 'client_streaming' | 'bidi_streaming';
 type AnyHandler = (request: unknown, call: Call) => unknown;

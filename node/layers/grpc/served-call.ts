@@ -1,5 +1,5 @@
-import type { Metadata, PublicCall } from './call.ts';
-import type { CallStream } from './call-stream.ts';
+import type { PublicCall } from './call.ts';
+import type { CallStream, Metadata } from './call-stream.ts';
 
 /** A call while its handler runs. Most handlers never use the signal, so it is created on demand. */
 export class ServedCall implements PublicCall {

@@ -1,11 +1,11 @@
 import type { MessageShape } from '@bufbuild/protobuf';
 import type { GenService, GenServiceMethods } from '@bufbuild/protobuf/codegenv2';
 import type { Scope } from '../../../src/access/auth.ts';
+import type { JobId } from '../../../src/base/ids.ts';
 import type { Logger } from 'pino';
 import type { BlobHost } from '../../blobs/blob-host.ts';
 import type { LayerSettings } from '../../blobs/blob-thread.ts';
 import type { CoreCalls } from './core-calls.ts';
-import type { ProjectRule } from './projects.ts';
 import type { Handlers } from './service.ts';
 
 /** A gRPC service with the required scope and the handler of each method. */
@@ -16,6 +16,21 @@ export interface ServiceRegistration<Methods extends GenServiceMethods = GenServ
   readonly projects?: { readonly [Name in keyof Methods]?: ProjectRule<MessageShape<Methods[Name]['input']>> };
   readonly handlers: Handlers<Methods>;
 }
+
+/** What a request is about. Clients call a project an instance. */
+export type Subject =
+  | { readonly kind: 'instance'; readonly name: string }
+  | { readonly kind: 'job'; readonly id: JobId };
+
+/**
+ * The field that names the project, or how the subject is found in a request. Null: this message of a stream does not
+ * name it again.
+ */
+export type ProjectRule<Request> = TextField<Request> | ((request: Request) => Subject | null);
+
+type TextField<Request> = {
+  [Name in keyof Request]: string extends Request[Name] ? Name : never;
+}[keyof Request];
 
 /** Checks the types of scopes and handlers against the service; a list of registrations no longer has these types. */
 export function registration<Methods extends GenServiceMethods>(

@@ -18,7 +18,8 @@ import {
 } from '../../../../src/invocations/invocation.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import type { BlobHost } from '../../../blobs/blob-host.ts';
-import type { Call, Metadata } from '../../grpc/call.ts';
+import type { Metadata } from '../../grpc/call-stream.ts';
+import type { Call } from '../../grpc/call.ts';
 import type { CoreCalls } from '../../grpc/core-calls.ts';
 import { GRPC_LIMITS } from '../../grpc/limits.ts';
 import { registration, type ServiceRegistration } from '../../grpc/service-registration.ts';

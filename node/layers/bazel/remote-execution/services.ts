@@ -3,8 +3,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { BlobHost } from '../../../blobs/blob-host.ts';
 import type { CoreCalls } from '../../grpc/core-calls.ts';
 import { GRPC_LIMITS } from '../../grpc/limits.ts';
-import type { Subject } from '../../grpc/projects.ts';
-import { registration, type ServiceRegistration } from '../../grpc/service-registration.ts';
+import { registration, type ServiceRegistration, type Subject } from '../../grpc/service-registration.ts';
 import type { Handlers } from '../../grpc/service.ts';
 import {
   ActionCache,
