@@ -7,7 +7,7 @@ import { blobKey, readName } from '../../node/blobs/local/index-format.ts';
 import { decodePackTable, encodePackTable } from '../../node/blobs/local/pack-files.ts';
 import { BLOB_HEAD, BULK, COPY_PROGRESS, SHORT } from '../../node/blobs/peers/bulk-messages.ts';
 import { decodeError, encodeError } from '../../node/platform/libp2p/error-codec.ts';
-import { BadFrame, FrameDecoder, joinFrames } from '../../node/platform/libp2p/framing.ts';
+import { BadFrame, FrameDecoder, prefixLength } from '../../node/platform/libp2p/framing.ts';
 import { decodeRpcFrame, encodeRpcFrame } from '../../node/platform/libp2p/rpc-channel.ts';
 import { createFrameDecoder, encodeFrame } from '../../node/runner/protocol/frames.ts';
 import { decodeGrowth } from '../../node/server/logs/log-mirror.ts';
@@ -300,7 +300,7 @@ describeParsers([
   { name: 'a frame of a request', samples: [encodeRpcFrame('request', 7, Buffer.from('x'))], parse: decodeRpcFrame },
   {
     name: 'frames between members',
-    samples: joinFrames([Buffer.from('one'), Buffer.from('two')]),
+    samples: [Buffer.concat([Buffer.from('one'), Buffer.from('two')].map(prefixLength))],
     parse: (bytes) => new FrameDecoder(() => {}, { maxFrameBytes: 1024 }).push(bytes),
     refusal: BadFrame,
   },

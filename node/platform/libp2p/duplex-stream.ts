@@ -1,7 +1,7 @@
 import { Duplex } from 'node:stream';
 import type { Stream } from '@libp2p/interface';
 import { asError } from '../../../src/base/errors.ts';
-import { FRAME_HEADER_BYTES } from './framing.ts';
+import { FRAME_HEADER_BYTES, prefixLength } from './framing.ts';
 import type { NetworkLimits } from './limits.ts';
 import type { TrafficMeter } from './traffic.ts';
 
@@ -101,9 +101,7 @@ export class DuplexStream extends Duplex {
 
 /** Writes a frame that `readFirstFrame` returns at the other side. */
 export function writeFirstFrame(stream: Duplex, body: Uint8Array): void {
-  const header = Buffer.alloc(FRAME_HEADER_BYTES);
-  header.writeUInt32BE(body.length);
-  stream.write(Buffer.concat([header, body]));
+  stream.write(prefixLength(body));
 }
 
 /** Reads the first frame and leaves the rest in the stream. @throws Error when the stream ends before, or it is too long */

@@ -1,6 +1,6 @@
 import type { Stream } from '@libp2p/interface';
 import { asError } from '../../../src/base/errors.ts';
-import { BadFrame, FRAME_HEADER_BYTES, FrameDecoder, joinFrames } from './framing.ts';
+import { BadFrame, FRAME_HEADER_BYTES, FrameDecoder, prefixLength } from './framing.ts';
 import type { TrafficMeter } from './traffic.ts';
 
 export interface FrameStreamDependencies {
@@ -52,7 +52,7 @@ export class FrameStream {
     const bytes = frame.length + FRAME_HEADER_BYTES;
     if (this.stream.writeBufferLength + bytes > this.#options.maxBufferedBytes) return 'full';
     try {
-      for (const part of joinFrames([frame])) this.stream.send(part);
+      this.stream.send(prefixLength(frame));
     } catch (error) {
       // The sender does not expect `onClose` during its call.
       queueMicrotask(() => this.abort(asError(error)));

@@ -1,9 +1,6 @@
 /** A frame on a stream is preceded by its length as a big-endian u32. Empty frames are malformed. */
 export const FRAME_HEADER_BYTES = 4;
 
-/** Frames of at least this size are sent separately instead of being copied into a joint buffer. */
-const LARGE_FRAME_BYTES = 16 * 1024;
-
 export class BadFrame extends Error {
   override readonly name = 'BadFrame';
 }
@@ -76,40 +73,10 @@ export class FrameDecoder {
   }
 }
 
-/** Joins small frames into one buffer and leaves large ones as they are, to save writes without costly copies. */
-export function joinFrames(frames: readonly Uint8Array[]): Uint8Array[] {
-  const parts: Uint8Array[] = [];
-  let from = 0;
-  while (from < frames.length) {
-    let to = from;
-    let bytes = 0;
-    while (to < frames.length && (frames[to]?.length ?? 0) < LARGE_FRAME_BYTES) {
-      bytes += FRAME_HEADER_BYTES + (frames[to]?.length ?? 0);
-      to += 1;
-    }
-    if (to > from) parts.push(copyTogether(frames, from, to, bytes));
-    const large = frames[to];
-    if (large !== undefined) parts.push(frameHeader(large.length), large);
-    from = to + 1;
-  }
-  return parts;
-}
-
-function copyTogether(frames: readonly Uint8Array[], from: number, to: number, bytes: number): Uint8Array {
-  const joined = Buffer.allocUnsafe(bytes);
-  let at = 0;
-  for (let position = from; position < to; position += 1) {
-    const frame = frames[position];
-    if (frame === undefined) break;
-    at = joined.writeUInt32BE(frame.length, at);
-    joined.set(frame, at);
-    at += frame.length;
-  }
-  return joined;
-}
-
-function frameHeader(length: number): Uint8Array {
-  const header = Buffer.allocUnsafe(FRAME_HEADER_BYTES);
-  header.writeUInt32BE(length, 0);
-  return header;
+/** A copy of the bytes, preceded by their length. */
+export function prefixLength(bytes: Uint8Array): Buffer {
+  const frame = Buffer.allocUnsafe(FRAME_HEADER_BYTES + bytes.length);
+  frame.writeUInt32BE(bytes.length);
+  frame.set(bytes, FRAME_HEADER_BYTES);
+  return frame;
 }

@@ -186,10 +186,6 @@ class Libp2pNetwork implements PeerNetwork {
     return outcome;
   }
 
-  flushRaft(to: NodeId): void {
-    this.#links.get(to)?.session?.flushRaft();
-  }
-
   onRaft(handler: (from: NodeId, frame: Uint8Array) => void): void {
     this.#raftHandler = handler;
   }

@@ -28,8 +28,6 @@ export interface PeerNetwork {
 
   /** Sends a frame on the long-lived Raft stream without waiting. `dropped`: no stream, or its buffer is full. */
   sendRaft(to: NodeId, frame: Uint8Array): 'sent' | 'dropped';
-  /** Frames are written at the end of the turn of the event loop. This writes them now, if possible. */
-  flushRaft(to: NodeId): void;
   onRaft(handler: (from: NodeId, frame: Uint8Array) => void): void;
 
   /**

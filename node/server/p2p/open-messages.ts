@@ -10,7 +10,7 @@ import {
   logOffsets,
   noFields,
 } from '../../platform/messages/message-shapes.ts';
-import { FrameDecoder, joinFrames } from '../../platform/libp2p/framing.ts';
+import { FrameDecoder, prefixLength } from '../../platform/libp2p/framing.ts';
 import type { LogPiece } from '../../runner/protocol/ports.ts';
 import { MemberProtocol, unpackMessage } from '../../platform/messages/versioned.ts';
 
@@ -55,7 +55,7 @@ export function encodeLogPiece({ stream, at, data, offset }: LogPiece): Uint8Arr
 }
 
 export function encodeLogFrame(fields: readonly unknown[]): Uint8Array {
-  return Buffer.concat(joinFrames([pack(fields)]));
+  return prefixLength(pack(fields));
 }
 
 /** @throws as `decodeLogFrames` */

@@ -78,8 +78,6 @@ export class PeerSession {
     return this.#raft.current?.send(frame) === 'sent' ? 'sent' : 'dropped';
   }
 
-  flushRaft(): void {}
-
   /** A frame has arrived on a stream that the peer opened on this connection. */
   heard(): void {
     this.#frames += 1;

@@ -189,11 +189,7 @@ export class RaftDriver {
     if (effects.roleChange !== null) this.#listener.roleChanged(effects.roleChange);
     for (const { id, index, term } of effects.accepted) this.#listener.accepted(id, index, term);
     for (const refusal of effects.refused) this.#listener.refused(refusal);
-    if (effects.committed.length > 0) {
-      // The followers apply the entries while this node does.
-      for (const { to } of effects.messages) this.#dependencies.network.flushRaft(to);
-      this.#listener.committed(effects.committed);
-    }
+    if (effects.committed.length > 0) this.#listener.committed(effects.committed);
     for (const { id, index } of effects.reads) this.#listener.readable(id, index);
     for (const { to, term } of effects.snapshots) this.#listener.snapshotWanted(to, term);
   }

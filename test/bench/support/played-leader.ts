@@ -79,7 +79,6 @@ export class PlayedLeader {
       },
       onRaft: (handler: Parameters<PeerNetwork['onRaft']>[0]) => void (this.#deliver = handler),
       handle: () => undefined,
-      flushRaft: () => undefined,
     } as unknown as PeerNetwork;
   }
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { putAll } from '../../../node/blobs/put-all.ts';
-import { joinFrames } from '../../../node/platform/libp2p/framing.ts';
+import { prefixLength } from '../../../node/platform/libp2p/framing.ts';
 import { formatName } from '../../../src/content/cas/digest.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { chunksOf, nameOf, sample } from './support.ts';
@@ -19,7 +19,9 @@ async function put(bytes: Uint8Array, chunk = 1000): Promise<readonly string[]> 
 
 test.each([1, 5, 1000, 100_000])('blobs in chunks of %i bytes are named in order', async (chunk) => {
   const some = chunk === 1 ? blobs.slice(0, 3) : blobs;
-  expect(await put(Buffer.concat(joinFrames(some)), chunk)).toEqual(some.map((bytes) => formatName(nameOf(bytes))));
+  expect(await put(Buffer.concat(some.map(prefixLength)), chunk)).toEqual(
+    some.map((bytes) => formatName(nameOf(bytes))),
+  );
 });
 
 test('an empty request contains no blobs', async () => {
@@ -27,7 +29,7 @@ test('an empty request contains no blobs', async () => {
 });
 
 test('a blob that is truncated, empty or too long is refused', async () => {
-  const whole = Buffer.concat(joinFrames(blobs));
+  const whole = Buffer.concat(blobs.map(prefixLength));
   await expect(put(whole.subarray(0, -1))).rejects.toMatchObject({
     code: 'invalidRequest',
     message: expect.stringMatching(/shorter/),
@@ -36,13 +38,13 @@ test('a blob that is truncated, empty or too long is refused', async () => {
     code: 'invalidRequest',
     message: expect.stringMatching(/empty/),
   });
-  const long = Buffer.concat(joinFrames([Buffer.alloc(LIMITS.batchedBlobBytes + 1)]));
+  const long = prefixLength(Buffer.alloc(LIMITS.batchedBlobBytes + 1));
   await expect(put(long)).rejects.toMatchObject({ code: 'invalidRequest', message: expect.stringMatching(/allowed/) });
 });
 
 test('more blobs than a request may have are refused', async () => {
   const many = Array.from({ length: LIMITS.blobNames + 1 }, () => Buffer.of(1));
-  const named = putAll(chunksOf(Buffer.concat(joinFrames(many)), 1 << 20), async () => {});
+  const named = putAll(chunksOf(Buffer.concat(many.map(prefixLength)), 1 << 20), async () => {});
   await expect(named).rejects.toMatchObject({ code: 'tooLarge', details: { limit: { name: 'blobNames' } } });
 });
 
@@ -50,7 +52,7 @@ test.each(['end', 'fail'])('only a few MiB are read before puts %s', async (how)
   const many = Array.from({ length: 100 }, (_, at) => sample(at, LIMITS.batchedBlobBytes));
   let read = 0;
   async function* counted() {
-    for await (const chunk of chunksOf(Buffer.concat(joinFrames(many)), 1 << 18)) {
+    for await (const chunk of chunksOf(Buffer.concat(many.map(prefixLength)), 1 << 18)) {
       read += chunk.length;
       yield chunk;
     }
@@ -66,7 +68,7 @@ test.each(['end', 'fail'])('only a few MiB are read before puts %s', async (how)
 });
 
 test('the error of a put is returned', async () => {
-  const failing = putAll(chunksOf(Buffer.concat(joinFrames(blobs))), async () => {
+  const failing = putAll(chunksOf(Buffer.concat(blobs.map(prefixLength))), async () => {
     throw new Error('full');
   });
   await expect(failing).rejects.toThrow('full');

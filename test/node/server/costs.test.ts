@@ -32,7 +32,6 @@ const ALONE = {
   handle: () => undefined,
   onRaft: () => undefined,
   sendRaft: () => 'dropped',
-  flushRaft: () => undefined,
 } as unknown as PeerNetwork;
 
 interface Costs {

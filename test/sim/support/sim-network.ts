@@ -319,7 +319,6 @@ export class NetworkEnd implements PeerNetwork {
 
   handleConnect(): void {}
 
-  flushRaft(): void {}
   publishCapacity(): void {}
   onCapacity(): void {}
   onJoin(): void {}

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { BadFrame, FRAME_HEADER_BYTES, FrameDecoder, joinFrames } from '../../../../node/platform/libp2p/framing.ts';
+import { BadFrame, FRAME_HEADER_BYTES, FrameDecoder, prefixLength } from '../../../../node/platform/libp2p/framing.ts';
 
 const MAX = 40_000;
 
@@ -31,7 +31,7 @@ describe('frames on a stream', () => {
   test('are decoded as they were encoded, however the stream is divided', () => {
     fc.assert(
       fc.property(fc.array(frame, { maxLength: 12 }), fc.array(fc.nat(3000), { maxLength: 80 }), (frames, sizes) => {
-        const whole = Buffer.concat(joinFrames(frames));
+        const whole = Buffer.concat(frames.map(prefixLength));
         expect(decode(cut(whole, sizes)).map(hex)).toEqual(frames.map(hex));
       }),
       { numRuns: 60 },
@@ -39,18 +39,12 @@ describe('frames on a stream', () => {
   });
 
   test('are decoded one byte at a time too', () => {
-    const whole = Buffer.concat(joinFrames([Buffer.from('one'), Buffer.from('two')]));
+    const whole = Buffer.concat([Buffer.from('one'), Buffer.from('two')].map(prefixLength));
     expect(decode(cut(whole, Array(whole.length).fill(1))).map(String)).toEqual(['one', 'two']);
   });
 
-  test('are joined when small, and not copied when large', () => {
-    const large = new Uint8Array(20_000);
-    expect(joinFrames([Buffer.from('a'), Buffer.from('b')])).toHaveLength(1);
-    expect(joinFrames([Buffer.from('a'), large, Buffer.from('b')]).includes(large)).toBe(true);
-  });
-
   test('have buffers of their own, which keep neither neighbours nor the chunk in memory', () => {
-    const chunk = Buffer.concat(joinFrames([Buffer.from('a'), Buffer.from('b')]));
+    const chunk = Buffer.concat([Buffer.from('a'), Buffer.from('b')].map(prefixLength));
     for (const { buffer, byteLength } of decode([chunk])) expect(buffer.byteLength).toBe(byteLength);
   });
 
@@ -62,7 +56,7 @@ describe('frames on a stream', () => {
   });
 
   test('are accepted at exactly the maximum size', () => {
-    const whole = Buffer.concat(joinFrames([new Uint8Array(100)]));
+    const whole = prefixLength(new Uint8Array(100));
     expect(decode([whole], 100)).toHaveLength(1);
   });
 
@@ -72,7 +66,7 @@ describe('frames on a stream', () => {
 
   test('report the bytes of an incomplete frame', () => {
     const decoder = new FrameDecoder(() => {}, { maxFrameBytes: 100 });
-    const whole = Buffer.concat(joinFrames([new Uint8Array(10)]));
+    const whole = prefixLength(new Uint8Array(10));
     decoder.push(whole.subarray(0, 7));
     expect(decoder.partialBytes).toBe(7);
     decoder.push(whole.subarray(7));

@@ -1,6 +1,6 @@
 import type { Connection } from '@libp2p/interface';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { joinFrames } from '../../../../node/platform/libp2p/framing.ts';
+import { prefixLength } from '../../../../node/platform/libp2p/framing.ts';
 import { NETWORK_LIMITS } from '../../../../node/platform/libp2p/limits.ts';
 import { clusterProtocols } from '../../../../node/platform/libp2p/protocols.ts';
 import { encodeRpcFrame, RpcMetrics } from '../../../../node/platform/libp2p/rpc-channel.ts';
@@ -19,7 +19,7 @@ async function setUp({ answers } = { answers: true }) {
   const peer = { answers, pings: 0, isDead: false };
   const newStream = async () => {
     const stream = new EventTarget();
-    const pong = Object.assign(new Event('message'), { data: joinFrames([encodeRpcFrame('pong', 0)]) });
+    const pong = Object.assign(new Event('message'), { data: [encodeRpcFrame('pong', 0)].map(prefixLength) });
     const send = (): void => {
       peer.pings += 1;
       if (peer.answers) stream.dispatchEvent(pong);

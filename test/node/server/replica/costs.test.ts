@@ -20,7 +20,6 @@ async function setUp() {
   const start = (self: NodeId, position: number): RaftDriver => {
     const network: Partial<PeerNetwork> = {
       onRaft: (receiver) => receivers.set(self, receiver),
-      flushRaft: (to) => seen.push(`${self} flushes to ${to}`),
       sendRaft(to, frame) {
         seen.push(`${self}>${to} ${decodeMessage(frame)?.kind}`);
         void Promise.resolve().then(() => receivers.get(to)?.(self, frame));
@@ -76,11 +75,10 @@ describe('costs', () => {
       `${id} syncs`,
       `${id}>a appendEntriesResponse`,
       `a>${id} heartbeat`,
-      `a flushes to ${id}`,
       `${id} applies`,
     ];
     expect(seen.toSorted()).toEqual(['a syncs', 'a applies', ...ofFollower('b'), ...ofFollower('c')].toSorted());
-    expect(seen.indexOf('a flushes to c')).toBeLessThan(seen.indexOf('a applies'));
+    expect(seen.indexOf('a>c heartbeat')).toBeLessThan(seen.indexOf('a applies'));
   });
 
   it('of an idle second are ten heartbeats, and no timer at the followers', async () => {

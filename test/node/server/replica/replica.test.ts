@@ -32,7 +32,6 @@ const NETWORK = {
   handle: (_kind: string, handler: typeof answer) => (answer = handler),
   onRaft: () => undefined,
   sendRaft: () => 'dropped',
-  flushRaft: () => undefined,
 } as unknown as PeerNetwork;
 
 let folder: TempFolder | null = null;

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { joinFrames } from '../../../../../node/platform/libp2p/framing.ts';
+import { prefixLength } from '../../../../../node/platform/libp2p/framing.ts';
 import { parseRange } from '../../../../../node/server/http/routes/blobs.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
@@ -90,7 +90,7 @@ describe('POST of many small blobs', () => {
     const { ask, blobs } = await serveBlobs();
     const texts = ['one', 'two'].map((text) => Buffer.from(text));
     const answer = await ask('POST', '/v1/blobs', {
-      body: Buffer.concat(joinFrames(texts)),
+      body: Buffer.concat(texts.map(prefixLength)),
       headers: { 'content-type': 'application/octet-stream' },
     });
     expect([answer.status, answer.json()]).toEqual([200, { names: texts.map((text) => formatName(nameOf(text))) }]);
