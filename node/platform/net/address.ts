@@ -1,4 +1,6 @@
+import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 
 export interface Address {
   readonly host: string;
@@ -44,4 +46,33 @@ export function isLoopback(host: string): boolean {
 /** A text of digits and dots must be a valid IPv4 address. */
 function isHost(text: string): boolean {
   return /^[\d.]+$/.test(text) ? isIP(text) === 4 : HOST_NAME.test(text);
+}
+
+/** Whether all addresses of a host are loopback addresses. @throws a system error */
+export async function isOnLoopback(host: string): Promise<boolean> {
+  if (isIP(host) !== 0) return isLoopbackAddress(host);
+  const found = await lookup(host, { all: true });
+  return found.every(({ address }) => isLoopbackAddress(address));
+}
+
+export function isLoopbackAddress(address: string): boolean {
+  return address === '::1' || /^(::ffff:)?127\./.test(address);
+}
+
+const IPV4_IN_IPV6 = '::ffff:';
+
+/** The address of the other end of a socket; null when it is closed already. */
+export function plainAddress(address: string | undefined): string | null {
+  if (address === undefined) return null;
+  return address.startsWith(IPV4_IN_IPV6) ? address.slice(IPV4_IN_IPV6.length) : address;
+}
+
+/** The addresses of this machine, including those of loopback. Empty if they are unknown. */
+export function interfaceAddresses(): readonly NetworkInterfaceInfo[] {
+  try {
+    return Object.values(networkInterfaces()).flatMap((addresses = []) => addresses);
+  } catch {
+    // Some sandboxes deny the list of interfaces.
+    return [];
+  }
 }

@@ -1,8 +1,13 @@
 import { join, resolve } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { formatAddress, isLoopback, sameAddress, type Address } from '../../platform/net/address.ts';
-import { interfaceAddresses } from '../../platform/net/interface-addresses.ts';
+import {
+  type Address,
+  formatAddress,
+  interfaceAddresses,
+  isLoopback,
+  sameAddress,
+} from '../../platform/net/address.ts';
 import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
 import { namedEngines } from '../../pools/engines.ts';
 import { SETTINGS_FILE } from '../storage/node-files.ts';

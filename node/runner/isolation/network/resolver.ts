@@ -1,4 +1,4 @@
-import { isLoopbackAddress } from '../../../platform/net/loopback.ts';
+import { isLoopbackAddress } from '../../../platform/net/address.ts';
 import { RESOLVER_ADDRESS } from './job-networks.ts';
 
 /**

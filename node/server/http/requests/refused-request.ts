@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { isDenial } from '../../../../src/access/audit/entry.ts';
 import type { Principal } from '../../../../src/access/auth.ts';
 import { ENDPOINT_NAMES } from '../../../../src/api/endpoints/table.ts';
-import { plainAddress } from '../../../platform/net/plain-address.ts';
+import { plainAddress } from '../../../platform/net/address.ts';
 import type { RefusedRequest } from '../../identity/access-notes.ts';
 import type { Route } from './route.ts';
 

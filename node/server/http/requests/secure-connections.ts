@@ -3,8 +3,8 @@ import type { Server } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import { createServer, type Server as TlsServer, TLSSocket } from 'node:tls';
 import { assert } from '../../../../src/base/errors.ts';
+import { isLoopbackAddress } from '../../../platform/net/address.ts';
 import { CertificateWatch, type CertificateWatchDependencies } from '../../../platform/net/certificate-watch.ts';
-import { isLoopbackAddress } from '../../../platform/net/loopback.ts';
 import type { TlsConfig } from '../../../platform/net/tls-config.ts';
 
 /** The first byte of a TLS handshake (RFC 8446, 5.1). No HTTP request begins with it. */

@@ -8,7 +8,7 @@ import { checkInput } from '../../../../src/base/check-input.ts';
 import { Fault, Rejection, unreachable } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
-import { plainAddress } from '../../../platform/net/plain-address.ts';
+import { plainAddress } from '../../../platform/net/address.ts';
 import { watchAccess } from '../../identity/watch-access.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
 import type { InProject } from '../../service/access/project-access.ts';
