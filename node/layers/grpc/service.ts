@@ -8,9 +8,8 @@ import {
 } from '@bufbuild/protobuf';
 import type { GenService, GenServiceMethods } from '@bufbuild/protobuf/codegenv2';
 import type { CallStream } from './call-stream.ts';
-import type { Call, PublicCall } from './call.ts';
+import type { Call, PublicCall, ServedCall } from './call.ts';
 import { messageWriter } from './message-frames.ts';
-import type { ServedCall } from './served-call.ts';
 import { CallStatus, status, statusOf } from './status.ts';
 
 type Requests<Method extends GenServiceMethods[string]> = Method['methodKind'] extends
