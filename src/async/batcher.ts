@@ -23,7 +23,7 @@ export class Batcher<Item, Result = void> {
   readonly #policy: BatchPolicy<Item>;
   readonly #waiting = new Map<Waiting<Item>, PromiseWithResolvers<Result>>();
   readonly #running = new Set<Promise<unknown>>();
-  #starting: Promise<void> | null = null;
+  #isStarting = false;
 
   constructor(run: (items: readonly Item[]) => Promise<Result>, policy: BatchPolicy<Item> = {}) {
     this.#run = run;
@@ -39,7 +39,7 @@ export class Batcher<Item, Result = void> {
   add(item: Item): Promise<Result> {
     const caller = Promise.withResolvers<Result>();
     this.#waiting.set({ item }, caller);
-    this.#starting ??= this.#startBatches();
+    if (!this.#isStarting) void this.#startBatches();
     return caller.promise;
   }
 
@@ -56,6 +56,7 @@ export class Batcher<Item, Result = void> {
 
   async #startBatches(): Promise<void> {
     const { gather, select = (all) => [...all], atOnce = 1 } = this.#policy;
+    this.#isStarting = true;
     while (this.#waiting.size > 0) {
       if (this.#running.size >= atOnce) await Promise.race(this.#running);
       await gather?.();
@@ -65,7 +66,7 @@ export class Batcher<Item, Result = void> {
       );
       this.#running.add(batch);
     }
-    this.#starting = null;
+    this.#isStarting = false;
   }
 
   async #runBatch(batch: readonly Waiting<Item>[]): Promise<void> {

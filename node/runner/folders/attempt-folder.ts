@@ -1,6 +1,6 @@
 import { lstatSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Rejection } from '../../../src/base/errors.ts';
+import { errorCode, Rejection } from '../../../src/base/errors.ts';
 import {
   FILE_MODE,
   OPEN_FOLDER_MODE,
@@ -63,7 +63,7 @@ export function createWorkdir(base: string, relative: string): string {
     try {
       mkdirSync(folder, 0o755);
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+      if (errorCode(error) !== 'EEXIST') throw error;
       if (!lstatSync(folder).isDirectory()) throw outsideWorkFolder(relative);
     }
   }

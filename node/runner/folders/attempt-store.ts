@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import type { Logger } from 'pino';
-import { assert } from '../../../src/base/errors.ts';
+import { assert, errorCode } from '../../../src/base/errors.ts';
 import {
   type AttemptKey,
   attemptLayout,
@@ -236,6 +236,6 @@ function isEmptyFolder(path: string): boolean {
   try {
     return readdirSync(path).length === 0;
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'ENOENT';
+    return errorCode(error) === 'ENOENT';
   }
 }

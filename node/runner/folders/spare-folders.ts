@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { lstatSync, readdirSync, renameSync, unlinkSync } from 'node:fs';
 import type { Stats } from 'node:fs';
-import { assert } from '../../../src/base/errors.ts';
+import { assert, errorCode } from '../../../src/base/errors.ts';
 import {
   FILE_MODE,
   OPEN_FOLDER_MODE,
@@ -162,7 +162,7 @@ export function isSpareFolder(name: string): boolean {
 
 /** Whether the error means that the target folder already exists. */
 export function alreadyExists(error: unknown): boolean {
-  const { code } = error as NodeJS.ErrnoException;
+  const code = errorCode(error);
   return code === 'EEXIST' || code === 'ENOTEMPTY';
 }
 
