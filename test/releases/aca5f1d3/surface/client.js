@@ -653,7 +653,7 @@ async function sleepBeforeRetry(round, signal) {
 		maxMs: LAST_PAUSE_MS
 	}), Math.random), { signal });
 }
-// src/client/streams/follow-events.ts
+// src/client/streams/follow-stream.ts
 /**
 * Yields each event once, over as many connections to any nodes as needed.
 * @throws OutcomeUnknownError when the connections keep breaking
@@ -683,7 +683,7 @@ async function* followStream(source, { path, name, after, signal }) {
 		}
 	}
 }
-// src/client/resources/access-clients.ts
+// src/client/resources/audit-client.ts
 /** The audit log: who did what, from where, and whether it was allowed. */
 var AuditClient = class {
 	#calls;
@@ -818,7 +818,7 @@ function framedAlready(blobs) {
 	}
 	return new Uint8Array(buffer, start, at - start);
 }
-// src/client/resources/machine-clients.ts
+// src/client/resources/cluster-client.ts
 /** A node may wait this long for a change of the membership before it answers. */
 const MEMBERSHIP_MS = 4e4;
 /** The cluster: its members, who votes and who leads. */
@@ -1741,7 +1741,7 @@ function parseTruncation(text) {
 function badEvent() {
 	return new ProtocolError("a log event is malformed");
 }
-// src/client/resources/jobs-client.ts
+// src/client/resources/run-job.ts
 const MAX_OUTPUT_BYTES = 16777216;
 /** See `JobsClient.run`. */
 async function runJob(jobs, spec, { maxOutputBytes = MAX_OUTPUT_BYTES, ...options }) {
@@ -2314,7 +2314,7 @@ function isJobId(text) {
 // src/invocations/invocation.ts
 /** The valid ids: they occur in paths and labels. */
 const INVOCATION_ID = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
-// src/client/job-tree/tree-node.ts
+// src/client/job-tree/limits.ts
 const JOB_TREE_LIMITS = {
 	/** A level with more nodes is folded, and then shows at most this many. */
 	levelNodes: 30,
@@ -2435,7 +2435,7 @@ function joinDetails(details) {
 function withoutZeros(counts) {
 	return Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
 }
-// src/client/job-tree/tree-node.ts
+// src/client/job-tree/fold-level.ts
 const FAILED_JOB_STATES = [
 	"failed",
 	"timedOut",
@@ -2882,7 +2882,7 @@ var PipelinesClient = class {
 		});
 	}
 };
-// src/client/resources/machine-clients.ts
+// src/client/resources/pools-client.ts
 /** Pools, whose machines the cluster starts when jobs wait and removes when they are idle. */
 var PoolsClient = class {
 	#calls;
@@ -2958,7 +2958,7 @@ var PoolsClient = class {
 		});
 	}
 };
-// src/client/resources/scheduling-clients.ts
+// src/client/resources/projects-client.ts
 /** Projects: how teams share the cluster, and how much of it each may use. */
 var ProjectsClient = class {
 	#calls;
@@ -2999,7 +2999,7 @@ var ProjectsClient = class {
 		});
 	}
 };
-// src/client/resources/scheduling-clients.ts
+// src/client/resources/queues-client.ts
 /** Queues: how jobs of one kind share the cluster, and how much of it they may use. */
 var QueuesClient = class {
 	#calls;
@@ -3514,7 +3514,7 @@ const LIMITS = {
 	/** Output of ended attempts that one machine keeps; the oldest is removed first. */
 	keptLogBytes: 21474836480
 };
-// src/client/resources/machine-clients.ts
+// src/client/resources/runners-client.ts
 /** Runners: the machines that run jobs. */
 var RunnersClient = class {
 	#calls;
@@ -3556,7 +3556,7 @@ var RunnersClient = class {
 		});
 	}
 };
-// src/client/resources/scheduling-clients.ts
+// src/client/resources/schedules-client.ts
 /** Schedules: jobs that are submitted at the times of a cron expression. */
 var SchedulesClient = class {
 	#calls;
@@ -3613,7 +3613,7 @@ var SchedulesClient = class {
 		});
 	}
 };
-// src/client/resources/access-clients.ts
+// src/client/resources/secrets-client.ts
 /** Secrets. Values are only sent to the cluster: no answer contains one. */
 var SecretsClient = class {
 	#calls;
@@ -3722,7 +3722,7 @@ var TestRunsClient = class {
 		});
 	}
 };
-// src/client/resources/access-clients.ts
+// src/client/resources/tokens-client.ts
 /** Tokens: they authorize requests. */
 var TokensClient = class {
 	#calls;

@@ -2375,7 +2375,7 @@ function nodeHash(name) {
 		digest: () => hasher.digest("hex")
 	};
 }
-// node/blobs/trees/tree-of-folder.ts
+// node/blobs/trees/held-files.ts
 /** Bytes of small files that are held in memory for the puts that follow. */
 const KEPT_BYTES = 4194304;
 const BUFFER_BYTES_MAX = 1048576;
@@ -2629,7 +2629,7 @@ var BlobBatch = class {
 		return full;
 	}
 };
-// node/blobs/bytes/blob-batch.ts
+// node/blobs/bytes/in-batches.ts
 /** Divides items, in their order, into batches within the limits. A larger item is a batch of its own. */
 function* inBatches(items, sizeOf, limits) {
 	const batch = new BlobBatch(limits);

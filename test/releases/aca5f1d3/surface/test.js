@@ -1,4 +1,4 @@
-// src/testing/estimates.ts
+// src/testing/statistics.ts
 /** Failures end early or by a timeout, so they count only for a test that never passed. Null without samples. */
 function durationOf(samples, { percentile = 50, since = 0 } = {}) {
 	const recent = samples.filter(({ at }) => at >= since);
