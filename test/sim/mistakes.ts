@@ -112,7 +112,7 @@ export const MISTAKES: readonly Mistake[] = [
   ),
   mistake(
     'a stall noticed only at the next tick',
-    'node/server/replica/raft-driver.ts',
+    'node/server/replica/raft-loop.ts',
     'this.#watch?.hasLostTime(this.#dependencies.runtime.now()) === true',
     'input.kind === "tick"',
   ),
@@ -136,13 +136,13 @@ export const MISTAKES: readonly Mistake[] = [
   ),
   mistake(
     'messages sent before the write that they wait for',
-    'node/server/replica/raft-driver.ts',
+    'node/server/replica/raft-loop.ts',
     '      await this.#dependencies.log.persist(request);',
     '      for (const message of request.messages) this.#send(message);\n      await this.#dependencies.log.persist(request);',
   ),
   mistake(
     'a failed sync treated as successful',
-    'node/server/replica/raft-driver.ts',
+    'node/server/replica/raft-loop.ts',
     'if (!this.#stopped) this.#listener.fatal(fault);',
     "if (!this.#stopped) this.step({ kind: 'persisted', seq: request.seq });",
   ),

@@ -6,7 +6,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { PipelineContext, PipelineLayer } from '../../server/layer-port.ts';
 import { throwIfRefused } from '../../server/replica/state-access.ts';
 import type { JobsPage, PipelineEvaluation, PipelineAction } from '../../server/service/jobs/pipeline-evaluation.ts';
-import { PipelineDrivers } from './pipeline-drivers.ts';
+import { PipelineDrivers } from './pipeline-controllers.ts';
 import { PipelineThreads } from './pipeline-threads.ts';
 import type { Access, ThreadCalls } from './thread/calls.ts';
 

@@ -2,7 +2,7 @@ import type { Index } from '../../../raft/types.ts';
 import type { LogStore, StateStore } from '../storage/ports.ts';
 import type { Applier } from './applier.ts';
 import type { ReplicaLimits } from './limits.ts';
-import type { RaftDriver } from './raft-driver.ts';
+import type { RaftDriver } from './raft-loop.ts';
 import type { SnapshotTransfer } from './snapshot-transfer.ts';
 
 export interface CompactorParts {

@@ -4,13 +4,13 @@ import { backoffMs } from '../../../src/base/backoff.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
+import { OPEN } from '../p2p/open-messages.ts';
 import type { ReceivedSnapshot, SnapshotInbox, StateStore } from '../storage/ports.ts';
 import type { Applier } from './applier.ts';
-import type { ReplicaTimes } from './limits.ts';
-import type { RaftDriver } from './raft-driver.ts';
-import type { Runtime } from './runtime.ts';
-import { OPEN } from '../p2p/open-messages.ts';
 import { CONTROL, SNAPSHOT_META } from './control-messages.ts';
+import type { ReplicaTimes } from './limits.ts';
+import type { RaftDriver } from './raft-loop.ts';
+import type { Runtime } from './runtime.ts';
 
 type SnapshotTimes = Pick<ReplicaTimes, 'snapshotTimeoutMs' | 'snapshotRetryMs' | 'snapshotRetryMaxMs'>;
 

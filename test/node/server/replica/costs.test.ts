@@ -4,7 +4,7 @@ import { DEFAULT_TIMING } from '../../../../node/server/config/config.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import { decodeMessage } from '../../../../node/server/p2p/raft-codec.ts';
 import { raftOptions } from '../../../../node/server/replica/limits.ts';
-import { RaftDriver } from '../../../../node/server/replica/raft-driver.ts';
+import { RaftDriver } from '../../../../node/server/replica/raft-loop.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../../../../node/server/replica/runtime.ts';
 import type { LogStore } from '../../../../node/server/storage/ports.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';

@@ -8,7 +8,7 @@ import type { NotePipelineCommand } from '../../../src/state/commands/note-pipel
 import { every, type Repeating } from '../../platform/every.ts';
 import type { PipelineContext } from '../../server/layer-port.ts';
 import { revealSecret } from '../../server/secrets/sealer.ts';
-import { type DriverDependencies, PipelineDriver } from './pipeline-driver.ts';
+import { type DriverDependencies, PipelineDriver } from './pipeline-controller.ts';
 import type { ChildSources, NodeCalls } from './thread/calls.ts';
 
 const REVIEW_MS = 1000;
