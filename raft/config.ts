@@ -1,6 +1,6 @@
 import type { Configuration, Entry, HardState, Index, NodeId, SnapshotMeta } from './types.ts';
 
-/** The core measures time only in ticks. The driver chooses their length (10 ms on a LAN). */
+/** The core measures time only in ticks. The caller chooses their length (10 ms on a LAN). */
 export interface RaftOptions {
   /** Lower bound of the random election timeout, in ticks; the upper bound is twice this (paper §5.2, §9.3). */
   readonly electionTicks: number;

@@ -43,7 +43,7 @@ export class Core {
    * The tick of the last message from a leader of any term. That leader may still hold a lease (dissertation §6.4.1).
    */
   heardTick: number | null = null;
-  /** Contacts before this tick do not count for a lease, because the driver's clock had stopped. */
+  /** Contacts before this tick do not count for a lease, because the caller's clock had stopped. */
   stalledTick = 0;
   /** `stalled` from the report of a stalled disk until a write completes. Such a node must not lead. */
   disk: 'working' | 'stalled' = 'working';
@@ -237,7 +237,7 @@ export class Core {
     }
   }
 
-  /** Ends a step, and returns what the driver has to do because of it. */
+  /** Ends a step, and returns what the caller has to do because of it. */
   takeEffects(): Effects {
     const { out } = this;
     if (this.#unfinishedRestore !== null) {

@@ -11,11 +11,11 @@ import type {
   Term,
 } from './types.ts';
 
-/** Everything that can happen to the core. The driver owns the disk, the network and time. */
+/** Everything that can happen to the core. The caller owns the disk, the network and time. */
 export type Input =
-  /** One tick of the driver's clock. After a stall the driver sends a single tick, not the missed ones. */
+  /** One tick of the caller's clock. After a stall the caller sends a single tick, not the missed ones. */
   | { readonly kind: 'tick' }
-  /** The driver noticed that ticks were late: leases that were held or granted before no longer count. */
+  /** The caller noticed that ticks were late: leases that were held or granted before no longer count. */
   | { readonly kind: 'stalled' }
   | { readonly kind: 'message'; readonly message: Message }
   /** `data` becomes one entry. It is appended or refused as a whole. */
@@ -71,7 +71,7 @@ export interface RoleChange {
   readonly leader: NodeId | null;
 }
 
-/** What the driver has to do after a step. Parts without content are empty arrays or null. */
+/** What the caller has to do after a step. Parts without content are empty arrays or null. */
 export interface Effects {
   readonly persist: readonly PersistRequest[];
   /** Messages to send immediately, in parallel with the disk write: appends and heartbeats. */
@@ -86,7 +86,7 @@ export interface Effects {
   readonly refused: readonly Refusal[];
   /** A read may be served once the state machine has applied `index`. Each id is answered here or in `refused`. */
   readonly reads: readonly { readonly id: RequestId; readonly index: Index }[];
-  /** Peers that need a snapshot. The driver reports the result with a `snapshotResult`. */
+  /** Peers that need a snapshot. The caller reports the result with a `snapshotResult`. */
   readonly snapshots: readonly { readonly to: NodeId; readonly term: Term }[];
   /**
    * The state machine must be replaced by the snapshot with this meta, after its `persist`. In the first step after a

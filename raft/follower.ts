@@ -45,7 +45,7 @@ export function handleHeartbeat(core: Core, heartbeat: Heartbeat): void {
   });
 }
 
-/** Paper §7 and figure 13. The driver has already received and verified the bytes. */
+/** Paper §7 and figure 13. The caller has already received and verified the bytes. */
 export function handleInstallSnapshot(core: Core, { from, snapshot }: InstallSnapshot): void {
   if (snapshot.index <= core.commitIndex) {
     acknowledge(core, from, core.commitIndex);

@@ -58,7 +58,7 @@ export interface RaftStatus {
 
 /**
  * The consensus core of one node: a state machine without I/O, clock or randomness of its own. Each input is one
- * `step`, which returns everything that the driver has to do. Nothing happens between steps.
+ * `step`, which returns everything that the caller has to do. Nothing happens between steps.
  */
 export class Raft {
   readonly #core: Core;

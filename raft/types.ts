@@ -109,7 +109,7 @@ export type Message =
       /** The follower's last log index, so that the leader notices a lost log. */
       readonly lastIndex: Index;
     })
-  /** Sent after the driver has transferred and verified the snapshot, which happens outside the core (paper §7). */
+  /** Sent after the caller has transferred and verified the snapshot, which happens outside the core (paper §7). */
   | (Envelope & { readonly kind: 'installSnapshot'; readonly snapshot: SnapshotMeta })
   | (Envelope & { readonly kind: 'readIndex'; readonly id: RequestId; readonly session: string })
   | (Envelope & {

@@ -13,7 +13,7 @@ import { allJobs, locateJobs } from './run/pipeline-state.ts';
 import { LABELS } from './run/record.ts';
 import { stopPipeline } from './run/stop-pipeline.ts';
 import { StoredRun } from './run/stored-run.ts';
-import { type Driver, originOf, subjectOf } from './start-pipeline.ts';
+import { type Controller, originOf, subjectOf } from './start-pipeline.ts';
 import type { Variable } from '../../src/gitlab/job/variables.ts';
 
 /** The id of the last pipeline that was started in the working copy of this folder. Null: the cluster lists none. */
@@ -53,7 +53,7 @@ export async function activatePipeline(
  * Lets the cluster continue a pipeline with the rights of the caller, also one that a command has driven so far.
  * @returns `command` if the cluster cannot do that
  */
-export async function handOver(run: StoredRun): Promise<Driver> {
+export async function handOver(run: StoredRun): Promise<Controller> {
   const adopt = { ...subjectOf(run.record), secrets: [...run.record.secrets] };
   const resumed = await run.client.pipelines
     .resume(run.group.id, { adopt, reopen: hasNewWork(run) })

@@ -30,11 +30,11 @@ export type RunRequest = Pick<RunRecord, 'plan' | 'played' | 'settings' | 'detac
 };
 
 /** `command`: the cluster is below level 3, so jobs start only while `followPipeline` runs. */
-export type Driver = 'cluster' | 'command';
+export type Controller = 'cluster' | 'command';
 
 interface Created {
   readonly run: StoredRun;
-  readonly driver: Driver;
+  readonly controller: Controller;
 }
 
 interface Uploaded {
@@ -57,12 +57,12 @@ export async function startPipeline(
 ): Promise<ActivePipeline & Created> {
   const uploaded = await upload(client, source, request, { signal, onEvent });
   signal.throwIfAborted();
-  const { run, driver } = await create(client, source, uploaded, request.job);
+  const { run, controller } = await create(client, source, uploaded, request.job);
   await cancelSuperseded(run, onEvent);
   if (signal.aborted) await stopPipeline(client, run.group.id);
   signal.throwIfAborted();
   const { others, changes: changesSince } = source.request;
-  return { run, driver, starter: new JobStarter(run, { others, changesSince, variables: source.variables.files }) };
+  return { run, controller, starter: new JobStarter(run, { others, changesSince, variables: source.variables.files }) };
 }
 
 /** What a pipeline runs for. */
@@ -122,14 +122,14 @@ async function create(
     .catch(nullIfNeedsUpgrade);
   if (created !== null) {
     const group = await retryRequest(() => client.groups.get(created.id));
-    return { run: new StoredRun(client, group, record), driver: 'cluster' };
+    return { run: new StoredRun(client, group, record), controller: 'cluster' };
   }
   try {
     await storeSecrets(client, project, packed);
     // The group is created last, so that a pipeline is never incomplete.
     const labels = { [LABELS.record]: digest, [LABELS.origin]: origin };
     const group = await client.groups.create({ project, name, labels });
-    return { run: new StoredRun(client, group, record), driver: 'command' };
+    return { run: new StoredRun(client, group, record), controller: 'command' };
   } catch (error) {
     // The first error is the one to report. Secrets that remain are deleted when they have expired.
     await deleteSecrets(client, project, record.secrets).catch(() => undefined);

@@ -17,7 +17,7 @@ export const CHILD_LABEL = 'pipeline.child';
 /** The name of a secret with private variables of one pipeline. */
 export const OWN_SECRET = /^PIPELINE_[0-9a-f]{16}$/;
 
-/** What the driver has computed from the plan and the jobs. */
+/** What the controller has computed from the plan and the jobs. */
 export interface PipelineSummary {
   readonly status: PipelineStatus;
   readonly counts: PipelineCounts;
@@ -55,11 +55,11 @@ export interface Pipeline extends PipelineSummary, PipelineSubject {
   /** Null unless its status is final. */
   readonly finishedAt: Timestamp | null;
   /**
-   * Grows whenever a client cancels, resumes or retries it, or adds a job while it does not run. The driver must then read
+   * Grows whenever a client cancels, resumes or retries it, or adds a job while it does not run. The controller must then read
    * its group and jobs again: summaries of an earlier epoch are refused.
    */
   readonly epoch: number;
-  /** It was cancelled, and the driver has not counted its jobs since. */
+  /** It was cancelled, and the controller has not counted its jobs since. */
   readonly isEstimate?: true;
   /** The log index up to which the summary reflects its jobs. */
   readonly asOf: number;
@@ -87,7 +87,7 @@ export function expiryOfPipeline({ createdAt }: Pick<Pipeline, 'createdAt'>): Ti
 /**
  * Jobs that have not ended count as cancelled at once, although they may take their grace period to stop. A pipeline that
  * has ended keeps its status, and only its optional manual jobs are cancelled. Only the plan says which jobs are skipped
- * instead, so the driver corrects the counts when all have ended.
+ * instead, so the controller corrects the counts when all have ended.
  */
 export function cancelledPipeline(pipeline: Pipeline, at: Timestamp): Pipeline {
   const { blocked = 0, ready = 0, running = 0, manual = 0, canceled = 0, ...ended } = pipeline.counts;
@@ -97,7 +97,7 @@ export function cancelledPipeline(pipeline: Pipeline, at: Timestamp): Pipeline {
   return { ...pipeline, ...end, counts, isEstimate: true, problem: null, epoch: pipeline.epoch + 1 };
 }
 
-/** The driver looks at it again, and then writes its real status. */
+/** The controller looks at it again, and then writes its real status. */
 export function wokenPipeline({ isEstimate: _, ...pipeline }: Pipeline): Pipeline {
   return { ...pipeline, status: 'running', problem: null, finishedAt: null, epoch: pipeline.epoch + 1 };
 }

@@ -22,7 +22,7 @@ export function pipelineOf({ state }: TestReplica, n: number): Pipeline {
   return pipeline;
 }
 
-/** The summary of a driver that has just read everything. */
+/** The summary of a controller that has just read everything. */
 export function notePipeline(
   replica: TestReplica,
   n: number,

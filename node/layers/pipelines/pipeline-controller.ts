@@ -18,16 +18,16 @@ const RETRY = { minMs: 1000, maxMs: 5 * 60_000 };
 /** After a result that was outdated or could not be stored. */
 const AGAIN_MS = 100;
 
-export interface DriverDependencies extends PipelineContext {
+export interface ControllerDependencies extends PipelineContext {
   readonly threads: Pick<PipelineThreads, 'run'>;
-  /** Gives a number to one run in a thread, under which the thread finds the driver. */
-  register(driver: PipelineDriver): Disposable & { readonly number: number };
+  /** Gives a number to one run in a thread, under which the thread finds the controller. */
+  register(controller: PipelineController): Disposable & { readonly number: number };
 }
 
 /** The main thread's side of one pipeline, for one epoch. Without an owner, and after a cancellation, it only reads. */
-export class PipelineDriver {
+export class PipelineController {
   readonly pipeline: Pipeline;
-  readonly #parts: DriverDependencies;
+  readonly #parts: ControllerDependencies;
   readonly #stop = new AbortController();
   readonly #activity: Activity = { isWaiting: false, onWaiting() {} };
   /** Null while no thread works on it. */
@@ -39,7 +39,7 @@ export class PipelineDriver {
   /** What is known of it while it runs. */
   #latest: Progress | null = null;
 
-  constructor(parts: DriverDependencies, pipeline: Pipeline) {
+  constructor(parts: ControllerDependencies, pipeline: Pipeline) {
     this.#parts = parts;
     this.pipeline = pipeline;
     this.#isOpen = parts.replica.state.groups.get(pipeline.id)?.state === 'open';
@@ -125,7 +125,7 @@ export class PipelineDriver {
     }
   }
 
-  /** If the result is stored, the driver is stopped. Otherwise a job has changed meanwhile. */
+  /** If the result is stored, the controller is stopped. Otherwise a job has changed meanwhile. */
   async #driveToEnd(): Promise<void> {
     const { threads, replica } = this.#parts;
     const work = { pipeline: this.pipeline.id, activity: this.#activity, run: this.#runIn.bind(this) };

@@ -8,15 +8,15 @@ import type { NotePipelineCommand } from '../../../src/state/commands/note-pipel
 import { every, type Repeating } from '../../platform/every.ts';
 import type { PipelineContext } from '../../server/layer-port.ts';
 import { revealSecret } from '../../server/secrets/sealer.ts';
-import { type DriverDependencies, PipelineDriver } from './pipeline-controller.ts';
+import { type ControllerDependencies, PipelineController } from './pipeline-controller.ts';
 import type { ChildSources, NodeCalls } from './thread/calls.ts';
 
 const REVIEW_MS = 1000;
 /** The counts of running pipelines are written in turn, at most this many at each review. */
 const SUMMARIES_PER_REVIEW = 20;
 
-/** While this node leads, it has a driver for each pipeline with the status `running` or with estimated counts. */
-export class PipelineDrivers {
+/** While this node leads, it has a controller for each pipeline with the status `running` or with estimated counts. */
+export class PipelineControllers {
   /** What the thread may ask for. A run that has ended gets nothing. */
   readonly calls: NodeCalls = {
     activity: async (task, activity) => this.#tasks.get(task)?.setActivity(activity),
@@ -28,16 +28,16 @@ export class PipelineDrivers {
       this.#parts.logger.warn({ pipeline, job, reason }, 'a JUnit report could not be recorded');
     },
   };
-  readonly #parts: DriverDependencies;
+  readonly #parts: ControllerDependencies;
   /** Those whose summary was written longest ago come first. */
-  readonly #drivers = new Map<GroupId, PipelineDriver>();
-  readonly #tasks = new Map<number, PipelineDriver>();
+  readonly #controllers = new Map<GroupId, PipelineController>();
+  readonly #tasks = new Map<number, PipelineController>();
   readonly #timer: Repeating;
   #role: 'follows' | 'catchesUp' | 'leads' | 'stopped' = 'follows';
   #lastTask = 0;
 
-  constructor(context: PipelineContext & Pick<DriverDependencies, 'threads'>) {
-    this.#parts = { ...context, register: (driver) => this.#register(driver) };
+  constructor(context: PipelineContext & Pick<ControllerDependencies, 'threads'>) {
+    this.#parts = { ...context, register: (controller) => this.#register(controller) };
     this.#timer = every(REVIEW_MS, () => this.#review());
   }
 
@@ -57,9 +57,9 @@ export class PipelineDrivers {
     if (this.#role !== 'leads') return;
     for (const change of changes) {
       if (change.kind === 'pipeline') this.#follow(change.id);
-      else if (change.kind === 'group') this.#drivers.get(change.id)?.changed(change, index);
+      else if (change.kind === 'group') this.#controllers.get(change.id)?.changed(change, index);
       else if (change.kind === 'job' && change.job.plan.group !== null)
-        this.#drivers.get(change.job.plan.group)?.changed(change, index);
+        this.#controllers.get(change.job.plan.group)?.changed(change, index);
     }
   }
 
@@ -78,42 +78,42 @@ export class PipelineDrivers {
 
   #stopDriving(role: 'follows' | 'stopped'): void {
     this.#role = role;
-    for (const driver of this.#drivers.values()) driver.stop();
-    this.#drivers.clear();
+    for (const controller of this.#controllers.values()) controller.stop();
+    this.#controllers.clear();
   }
 
   #follow(id: GroupId): void {
     const pipeline = this.#parts.replica.state.pipelines.get(id);
-    const known = this.#drivers.get(id);
-    const needsDriver = pipeline !== undefined && (pipeline.status === 'running' || pipeline.isEstimate === true);
-    if (needsDriver && known?.pipeline.epoch === pipeline.epoch) return;
+    const known = this.#controllers.get(id);
+    const needsController = pipeline !== undefined && (pipeline.status === 'running' || pipeline.isEstimate === true);
+    if (needsController && known?.pipeline.epoch === pipeline.epoch) return;
     known?.stop();
-    this.#drivers.delete(id);
-    if (!needsDriver) return;
-    const driver = new PipelineDriver(this.#parts, pipeline);
-    this.#drivers.set(id, driver);
+    this.#controllers.delete(id);
+    if (!needsController) return;
+    const controller = new PipelineController(this.#parts, pipeline);
+    this.#controllers.set(id, controller);
     // Starting a thread takes too long for the application of an entry.
-    setImmediate(() => driver.start());
+    setImmediate(() => controller.start());
   }
 
   #review(): void {
     this.roleChanged();
     const summaries: NotePipelineCommand[] = [];
-    for (const [id, driver] of Array.from(this.#drivers)) {
-      driver.checkOwner();
-      const summary = summaries.length < SUMMARIES_PER_REVIEW ? driver.summary() : null;
+    for (const [id, controller] of Array.from(this.#controllers)) {
+      controller.checkOwner();
+      const summary = summaries.length < SUMMARIES_PER_REVIEW ? controller.summary() : null;
       if (summary === null) continue;
       summaries.push(summary);
-      this.#drivers.delete(id);
-      this.#drivers.set(id, driver);
+      this.#controllers.delete(id);
+      this.#controllers.set(id, controller);
     }
     // A summary that is lost is written at a later review.
     if (summaries.length > 0) this.#parts.replica.propose(SYSTEM, summaries).catch(() => undefined);
   }
 
-  #register(driver: PipelineDriver): ReturnType<DriverDependencies['register']> {
+  #register(controller: PipelineController): ReturnType<ControllerDependencies['register']> {
     const number = (this.#lastTask += 1);
-    this.#tasks.set(number, driver);
+    this.#tasks.set(number, controller);
     return { number, [Symbol.dispose]: () => void this.#tasks.delete(number) };
   }
 

@@ -6,7 +6,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { PipelineContext, PipelineLayer } from '../../server/layer-port.ts';
 import { throwIfRefused } from '../../server/replica/state-access.ts';
 import type { JobsPage, PipelineEvaluation, PipelineAction } from '../../server/service/jobs/pipeline-evaluation.ts';
-import { PipelineDrivers } from './pipeline-controllers.ts';
+import { PipelineControllers } from './pipeline-controllers.ts';
 import { PipelineThreads } from './pipeline-threads.ts';
 import type { Access, ThreadCalls } from './thread/calls.ts';
 
@@ -16,7 +16,7 @@ const IDLE_MS = 60_000;
 /** Makes a node advance pipelines while it leads, and answer requests about their jobs. It starts no thread yet. */
 export function startPipelines(context: PipelineContext): PipelineLayer {
   const threads: PipelineThreads = new PipelineThreads(
-    { node: () => drivers.calls, logger: context.logger },
+    { node: () => controllers.calls, logger: context.logger },
     {
       entry: new URL('./thread/main.ts', import.meta.url),
       url: context.url,
@@ -25,13 +25,13 @@ export function startPipelines(context: PipelineContext): PipelineLayer {
       idleMs: IDLE_MS,
     },
   );
-  const drivers = new PipelineDrivers({ ...context, threads });
+  const controllers = new PipelineControllers({ ...context, threads });
   return {
     evaluation: new PipelineRequests(context, threads),
-    changed: (changes, index) => drivers.changed(changes, index),
-    roleChanged: () => drivers.roleChanged(),
+    changed: (changes, index) => controllers.changed(changes, index),
+    roleChanged: () => controllers.roleChanged(),
     stop() {
-      drivers.stop();
+      controllers.stop();
       threads.stop();
     },
   };

@@ -2,11 +2,11 @@ import type { Index } from '../../../raft/types.ts';
 import type { LogStore, StateStore } from '../storage/ports.ts';
 import type { Applier } from './applier.ts';
 import type { ReplicaLimits } from './limits.ts';
-import type { RaftDriver } from './raft-loop.ts';
+import type { RaftLoop } from './raft-loop.ts';
 import type { SnapshotTransfer } from './snapshot-transfer.ts';
 
 export interface CompactorParts {
-  readonly driver: Pick<RaftDriver, 'core' | 'restoring' | 'step'>;
+  readonly loop: Pick<RaftLoop, 'core' | 'restoring' | 'step'>;
   readonly applier: Pick<Applier, 'applied' | 'store' | 'flush'>;
   readonly log: Pick<LogStore, 'compact'>;
   readonly snapshots: Pick<SnapshotTransfer, 'underWay'>;
@@ -42,7 +42,7 @@ export class Compactor {
   }
 
   #isDue(): boolean {
-    const { core } = this.#parts.driver;
+    const { core } = this.#parts.loop;
     const { applied } = this.#parts.applier;
     const entries = applied - core.firstIndex;
     const isLong = entries > this.#limits.compactEntries || core.logBytes > this.#limits.compactBytes;
@@ -50,23 +50,23 @@ export class Compactor {
   }
 
   async #compact(): Promise<void> {
-    const { driver, applier, log } = this.#parts;
+    const { loop, applier, log } = this.#parts;
     const durable = await applier.flush();
     const index = this.#cut(durable);
-    if (index < driver.core.firstIndex) return;
-    const meta = driver.core.snapshotMeta(index);
+    if (index < loop.core.firstIndex) return;
+    const meta = loop.core.snapshotMeta(index);
     await log.compact(meta);
-    driver.step({ kind: 'compact', index });
+    loop.step({ kind: 'compact', index });
   }
 
   /** A failure does not matter while a snapshot replaces the state: there is nothing left to compact. */
   #failed(store: StateStore, error: unknown): void {
-    const { driver, applier, fatal } = this.#parts;
-    if (driver.restoring === null && applier.store === store) fatal(error);
+    const { loop, applier, fatal } = this.#parts;
+    if (loop.restoring === null && applier.store === store) fatal(error);
   }
 
   #cut(durable: Index): Index {
-    const { core } = this.#parts.driver;
+    const { core } = this.#parts.loop;
     const { compactBytes, keptEntries, heldEntries, heldBytes } = this.#limits;
     const usual = durable - (core.logBytes > compactBytes ? Math.floor(keptEntries / 10) : keptEntries);
     const mayHold = core.logBytes <= heldBytes && durable - core.firstIndex <= heldEntries;
@@ -77,9 +77,9 @@ export class Compactor {
    * Every active follower has the log up to this index, or will have it with the snapshot that is being sent to it.
    */
   #leastHeld(): Index {
-    const { driver, snapshots } = this.#parts;
+    const { loop, snapshots } = this.#parts;
     let least = Number.POSITIVE_INFINITY;
-    for (const { matchIndex, state, recentActive } of driver.core.progress()) {
+    for (const { matchIndex, state, recentActive } of loop.core.progress()) {
       if (recentActive) least = Math.min(least, state === 'snapshot' ? (snapshots.underWay ?? least) : matchIndex);
     }
     return least;

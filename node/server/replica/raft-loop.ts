@@ -31,7 +31,7 @@ export interface RaftListener {
   fatal(error: unknown): void;
 }
 
-export interface RaftDriverDependencies {
+export interface RaftLoopDependencies {
   readonly self: NodeId;
   readonly session: string;
   readonly log: LogStore;
@@ -43,8 +43,8 @@ export interface RaftDriverDependencies {
 /**
  * Carries out the effects of the pure core: it owns the log, the network and the clock. It does not interpret entries.
  */
-export class RaftDriver {
-  readonly #dependencies: RaftDriverDependencies;
+export class RaftLoop {
+  readonly #dependencies: RaftLoopDependencies;
   readonly #timing: TimingConfig;
   readonly #raft: Raft;
   readonly #listener: RaftListener;
@@ -57,7 +57,7 @@ export class RaftDriver {
   #stopped = false;
 
   constructor(
-    dependencies: RaftDriverDependencies,
+    dependencies: RaftLoopDependencies,
     options: { readonly timing: TimingConfig; readonly raft: RaftOptions; readonly stored: StoredState },
     listener: RaftListener,
   ) {

@@ -29,7 +29,7 @@ import { CONTROL, type ControlAnswer, type ControlRequest } from './control-mess
 import { ForwardedPrincipals } from './forwarded-principals.ts';
 import type { ReplicaLimits, ReplicaTimes } from './limits.ts';
 import { Proposer, type Validity } from './proposer.ts';
-import { RaftDriver } from './raft-loop.ts';
+import { RaftLoop } from './raft-loop.ts';
 import { Reader } from './reader.ts';
 import type { Runtime } from './runtime.ts';
 import { SnapshotTransfer } from './snapshot-transfer.ts';
@@ -90,7 +90,7 @@ export class Replica {
   readonly #times: ReplicaTimes;
   readonly #listener: ReplicaListener;
   readonly #applier: Applier;
-  readonly #driver: RaftDriver;
+  readonly #loop: RaftLoop;
   readonly #proposer: Proposer;
   readonly #reader: Reader;
   readonly #compactor: Compactor;
@@ -117,7 +117,7 @@ export class Replica {
       {
         results: (results) => this.#proposer.results(results),
         changed: (events, index) => listener.changed(events, index),
-        applied: (index) => this.#driver.step({ kind: 'applied', index }),
+        applied: (index) => this.#loop.step({ kind: 'applied', index }),
         configuration: (entry) => listener.configuration(entry.configuration),
         compare: (store, index, from) => this.digests.begin(store, index, from),
         fatal: (error) => this.#fatal(error),
@@ -125,7 +125,7 @@ export class Replica {
       runtime,
       limits,
     );
-    this.#driver = new RaftDriver(
+    this.#loop = new RaftLoop(
       dependencies,
       {
         timing: options.timing,
@@ -148,15 +148,15 @@ export class Replica {
     this.principals = new ForwardedPrincipals({
       logger: dependencies.logger,
       state: () => this.state,
-      catchUp: () => this.#applier.waitFor(this.#driver.core.commitIndex),
+      catchUp: () => this.#applier.waitFor(this.#loop.core.commitIndex),
     });
     this.#proposer = new Proposer(
       {
         leader: () => this.leader,
         isLeader: () => this.isLeader,
-        persistInFlight: () => this.#driver.persistInFlight,
-        nextRequest: () => this.#driver.nextRequest(),
-        append: (id, data) => this.#driver.step({ kind: 'propose', id, data }),
+        persistInFlight: () => this.#loop.persistInFlight,
+        nextRequest: () => this.#loop.nextRequest(),
+        append: (id, data) => this.#loop.step({ kind: 'propose', id, data }),
         forward: (to, proposals) => this.#forward(to, proposals),
       },
       runtime,
@@ -164,14 +164,14 @@ export class Replica {
     );
     this.#reader = new Reader(
       {
-        nextRequest: () => this.#driver.nextRequest(),
-        request: (id) => this.#driver.step({ kind: 'read', id }),
+        nextRequest: () => this.#loop.nextRequest(),
+        request: (id) => this.#loop.step({ kind: 'read', id }),
         waitForApplied: (index) => this.#applier.waitFor(index),
       },
       runtime,
       { limits, times },
     );
-    const parts = { driver: this.#driver, applier: this.#applier };
+    const parts = { loop: this.#loop, applier: this.#applier };
     this.#snapshots = new SnapshotTransfer({ ...dependencies, ...parts }, times);
     this.#compactor = new Compactor(
       { ...parts, log: dependencies.log, snapshots: this.#snapshots, fatal: (error) => this.#fatal(error) },
@@ -189,7 +189,7 @@ export class Replica {
 
   start(): void {
     this.#dependencies.network.handle('control', (from, body) => this.#answer(from, CONTROL.decode(body)));
-    this.#driver.start();
+    this.#loop.start();
   }
 
   get state(): ClusterState {
@@ -200,16 +200,16 @@ export class Replica {
     return this.#applier;
   }
 
-  get consensus(): RaftDriver['core'] {
-    return this.#driver.core;
+  get consensus(): RaftLoop['core'] {
+    return this.#loop.core;
   }
 
   get leader(): NodeId | null {
-    return this.#driver.core.leader;
+    return this.#loop.core.leader;
   }
 
   get isLeader(): boolean {
-    return this.#driver.core.role === 'leader';
+    return this.#loop.core.role === 'leader';
   }
 
   get pendingProposals(): number {
@@ -274,7 +274,7 @@ export class Replica {
     this.#stopped = true;
     this.digests.stop();
     const fault = new Fault('stopping', 'this node is stopping');
-    this.#driver.stop();
+    this.#loop.stop();
     this.#proposer.stop(fault);
     this.#reader.stop(fault);
     for (const change of this.#changes.values()) change.reject(fault);
@@ -342,7 +342,7 @@ export class Replica {
       case 'changeMembership':
         return { kind: 'changed', index: await this.#setRole(request.node, request.role) };
       case 'transfer':
-        this.#driver.step({ kind: 'transfer', to: request.to });
+        this.#loop.step({ kind: 'transfer', to: request.to });
         return { kind: 'taken' };
       case 'members':
         return { kind: 'members', members: this.#members() };
@@ -355,25 +355,25 @@ export class Replica {
   }
 
   #members(): (readonly [NodeId, readonly string[]])[] {
-    const ids = membersOf(this.#driver.core.configuration);
+    const ids = membersOf(this.#loop.core.configuration);
     return [...ids].map((id) => [id, this.state.nodes.get(id)?.addresses ?? []]);
   }
 
   async #setRole(node: NodeId, role: 'voter' | 'learner' | 'none'): Promise<Index> {
-    const change = membershipChange(this.#driver.core.configuration, node, role);
+    const change = membershipChange(this.#loop.core.configuration, node, role);
     return change === null ? this.#applier.applied : this.#changeHere(change);
   }
 
   async #changeHere(change: MembershipChange): Promise<Index> {
-    const id = this.#driver.nextRequest();
+    const id = this.#loop.nextRequest();
     const answer = Promise.withResolvers<void>();
     this.#changes.set(id, answer);
     const deadline = this.#dependencies.runtime.after(this.#times.changeDeadlineMs, () =>
       answer.reject(changeTimedOut()),
     );
     try {
-      this.#driver.step({ kind: 'changeMembership', id, change });
-      const { lastIndex: index, term } = this.#driver.core;
+      this.#loop.step({ kind: 'changeMembership', id, change });
+      const { lastIndex: index, term } = this.#loop.core;
       void this.#applier.waitFor(index).then(answer.resolve);
       await answer.promise;
       this.#expectOurs(index, term);
@@ -386,7 +386,7 @@ export class Replica {
 
   /** Checks that the entry at `index` is still the one of `term`: a new leader may have replaced the last entries. */
   #expectOurs(index: Index, term: Term): void {
-    const { core } = this.#driver;
+    const { core } = this.#loop;
     if (core.term === term) return;
     if (index < core.firstIndex) throw changeTimedOut();
     if (core.snapshotMeta(index).term !== term) {

@@ -9,7 +9,7 @@ import type { ReceivedSnapshot, SnapshotInbox, StateStore } from '../storage/por
 import type { Applier } from './applier.ts';
 import { CONTROL, SNAPSHOT_META } from './control-messages.ts';
 import type { ReplicaTimes } from './limits.ts';
-import type { RaftDriver } from './raft-loop.ts';
+import type { RaftLoop } from './raft-loop.ts';
 import type { Runtime } from './runtime.ts';
 
 type SnapshotTimes = Pick<ReplicaTimes, 'snapshotTimeoutMs' | 'snapshotRetryMs' | 'snapshotRetryMaxMs'>;
@@ -20,7 +20,7 @@ export interface SnapshotTransferParts {
   readonly inbox: SnapshotInbox;
   readonly logger: Logger;
   readonly runtime: Runtime;
-  readonly driver: RaftDriver;
+  readonly loop: RaftLoop;
   readonly applier: Applier;
 }
 
@@ -55,7 +55,7 @@ export class SnapshotTransfer {
    * because its disk is full, is unlikely to store the next one.
    */
   async offer(to: NodeId, term: Term): Promise<void> {
-    const { network, driver, logger } = this.#parts;
+    const { network, loop, logger } = this.#parts;
     let result: 'delivered' | 'failed' = 'delivered';
     this.#offers += 1;
     try {
@@ -71,7 +71,7 @@ export class SnapshotTransfer {
     this.#offers -= 1;
     if (this.#offers === 0) this.#inFlight = null;
     if (result === 'failed') await this.#pauseAfterFailure(to);
-    driver.step({ kind: 'snapshotResult', peer: to, result });
+    loop.step({ kind: 'snapshotResult', peer: to, result });
   }
 
   async #pauseAfterFailure(to: NodeId): Promise<void> {
@@ -90,7 +90,7 @@ export class SnapshotTransfer {
     const dump = await this.#parts.applier.read((store) => store.dump());
     if (this.#offers > 0) this.#inFlight = Math.min(this.#inFlight ?? dump.applied, dump.applied);
     try {
-      yield SNAPSHOT_META.encode(this.#parts.driver.core.snapshotMeta(dump.applied));
+      yield SNAPSHOT_META.encode(this.#parts.loop.core.snapshotMeta(dump.applied));
       yield* dump.chunks;
     } finally {
       await dump.close();
@@ -100,7 +100,7 @@ export class SnapshotTransfer {
   /** On the follower: fetches a snapshot from the leader. @throws Fault when it did not arrive completely */
   async fetch(from: NodeId, term: Term): Promise<void> {
     if (this.#fetching) throw new Fault('overloaded', 'this node is already fetching a snapshot');
-    if (this.#parts.driver.restoring !== null) throw new Fault('overloaded', 'a snapshot is being installed');
+    if (this.#parts.loop.restoring !== null) throw new Fault('overloaded', 'a snapshot is being installed');
     this.#fetching = true;
     const abort = new AbortController();
     const timer = this.#parts.runtime.after(this.#times.snapshotTimeoutMs, () => abort.abort());
@@ -157,10 +157,10 @@ export class SnapshotTransfer {
       throw new Fault('corrupt', 'the index of the snapshot differs from that in its header');
     const received = { meta, snapshot };
     this.#received = received;
-    const { self, driver } = this.#parts;
-    driver.step({ kind: 'message', message: { kind: 'installSnapshot', from, to: self, term, snapshot: meta } });
+    const { self, loop } = this.#parts;
+    loop.step({ kind: 'message', message: { kind: 'installSnapshot', from, to: self, term, snapshot: meta } });
     // The core accepts a snapshot within this step or never. A stale one is discarded.
-    if (driver.restoring !== meta.index) {
+    if (loop.restoring !== meta.index) {
       if (this.#received === received) this.#received = null;
       await snapshot.discard();
     }

@@ -8,7 +8,7 @@ import { permitOwnGroup } from '../jobs/groups.ts';
 import { findPipeline } from '../pipelines/pipelines.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
-/** Ends a pipeline and cancels its jobs. It needs no driver. */
+/** Ends a pipeline and cancels its jobs. It needs no controller. */
 export interface CancelPipelineCommand {
   readonly kind: 'cancelPipeline';
   readonly id: GroupId;

@@ -25,7 +25,7 @@ export const closeGroup: CommandDefinition<CloseGroupCommand> = {
     if ('code' in group) return group;
     const closed = close(group, changes.now);
     if (closed !== group) changes.putGroup(closed);
-    // Its jobs can no longer be played, so the driver must compute another status.
+    // Its jobs can no longer be played, so the controller must compute another status.
     const pipeline = changes.state.pipelines.get(id);
     if (pipeline?.status === 'manual') changes.putPipeline(wokenPipeline(pipeline));
     return DONE;

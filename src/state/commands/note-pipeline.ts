@@ -15,11 +15,11 @@ import type { ChangeSet } from '../tables/change-set.ts';
 import { type CommandDefinition, fieldsOf } from './definition.ts';
 
 /**
- * The summary of a running pipeline, from its driver. A final status also closes the group, unless a job can still be
- * played. The driver must not close the group itself, because a late request would cancel a pipeline that was retried.
+ * The summary of a running pipeline, from its controller. A final status also closes the group, unless a job can still be
+ * played. The controller must not close the group itself, because a late request would cancel a pipeline that was retried.
  * Of a cancelled pipeline it replaces only the estimated counts, once; it must repeat the status.
  *
- * It is refused with `conflict` if it is outdated; the driver then reads the pipeline, its group and its jobs again, in
+ * It is refused with `conflict` if it is outdated; the controller then reads the pipeline, its group and its jobs again, in
  * this order. To report only a problem, repeat the other fields of the stored pipeline.
  */
 export interface NotePipelineCommand extends PipelineSummary {
@@ -28,7 +28,7 @@ export interface NotePipelineCommand extends PipelineSummary {
   /** That of the pipeline, read before its group and its jobs. */
   readonly epoch: number;
   /**
-   * The log index up to which the driver knows all changes of the jobs: the `index` of the group, if that was read before
+   * The log index up to which the controller knows all changes of the jobs: the `index` of the group, if that was read before
    * them. It must not decrease. Any status but `running` needs the present `index` of the group or a later one.
    */
   readonly asOf: number;

@@ -89,7 +89,7 @@ function refuseDecisions({ groups }: ClusterState, { id, ifEnded, decisions }: R
   return ifEnded === 'reopen' || group.state === 'open' ? null : refuse('wrongState', 'the pipeline has ended');
 }
 
-/** It begins as `running`, also if its group has finished: only the driver can compute its status. */
+/** It begins as `running`, also if its group has finished: only the controller can compute its status. */
 function adopt(changes: ChangeSet, command: ResumePipelineCommand, caller: Caller, owner: Principal): Refusal | null {
   const { state, now } = changes;
   const { id, adopt: { commit = null, ref = null, source = null, secrets: names = [] } = {} } = command;

@@ -98,7 +98,7 @@ function endPipeline(changes: ChangeSet, id: StateTables['pipeline']['id']): voi
   const [before, group] = [pipelines.get(id), groups.get(id)];
   if (before === undefined || group === undefined) return;
   if (!isFinished(before)) changes.cancelGroup(group, 'the restore of a backup without the plan of its pipeline');
-  // Without the plan no driver can correct the counts.
+  // Without the plan no controller can correct the counts.
   const { isEstimate: _, ...pipeline } = pipelines.get(id) ?? before;
   changes.putPipeline({ ...pipeline, problem: 'its plan was not in the restored backup' });
 }

@@ -18,7 +18,7 @@ export interface PipelineWithGroup {
   readonly group: Group;
 }
 
-/** The fields of a pipeline that no driver has looked at yet. */
+/** The fields of a pipeline that no controller has looked at yet. */
 export const NOT_STARTED = {
   status: 'running',
   counts: {},

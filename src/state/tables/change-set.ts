@@ -299,7 +299,7 @@ export class ChangeSet extends TableChanges {
     if (group.pipeline && before === null && plan.parent === null) this.#wakePipeline(group);
   }
 
-  /** A job was played, and the jobs after it need the driver. */
+  /** A job was played, and the jobs after it need the controller. */
   #wakePipeline({ id }: Group): void {
     const pipeline = this.state.pipelines.get(id);
     if (pipeline !== undefined && pipeline.status !== 'running') this.putPipeline(wokenPipeline(pipeline));

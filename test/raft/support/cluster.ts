@@ -299,7 +299,7 @@ function textOf(entry: Entry): string {
   return entry.kind === 'data' ? new TextDecoder().decode(entry.data) : entry.kind;
 }
 
-/** The driver passes on such a tick late. Only a leader that steps down for lack of a quorum may be late. */
+/** The caller passes on such a tick late. Only a leader that steps down for lack of a quorum may be late. */
 function expectNothing({ roleChange, restore, ...lists }: Effects, role: Role): void {
   if (role === 'leader' && roleChange !== null) return;
   expect(roleChange).toBeNull();

@@ -9,7 +9,7 @@ const ME = node('a');
 
 /**
  * One core that receives random messages, each valid but inconsistent with the others, from members and non-members,
- * with old and new terms and sessions. Its own inputs are mixed in, as a driver may send them.
+ * with old and new terms and sessions. Its own inputs are mixed in, as a caller may send them.
  */
 export class Hostile {
   readonly raft: Raft;

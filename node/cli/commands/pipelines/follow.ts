@@ -6,7 +6,7 @@ import { saveArtifacts } from '../../../pipelines/results/save-artifacts.ts';
 import type { ActivePipeline } from '../../../pipelines/run/job-starter.ts';
 import type { PipelineEvent, PipelineListener, PipelineOptions } from '../../../pipelines/run/pipeline-event.ts';
 import { allJobs, fullName, type PipelineState } from '../../../pipelines/run/pipeline-state.ts';
-import type { Driver } from '../../../pipelines/start-pipeline.ts';
+import type { Controller } from '../../../pipelines/start-pipeline.ts';
 import { type Watched, watchPipeline } from '../../../pipelines/watch-pipeline.ts';
 import { printConsoleLink } from '../../terminal/console-link.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
@@ -19,14 +19,14 @@ import { runResult, type Warning } from './results.ts';
 
 export const NEEDS_LEVEL = 'needs a cluster at level 3 (version 0.3)';
 
-const AFTER_AN_ERROR: Readonly<Record<Driver, string>> = {
+const AFTER_AN_ERROR: Readonly<Record<Controller, string>> = {
   cluster: 'the pipeline was not cancelled; to watch it',
   command: 'no more jobs will start until you run',
 };
 
 /** A pipeline that a command has just started or continued. */
 export interface Continued extends ActivePipeline {
-  readonly driver: Driver;
+  readonly controller: Controller;
   /** Its state before the command has changed it. The output of the jobs that had ended by then is not shown. */
   readonly before: PipelineState;
   /** The jobs that the user named: the exit code is 0 only if they succeed. */
@@ -39,14 +39,14 @@ export interface Continued extends ActivePipeline {
 export function follow(context: ActionContext, pipeline: Continued, options: ResumeOptions): Promise<number> {
   const warnings = [...pipeline.warnings];
   const onEvent = eventPrinter(context, warnings);
-  const { run, driver, required } = pipeline;
+  const { run, controller, required } = pipeline;
   const { id, name } = run.group;
   const print = async (problem: string | null): Promise<void> => {
     const isIdEnough = options.detach && context.format === 'text';
-    await context.print(isIdEnough ? { text: id } : await runResult(run, { driver, problem, warnings }));
+    await context.print(isIdEnough ? { text: id } : await runResult(run, { controller, problem, warnings }));
   };
   const explain = (error: unknown): never => {
-    printNotice(context, `${AFTER_AN_ERROR[driver]}: quorate pipeline resume ${id}`);
+    printNotice(context, `${AFTER_AN_ERROR[controller]}: quorate pipeline resume ${id}`);
     throw error;
   };
   const detach = async (): Promise<number> => {
@@ -64,7 +64,7 @@ export function follow(context: ActionContext, pipeline: Continued, options: Res
     return problem === null && hasPassed(pipeline, state, required) ? EXIT.done : EXIT.failed;
   };
   printConsoleLink(context, run.client, `pipelines/${id}`);
-  if (options.detach && driver === 'cluster') return detach().catch(explain);
+  if (options.detach && controller === 'cluster') return detach().catch(explain);
   return untilInterrupted(context, work, async (exitCode) => exitCode);
 }
 
@@ -98,10 +98,10 @@ async function showOutput(
   { signal, onEvent }: PipelineOptions,
   options: ResumeOptions,
 ): Promise<Watched> {
-  const { run, driver, before } = pipeline;
+  const { run, controller, before } = pipeline;
   const starter = canStartJobs(context, options) ? pipeline.starter : null;
   const wait = async (listener: PipelineListener): Promise<Watched> =>
-    driver === 'cluster'
+    controller === 'cluster'
       ? watchPipeline({ run, starter }, { signal, onEvent: listener })
       : { state: await followPipeline(pipeline, { signal, onEvent: listener }), problem: null };
   using _ = reportWaits(context, run.client, () => awaitedIn(run.state()));

@@ -23,7 +23,7 @@ import type { ActivePipeline } from '../../../pipelines/run/job-starter.ts';
 import { needsUpgrade, nullIfNeedsUpgrade } from '../../../pipelines/run/needs-upgrade.ts';
 import { findSummary } from '../../../pipelines/run/stop-pipeline.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
-import { type Driver, startPipeline } from '../../../pipelines/start-pipeline.ts';
+import { type Controller, startPipeline } from '../../../pipelines/start-pipeline.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import type { ConnectionOptions } from '../../flags/options.ts';
@@ -187,7 +187,7 @@ async function continueRun(
   run: StoredRun,
   required: readonly string[],
   options: ResumeOptions,
-  change: (active: ActivePipeline) => Promise<Driver>,
+  change: (active: ActivePipeline) => Promise<Controller>,
 ): Promise<number> {
   using context = ignoringHangups(given);
   if (options.artifacts !== undefined) await claimResultsFolder(options.artifacts);
@@ -195,18 +195,18 @@ async function continueRun(
   const sources = await readSourceSettings(context, options, stored);
   await using active = await activatePipeline(run, { ...sources, directory: options.directory ?? '.' }, context.env);
   const before = run.state();
-  const driver = await change(active);
+  const controller = await change(active);
   const hasSources = (options.variablesFile ?? options.allowInclude ?? options.includeProject) !== undefined;
   if (options.detach && hasSources && canStartJobs(context, options)) {
     await run.reload();
     await startDueChildren(active);
   }
-  return await follow(context, { run, starter: active.starter, driver, before, required, warnings: [] }, options);
+  return await follow(context, { run, starter: active.starter, controller, before, required, warnings: [] }, options);
 }
 
 async function statusResult(run: StoredRun): Promise<Result> {
   const summary = await findSummary(run.client, run.group.id);
-  return runResult(run, { driver: summary === null ? 'command' : 'cluster', problem: summary?.problem });
+  return runResult(run, { controller: summary === null ? 'command' : 'cluster', problem: summary?.problem });
 }
 
 /** @throws Rejection `needsUpgrade` that names the command */

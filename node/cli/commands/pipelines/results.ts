@@ -14,7 +14,7 @@ import {
 import { waitsForRoom } from '../../../pipelines/run/pipeline-event.ts';
 import { allJobs, fullName, isPlayable, type JobState } from '../../../pipelines/run/pipeline-state.ts';
 import type { StoredRun } from '../../../pipelines/run/stored-run.ts';
-import type { Driver } from '../../../pipelines/start-pipeline.ts';
+import type { Controller } from '../../../pipelines/start-pipeline.ts';
 import { pageResult } from '../../terminal/list-result.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { EXIT, type Result } from '../../terminal/result.ts';
@@ -28,14 +28,17 @@ const NO_COMMIT = /^0+$/;
 export type Warning = Problem | Pick<Problem, 'message'>;
 
 interface RunNotes {
-  readonly driver: Driver;
+  readonly controller: Controller;
   /** Why it cannot advance. It makes the exit code 1. */
   readonly problem?: string | null | undefined;
   readonly warnings?: readonly Warning[];
 }
 
 /** The state of all jobs of a pipeline, and the commands that continue it. */
-export async function runResult(run: StoredRun, { driver, problem = null, warnings = [] }: RunNotes): Promise<Result> {
+export async function runResult(
+  run: StoredRun,
+  { controller, problem = null, warnings = [] }: RunNotes,
+): Promise<Result> {
   const state = run.state();
   const { id } = run.group;
   const coverage = await readCoverage(run.client, state);
@@ -50,10 +53,10 @@ export async function runResult(run: StoredRun, { driver, problem = null, warnin
       notesOf(job, coverage),
     ]);
     const next = jobs.filter(isPlayable).map((job) => ['pipeline', 'play', fullName(job), id]);
-    const isLeftDue = driver === 'command' && jobs.some(({ status }) => status === 'ready');
+    const isLeftDue = controller === 'command' && jobs.some(({ status }) => status === 'ready');
     if (problem !== null && waitsForRoom(problem)) next.push(['project', 'show', run.group.project]);
     else if (isLeftDue || problem !== null) next.push(['pipeline', 'resume', id]);
-    else if (driver === 'cluster' && state.status === 'failed') next.push(['pipeline', 'retry', id]);
+    else if (controller === 'cluster' && state.status === 'failed') next.push(['pipeline', 'retry', id]);
     const status = state.status === 'manual' ? 'waits for a manual job' : state.status;
     return [
       table(['JOB', 'STAGE', 'STATUS', 'TIME', 'ID', 'NOTES'], rows, columns, ['ID', 'STAGE']),

@@ -11,7 +11,7 @@ function setUp() {
   const reported: unknown[] = [];
   const peers: Partial<PeerProgress>[] = [];
   const snapshots = { underWay: null as number | null };
-  const driver = {
+  const loop = {
     core: {
       firstIndex: 1,
       logBytes: 0,
@@ -29,10 +29,10 @@ function setUp() {
   const log = { compact: async () => undefined };
   const fatal = (error: unknown): void => void reported.push(error);
   const compactor = new Compactor(
-    { driver, applier, log, snapshots, fatal } as unknown as CompactorParts,
+    { loop, applier, log, snapshots, fatal } as unknown as CompactorParts,
     REPLICA_LIMITS,
   );
-  return { compactor, driver, applier, peers, snapshots, reported };
+  return { compactor, loop, applier, peers, snapshots, reported };
 }
 
 describe('Compactor', () => {
@@ -66,12 +66,12 @@ describe('Compactor', () => {
   });
 
   it('keeps nothing for followers once the log is too long, by count or by bytes', async () => {
-    const { compactor, driver, applier, peers, reported } = setUp();
+    const { compactor, loop, applier, peers, reported } = setUp();
     peers.push({ matchIndex: 0, state: 'probe', recentActive: true });
     applier.applied = REPLICA_LIMITS.heldEntries + 2;
     compactor.consider();
     await compactor.settled();
-    driver.core.logBytes = REPLICA_LIMITS.heldBytes + 1;
+    loop.core.logBytes = REPLICA_LIMITS.heldBytes + 1;
     applier.applied = REPLICA_LIMITS.compactEntries;
     compactor.consider();
     await compactor.settled();
@@ -91,10 +91,10 @@ describe('Compactor', () => {
   });
 
   it.each(['being replaced', 'replaced'])('gives up when the state is %s by a snapshot', async (when) => {
-    const { compactor, driver, applier, reported } = setUp();
+    const { compactor, loop, applier, reported } = setUp();
     applier.flush = () => {
       if (when === 'replaced') applier.store = {} as StateStore;
-      else driver.restoring = 9;
+      else loop.restoring = 9;
       return Promise.reject(new Fault('stopping', 'the state is closed'));
     };
     compactor.consider();

@@ -4,20 +4,20 @@ import { DEFAULT_TIMING } from '../../../../node/server/config/config.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import { decodeMessage } from '../../../../node/server/p2p/raft-codec.ts';
 import { raftOptions } from '../../../../node/server/replica/limits.ts';
-import { RaftDriver } from '../../../../node/server/replica/raft-loop.ts';
+import { RaftLoop } from '../../../../node/server/replica/raft-loop.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../../../../node/server/replica/runtime.ts';
 import type { LogStore } from '../../../../node/server/storage/ports.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 
 const VOTERS = ['a', 'b', 'c'] as NodeId[];
 
-/** Three drivers in fake time, of which `a` leads. `seen` lists what they do. */
+/** Three loops in fake time, of which `a` leads. `seen` lists what they do. */
 async function setUp() {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const seen: string[] = [];
   const receivers = new Map<NodeId, (from: NodeId, frame: Uint8Array) => void>();
-  const start = (self: NodeId, position: number): RaftDriver => {
+  const start = (self: NodeId, position: number): RaftLoop => {
     const network: Partial<PeerNetwork> = {
       onRaft: (receiver) => receivers.set(self, receiver),
       sendRaft(to, frame) {
@@ -36,13 +36,13 @@ async function setUp() {
     const logger = pino({ level: 'silent' });
     const initial = { voters: VOTERS, outgoing: [], learners: [], learnersNext: [] };
     const stored = { hardState: { term: 0, vote: null, commit: 0 }, snapshot: null, entries: [], applied: 0, initial };
-    const driver: RaftDriver = new RaftDriver(
+    const loop: RaftLoop = new RaftLoop(
       { self, session: self, log: log as LogStore, network: network as PeerNetwork, runtime, logger },
       { timing: DEFAULT_TIMING, raft: raftOptions(DEFAULT_TIMING), stored },
       {
         committed(entries) {
           seen.push(`${self} applies`);
-          runtime.soon(() => driver.step({ kind: 'applied', index: entries.at(-1)?.index ?? 0 }));
+          runtime.soon(() => loop.step({ kind: 'applied', index: entries.at(-1)?.index ?? 0 }));
         },
         accepted() {},
         refused() {},
@@ -54,21 +54,21 @@ async function setUp() {
         fatal: (error) => seen.push(`${self} fails: ${String(error)}`),
       },
     );
-    driver.start();
-    onTestFinished(() => driver.stop());
-    return driver;
+    loop.start();
+    onTestFinished(() => loop.stop());
+    return loop;
   };
-  const drivers = VOTERS.map(start) as [RaftDriver, RaftDriver, RaftDriver];
+  const loops = VOTERS.map(start) as [RaftLoop, RaftLoop, RaftLoop];
   await vi.advanceTimersByTimeAsync(1050);
-  expect(drivers[0].core.role).toBe('leader');
+  expect(loops[0].core.role).toBe('leader');
   seen.length = 0;
-  return { drivers, seen };
+  return { loops, seen };
 }
 
 describe('costs', () => {
   it('of an entry are one sync at each member and three messages for each follower', async () => {
-    const { drivers, seen } = await setUp();
-    drivers[0].step({ kind: 'propose', id: 1, data: Uint8Array.of(1) });
+    const { loops, seen } = await setUp();
+    loops[0].step({ kind: 'propose', id: 1, data: Uint8Array.of(1) });
     await vi.advanceTimersByTimeAsync(1);
     const ofFollower = (id: string) => [
       `a>${id} appendEntries`,
@@ -89,8 +89,8 @@ describe('costs', () => {
   });
 
   it('do not include a later election', async () => {
-    const { drivers } = await setUp();
-    const [leader, next] = drivers;
+    const { loops } = await setUp();
+    const [leader, next] = loops;
     leader.stop();
     // The last heartbeat was 50 ms ago, and the timeout of `b` is 530 ms.
     await vi.advanceTimersByTimeAsync(470);

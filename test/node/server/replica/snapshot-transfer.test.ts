@@ -31,14 +31,14 @@ function setUp(head: Uint8Array) {
       throw new Fault('diskFull', 'the disk is full');
     },
   };
-  const driver = { restoring: null, step: (input: unknown) => void stepped.push(input) };
+  const loop = { restoring: null, step: (input: unknown) => void stepped.push(input) };
   const parts = {
     self: 'follower',
     network,
     inbox,
     logger: pino({ level: 'silent' }),
     runtime: SYSTEM_RUNTIME,
-    driver,
+    loop,
   };
   const transfer = new SnapshotTransfer(parts as unknown as SnapshotTransferParts, REPLICA_TIMES);
   return { transfer, stream, stepped };
@@ -74,7 +74,7 @@ it('a follower that cannot store a snapshot is asked with backoff until it has s
         action();
       },
     },
-    driver: { step: (input: unknown) => void stepped.push(input) },
+    loop: { step: (input: unknown) => void stepped.push(input) },
   };
   const transfer = new SnapshotTransfer(parts as unknown as SnapshotTransferParts, REPLICA_TIMES);
   for (let tries = 0; tries < 10; tries += 1) await transfer.offer(LEADER, 1);

@@ -209,7 +209,7 @@ describe('the summary', () => {
     expect(replica.system(early)).toEqual(refused('conflict'));
   });
 
-  it('of an old driver changes nothing after the end, nor after a retry', () => {
+  it('of an old controller changes nothing after the end, nor after a retry', () => {
     const replica = withFailedJob();
     const late = notePipeline(replica, 1, { status: 'running', problem: 'old' });
     replica.system(notePipeline(replica, 1, { status: 'failed', asOf: late.asOf }));
@@ -220,7 +220,7 @@ describe('the summary', () => {
 });
 
 describe('cancelling', () => {
-  it.each([CANCEL, { kind: 'cancelGroup', id: groupId(1) } as const])('needs no driver ($kind)', (command) => {
+  it.each([CANCEL, { kind: 'cancelGroup', id: groupId(1) } as const])('needs no controller ($kind)', (command) => {
     const replica = withPipeline();
     replica.propose(ANN, [submit(1, { spec: { project: 'a', group: groupId(1) } })]);
     replica.system(notePipeline(replica, 1, { status: 'running', counts: { success: 1, running: 1, blocked: 2 } }));
@@ -231,7 +231,7 @@ describe('cancelling', () => {
     expect(replica.propose(BOB, [CANCEL])).toEqual(OK);
   });
 
-  it('lets the driver correct the counts once, but not the status', () => {
+  it('lets the controller correct the counts once, but not the status', () => {
     const replica = withPipeline();
     replica.propose(ANN, [CANCEL]);
     const counts = { canceled: 1, skipped: 3 };

@@ -10,7 +10,7 @@ import { type Draw, pick, type StepKind, type World } from './world.ts';
 /** Above those of other groups. */
 const FIRST_NUMBER = 1_000_000;
 
-/** What clients and drivers do with pipelines. Their jobs run, end and are retried like all others. */
+/** What clients and controllers do with pipelines. Their jobs run, end and are retried like all others. */
 export const PIPELINE_STEPS = {
   pipeline: { by: 'client', weight: 1, commands: atLevel3(create) },
   pipelineJob: {
@@ -27,7 +27,7 @@ export function atLevel3(commands: StepKind['commands']): StepKind['commands'] {
   return (world, draw) => (levelOf(world.replica.state) < 3 ? [] : commands(world, draw));
 }
 
-/** Whatever drivers write and whenever it arrives, no pipeline shows a status that its group contradicts. */
+/** Whatever controllers write and whenever it arrives, no pipeline shows a status that its group contradicts. */
 export function checkPipelines({ state }: TestReplica): void {
   for (const pipeline of state.pipelines.values()) {
     const { id, status, finishedAt } = pipeline;
@@ -73,7 +73,7 @@ function change(world: World, { n, m }: Draw): Command[] {
   return [pick(commands, m)!];
 }
 
-/** A driver reads a pipeline. Its summary arrives at once, or one that was computed earlier does. */
+/** A controller reads a pipeline. Its summary arrives at once, or one that was computed earlier does. */
 function summarize(world: World, { n, m }: Draw): Command[] {
   const { state, index } = world.replica;
   const id = someGroup(world, n);
