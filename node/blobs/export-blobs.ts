@@ -41,7 +41,7 @@ export interface ExportedStore {
 
 const STATS_AT_ONCE = 16;
 
-/** The blobs in their order, in the format of export-format.ts. Small ones are read in batches. */
+/** The blobs in their order, each after its header. Small ones are read in batches. */
 export async function* exportBlobs(
   store: ExportedStore,
   wanted: readonly WantedBlob[],

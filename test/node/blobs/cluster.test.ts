@@ -128,7 +128,7 @@ class BlobCluster {
     const trees = { filesFolder: join(folder, 'inputs'), filesBytes: MIB };
     const logLevel = process.env['BLOB_TEST_LOG'] ?? 'silent';
     const blobs = await BlobHost.open(
-      { folder, capacityBytes, copies, trees, network, logLevel, mirrors, limits: { ...FAST, ...limits } },
+      { folder, capacityBytes, copies, trees, network, mirrors, limits: { ...FAST, ...limits } },
       pino({ level: logLevel }),
     );
     blobs.need({ kind: 'all', needed: [] });

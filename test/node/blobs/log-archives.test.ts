@@ -33,10 +33,10 @@ function setUp() {
     return key;
   }
   const archive = (...keys: AttemptKey[]) => storeLogs(folder, keys, (digest, bytes) => blobs.put(digest, bytes));
-  const archive = new ArchivedLogs(blobs);
+  const reader = new ArchivedLogs(blobs);
   const read = async (log: LogRecord, from: LogOffsets = BEGINNING, maxBytes: number | null = null) =>
-    await Array.fromAsync(archive.read(log, { stream: 'both', from, maxBytes }, never));
-  return { dataDir, folder, blobs, write, archive, archive, read };
+    await Array.fromAsync(reader.read(log, { stream: 'both', from, maxBytes }, never));
+  return { dataDir, folder, blobs, write, archive, reader, read };
 }
 
 /** The records that `apply` would create. */
@@ -83,10 +83,10 @@ describe('an archive of logs', () => {
   });
 
   it('finds the start of the last lines', async () => {
-    const { write, archive, archive } = setUp();
+    const { write, archive, reader } = setUp();
     const log = recordsOf(await archive(write('other\n'), write('a\nb\nc\n', `${'x'.repeat(200_000)}\nlast`)))[1];
-    expect(await archive.tail(log!, 1)).toEqual({ stdout: 4, stderr: 200_001 });
-    expect(await archive.tail(log!, 9)).toEqual(BEGINNING);
+    expect(await reader.tail(log!, 1)).toEqual({ stdout: 4, stderr: 200_001 });
+    expect(await reader.tail(log!, 9)).toEqual(BEGINNING);
   });
 
   it('skips attempts without output and those that are gone', async () => {

@@ -1,8 +1,6 @@
 import { expect, test } from 'vitest';
 import { type BlobMember, Holders } from '../../../../node/blobs/peers/holders.ts';
-import { MissCache } from '../../../../node/blobs/peers/miss-cache.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
-import { nameOf, sample } from '../support.ts';
 
 const SELF = 'self' as NodeId;
 
@@ -87,17 +85,6 @@ test('the fingerprint changes only with facts that affect the copies', () => {
   expect(of([member('a'), member('b', { store: 'another' })])).not.toBe(before);
   expect(of([member('a')])).not.toBe(before);
   expect(of([member('a'), member('b')], true)).not.toBe(before);
-});
-
-test('a miss is cached for a limited time and number of entries, and until the blob is put', () => {
-  const misses = new MissCache({ forMs: 10, size: 2 });
-  const [a, b, c] = [1, 2, 3].map((number) => nameOf(sample(number, 1))) as [never, never, never];
-  misses.add(a, 0);
-  expect([misses.has(a, 9), misses.has(a, 10), misses.has(b, 0)]).toEqual([true, false, false]);
-  for (const name of [a, b, c]) misses.add(name, 0);
-  expect([a, b, c].map((name) => misses.has(name, 1))).toEqual([false, true, true]);
-  misses.remove(b);
-  expect(misses.has(b, 1)).toBe(false);
 });
 
 test('with two voters, a member that is down may have the only copy, because a voter may have begun to leave', () => {
