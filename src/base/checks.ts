@@ -6,8 +6,10 @@ import { LIMITS } from './limits.ts';
  * schemas of the API, a check neither copies the value nor says what is wrong with it.
  *
  * Every replica has to refuse the same commands, so what an existing check accepts must never change.
+ *
+ * Without `& object`, TypeScript infers the checks of a definition only after the callbacks that need their types.
  */
-export type Check<Value = unknown> = (value: unknown) => value is Value;
+export type Check<Value = unknown> = ((value: unknown) => value is Value) & object;
 /** The type of the values that a check accepts. */
 export type Checked<One> = One extends Check<infer Value> ? Value : never;
 
@@ -109,6 +111,11 @@ export function shape<All extends Fields>(fields: All): Check<Shape<All>> {
     for (const [name, check] of entries) if (!check(value[name])) return false;
     return true;
   };
+}
+
+/** Fields that all have the same check. */
+export function eachOf<Name extends string, One extends Check>(names: readonly Name[], check: One): Record<Name, One> {
+  return Object.fromEntries(names.map((name) => [name, check])) as Record<Name, One>;
 }
 
 /** An object that has only named fields, any of which may be absent. */

@@ -22,7 +22,7 @@ export function formatTraceparent({ traceId, spanId, isSampled }: SpanContext): 
 }
 
 /** Whether it is what `formatTraceparent` returns. */
-export function isTraceparent(value: unknown): boolean {
+export function isTraceparent(value: unknown): value is string {
   const context = parseTraceparent(value);
   return context !== null && formatTraceparent(context) === value;
 }

@@ -6,7 +6,7 @@ import { couldHold, demandsOf } from '../matching/feasibility.ts';
 import { classKey } from '../queue/lane.ts';
 import { NO_USE, withOneMore } from '../queue/use.ts';
 import { subtract } from '../resources/resources.ts';
-import { roomInPools } from '../state/admission/pool-room.ts';
+import { roomInPools } from '../state/admission/capacity-for.ts';
 import {
   asHost,
   findLimit,

@@ -11,7 +11,7 @@ import { orderKey } from '../queue/lane.ts';
 import { pathOfShare } from '../queue/share-account.ts';
 import { dominantShare, NO_USE, type Use, withOneMore } from '../queue/use.ts';
 import { subtract } from '../resources/resources.ts';
-import { someRunnerCouldHold } from '../state/admission/some-runner.ts';
+import { someRunnerCouldHold } from '../state/admission/planning.ts';
 import {
   acceptsLoan,
   asHost,

@@ -14,7 +14,7 @@ import { classKey, orderKey } from '../queue/lane.ts';
 import { addUse, useOfOne, withOneLess, withOneMore } from '../queue/use.ts';
 import { matches, RUNNER_LABEL } from '../resources/constraint.ts';
 import { subtract } from '../resources/resources.ts';
-import { mayGrow } from '../state/admission/pool-room.ts';
+import { mayGrow } from '../state/admission/capacity-for.ts';
 import { lendersAmong, lends } from '../state/placement/lending.ts';
 import { liveJobsOn } from '../state/tables/queries.ts';
 import type { RunnerRecord } from '../state/tables/records.ts';

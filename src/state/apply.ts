@@ -1,11 +1,10 @@
 import { Rejection } from '../base/errors.ts';
 import { type Refusal, refuse } from '../base/refusal.ts';
 import type { ChangeEvent } from './tables/change-event.ts';
-import { ChangeSet } from './tables/change-set.ts';
-import { isTime } from './checks/checks.ts';
+import { ChangeSet, type CommandResult } from './tables/change-set.ts';
+import { isTime } from '../base/checks.ts';
 import { auditedPrincipal, describeCommand, noteCommand } from './audit-command.ts';
 import { clusterHas, refuseBelow } from './tables/cluster-level.ts';
-import type { CommandResult } from './checks/command-result.ts';
 import type { EntryPayload, Proposal } from './proposal.ts';
 import { type Command, definitionOf, neededLevel } from './commands/command.ts';
 import type { CommandDefinition } from './commands/definition.ts';
@@ -53,7 +52,7 @@ export function apply(state: ClusterState, entry: EntryPayload, index: number): 
   }
   carryOutFollowUps(changes);
   startBuffered(changes);
-  changes.audit.write(changes);
+  changes.audit.write(changes, changes.now);
   return { results, changes: changes.finish(), events: changes.events, compareFrom: changes.compareFrom };
 }
 

@@ -3,7 +3,7 @@ import type { Timestamp } from '../base/time.ts';
 import { Fault, Rejection } from '../base/errors.ts';
 import type { Job } from '../jobs/job.ts';
 import { compactJob } from '../jobs/compact-job.ts';
-import { isObject } from './checks/checks.ts';
+import { isObject } from '../base/checks.ts';
 import { type Command, type EntryPayload, isProposal, type Proposal } from './proposal.ts';
 import { fromStoredCommand, fromStoredRecord, toStoredCommand, toStoredRecord } from './stored-names.ts';
 import type { StateTable, StateTables } from './tables/tables.ts';

@@ -10,7 +10,7 @@ import { machinesOf, termsOf } from './cluster/machines.ts';
 import { lends } from './placement/lending.ts';
 import { checkResources } from './resource-invariants.ts';
 import { waitEndsAt } from './tables/derived.ts';
-import { followUpKey } from './tables/follow-up-key.ts';
+import { followUpKey } from './tables/records.ts';
 import type { JobsInOrder } from './tables/relations.ts';
 import { type ClusterState, isLive } from './tables/state.ts';
 

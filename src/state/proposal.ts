@@ -1,13 +1,23 @@
 import type { Timestamp } from '../base/time.ts';
 import type { Principal } from '../access/auth.ts';
-import { type Check, isId, isNewJobId, isPositive, isString, oneOf, optional, orNull, shape } from './checks/checks.ts';
+import {
+  type Check,
+  isId,
+  isNewJobId,
+  isPositive,
+  isString,
+  isTokenId,
+  oneOf,
+  optional,
+  orNull,
+  shape,
+} from '../base/checks.ts';
 import type { Command } from './commands/command.ts';
 
-export type { BatchKey } from './jobs/batch-keys.ts';
-export type { CommandResult } from './checks/command-result.ts';
-export type { ArchivedLog } from './commands/archive-logs.ts';
+export type { BatchKey, Idempotency } from './jobs/idempotency.ts';
+export type { CommandResult } from './tables/change-set.ts';
+export type { ArchivedLog } from './commands/logs.ts';
 export type { Command, CommandKind } from './commands/command.ts';
-export type { Idempotency } from './jobs/idempotency.ts';
 
 /**
  * Commands that one node proposes together. A proposal may be in the log twice, with any distance: a proposer that did
@@ -32,24 +42,17 @@ export interface EntryPayload {
   readonly proposals: readonly Proposal[];
 }
 
-const isPrincipalShape: Check = shape({
+export const isPrincipal: Check<Principal> = shape({
   id: isString,
-  token: orNull(isId),
+  token: orNull(isTokenId),
   kind: oneOf('token', 'system', 'local', 'job'),
   job: optional(shape({ id: isNewJobId, attempt: isPositive })),
 });
-const isProposalShape: Check = shape({
-  principal: isPrincipalShape,
+
+/** Checks only the envelope: `apply` checks and refuses each command on its own. */
+export const isProposal: Check<Proposal> = shape({
+  principal: isPrincipal,
   origin: isId,
   sequence: isPositive,
   commands: Array.isArray,
 });
-
-/** Checks only the envelope: `apply` checks and refuses each command on its own. */
-export function isProposal(value: unknown): value is Proposal {
-  return isProposalShape(value);
-}
-
-export function isPrincipal(value: unknown): value is Principal {
-  return isPrincipalShape(value);
-}

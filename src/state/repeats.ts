@@ -1,4 +1,4 @@
-import { type CommandResult, DONE } from './checks/command-result.ts';
+import { type CommandResult, DONE } from './tables/change-set.ts';
 import { type Command, definitionOf } from './commands/command.ts';
 import { hasNumber, withNumber } from './jobs/number-ranges.ts';
 import type { Caller } from './access/permissions.ts';

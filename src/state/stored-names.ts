@@ -1,5 +1,5 @@
 import type { Job } from '../jobs/job.ts';
-import { isObject } from './checks/checks.ts';
+import { isObject } from '../base/checks.ts';
 import type { Command } from './commands/command.ts';
 import type { NodeRecord } from './tables/records.ts';
 import type { StateTable, StateTables } from './tables/tables.ts';

@@ -1,7 +1,6 @@
 import type { Pipeline } from '../../src/pipelines/pipeline.ts';
-import type { CreatePipelineCommand } from '../../src/state/commands/create-pipeline.ts';
-import type { NotePipelineCommand } from '../../src/state/commands/note-pipeline.ts';
-import type { SetPipelineSettingsCommand } from '../../src/state/commands/set-pipeline-settings.ts';
+import type { CreatePipelineCommand, NotePipelineCommand } from '../../src/state/commands/pipelines.ts';
+import type { SetPipelineSettingsCommand } from '../../src/state/commands/pipeline-settings.ts';
 import { groupId, type TestReplica } from './builders.ts';
 
 export const RECORD = `sha256:${'1'.repeat(64)}`;

@@ -1,4 +1,4 @@
-import type { Progress } from '../../src/state/commands/record-test-run.ts';
+import type { Progress } from '../../src/state/commands/test-runs.ts';
 import type { Command } from '../../src/state/proposal.ts';
 import { NO_PROGRESS, type TestRunOrigin } from '../../src/test-runs/test-run.ts';
 

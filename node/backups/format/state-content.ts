@@ -2,7 +2,7 @@ import { type BlobName, formatName, type WantedBlob } from '../../../src/content
 import { type ContentRoot, type FoundContent, walkContent } from '../../../src/content/cas/walk-content.ts';
 import type { EndedAttempt } from '../../../src/jobs/job.ts';
 import { contentOf } from '../../../src/state/content/content-of.ts';
-import { copiedLogKey, logKey } from '../../../src/state/tables/log-key.ts';
+import { copiedLogKey, logKey } from '../../../src/state/tables/records.ts';
 import type { StateRecord } from '../../../src/state/tables/tables.ts';
 import { DIRECTORY_BYTES_MAX } from '../../blobs/trees/read-directory.ts';
 import { type BackupHead, readBackup } from '../../server/storage/backup-codec.ts';

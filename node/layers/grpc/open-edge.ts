@@ -7,7 +7,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { toRejection } from '../../../src/base/refusal.ts';
 import type { JobState } from '../../../src/jobs/job.ts';
-import { continuedInvocation } from '../../../src/state/commands/note-invocation.ts';
+import { continuedInvocation } from '../../../src/state/commands/invocations.ts';
 import { type Address, formatAddress, isOnLoopback } from '../../platform/net/address.ts';
 import { listenError } from '../../platform/net/listen-error.ts';
 import { ThreadConnection } from '../../platform/threads/thread-calls.ts';

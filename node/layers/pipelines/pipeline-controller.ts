@@ -8,7 +8,7 @@ import { isFinal } from '../../../src/jobs/job.ts';
 import { CHILD_LABEL, type Pipeline } from '../../../src/pipelines/pipeline.ts';
 import { identify } from '../../../src/state/access/permissions.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
-import type { NotePipelineCommand } from '../../../src/state/commands/note-pipeline.ts';
+import type { NotePipelineCommand } from '../../../src/state/commands/pipelines.ts';
 import type { PipelineContext } from '../../server/layer-port.ts';
 import { type Activity, type PipelineThreads, Unevaluable } from './pipeline-threads.ts';
 import type { Driving, Progress, ThreadCalls } from './thread/calls.ts';

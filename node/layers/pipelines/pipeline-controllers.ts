@@ -4,7 +4,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { GroupId } from '../../../src/base/ids.ts';
 import type { Pipeline } from '../../../src/pipelines/pipeline.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
-import type { NotePipelineCommand } from '../../../src/state/commands/note-pipeline.ts';
+import type { NotePipelineCommand } from '../../../src/state/commands/pipelines.ts';
 import { every, type Repeating } from '../../platform/every.ts';
 import type { PipelineContext } from '../../server/layer-port.ts';
 import { revealSecret } from '../../server/secrets/sealer.ts';

@@ -1,6 +1,6 @@
 import { Fault } from '../../../src/base/errors.ts';
 import type { Repository } from '../../../src/content/images/repository.ts';
-import type { NewName } from '../../../src/state/commands/change-names.ts';
+import type { NewName } from '../../../src/state/commands/names.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { Answer } from '../../server/http/requests/route.ts';
 import { contentAnswer, findByDigest } from './content.ts';

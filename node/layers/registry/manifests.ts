@@ -6,7 +6,7 @@ import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { nameKey, type NameReference } from '../../../src/content/content-name.ts';
 import { INDEX_ATTRIBUTE } from '../../../src/content/images/manifest-links.ts';
 import { isDigest, nameOfImage, type Repository } from '../../../src/content/images/repository.ts';
-import type { NewName } from '../../../src/state/commands/change-names.ts';
+import type { NewName } from '../../../src/state/commands/names.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import { mediaType, readBytes } from '../../server/http/requests/body.ts';

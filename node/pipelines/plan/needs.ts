@@ -1,5 +1,5 @@
 import { findCycle } from '../../../src/base/find-cycle.ts';
-import { isObject } from '../../../src/state/checks/checks.ts';
+import { isObject } from '../../../src/base/checks.ts';
 import type { KeyPath } from '../config/config.ts';
 import { type Definition, type Definitions, type Instance, interpolateMatrix, variantsOf } from './definitions.ts';
 import type { Findings } from './findings.ts';

@@ -1,5 +1,5 @@
 // The keywords that depend on a GitLab server or on its runners.
-import { isObject } from '../../../src/state/checks/checks.ts';
+import { isObject } from '../../../src/base/checks.ts';
 import type { Problem } from '../config/problem.ts';
 import type { Definition, Definitions } from './definitions.ts';
 import { Findings } from './findings.ts';

@@ -3,7 +3,7 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { Shares } from '../../../src/base/shares.ts';
 import { CACHE_SPACE, type ContentName } from '../../../src/content/content-name.ts';
-import type { DeletedName } from '../../../src/state/commands/change-names.ts';
+import type { DeletedName } from '../../../src/state/commands/names.ts';
 import type { BlobFigures } from '../../blobs/api/blob-store.ts';
 import type { Room } from '../../platform/fs/disk-room.ts';
 import type { StateAccess } from '../replica/state-access.ts';

@@ -5,12 +5,12 @@ import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { topLevelOf } from '../../../src/projects/project-settings.ts';
 import { type Caller, identify, mayIn } from '../../../src/state/access/permissions.ts';
 import { limitJob } from '../../../src/state/admission/limited-jobs.ts';
-import type { ChangeNamesCommand } from '../../../src/state/commands/change-names.ts';
+import type { ChangeNamesCommand } from '../../../src/state/commands/names.ts';
 import {
   type CreateTestRunCommand,
   resultsNamedBy,
   type UpdateTestRunCommand,
-} from '../../../src/state/commands/record-test-run.ts';
+} from '../../../src/state/commands/test-runs.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import { isExempt, type Need, type StorageLimits } from '../../blobs/needed/needs.ts';

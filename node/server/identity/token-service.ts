@@ -16,7 +16,7 @@ import type { TokenId } from '../../../src/base/ids.ts';
 import type { Job, LiveJob } from '../../../src/jobs/job.ts';
 import type { RunnerTerms } from '../../../src/matching/hosted-runner.ts';
 import type { WorkerTerms } from '../../../src/matching/worker.ts';
-import { rightsOfJob } from '../../../src/state/access/job-rights.ts';
+import { rightsOfJob } from '../../../src/state/access/permissions.ts';
 import type { TokenRecord } from '../../../src/state/tables/records.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import type { Replica } from '../replica/replica.ts';

@@ -2,7 +2,7 @@ import { decodeJwt, errors, type JWTPayload, jwtVerify, type JWTVerifyGetKey } f
 import type { IdentityProvider } from '../../../src/access/identity-provider.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { isTime } from '../../../src/state/checks/checks.ts';
+import { isTime } from '../../../src/base/checks.ts';
 
 /** With symmetric algorithms, anyone who can check a token could also sign one. */
 const ALGORITHMS = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA'];

@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
-import type { LoseRunnerCommand } from '../../../src/state/commands/lose-runner.ts';
+import type { LoseRunnerCommand } from '../../../src/state/commands/runners.ts';
 import { LOST_PER_COMMAND } from '../../../src/state/jobs/lost-attempts.ts';
 import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';

@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { membersWithEngine } from '../../../src/state/cluster/pool-members.ts';
-import type { SetPoolManagerCommand } from '../../../src/state/commands/set-pool-manager.ts';
+import type { SetPoolManagerCommand } from '../../../src/state/commands/pools.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { Replica } from '../replica/replica.ts';
 import { LEADER_TIMES } from './limits.ts';

@@ -4,7 +4,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { cancelGraceMsOf } from '../../../src/jobs/plan.ts';
-import type { EndedCommand } from '../../../src/state/commands/ended.ts';
+import type { EndedCommand } from '../../../src/state/commands/attempts.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import { attemptName } from '../../platform/attempts/attempt-layout.ts';
 import type { Replica } from '../replica/replica.ts';

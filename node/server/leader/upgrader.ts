@@ -3,7 +3,7 @@ import { membersOf } from '../../../raft/membership.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { upgradePolicyOf } from '../../../src/state/cluster/upgrade-policy.ts';
+import { upgradePolicyOf } from '../../../src/state/cluster/policies.ts';
 import { LATEST_LEVEL, levelOf, levelOfVersion, refuseBelow } from '../../../src/state/tables/cluster-level.ts';
 import type { LevelRequest } from '../p2p/dispatch-messages.ts';
 import type { Replica } from '../replica/replica.ts';

@@ -3,7 +3,7 @@ import { membersOf } from '../../../raft/membership.ts';
 import type { PeerProgress } from '../../../raft/raft.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { replaceDeadAfterMs, voterPolicyOf } from '../../../src/state/cluster/voter-policy.ts';
+import { replaceDeadAfterMs, voterPolicyOf } from '../../../src/state/cluster/policies.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { MemberReport } from '../p2p/dispatch-messages.ts';
 import type { Replica } from '../replica/replica.ts';

@@ -1,9 +1,8 @@
 import { errorMessage, Fault } from '../../../src/base/errors.ts';
 import { levelHas } from '../../../src/base/features.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
-import type { ArchiveLogsCommand } from '../../../src/state/commands/archive-logs.ts';
-import type { EndedCommand } from '../../../src/state/commands/ended.ts';
-import type { KeepLogCommand } from '../../../src/state/commands/keep-log.ts';
+import type { ArchiveLogsCommand, KeepLogCommand } from '../../../src/state/commands/logs.ts';
+import type { EndedCommand } from '../../../src/state/commands/attempts.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { LogRecord } from '../../../src/state/tables/records.ts';
 import { type LogArchive, type LogArchives, readShortLog } from '../../blobs/log-archives.ts';

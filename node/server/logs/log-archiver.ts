@@ -5,7 +5,7 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import { sleepOrAbort, sleep } from '../../../src/async/sleep.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { LOGS_PER_ARCHIVE } from '../../../src/state/commands/archive-logs.ts';
+import { LOGS_PER_ARCHIVE } from '../../../src/state/commands/logs.ts';
 import type { LogArchives } from '../../blobs/log-archives.ts';
 import {
   attemptName,

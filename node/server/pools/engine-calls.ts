@@ -4,7 +4,7 @@ import { backoffMs } from '../../../src/base/backoff.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Machine } from '../../../src/pools/machine.ts';
 import { NOT_STOPPED } from '../../../src/pools/problem.ts';
-import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
+import type { MachineChange } from '../../../src/state/commands/machines.ts';
 import type { RunnerRecord } from '../../../src/state/tables/records.ts';
 import type { EngineError, EngineMachine, MachineRequest } from '../../pools/driver.ts';
 import type { Comparison, Failure, Listing, MachineNotes, Step } from './compare-machines.ts';

@@ -8,7 +8,7 @@ import { machineName } from '../../../src/pools/machine.ts';
 import type { Pool } from '../../../src/pools/pool.ts';
 import { checkPoolFile, type PoolFile, toPoolSettings } from '../../../src/pools/settings.ts';
 import { membersWithEngine, withPlatform } from '../../../src/state/cluster/pool-members.ts';
-import { refusePool } from '../../../src/state/commands/set-pool.ts';
+import { refusePool } from '../../../src/state/commands/pools.ts';
 import type { EngineError, MachineRequest } from '../../pools/driver.ts';
 import { dispatch, type DispatchAnswer } from '../p2p/dispatch-messages.ts';
 import type { PeerNetwork } from '../p2p/network.ts';

@@ -5,8 +5,8 @@ import type { PoolDecision } from '../../../src/pools/decision.ts';
 import { isStarting, type Machine, machineName } from '../../../src/pools/machine.ts';
 import type { Pool, PoolProblem } from '../../../src/pools/pool.ts';
 import { describeLate, lateToJoinAt } from '../../../src/pools/problem.ts';
-import { isOn, machinesOf } from '../../../src/state/cluster/machines.ts';
-import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
+import { hostsWorker, machinesOf } from '../../../src/state/cluster/machines.ts';
+import type { MachineChange } from '../../../src/state/commands/machines.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { RunnerRecord, WorkerCredentialRecord } from '../../../src/state/tables/records.ts';
 import type { MachineRequest } from '../../pools/driver.ts';
@@ -263,7 +263,7 @@ export class PoolManager {
     const { state, addresses = [] } = this.#calls.listing?.machines.find((entry) => entry.id === id) ?? {};
     const isUnrecognisable = state === 'pending' && addresses.length === 0;
     return this.#untiedWorkers().some(
-      ({ credential, isBusy }) => isBusy && (isUnrecognisable || isOn({ id, addresses }, credential)),
+      ({ credential, isBusy }) => isBusy && (isUnrecognisable || hostsWorker({ id, addresses }, credential)),
     );
   }
 

@@ -1,8 +1,7 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import { followOn, type FollowOnOptions } from '../../../src/scheduling/follow-on.ts';
-import { type EndedCommand, endOf } from '../../../src/state/commands/ended.ts';
-import type { StartedCommand } from '../../../src/state/commands/started.ts';
+import { type EndedCommand, type StartedCommand, toStoredEnd } from '../../../src/state/commands/attempts.ts';
 import type { Command, CommandResult } from '../../../src/state/proposal.ts';
 import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import type { Replica } from './replica.ts';
@@ -77,7 +76,7 @@ function startCommand({ job, attempt, incarnation, at, runner, via, outputs }: S
 
 function endCommands(report: EndReport, level: number): readonly Command[] {
   const { job, attempt, incarnation, startedAt, endedAt, runner, via } = report;
-  const end = endOf(report.end, level);
+  const end = toStoredEnd(report.end, level);
   const ended: Command = {
     kind: 'ended',
     job,

@@ -4,10 +4,8 @@ import { membersOf } from '../../../raft/membership.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { errorMessage, Fault, unreachable } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import type { RotationStep } from '../../../src/state/commands/advance-key-rotation.ts';
-import type { ResealCommand } from '../../../src/state/commands/reseal.ts';
-import { isNeeded, keysOf } from '../../../src/state/keys/rotation.ts';
-import { sealedTexts, tagOf } from '../../../src/state/keys/sealed-texts.ts';
+import type { ResealCommand, RotationStep } from '../../../src/state/commands/key-rotation.ts';
+import { isKeyNeeded, keysOf, sealedTexts, tagOf } from '../../../src/state/cluster/keys.ts';
 import type { KeysRecord } from '../../../src/state/tables/records.ts';
 import { createClusterKey } from '../../platform/libp2p/cluster-key.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
@@ -104,7 +102,7 @@ export class KeyRotator {
     if (performance.now() < this.#tidyAt) return;
     this.#tidyAt = performance.now() + TIDY_MS;
     const before = keysOf(replica.state);
-    const keyIds = before.retired.filter((key) => !isNeeded(replica.state, key, now())).map(({ id }) => id);
+    const keyIds = before.retired.filter((key) => !isKeyNeeded(replica.state, key, now())).map(({ id }) => id);
     // A text that a member encrypted just before the switch may have reached the log after the rotation.
     if (keyIds.length > 0 || keys.otherKeys?.some(({ use }) => use === 'restored')) await resealAll(replica, keys);
     if (keyIds.length > 0) await this.#propose(before, { kind: 'forget', keyIds });

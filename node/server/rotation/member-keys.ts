@@ -2,7 +2,7 @@ import { membersOf } from '../../../raft/membership.ts';
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { keysOf } from '../../../src/state/keys/rotation.ts';
+import { keysOf } from '../../../src/state/cluster/keys.ts';
 import type { KeysRecord } from '../../../src/state/tables/records.ts';
 import type { KeyRing, Keys } from '../keys/key-ring.ts';
 import type { KeyRequest } from '../p2p/dispatch-messages.ts';

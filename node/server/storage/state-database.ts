@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Index } from '../../../raft/types.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { decodeRecord, encodeRecord } from '../../../src/state/codec.ts';
-import { copiedLogKey, logKey } from '../../../src/state/tables/log-key.ts';
+import { copiedLogKey, logKey } from '../../../src/state/tables/records.ts';
 import type { StateRecord } from '../../../src/state/tables/tables.ts';
 import { type Database, openDatabase } from '../../platform/fs/database.ts';
 import { seal, unseal } from './sealed.ts';

@@ -1,9 +1,8 @@
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import type { Job, LiveJob } from '../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
-import { memoryRuleOf } from '../../../src/state/placement/memory-rule.ts';
+import { liveJobsOn, memoryRuleOf } from '../../../src/state/tables/queries.ts';
 import { levelOf } from '../../../src/state/tables/cluster-level.ts';
-import { liveJobsOn } from '../../../src/state/tables/queries.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import { wantedBy } from '../../worker/images/image-sources.ts';
 import type { AssignedJob, AssignmentChange, AssignmentUpdate } from '../../worker/protocol/core.ts';

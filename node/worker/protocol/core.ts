@@ -5,8 +5,8 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { AttemptEnd, Job, LiveJob } from '../../../src/jobs/job.ts';
 import type { QueueSettings } from '../../../src/jobs/queue-settings.ts';
 import type { Resources } from '../../../src/resources/resources.ts';
-import { isAttemptEnd } from '../../../src/state/checks/attempt-end-checks.ts';
-import { isId } from '../../../src/state/checks/checks.ts';
+import { isAttemptEnd } from '../../../src/state/admission/field-checks.ts';
+import { isId } from '../../../src/base/checks.ts';
 import type { ReportResult, RevealedSecret } from '../control/control.ts';
 import { count, defineCall, defineNotification, noFields } from '../../platform/messages/message-shapes.ts';
 

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { Wire } from '../fields/wire.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { VOTER_COUNTS } from '../../state/cluster/voter-policy.ts';
+import { VOTER_COUNTS } from '../../state/cluster/policies.ts';
 import { checkInput } from '../../base/check-input.ts';
 import { issuer as issuerUrl } from '../views/identity-provider-view.ts';
 import { clusterView } from '../views/cluster-view.ts';

@@ -3,7 +3,7 @@ import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { type QueueLimits, STRATEGIES } from '../../jobs/queue-settings.ts';
 import { dominantShare } from '../../queue/use.ts';
 import { type ClusterState, settingsOf } from '../../state/tables/state.ts';
-import { memoryRuleOf } from '../../state/placement/memory-rule.ts';
+import { memoryRuleOf } from '../../state/tables/queries.ts';
 import { count } from '../fields/fields.ts';
 import { resourcesView, toResourcesView } from './resources-view.ts';
 import type { Wire } from '../fields/wire.ts';

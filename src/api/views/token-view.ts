@@ -6,7 +6,7 @@ import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { EXECUTOR_LABEL } from '../../matching/hosted-runner.ts';
 import { projectOfSpec } from '../../state/access/projects.ts';
-import type { TokenUses } from '../../state/access/token-uses.ts';
+import type { TokenUses } from '../../state/access/tokens.ts';
 import type { TokenRecord } from '../../state/tables/records.ts';
 import { count, time } from '../fields/fields.ts';
 import { toTime } from './job-view.ts';

@@ -27,3 +27,9 @@ export function submitterOf({ tokens }: ClusterState, by: Caller, { access }: Jo
   if (by.kind === 'job') return by.job.submitterToken === undefined ? {} : { submitterToken: by.job.submitterToken };
   return { submitterToken: by.token === null ? 'local' : (tokens.get(by.token)?.firstId ?? by.token) };
 }
+
+/** The caller that creates a schedule or takes it over owns it, and its jobs are submitted as that principal. */
+export function toPrincipal(caller: Caller): Principal {
+  const token = 'token' in caller ? caller.token : null;
+  return { id: caller.id, token, kind: caller.kind };
+}

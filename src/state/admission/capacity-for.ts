@@ -2,18 +2,17 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import { accepts, demandsOf, maxAttemptsOf } from '../../matching/feasibility.ts';
+import { accepts, demandsOf, maxAttemptsOf, takesJobs } from '../../matching/feasibility.ts';
 import { whyInfeasible } from '../../matching/infeasible.ts';
-import { declaredBy } from '../../matching/pool-fit.ts';
+import { declaredBy, jobsOnMachine, poolsFor, type WantedOfPool } from '../../matching/pool-fit.ts';
 import { hasTimeFor } from '../../matching/worker.ts';
+import type { Pool } from '../../pools/pool.ts';
 import { type Caller, permit } from '../access/permissions.ts';
 import { projectOfSpec } from '../access/projects.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { demandOverLimit } from './demand-over-limit.ts';
-import { isolateChild, isolateForQueue } from './isolation.ts';
+import { isolateChild } from './child-jobs.ts';
 import { limitJob } from './limited-jobs.ts';
-import { planOrRefuse } from './plan-or-refuse.ts';
-import { mayGrow, type PoolRoom, roomInPools } from './pool-room.ts';
+import { demandOverLimit, isolateForQueue, planOrRefuse } from './planning.ts';
 
 export interface PlatformCapacity {
   readonly os: string;
@@ -73,4 +72,33 @@ export function capacityFor(
     platforms.set(`${os} ${arch}`, { os, arch, runners, jobs: jobs + room.jobs, pools: [...pools, room] });
   }
   return [...platforms.values()].sort((a, b) => b.jobs - a.jobs);
+}
+
+/** What a pool can add to the ready runners. */
+export interface PoolRoom {
+  readonly pool: Pool;
+  /** Including those that are starting, and those that would replace draining ones. */
+  readonly machines: number;
+  /** How many such jobs they hold together. */
+  readonly jobs: number;
+}
+
+/** The pools that could run such a job and do not have their `max` of ready machines. */
+export function roomInPools({ pools, machines, runners }: ClusterState, wanted: WantedOfPool): PoolRoom[] {
+  const fitting = pools.size === 0 ? [] : poolsFor(pools.values(), wanted);
+  if (fitting.length === 0) return [];
+  const ready = new Map<string, number>();
+  for (const { pool, worker } of machines.values()) {
+    const runner = worker === undefined ? undefined : runners.get(worker);
+    if (runner !== undefined && takesJobs(runner)) ready.set(pool, (ready.get(pool) ?? 0) + 1);
+  }
+  return fitting.flatMap((pool) => {
+    const more = pool.settings.max - (ready.get(pool.name) ?? 0);
+    return more > 0 ? [{ pool, machines: more, jobs: more * jobsOnMachine(pool, wanted) }] : [];
+  });
+}
+
+/** Whether a pool would request a machine now if a job needed one. */
+export function mayGrow({ state, problem }: Pool, now: Timestamp): boolean {
+  return state === 'active' && (problem === null || problem.retryAt <= now);
 }

@@ -1,27 +1,31 @@
 import {
   allowsIn,
   areWithin,
+  type Grant,
   isAmong,
   type JobLimits,
   limitsOf,
   ROLES,
+  scopeNotHeld,
   SEPARATED,
   submissionGrants,
 } from '../../access/grants.ts';
 import { ACCESS_SCOPES, refuseWithoutAccess } from '../../access/job-access.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { clusterImage, fullName } from '../../content/images/image-name.ts';
-import { isolationOf } from '../../jobs/isolation.ts';
-import type { Author } from '../../jobs/group.ts';
-import type { Job } from '../../jobs/job.ts';
-import { DEFAULT_NAME, DEFAULT_PRIORITY } from '../../jobs/plan.ts';
-import type { JobSpec } from '../../jobs/spec.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
+import { clusterImage, fullName } from '../../content/images/image-name.ts';
+import type { Author } from '../../jobs/group.ts';
+import { isolationOf } from '../../jobs/isolation.ts';
+import type { Job } from '../../jobs/job.ts';
+import { confinePriority, DEFAULT_NAME, DEFAULT_PRIORITY, type JobPlan } from '../../jobs/plan.ts';
+import type { JobSpec } from '../../jobs/spec.ts';
 import { formatConstraint } from '../../resources/constraint.ts';
 import type { Caller, JobCaller } from '../access/permissions.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import { refusePrivateSecrets, secretsOf } from '../tables/secrets.ts';
-import { isolateChild } from './isolation.ts';
-import { planOrRefuse } from './plan-or-refuse.ts';
+import type { ClusterState } from '../tables/state.ts';
+import { isolateChild } from './child-jobs.ts';
+import { planOrRefuse } from './planning.ts';
 
 export interface LimitedJob {
   readonly spec: JobSpec;
@@ -99,7 +103,7 @@ function rightsOfParent({ spec, limits, depth = 0, inCi }: Job, project: string)
  * As `limitStoredJob`, for a spec that the cluster has not seen yet, such as the next job of a stored pipeline.
  * @param author the rights with which it was written; undefined: they were not limited
  */
-export function limitJobOf(author: Author | undefined, caller: Caller, given: JobSpec): LimitedJob | Refusal {
+export function limitAuthoredJob(author: Author | undefined, caller: Caller, given: JobSpec): LimitedJob | Refusal {
   if (author === undefined) return limitJob(caller, given);
   const { job, ...rights } = author;
   const spec = job === undefined ? given : (refusePrivateSecrets(job, given) ?? isolateChild(job, given));
@@ -240,4 +244,32 @@ function refuseImages(
 function imagesOf({ image, services }: JobSpec): readonly string[] {
   const all = [image, ...(Array.isArray(services) ? services.map((service) => service?.image) : [])];
   return all.map((one) => (typeof one === 'object' ? one?.name : one)).filter((name) => typeof name === 'string');
+}
+
+/**
+ * Priorities come before shares, so a team could take the whole cluster with a high one. Unless its grant names a highest
+ * priority, what a limited token asks for above the default therefore counts only within the project (ADR 67).
+ */
+export function scopePriority(
+  state: ClusterState,
+  plan: JobPlan,
+  limits: JobLimits | undefined,
+): Pick<Job, 'plan' | 'priorityScope'> {
+  const isConfined = limits !== undefined && limits.priority === undefined && plan.priority > DEFAULT_PRIORITY;
+  return isConfined && clusterHas(state, 'priorityScopes')
+    ? { plan: confinePriority(plan), priorityScope: 'project' }
+    : { plan };
+}
+
+/** A token whose high priorities count only within its project must not obtain one whose priorities count everywhere. */
+export function refuseWiderPriority(
+  state: ClusterState,
+  caller: Caller,
+  grants: readonly Grant[] = [],
+): Refusal | null {
+  if (caller.kind !== 'token' || !clusterHas(state, 'priorityScopes')) return null;
+  const held = { ...caller, grants: (caller.grants ?? []).map((grant) => ({ priority: DEFAULT_PRIORITY, ...grant })) };
+  const wider = grants.find((grant) => grant.priority !== undefined && scopeNotHeld(held, grant) !== null);
+  if (wider === undefined) return null;
+  return refuse('forbidden', `this needs a token with the highest priority ${wider.priority} or more`, 'grants');
 }

@@ -42,7 +42,7 @@ function intersect(a: readonly string[] | undefined, b: readonly string[] | unde
 }
 
 /** Gives the runner of a machine, if there is one, the projects of its pool, and begins or cancels its drain. */
-export function updateRunnerOf(changes: ChangeSet, { name, worker: id, state: wanted }: Machine): void {
+export function updateMachineRunner(changes: ChangeSet, { name, worker: id, state: wanted }: Machine): void {
   const { state } = changes;
   const credential = id && state.workerCredentials.get(id);
   const runner = id && state.runners.get(id);
@@ -59,7 +59,7 @@ export function updateRunnerOf(changes: ChangeSet, { name, worker: id, state: wa
   });
 }
 
-/** Must be called when a worker has registered, and when one with a runner was tied to its machine. */
+/** Must be called when a worker has registered, and when one with a runner was bound to its machine. */
 export function noteJoined(changes: ChangeSet, name: string): void {
   const { state, now } = changes;
   const known = state.machines.get(name);
@@ -69,7 +69,7 @@ export function noteJoined(changes: ChangeSet, name: string): void {
   const { lostAt: _, lacks: __, ...rest } = known;
   const { message: ___, ...silent } = rest;
   const isNew = known.joinedAt === undefined;
-  const lacks = known.revision === pool.revision ? lackOf(pool.settings.machine, runner) : undefined;
+  const lacks = known.revision === pool.revision ? describeLack(pool.settings.machine, runner) : undefined;
   const machine: Machine = {
     ...(isNew ? { ...silent, state: 'running', changedAt: now.at, joinedAt: now.at } : rest),
     ...(runner.worker?.lostAt !== undefined && { lostAt: runner.worker.lostAt }),
@@ -78,7 +78,7 @@ export function noteJoined(changes: ChangeSet, name: string): void {
   putMachine(changes, machine);
   if (lacks !== undefined && runner.state === 'ready' && clusterHas(state, 'drainingOfLackingMachines'))
     changes.putRunner({ ...runner, state: 'draining' });
-  updateRunnerOf(changes, machine);
+  updateMachineRunner(changes, machine);
   if (!isNew) return;
   const tookMs = Math.max(0, now.at - known.requestedAt);
   changes.put(state.pools, pool.name, { ...pool, startMs: Math.round((3 * (pool.startMs ?? tookMs) + tookMs) / 4) });
@@ -95,7 +95,7 @@ export function spellAsPool(state: ClusterState, worker: NodeId, labels: RunnerR
 }
 
 /** Free disk space varies, so it is not compared. */
-function lackOf({ total, labels }: MachineSettings, runner: RunnerRecord): string | undefined {
+function describeLack({ total, labels }: MachineSettings, runner: RunnerRecord): string | undefined {
   const [label] = Object.keys(labels)
     .filter((name) => runner.labels[name] !== labels[name])
     .sort();
@@ -123,7 +123,7 @@ function whyLeft({ joinedAt, lostAt }: Machine): string {
 }
 
 /** Whether a worker with a shared token runs on this machine. */
-export function isOn(
+export function hostsWorker(
   { id, addresses }: Pick<Machine, 'id' | 'addresses'>,
   worker: Pick<WorkerCredentialRecord, 'name' | 'addresses'>,
 ): boolean {
@@ -136,7 +136,7 @@ export function awaitsWorker({ state, worker }: Machine): boolean {
 }
 
 /** Makes a worker that has a credential the one of a machine that awaits its worker. */
-export function tie(changes: ChangeSet, machine: Machine, worker: NodeId): void {
+export function bindWorker(changes: ChangeSet, machine: Machine, worker: NodeId): void {
   const { workerCredentials } = changes.state;
   const credential = workerCredentials.get(worker);
   if (credential === undefined) return;

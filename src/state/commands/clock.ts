@@ -1,28 +1,29 @@
+import { isNewJobId, isTime, listOf } from '../../base/checks.ts';
+import { unreachable } from '../../base/errors.ts';
 import type { GroupId, JobId, NodeId } from '../../base/ids.ts';
+import { refuse } from '../../base/refusal.ts';
+import type { Timestamp } from '../../base/time.ts';
 import { withPrecaution } from '../../jobs/interruptions.ts';
 import { expireJob, extendClaim, releaseJob } from '../../jobs/lifecycle.ts';
+import { restartWait } from '../../jobs/restart-wait.ts';
+import { firedAfter, type Schedule, type Timing } from '../../schedules/schedule.ts';
 import { asLost } from '../../test-runs/test-run.ts';
-import type { ChangeSet } from '../tables/change-set.ts';
-import { DONE } from '../checks/command-result.ts';
+import { removeRunner } from '../cluster/removal.ts';
+import { releasePermits, restartLeases } from '../jobs/lost-attempts.ts';
+import { removePipeline } from '../jobs/pipelines.ts';
+import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import type { Due } from '../tables/due-times.ts';
-import { removeRunner } from '../cluster/members.ts';
-import { releasePermits } from '../jobs/leased-permits.ts';
-import { removePipeline } from '../pipelines/pipelines.ts';
 import { isLive } from '../tables/state.ts';
 import type { StateTable } from '../tables/tables.ts';
-import { type CommandDefinition, fieldsOf } from './definition.ts';
-
-/** From the leader, when something is due: releases of jobs, queue timeouts, the expiry of records. */
-export interface ClockCommand {
-  readonly kind: 'clock';
-}
+import { defineCommand } from './definition.ts';
 
 /** Due things that one command processes, so that no entry takes long. The leader proposes the next one at once. */
 const DUE_PER_CLOCK = 1000;
 
-export const clock: CommandDefinition<ClockCommand> = {
+/** From the leader, when something is due: releases of jobs, queue timeouts, the expiry of records. */
+export const clock = defineCommand({
   kind: 'clock',
-  isValid: fieldsOf<ClockCommand>({}),
+  fields: {},
   scope: null,
   system: 'may',
   apply(changes) {
@@ -35,9 +36,9 @@ export const clock: CommandDefinition<ClockCommand> = {
     }
     return DONE;
   },
-};
+});
 
-function carryOut(changes: ChangeSet, { kind, key }: Due): void {
+function carryOut(changes: ChangeSet, { kind, key }: Due<StateTable | 'claim'>): void {
   switch (kind) {
     case 'job':
       return carryOutJob(changes, key as JobId);
@@ -90,3 +91,76 @@ function carryOutJob(changes: ChangeSet, id: JobId): void {
   const { now } = changes;
   changes.putJob(job, job.precaution ? withPrecaution({ ...job, index: now.index }, null) : expireJob(job, now));
 }
+
+/** Smaller differences disappear because the leader lets the time pass more slowly. */
+export const SET_BACK_FROM_MS = 10_000;
+
+/**
+ * From the leader, when the time of the log is far ahead of the clocks of most voters. It is the only way in which that
+ * time goes back. The leader then lets jobs wait again with `restartWaits`.
+ */
+export const setClock = defineCommand({
+  kind: 'setClock',
+  fields: { at: isTime },
+  feature: 'clockCorrection',
+  scope: null,
+  system: 'may',
+  apply(changes, { at }) {
+    const { state, now } = changes;
+    if (state.cluster === null) return refuse('wrongState', 'there is no cluster yet');
+    // Another leader may have set it back meanwhile.
+    if (state.cluster.clock - at < SET_BACK_FROM_MS) return DONE;
+    const { lostPace: _, ...cluster } = state.cluster;
+    state.cluster = { ...cluster, clock: at };
+    // What follows in this entry must not use the time that was ahead.
+    changes.now = { ...now, at };
+    restartLeases(changes);
+    // Sorted, because the order in memory is not the same at every replica.
+    for (const key of [...state.schedules.keys()].toSorted()) {
+      const schedule = state.schedules.get(key);
+      if (schedule === undefined) continue;
+      const timing: Timing = isPlannedFor(schedule, at) ? schedule.timing : { state: 'unplanned', after: at };
+      const firedEarly = firedAfter(schedule, at);
+      if (timing === schedule.timing && firedEarly.length === 0) continue;
+      changes.putSchedule({ ...schedule, timing, firedEarly, index: now.index });
+    }
+    return DONE;
+  },
+});
+
+/** Whether the timing of a schedule is right although the time is now `at` again, and not later. */
+function isPlannedFor({ timing }: Schedule, at: Timestamp): boolean {
+  switch (timing.state) {
+    case 'paused':
+      return true;
+    case 'unplanned':
+      return timing.after <= at;
+    case 'planned':
+      return timing.at <= at;
+    case 'over':
+      // Its last time may come only now.
+      return false;
+    default:
+      return unreachable(timing);
+  }
+}
+
+/** Jobs in one command, so that no entry takes long. */
+export const WAITS_PER_COMMAND = 1000;
+
+/** From the leader, for jobs whose deadlines were computed while the time of the log was ahead. */
+export const restartWaits = defineCommand({
+  kind: 'restartWaits',
+  fields: { jobs: listOf(WAITS_PER_COMMAND, isNewJobId) },
+  feature: 'clockCorrection',
+  scope: null,
+  system: 'may',
+  apply(changes, { jobs }) {
+    for (const id of jobs) {
+      const job = changes.state.jobs.get(id);
+      const restarted = job === undefined ? null : restartWait(job, changes.now);
+      if (job !== undefined && restarted !== null) changes.putJob(job, restarted);
+    }
+    return DONE;
+  },
+});

@@ -1,9 +1,7 @@
 import * as table from './table.ts';
 import { FEATURES, FIRST_LEVEL, levelNeededFor } from '../../base/features.ts';
-import { isObject } from '../checks/checks.ts';
-import type { CommandDefinition } from './definition.ts';
-
-type CommandOf<Definition> = Definition extends CommandDefinition<infer One> ? One : never;
+import { isObject } from '../../base/checks.ts';
+import type { CommandDefinition, CommandOf } from './definition.ts';
 
 /** Any command that the log may carry, as `table.ts` lists them. */
 export type Command = CommandOf<(typeof table)[keyof typeof table]>;

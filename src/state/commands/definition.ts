@@ -1,15 +1,10 @@
 import type { AuditChain, AuditKind } from '../../access/audit/entry.ts';
+import { type Check, type Fields, shape, type Variant } from '../../base/checks.ts';
 import type { Feature, UsedFeatures } from '../../base/features.ts';
 import type { Refusal } from '../../base/refusal.ts';
 import type { Caller, JobCaller, ProposalRule } from '../access/permissions.ts';
-import { type Check, type ChecksOf, shape } from '../checks/checks.ts';
-import type { CommandResult } from '../checks/command-result.ts';
-import type { ChangeSet } from '../tables/change-set.ts';
+import type { ChangeSet, CommandResult } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
-
-interface AnyCommand {
-  readonly kind: string;
-}
 
 export interface AuditedCommand {
   /** The name of the endpoint in the API. */
@@ -31,14 +26,13 @@ export interface AuditedCommand {
  * The definition of one kind of command. `apply` first checks whether the command is valid, then
  * whether its proposer may propose this kind, then whether a job may do it with its own token, and then applies it.
  */
-export interface CommandDefinition<Command extends AnyCommand> extends ProposalRule<Command> {
-  readonly kind: Command['kind'];
+export interface CommandDefinition<Command> extends ProposalRule<Command> {
   /** What the cluster must have before it may be proposed. Absent: the command exists since version 0.1. */
   readonly feature?: Feature;
   /** The same for fields that came later than the command itself. */
   readonly featuresOfFields?: (command: Command) => UsedFeatures;
   /** Whether a value of this kind from the log has the fields of the command. */
-  readonly isValid: Check;
+  readonly isValid: Check<Command>;
   /** What a running job may do with the token in its environment. Absent: nothing of this kind. */
   readonly permitJob?: (state: ClusterState, caller: JobCaller, command: Command) => Refusal | null;
   /**
@@ -55,7 +49,19 @@ export interface CommandDefinition<Command extends AnyCommand> extends ProposalR
   readonly repeat?: (state: ClusterState, command: Command, by: Caller) => CommandResult | null;
 }
 
-/** Checks the fields of a command, all of them but its kind, by which its definition was found. */
-export function fieldsOf<Command extends AnyCommand>(checks: ChecksOf<Omit<Command, 'kind'>>): Check {
-  return shape(checks);
+/**
+ * The type of the commands of a definition. If `apply` calls a function that uses this type, `apply` must declare its
+ * return type, or the inference is circular.
+ */
+export type CommandOf<Definition> = Definition extends { readonly isValid: Check<infer Command> } ? Command : never;
+
+/** Declares a command. Its type and its validation both follow from `fields`. */
+export function defineCommand<const Kind extends string, All extends Fields>({
+  fields,
+  ...rules
+}: { readonly kind: Kind; readonly fields: All } & NoInfer<
+  Omit<CommandDefinition<Variant<Kind, All>>, 'kind' | 'isValid'>
+>): CommandDefinition<Variant<Kind, All>> {
+  // The kind needs no check, because the definition is found by it.
+  return { ...rules, isValid: shape(fields) as Check<Variant<Kind, All>> };
 }

@@ -1,29 +1,20 @@
-import type { JobId } from '../../base/ids.ts';
-import type { Job } from '../../jobs/job.ts';
-import { storedBy, type StoredBytes } from '../../projects/stored-bytes.ts';
+import {
+  type Checked,
+  type ChecksOf,
+  isCount,
+  isName,
+  isNewJobId,
+  listOf,
+  optional,
+  shape,
+} from '../../base/checks.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { type ChecksOf, isCount, isName, isNewJobId, listOf, optional, shape } from '../checks/checks.ts';
-import { DONE } from '../checks/command-result.ts';
+import type { Job } from '../../jobs/job.ts';
+import { DEFAULT_NAME } from '../../jobs/plan.ts';
+import { storedBy, type StoredBytes } from '../../projects/stored-bytes.ts';
+import { DONE } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { type CommandDefinition, fieldsOf } from './definition.ts';
-
-/** From the leader: removes final jobs that were kept long enough, or of which there are too many. */
-export interface PurgeCommand {
-  readonly kind: 'purge';
-  /** Final jobs are not in memory: `index` is that of the record that the leader read, which made the job final. */
-  readonly jobs: readonly PurgedJob[];
-  /** All jobs were read when at least this entry was applied. Needed if any of them has `stored`. */
-  readonly readAt?: number;
-}
-
-export interface PurgedJob {
-  readonly job: JobId;
-  readonly index: number;
-  /** Absent: it is not known, as at level 1. */
-  readonly project?: string;
-  /** Absent: nothing that the cluster counted. */
-  readonly stored?: StoredBytes;
-}
+import { defineCommand } from './definition.ts';
 
 /** Jobs that one entry purges, so that none takes long. */
 export const JOBS_PER_PURGE = 1000;
@@ -35,17 +26,26 @@ export function purgedJob({ id, index }: Pick<Job, 'id' | 'index'>, record: Job 
   return { job: id, index, project: record.plan.project, ...(files + logs > 0 && { stored: { files, logs } }) };
 }
 
-export const isPurgedJob = shape({
+const isPurgedJob = shape({
   job: isNewJobId,
   index: isCount,
+  /** Absent: it is not known, as at level 1. */
   project: optional(isName),
+  /** Absent: nothing that the cluster counted. */
   stored: optional(shape({ files: isCount, logs: isCount } satisfies ChecksOf<StoredBytes>)),
-} satisfies ChecksOf<PurgedJob>);
+});
+export type PurgedJob = Checked<typeof isPurgedJob>;
 
-export const purge: CommandDefinition<PurgeCommand> = {
+/** From the leader: removes final jobs that were kept long enough, or of which there are too many. */
+export const purge = defineCommand({
   kind: 'purge',
+  fields: {
+    /** Final jobs are not in memory: `index` is that of the record that the leader read, which made the job final. */
+    jobs: listOf(JOBS_PER_PURGE, isPurgedJob),
+    /** All jobs were read when at least this entry was applied. Needed if any of them has `stored`. */
+    readAt: optional(isCount),
+  },
   featuresOfFields: ({ readAt }) => [readAt !== undefined && 'storedBytes'],
-  isValid: fieldsOf<PurgeCommand>({ jobs: listOf(JOBS_PER_PURGE, isPurgedJob), readAt: optional(isCount) }),
   scope: null,
   system: 'may',
   /** A job that was revived since its record was read stays, also when it is final again. */
@@ -65,9 +65,31 @@ export const purge: CommandDefinition<PurgeCommand> = {
     if (counted && cluster !== null) changes.state.cluster = { ...cluster, purgedAt: changes.now.index };
     return DONE;
   },
-};
+});
 
 /** Refuses a command with a final job that was read at this index, if that job may have been purged since. */
 export function refuseIfPurgedSince({ cluster }: ClusterState, readAt: number): Refusal | null {
   return (cluster?.purgedAt ?? 0) > readAt ? refuse('conflict', 'other jobs were purged meanwhile') : null;
 }
+
+/** Purges a final job before its retention ends, so that its outputs and logs no longer count for its project. */
+export const deleteJob = defineCommand({
+  kind: 'deleteJob',
+  fields: {
+    purged: isPurgedJob,
+    /** The job was read when at least this entry was applied. */
+    readAt: isCount,
+  },
+  feature: 'jobDeletion',
+  scope: 'jobs:write',
+  system: 'mayNot',
+  projectsOf: (_, { purged }) => [purged.project ?? DEFAULT_NAME],
+  audit: ({ purged }) => ({ action: 'deleteJob', kind: 'job', objects: [purged.job] }),
+  apply(changes, { purged, readAt }, caller) {
+    const { jobs, revived } = changes.state;
+    if (jobs.has(purged.job) || (revived.get(purged.job)?.index ?? 0) > purged.index) {
+      return refuse('wrongState', 'the job has been retried since it was read');
+    }
+    return purge.apply(changes, { kind: 'purge', jobs: [purged], readAt }, caller);
+  },
+});

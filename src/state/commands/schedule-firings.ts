@@ -1,21 +1,164 @@
-import { unreachable } from '../../base/errors.ts';
+import {
+  type Check,
+  isCount,
+  isName,
+  isNewJobId,
+  isTime,
+  oneOf,
+  optional,
+  orNull,
+  shape,
+  textOf,
+} from '../../base/checks.ts';
+import { type RejectionCode, unreachable } from '../../base/errors.ts';
 import type { JobId } from '../../base/ids.ts';
-import { refuse } from '../../base/refusal.ts';
-import { type BufferedFiring, note, type Schedule } from '../../schedules/schedule.ts';
-import { countUnfinished, jobsKeyOf } from '../jobs/schedules.ts';
-import { storedText } from '../jobs/stored-text.ts';
-import type { ChangeSet } from '../tables/change-set.ts';
-import type { CommandResult } from '../checks/command-result.ts';
-import { submit, submitAs } from './submit.ts';
-import { limitStoredJob } from '../admission/limited-jobs.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import { NO_PROJECT } from '../../base/shares.ts';
+import type { ScopedName } from '../../projects/project-names.ts';
+import { type BufferedFiring, failToPlan, note, planNext, type Schedule } from '../../schedules/schedule.ts';
+import { toPrincipal } from '../access/delegation.ts';
 import { type Caller, identify, permit } from '../access/permissions.ts';
+import { projectsOfSchedule } from '../access/projects.ts';
+import { limitStoredJob } from '../admission/limited-jobs.ts';
+import { isIdempotency, knownRequest, noteRequest, refuseKey, repeatedRequest } from '../jobs/idempotency.ts';
+import { storedText } from '../jobs/stored-text.ts';
+import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
+import { featuresOfName } from '../tables/project-table.ts';
+import type { ClusterState } from '../tables/state.ts';
+import { defineCommand } from './definition.ts';
+import { countUnfinished, findSchedule, jobsKeyOf, SCHEDULE_NAME_FIELDS } from './schedules.ts';
+import { submit, submitAs } from './submit.ts';
+
+const MAX_MESSAGE_LENGTH = 4096;
+
+/** From the leader, which knows cron lines and time zones: when a schedule fires next. */
+export const planSchedule = defineCommand({
+  kind: 'planSchedule',
+  fields: {
+    ...SCHEDULE_NAME_FIELDS,
+    revision: isCount,
+    after: isTime,
+    /** The first time after `after`; null: there is none. */
+    next: orNull(isTime),
+    /** Why its line cannot be read; null: it can. */
+    problem: orNull(shape({ code: isName as Check<RejectionCode>, message: textOf(MAX_MESSAGE_LENGTH) })),
+  },
+  featuresOfFields: featuresOfName,
+  scope: null,
+  system: 'may',
+  apply(changes, command) {
+    const { now } = changes;
+    const { after, next, problem } = command;
+    const schedule = findUnchanged(changes.state, command);
+    if ('code' in schedule) return schedule;
+    const { timing } = schedule;
+    const isUnplanned = timing.state === 'unplanned' && timing.after === after;
+    // Its line may turn out to be unreadable when its time has come.
+    const isDue = timing.state === 'planned' && timing.at === after && problem !== null;
+    if (!isUnplanned && !isDue) return refuse('wrongState', 'the schedule is not waiting to be planned from that time');
+    if (next !== null && next <= after) return refuse('invalidRequest', 'the next time must be after the previous one');
+    changes.putSchedule(
+      problem === null ? planNext(schedule, next, now) : failToPlan(schedule, problem.code, problem.message, now),
+    );
+    return DONE;
+  },
+});
+
+/**
+ * From the leader, when the time `due` of a schedule has come. Of all its times that have come since, only the last
+ * one, `latest`, is fired.
+ */
+export const fireSchedule = defineCommand({
+  kind: 'fireSchedule',
+  fields: {
+    ...SCHEDULE_NAME_FIELDS,
+    revision: isCount,
+    due: isTime,
+    latest: isTime,
+    /** The first time after `latest`; null: there is none. */
+    next: orNull(isTime),
+    /** The times from `due` to before `latest`. */
+    missed: shape({ count: isCount, of: oneOf('exact', 'atLeast') }),
+    job: isNewJobId,
+  },
+  featuresOfFields: featuresOfName,
+  scope: null,
+  system: 'may',
+  /** Fires once for each due time: a second command for it finds that another time is due. */
+  apply(changes, command) {
+    const { now } = changes;
+    const { due, latest, next, missed, job } = command;
+    const schedule = findUnchanged(changes.state, command);
+    if ('code' in schedule) return schedule;
+    const { timing } = schedule;
+    if (timing.state !== 'planned' || timing.at !== due)
+      return refuse('wrongState', 'the schedule is not due at that time');
+    if (latest > now.at) return refuse('wrongState', 'the schedule is not due yet');
+    const isSound = latest >= due && latest > due === missed.count > 0 && (next === null || next > latest);
+    if (!isSound) return refuse('invalidRequest', 'the times of the firing contradict each other');
+    const isTooLate = now.at - latest > schedule.catchUpMs;
+    const count = missed.count + (isTooLate ? 1 : 0);
+    let fired = planNext(schedule, next, now);
+    if (count > 0) {
+      const missing = { ...fired, missed: missed.of === 'atLeast' ? missed.of : fired.missed };
+      fired = note(missing, { due, at: now.at, outcome: 'missed', count }, now);
+    }
+    const isOver = isTooLate || schedule.firedEarly?.includes(latest) === true;
+    changes.putSchedule(isOver ? fired : startFiring(changes, fired, { due: latest, job, by: schedule.owner }));
+    return DONE;
+  },
+});
+
+/** Fires a schedule at once, on behalf of the principal that proposes it. */
+export const triggerSchedule = defineCommand({
+  kind: 'triggerSchedule',
+  fields: {
+    ...SCHEDULE_NAME_FIELDS,
+    /** The id for the new job. */
+    job: isNewJobId,
+    /** Absent: none. */
+    idempotency: optional(orNull(isIdempotency)),
+  },
+  featuresOfFields: featuresOfName,
+  scope: 'jobs:write',
+  system: 'mayNot',
+  projectsOf: projectsOfSchedule,
+  audit: ({ name }) => ({ action: 'triggerSchedule', kind: 'schedule', objects: [name], effect: 'createOnly' }),
+  /** The reason why it cannot fire is returned and not recorded in the schedule. */
+  apply(changes, command, caller) {
+    const { name, job, idempotency = null } = command;
+    const known = knownRequest(changes.state, idempotency, caller, 'job');
+    const [project = NO_PROJECT] = projectsOfSchedule(changes.state, command);
+    const refusal = known ?? refuseKey(changes.state, idempotency, project);
+    if (refusal !== null) return refusal;
+    const schedule = findSchedule(changes.state, command);
+    if ('code' in schedule) return schedule;
+    if (schedule.mode === 'paused') return refuse('schedulePaused', `the schedule ${name} is paused`);
+    const fired = startFiring(changes, schedule, { due: null, job, by: toPrincipal(caller) });
+    const last = fired.firings.at(-1);
+    if (last?.outcome === 'refused') return refuse(last.code, last.message);
+    if (last?.outcome === 'skipped') {
+      return refuse('scheduleBusy', `a job of ${name} is not final yet, and its overlap is ${schedule.overlap}`);
+    }
+    changes.putSchedule(fired);
+    return noteRequest(changes, idempotency, caller, { job }, project) ?? { ok: true, job };
+  },
+  repeat: (state, { job, idempotency = null }, by) => repeatedRequest(state, idempotency, by, { job }),
+});
+
+/** The schedule as it was when the leader looked at it, or a refusal if it was changed since. */
+function findUnchanged(state: ClusterState, command: ScopedName & { readonly revision: number }): Schedule | Refusal {
+  const schedule = findSchedule(state, command);
+  if ('code' in schedule || schedule.revision === command.revision) return schedule;
+  return refuse('wrongState', 'the schedule was changed meanwhile');
+}
 
 /**
  * Submits the job of a firing, or does what the overlap of the schedule says while an earlier job of it is not final.
  *
  * @returns the schedule with the firing in its history, which the caller puts into the state
  */
-export function startFiring(changes: ChangeSet, schedule: Schedule, firing: BufferedFiring): Schedule {
+function startFiring(changes: ChangeSet, schedule: Schedule, firing: BufferedFiring): Schedule {
   const { now, state } = changes;
   const { overlap, buffered } = schedule;
   if (overlap === 'allowAll' || countUnfinished(state, schedule) === 0) {

@@ -1,93 +1,41 @@
 /**
- * Every command that the log may contain, one per line. Some are stored under older names: see `stored-names.ts`.
+ * Every command that the log may contain, by subject. Some are stored under older names: see `stored-names.ts`.
  */
 export { submit } from './submit.ts';
-export { addWaiter } from './add-waiter.ts';
-export { registerWorker } from './register-worker.ts';
-export { removeWaiter } from './remove-waiter.ts';
-export { cancel } from './cancel.ts';
-export { retry } from './retry.ts';
-export { assign } from './assign.ts';
-export { handBack } from './hand-back.ts';
-export { preempt } from './preempt.ts';
-export { lendPermit } from './lend-permit.ts';
-export { endDeadlock } from './end-deadlock.ts';
-export { started } from './started.ts';
-export { ended } from './ended.ts';
-export { archiveLogs } from './archive-logs.ts';
-export { keepLog } from './keep-log.ts';
-export { purge } from './purge.ts';
-export { clock } from './clock.ts';
-export { setClock } from './set-clock.ts';
-export { restartWaits } from './restart-waits.ts';
-export { noteInvocation } from './note-invocation.ts';
-export { cancelTestRun, createTestRun, updateTestRun } from './record-test-run.ts';
-export { createGroup } from './create-group.ts';
-export { closeGroup } from './close-group.ts';
-export { cancelGroup } from './cancel-group.ts';
-export { createPipeline } from './create-pipeline.ts';
-export { notePipeline } from './note-pipeline.ts';
-export { resumePipeline } from './resume-pipeline.ts';
-export { cancelPipeline } from './cancel-pipeline.ts';
-export { setPipelineSettings } from './set-pipeline-settings.ts';
-export { deletePipelineSettings } from './delete-pipeline-settings.ts';
-export { createSchedule } from './create-schedule.ts';
-export { setSchedule } from './set-schedule.ts';
-export { deleteSchedule } from './delete-schedule.ts';
-export { triggerSchedule } from './trigger-schedule.ts';
-export { planSchedule } from './plan-schedule.ts';
-export { fireSchedule } from './fire-schedule.ts';
-export { setSecret } from './set-secret.ts';
-export { deleteSecret } from './delete-secret.ts';
-export { changeNames } from './change-names.ts';
-export { deleteJob } from './delete-job.ts';
-export { deleteManifest } from './delete-manifest.ts';
-export { useName } from './use-name.ts';
-export { setQueue } from './set-queue.ts';
-export { resetQueue } from './reset-queue.ts';
-export { setProject } from './set-project.ts';
-export { deleteProject } from './delete-project.ts';
-export { registerRunner } from './register-runner.ts';
-export { loseRunner } from './lose-runner.ts';
-export { leaveRunner } from './leave-runner.ts';
-export { stopRunner } from './stop-runner.ts';
-export { drainRunner } from './drain-runner.ts';
-export { admitWorker } from './admit-worker.ts';
-export { admitMachine } from './admit-machine.ts';
-export { setPool } from './set-pool.ts';
-export { pausePool } from './pause-pool.ts';
-export { deletePool } from './delete-pool.ts';
-export { setPoolManager } from './set-pool-manager.ts';
-export { changeMachines } from './change-machines.ts';
-export { announceNode } from './announce-node.ts';
-export { setDesiredRole } from './set-desired-role.ts';
-export { setVoterPolicy } from './set-voter-policy.ts';
-export { forgetNode } from './forget-node.ts';
-export { createToken } from './create-token.ts';
-export { revokeToken } from './revoke-token.ts';
-export { rotateToken } from './rotate-token.ts';
-export { recoverToken } from './recover-token.ts';
-export { exchangeToken } from './exchange-token.ts';
-export { setIdentityProvider } from './set-identity-provider.ts';
-export { deleteIdentityProvider } from './delete-identity-provider.ts';
-export { setGitlabConnection } from './set-gitlab-connection.ts';
-export { deleteGitlabConnection } from './delete-gitlab-connection.ts';
-export { noteGitlabLog } from './note-gitlab-log.ts';
-export { noteGitlabProblem } from './note-gitlab-problem.ts';
-export { receiveGitlabJob } from './receive-gitlab-job.ts';
-export { submitGitlabJob } from './submit-gitlab-job.ts';
-export { endGitlabJob } from './end-gitlab-job.ts';
-export { noteBackup } from './note-backup.ts';
-export { deleteBackupSchedule, endBackup, setBackupSchedule, startBackup } from './backup-schedule.ts';
-export { createJoinToken } from './create-join-token.ts';
-export { useJoinToken } from './use-join-token.ts';
-export { createCluster } from './create-cluster.ts';
-export { noteAccess } from './note-access.ts';
-export { compareState } from './compare-state.ts';
-export { raiseLevel } from './raise-level.ts';
-export { setUpgradePolicy } from './set-upgrade-policy.ts';
-export { setIssuerUrl } from './set-issuer-url.ts';
-export { rotateKey } from './rotate-key.ts';
-export { advanceKeyRotation } from './advance-key-rotation.ts';
-export { reseal } from './reseal.ts';
-export { forkCluster } from './fork-cluster.ts';
+export { addWaiter, removeWaiter } from './shared-jobs.ts';
+export { admitMachine, admitWorker, registerWorker } from './workers.ts';
+export { cancel, retry } from './cancel-and-retry.ts';
+export { assign, ended, handBack, started } from './attempts.ts';
+export { endDeadlock, lendPermit, preempt } from './blocked-jobs.ts';
+export { archiveLogs, keepLog } from './logs.ts';
+export { deleteJob, purge } from './purge.ts';
+export { clock, restartWaits, setClock } from './clock.ts';
+export { noteInvocation } from './invocations.ts';
+export { cancelTestRun, createTestRun, updateTestRun } from './test-runs.ts';
+export { cancelGroup, closeGroup, createGroup } from './groups.ts';
+export { cancelPipeline, createPipeline, notePipeline, resumePipeline } from './pipelines.ts';
+export { deletePipelineSettings, setPipelineSettings } from './pipeline-settings.ts';
+export { createSchedule, deleteSchedule, setSchedule } from './schedules.ts';
+export { fireSchedule, planSchedule, triggerSchedule } from './schedule-firings.ts';
+export { deleteSecret, setSecret } from './secrets.ts';
+export { changeNames, deleteManifest, useName } from './names.ts';
+export { deleteProject, resetQueue, setProject, setQueue } from './queues-and-projects.ts';
+export { drainRunner, leaveRunner, loseRunner, registerRunner, stopRunner } from './runners.ts';
+export { deletePool, pausePool, setPool, setPoolManager } from './pools.ts';
+export { changeMachines } from './machines.ts';
+export { announceNode, createJoinToken, forgetNode, setDesiredRole, useJoinToken } from './members.ts';
+export { compareState, createCluster, forkCluster, raiseLevel, setUpgradePolicy, setVoterPolicy } from './cluster.ts';
+export { createToken, recoverToken, revokeToken, rotateToken } from './tokens.ts';
+export { deleteIdentityProvider, exchangeToken, setIdentityProvider, setIssuerUrl } from './identities.ts';
+export {
+  deleteGitlabConnection,
+  endGitlabJob,
+  noteGitlabLog,
+  noteGitlabProblem,
+  receiveGitlabJob,
+  setGitlabConnection,
+  submitGitlabJob,
+} from './gitlab.ts';
+export { deleteBackupSchedule, endBackup, noteBackup, setBackupSchedule, startBackup } from './backups.ts';
+export { noteAccess } from './audit.ts';
+export { advanceKeyRotation, reseal, rotateKey } from './key-rotation.ts';

@@ -9,7 +9,7 @@ import type { FollowUpRecord } from '../tables/records.ts';
 /** Jobs that one entry processes, so that none takes long. The leader proposes the next entry at once. */
 export const FOLLOW_UPS_PER_ENTRY = 1000;
 /** A job that waits for others costs one unit for each this many of them. */
-const TIES_PER_FOLLOW_UP = 16;
+const DEPENDENCIES_PER_FOLLOW_UP = 16;
 
 /** Continues work for many jobs that this entry or earlier ones have begun. */
 export function carryOutFollowUps(changes: ChangeSet): void {
@@ -90,7 +90,7 @@ function costOf(record: FollowUpRecord, job: UnfinishedJob | undefined): number 
   if (job === undefined || !isUnmet(job)) return 1;
   const isStep = record.kind === 'dependents' && !isRecordedCount(job.missing.length - 1);
   if (isStep && dependsOnEnd(job, record.job, record.outcome)) return 1;
-  return Math.ceil(job.missing.length / TIES_PER_FOLLOW_UP);
+  return Math.ceil(job.missing.length / DEPENDENCIES_PER_FOLLOW_UP);
 }
 
 function remaining({ state }: ChangeSet, record: FollowUpRecord): Iterable<JobId> {

@@ -1,21 +1,19 @@
-import type { GroupId, JobId, TokenId } from '../../base/ids.ts';
+import { type Checked, isId, isNewJobId, positiveUpTo, shape, textOf } from '../../base/checks.ts';
+import { type GroupId, type JobId, lineId, type TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { chargedTo, refuseOverShare } from '../admission/shared-limits.ts';
-import type { ChangeSet } from '../tables/change-set.ts';
-import { type ChecksOf, isId, shape, textOf } from '../checks/checks.ts';
+import type { JobSpec } from '../../jobs/spec.ts';
+import { type Caller, mayIn } from '../access/permissions.ts';
+import { chargedTo, refuseOverShare } from '../admission/quotas.ts';
+import type { ChangeSet, CommandResult } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
-import type { CommandResult } from '../checks/command-result.ts';
 import type { ClusterState } from '../tables/state.ts';
+import { hasNumber, withNumber } from './number-ranges.ts';
 
+const isIdempotencyKey = textOf(LIMITS.idempotencyKeyLength);
 /** `bodyHash` distinguishes a repeated request from another one under the same key. */
-export interface Idempotency {
-  readonly key: string;
-  readonly bodyHash: string;
-}
-
-export const isIdempotencyKey = textOf(LIMITS.idempotencyKeyLength);
-export const isIdempotency = shape({ key: isIdempotencyKey, bodyHash: isId } satisfies ChecksOf<Idempotency>);
+export const isIdempotency = shape({ key: isIdempotencyKey, bodyHash: isId });
+export type Idempotency = Checked<typeof isIdempotency>;
 
 /** The client that a key belongs to. Several tokens can have the same name, and then the same `id`. */
 export interface KeyOwner {
@@ -96,10 +94,92 @@ export function repeatedRequest(
   const known = state.idempotency.get(idempotencyKey(state, by, idempotency.key));
   if (known === undefined || 'batch' in known) return null;
   const first: Created = 'job' in known ? { job: known.job } : { group: known.group };
-  const isFirst = idOf(first) === idOf(made);
+  const isFirst = createdId(first) === createdId(made);
   return { ok: true, ...first, ...(isFirst ? {} : { existed: true }) };
 }
 
-function idOf(made: Created): string {
+function createdId(made: Created): string {
   return 'job' in made ? made.job : made.group;
+}
+
+interface Submission {
+  readonly spec: JobSpec;
+  readonly idempotency: Idempotency | null;
+  readonly keyScope?: 'group';
+}
+
+/** No principal has an id that begins with `group:`. */
+export function chooseKeyOwner({ spec: { group }, keyScope }: Submission, by: KeyOwner): KeyOwner {
+  return keyScope === 'group' && typeof group === 'string' ? { id: `group:${group}` } : by;
+}
+
+/** Must be called before the key is looked up: the answer would show to outsiders whether it is in use. */
+export function permitGroupKey(
+  state: ClusterState,
+  { spec, idempotency, keyScope }: Submission,
+  by: Caller,
+): Refusal | null {
+  if (keyScope === undefined) return null;
+  // A job could otherwise occupy the key of a later job of its group.
+  if (by.kind === 'job') return refuse('forbidden', 'keyScope: a job cannot use the keys of a group', 'keyScope');
+  if (idempotency === null)
+    return refuse('invalidRequest', 'keyScope=group needs an idempotency key', 'Idempotency-Key');
+  if (typeof spec.group !== 'string')
+    return refuse('invalidRequest', 'keyScope=group needs a group in the spec', 'group');
+  const group = state.groups.get(spec.group);
+  if (group !== undefined && mayIn(by, 'jobs:write', group.project)) return null;
+  return refuse('unknownGroup', `group: no group has the id ${spec.group}`, 'group');
+}
+
+/** `line` counts from 1 over all requests of the batch. If the key is new, the ids of the jobs count from `base`. */
+export const isBatchKey = shape({
+  key: isIdempotencyKey,
+  line: positiveUpTo(LIMITS.batchJobs),
+  base: isNewJobId,
+});
+export type BatchKey = Checked<typeof isBatchKey>;
+
+/** Gaps between accepted lines. With more gaps the first is closed: its lines are no longer accepted under this key. */
+const MAX_GAPS = 1000;
+
+/**
+ * The lines of a batch that is sent under one key share a record, which holds the id from which theirs count and the
+ * lines that were accepted.
+ *
+ * @returns the id of a line that is new; the result of a line that was accepted before
+ */
+export function lineUnderKey(state: ClusterState, { key, line, base }: BatchKey, by: KeyOwner): JobId | CommandResult {
+  const known = state.idempotency.get(idempotencyKey(state, by, key));
+  if (known === undefined) return lineId(base, line);
+  if (!('batch' in known))
+    return refuse('idempotencyConflict', 'the key was used for another request', 'Idempotency-Key');
+  const id = lineId(known.batch, line);
+  return hasNumber(known.lines, line) ? { ok: true, job: id, existed: true } : id;
+}
+
+export function noteLine(changes: ChangeSet, given: BatchKey, by: KeyOwner, project: string): Refusal | null {
+  const { state, now } = changes;
+  const { line, base } = given;
+  const key = idempotencyKey(state, by, given.key);
+  const known = state.idempotency.get(key);
+  if (known === undefined) {
+    const refusal = refuseKey(state, given, project);
+    if (refusal !== null) return refusal;
+  }
+  const before = known !== undefined && 'batch' in known ? known : null;
+  const expiresAt = before?.expiresAt ?? now.at + LIMITS.idempotencyTtlMs;
+  const lines = withNumber(before?.lines ?? [], line);
+  if (lines.length > 2 * MAX_GAPS) lines.splice(1, 2);
+  // The key counts for the project of its first line.
+  const charged = chargedTo(state, before?.project ?? project);
+  changes.put(state.idempotency, key, { batch: before?.batch ?? base, lines, expiresAt, ...charged });
+  return null;
+}
+
+/** @returns null when the key is no longer known */
+export function repeatedLine(state: ClusterState, batch: BatchKey, id: JobId, by: KeyOwner): CommandResult | null {
+  const known = state.idempotency.get(idempotencyKey(state, by, batch.key));
+  if (known === undefined || !('batch' in known)) return null;
+  const job = lineId(known.batch, batch.line);
+  return job === id ? { ok: true, job } : { ok: true, job, existed: true };
 }

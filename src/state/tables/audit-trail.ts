@@ -8,11 +8,12 @@ import {
   NO_AUDIT,
 } from '../../access/audit/entry.ts';
 import { isLaterLine } from '../../base/ids.ts';
+import type { Moment } from '../../base/time.ts';
 import type { LiveJob } from '../../jobs/job.ts';
 import { holderOfAction, type ReservedEntry } from './audit-reserve.ts';
-import type { ChangeSet } from './change-set.ts';
 import { clusterHas } from './cluster-level.ts';
 import { secretsOf } from './secrets.ts';
+import type { TableChanges } from './table-changes.ts';
 
 const NUMBER_DIGITS = 12;
 
@@ -68,8 +69,8 @@ export class AuditTrail {
     this.note('secrets', { principal: `job:${id}`, token: null, address: null, ...what, refused: null });
   }
 
-  write(changes: ChangeSet): void {
-    const { state, now } = changes;
+  write(changes: TableChanges, now: Moment): void {
+    const { state } = changes;
     const { cluster } = state;
     if (this.#drafts.length === 0 || cluster === null || !clusterHas(state, 'auditLog')) return;
     const ends = { ...(cluster.audit ?? NO_AUDIT) };
@@ -98,7 +99,7 @@ export class AuditTrail {
 }
 
 /** Adds the newest entry of a chain to the reserve. Entries that leave it are removed if the limit has passed them. */
-function reserve(changes: ChangeSet, newest: ReservedEntry): void {
+function reserve(changes: TableChanges, newest: ReservedEntry): void {
   const { auditReserve } = changes.state;
   const { chain } = newest;
   changes.put(auditReserve, auditKey(chain, newest.number), newest);

@@ -1,5 +1,6 @@
+import type { GroupId, JobId, NodeId } from '../../base/ids.ts';
+import type { Refusal } from '../../base/refusal.ts';
 import type { Moment } from '../../base/time.ts';
-import type { JobId, NodeId } from '../../base/ids.ts';
 import {
   cancelGroup,
   cancellationFor,
@@ -9,9 +10,9 @@ import {
   type GroupCancellation,
   noteIdle,
 } from '../../jobs/group.ts';
-import { type Claim, isFinal, isUnmet, type Job, type LiveJob, type UnmetJob } from '../../jobs/job.ts';
 import { afterInterruption } from '../../jobs/interruptions.ts';
-import { cancelBeforeQueueing, giveUpClaim, waitForTurn, releaseJob, takeOverRoom } from '../../jobs/lifecycle.ts';
+import { type Claim, isFinal, isUnmet, type Job, type LiveJob, type UnmetJob } from '../../jobs/job.ts';
+import { cancelBeforeQueueing, giveUpClaim, releaseJob, takeOverRoom, waitForTurn } from '../../jobs/lifecycle.ts';
 import { takesJobs } from '../../matching/feasibility.ts';
 import { cancelledPipeline, type Pipeline, wokenPipeline } from '../../pipelines/pipeline.ts';
 import { isInProject } from '../../projects/project-settings.ts';
@@ -20,14 +21,32 @@ import type { Schedule } from '../../schedules/schedule.ts';
 import { AuditTrail } from './audit-trail.ts';
 import { clusterHas } from './cluster-level.ts';
 import { allocate, deallocate, enterJob, leaveJob, setScheduleDue } from './derived.ts';
-import { keyOfFollowUp } from './follow-up-key.ts';
-import { JobTally, NO_TOTALS } from './job-totals.ts';
-import type { ClusterRecord, FollowUpRecord, ProjectRecord, QueueRecord, RunnerRecord } from './records.ts';
+import {
+  type ClusterRecord,
+  type FollowUpRecord,
+  keyOfFollowUp,
+  type ProjectRecord,
+  type QueueRecord,
+  type RunnerRecord,
+} from './records.ts';
 import type { Passage } from './relations.ts';
 import { type ClusterState, isLive } from './state.ts';
-import { StorageTally } from './storage-tally.ts';
 import { TableChanges } from './table-changes.ts';
 import type { StateRecord } from './tables.ts';
+import { JobTally, NO_TOTALS, StorageTally } from './tallies.ts';
+
+/** The result of a command. It is the same at every replica. */
+export type CommandResult =
+  | {
+      readonly ok: true;
+      readonly job?: JobId;
+      readonly group?: GroupId;
+      /** It was created earlier under the same key. */
+      readonly existed?: boolean;
+    }
+  | Refusal;
+
+export const DONE: CommandResult = { ok: true };
 
 function hasClaim(job: Job | null): boolean {
   return job?.state === 'queued' && job.claim !== undefined;
@@ -119,7 +138,7 @@ export class ChangeSet extends TableChanges {
 
   /**
    * The job waits for fewer jobs than before, and nothing else changes. Most such steps are not written: see
-   * met-dependencies.ts.
+   * `dropMetDependencies`.
    */
   #putCloser(before: UnmetJob, job: UnmetJob): void {
     this.state.jobs.set(job.id, job);

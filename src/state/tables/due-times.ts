@@ -1,16 +1,14 @@
 import type { Timestamp } from '../../base/time.ts';
-import type { StateTable } from './tables.ts';
 
 /** Something that becomes due. */
-export interface Due {
-  /** The table of the record that is due, or `claim` for the claim of a job. */
-  readonly kind: StateTable | 'claim';
+export interface Due<Kind extends string = string> {
+  readonly kind: Kind;
   readonly key: string;
   readonly at: Timestamp;
 }
 
-interface Held {
-  readonly kind: Due['kind'];
+interface Held<Kind> {
+  readonly kind: Kind;
   readonly key: string;
   /** Its index in the heap. */
   place: number;
@@ -21,17 +19,17 @@ interface Held {
  * order. This is a binary heap in which each element knows its index, so that changes and deletions leave nothing
  * behind. The times are in an array of their own, because V8 allocates an object for each such number in a field.
  */
-export class DueTimes {
-  readonly #known = new Map<Due['kind'], Map<string, Held>>();
-  readonly #heap: Held[] = [];
+export class DueTimes<Kind extends string = string> {
+  readonly #known = new Map<Kind, Map<string, Held<Kind>>>();
+  readonly #heap: Held<Kind>[] = [];
   readonly #times: Timestamp[] = [];
 
   get size(): number {
     return this.#heap.length;
   }
 
-  set({ kind, key, at }: Due): void {
-    const sameKind = this.#known.get(kind) ?? new Map<string, Held>();
+  set({ kind, key, at }: Due<Kind>): void {
+    const sameKind = this.#known.get(kind) ?? new Map<string, Held<Kind>>();
     const known = sameKind.get(key);
     if (known !== undefined) {
       this.#settle(known, at, known.place);
@@ -45,7 +43,7 @@ export class DueTimes {
     this.#settle(held, at, held.place);
   }
 
-  delete(kind: Due['kind'], key: string): void {
+  delete(kind: Kind, key: string): void {
     const sameKind = this.#known.get(kind);
     const held = sameKind?.get(key);
     if (held === undefined) return;
@@ -55,20 +53,20 @@ export class DueTimes {
     if (last !== undefined && lastAt !== undefined && last !== held) this.#settle(last, lastAt, held.place);
   }
 
-  get(kind: Due['kind'], key: string): Timestamp | null {
+  get(kind: Kind, key: string): Timestamp | null {
     const held = this.#known.get(kind)?.get(key);
     return held === undefined ? null : (this.#times[held.place] ?? null);
   }
 
-  first(): Due | null {
+  first(): Due<Kind> | null {
     const [held] = this.#heap;
     const [at] = this.#times;
     return held === undefined || at === undefined ? null : { kind: held.kind, key: held.key, at };
   }
 
   /** Up to `limit` of those that are due by then, in order. */
-  firstUntil(at: Timestamp, limit: number): readonly Due[] {
-    const found: Due[] = [];
+  firstUntil(at: Timestamp, limit: number): readonly Due<Kind>[] {
+    const found: Due<Kind>[] = [];
     for (let due = this.first(); due !== null && due.at <= at && found.length < limit; due = this.first()) {
       found.push(due);
       this.delete(due.kind, due.key);
@@ -78,11 +76,11 @@ export class DueTimes {
   }
 
   /** Puts an element at `place`, which is free, and moves it from there to where it belongs. */
-  #settle(held: Held, at: Timestamp, place: number): void {
+  #settle(held: Held<Kind>, at: Timestamp, place: number): void {
     this.#sink(held, at, this.#rise(held, at, place));
   }
 
-  #rise(held: Held, at: Timestamp, from: number): number {
+  #rise(held: Held<Kind>, at: Timestamp, from: number): number {
     let place = from;
     while (place > 0) {
       const above = (place - 1) >> 1;
@@ -93,7 +91,7 @@ export class DueTimes {
     return place;
   }
 
-  #sink(held: Held, at: Timestamp, from: number): void {
+  #sink(held: Held<Kind>, at: Timestamp, from: number): void {
     let place = from;
     for (;;) {
       const below = this.#earlierBelow(place);
@@ -115,19 +113,19 @@ export class DueTimes {
   }
 
   #move(from: number, to: number): void {
-    const held = this.#heap[from] as Held;
+    const held = this.#heap[from] as Held<Kind>;
     this.#heap[to] = held;
     this.#times[to] = this.#times[from] as Timestamp;
     held.place = to;
   }
 
-  #comesBefore(held: Held, at: Timestamp, place: number): boolean {
-    const other = this.#heap[place] as Held;
+  #comesBefore(held: Held<Kind>, at: Timestamp, place: number): boolean {
+    const other = this.#heap[place] as Held<Kind>;
     return (at - (this.#times[place] as Timestamp) || compareHeld(held, other)) < 0;
   }
 }
 
-function compareHeld(a: Held, b: Held): number {
+function compareHeld(a: Held<string>, b: Held<string>): number {
   return compareText(a.kind, b.kind) || compareText(a.key, b.key);
 }
 

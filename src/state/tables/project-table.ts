@@ -4,9 +4,10 @@ import { clusterHas, type ClusterPart } from './cluster-level.ts';
 import { Table, type TableOptions, type TableStorage } from './table.ts';
 
 export type FullName = ScopedName & { readonly project: string };
+export type NameAtLevel = { readonly name: string; readonly project?: string };
 
 /** The name as commands and keys have it at the level of the cluster. */
-export function nameAtLevel(state: ClusterPart, { name, project }: FullName): ScopedName {
+export function nameAtLevel(state: ClusterPart, { name, project }: FullName): NameAtLevel {
   return clusterHas(state, 'namesPerProject') ? { name, project } : { name };
 }
 

@@ -1,10 +1,12 @@
-import type { Timestamp } from '../../base/time.ts';
 import type { JobId, NodeId } from '../../base/ids.ts';
+import type { Timestamp } from '../../base/time.ts';
 import type { LiveJob, QueuedJob } from '../../jobs/job.ts';
+import type { QueueSettings } from '../../jobs/queue-settings.ts';
 import { type Resources, ZERO } from '../../resources/resources.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
-import { type JobTotals, NO_TOTALS } from './job-totals.ts';
-import { type ClusterState, type HeapState, isLive } from './state.ts';
+import { clusterHas } from './cluster-level.ts';
+import { type ClusterState, type HeapState, isLive, settingsOf } from './state.ts';
+import { type JobTotals, NO_TOTALS } from './tallies.ts';
 
 /** Queries of the state in memory. None copies anything that grows with the cluster. */
 
@@ -58,3 +60,12 @@ export function schedulesDue(state: ClusterState, at: Timestamp, limit: number):
 }
 
 const NONE: ReadonlySet<JobId> = new Set();
+
+/** Whether the memory that the jobs of a queue request is also their limit. */
+export function memoryRuleOf(
+  state: Pick<ClusterState, 'cluster' | 'queues'>,
+  queue: string,
+): NonNullable<QueueSettings['memory']> {
+  if (!clusterHas(state, 'enforcedMemory')) return 'reserve';
+  return settingsOf(state, queue).memory ?? state.cluster?.memory ?? 'enforce';
+}

@@ -1,8 +1,9 @@
-import type { Timestamp } from '../../base/time.ts';
 import type { AuditEnds } from '../../access/audit/entry.ts';
 import type { Scope } from '../../access/auth.ts';
 import type { Grant } from '../../access/grants.ts';
+import { unreachable } from '../../base/errors.ts';
 import type { GroupId, Incarnation, JobId, NodeId, TokenId } from '../../base/ids.ts';
+import type { Timestamp } from '../../base/time.ts';
 import type { FinalState } from '../../jobs/job.ts';
 import type { QueueSettings } from '../../jobs/queue-settings.ts';
 import type { HostedRunner, RunnerTerms } from '../../matching/hosted-runner.ts';
@@ -10,7 +11,7 @@ import type { WorkerRunner, WorkerTerms } from '../../matching/worker.ts';
 import type { DriverKind } from '../../pools/pool.ts';
 import type { ProjectSettings } from '../../projects/project-settings.ts';
 import type { Resources } from '../../resources/resources.ts';
-import type { JobTotals } from './job-totals.ts';
+import type { JobTotals } from './tallies.ts';
 
 /** Records of the replicated state that no other part defines. `tables.ts` lists the tables of all records. */
 
@@ -288,4 +289,40 @@ interface LogExtent {
   readonly times: number;
   readonly stdout: number;
   readonly stderr: number;
+}
+
+export function followUpKey(kind: FollowUpRecord['kind'], id: string): string {
+  return `${kind} ${id}`;
+}
+
+export function keyOfFollowUp(record: FollowUpRecord): string {
+  return followUpKey(record.kind, followUpSubject(record));
+}
+
+function followUpSubject(record: FollowUpRecord): string {
+  switch (record.kind) {
+    case 'dependents':
+    case 'children':
+      return record.job;
+    case 'members':
+      return record.group;
+    case 'scheduled':
+      return record.schedule;
+    case 'runner':
+      return record.runner;
+    default:
+      return unreachable(record);
+  }
+}
+
+/** The key of the record that says where the log of an attempt lies. */
+export function logKey(job: JobId, attempt: number): string {
+  return `${job}/${attempt}`;
+}
+
+/**
+ * The same of what another machine had copied of it, which may lack the end: both records stay, whichever comes first.
+ */
+export function copiedLogKey(job: JobId, attempt: number): string {
+  return `${logKey(job, attempt)}/copy`;
 }

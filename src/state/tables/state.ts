@@ -65,7 +65,8 @@ export class ClusterState extends Tables {
   readonly projectUse = new ProjectUse();
   readonly holdings = noHoldings();
   readonly turns = new TurnOrder(this);
-  readonly due = new DueTimes();
+  /** The kind is the table of the record that is due, or `claim` for the claim of a job. */
+  readonly due = new DueTimes<StateTable | 'claim'>();
   readonly relations = new Relations(this.groups);
   readonly nested = new NestedJobs(this.jobs);
   /** From a share key to the unfinished job that was submitted under it. */

@@ -12,7 +12,7 @@ export const POOL_MISTAKES: readonly Mistake[] = [
   mistake('suspects that run together', 'src/jobs/interruptions.ts', 'return isSuspect ?', 'return false ?'),
   mistake(
     'a sick runner that is not paused',
-    'src/state/commands/ended.ts',
+    'src/state/commands/attempts.ts',
     "end.causedBy === 'machine' &&",
     'false &&',
   ),
@@ -63,7 +63,7 @@ export const POOL_MISTAKES: readonly Mistake[] = [
     'if (due.length === 0 ||',
     'return serving; if (',
   ),
-  mistake('an edit that cannot be taken back', 'src/state/commands/set-pool.ts', 'blueprint === after', 'false'),
+  mistake('an edit that cannot be taken back', 'src/state/commands/pools.ts', 'blueprint === after', 'false'),
   mistake(
     'nested jobs that need a fresh machine',
     'src/state/placement/lending.ts',

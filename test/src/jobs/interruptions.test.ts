@@ -8,7 +8,7 @@ import { explain } from '../../../src/scheduling/explain.ts';
 import { scheduleRound } from '../../../src/scheduling/place.ts';
 import { poolInputOf } from '../../../src/scheduling/pool-demand.ts';
 import { decodeRecord, encodeRecord } from '../../../src/state/codec.ts';
-import type { MachineChange } from '../../../src/state/commands/change-machines.ts';
+import type { MachineChange } from '../../../src/state/commands/machines.ts';
 import { amounts, ended, ending, I1, jobId, R1, submit, TestReplica } from '../builders.ts';
 import { announceEngines, setPool } from '../machine-builders.ts';
 

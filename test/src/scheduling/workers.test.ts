@@ -9,7 +9,7 @@ import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { needOf } from '../../../src/scheduling/need.ts';
 import { placeOne, scheduleRound } from '../../../src/scheduling/place.ts';
 import { shortfallOf, shortfallsIn } from '../../../src/scheduling/shortfalls.ts';
-import { someRunnerCouldHold } from '../../../src/state/admission/some-runner.ts';
+import { someRunnerCouldHold } from '../../../src/state/admission/planning.ts';
 import { apply } from '../../../src/state/apply.ts';
 import { finishLoading, loadRecord } from '../../../src/state/loading.ts';
 import { checkPlacement } from '../../../src/state/placement/placement.ts';

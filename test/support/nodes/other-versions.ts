@@ -78,20 +78,20 @@ const NEXT_CHANGES: readonly Mutation[] = [
 
 const NEW_FILES: Readonly<Record<string, string>> = {
   'src/state/commands/set-note.ts': `
-import { isName } from '../checks/checks.ts';
-import { DONE } from '../checks/command-result.ts';
-import { fieldsOf } from './definition.ts';
-export const setNote = {
+import { isName } from '../../base/checks.ts';
+import { DONE } from '../tables/change-set.ts';
+import { defineCommand } from './definition.ts';
+export const setNote = defineCommand({
   kind: 'setNote',
   feature: 'notes',
-  isValid: fieldsOf({ name: isName, text: isName }),
+  fields: { name: isName, text: isName },
   scope: 'jobs:write',
   system: 'mayNot',
   apply(changes, { name, text }) {
     changes.put(changes.state.notes, name, { text });
     return DONE;
   },
-};
+});
 `,
   'src/api/endpoints/notes.ts': `
 import { z } from 'zod';

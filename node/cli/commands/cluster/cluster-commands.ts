@@ -1,4 +1,4 @@
-import { VOTER_COUNTS } from '../../../../src/state/cluster/voter-policy.ts';
+import { VOTER_COUNTS } from '../../../../src/state/cluster/policies.ts';
 import { defineCommand } from '../../flags/define-command.ts';
 
 const runner = { '<ID>': 'ID of the runner' };

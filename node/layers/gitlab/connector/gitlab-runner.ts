@@ -16,8 +16,8 @@ import {
 } from '../../../../src/gitlab/connection.ts';
 import { whyInfeasible } from '../../../../src/matching/infeasible.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
-import { demandOverLimit } from '../../../../src/state/admission/demand-over-limit.ts';
-import type { ReceiveGitlabJobCommand } from '../../../../src/state/commands/receive-gitlab-job.ts';
+import { demandOverLimit } from '../../../../src/state/admission/planning.ts';
+import type { ReceiveGitlabJobCommand } from '../../../../src/state/commands/gitlab.ts';
 import { every, type Repeating } from '../../../platform/every.ts';
 import { newId } from '../../../platform/new-id.ts';
 import { VERSION } from '../../../platform/version.ts';

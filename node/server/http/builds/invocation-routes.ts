@@ -12,7 +12,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
 import { harmlessEvent } from '../../../../src/invocations/harmless-event.ts';
 import type { Invocation } from '../../../../src/invocations/invocation.ts';
-import { findNamed } from '../../../../src/state/access/find-named.ts';
+import { findNamed } from '../../../../src/state/access/projects.ts';
 import type { Core } from '../../service/core.ts';
 import { resultsPage } from './results-page.ts';
 import type { ServedBlobs } from '../routes/blobs.ts';

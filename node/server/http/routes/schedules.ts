@@ -15,7 +15,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import { defaultProject } from '../../../../src/projects/project-names.ts';
 import { nameOfSchedule, type Schedule } from '../../../../src/schedules/schedule.ts';
-import { findNamed } from '../../../../src/state/access/find-named.ts';
+import { findNamed } from '../../../../src/state/access/projects.ts';
 import type { FullName } from '../../../../src/state/tables/project-table.ts';
 import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';

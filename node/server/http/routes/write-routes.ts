@@ -12,7 +12,7 @@ import type { JobView } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { type Progress, testRunWithKey } from '../../../../src/state/commands/record-test-run.ts';
+import { type Progress, testRunWithKey } from '../../../../src/state/commands/test-runs.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { RESULTS_TREE } from '../../../../src/test-runs/results-tree.ts';
 import type { StoredResults, TestRunOrigin } from '../../../../src/test-runs/test-run.ts';

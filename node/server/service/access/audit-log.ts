@@ -20,6 +20,7 @@ import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import {
+  type Check,
   type ChecksOf,
   isCount,
   isString,
@@ -28,7 +29,7 @@ import {
   oneOf,
   orNull,
   shape,
-} from '../../../../src/state/checks/checks.ts';
+} from '../../../../src/base/checks.ts';
 import { auditKey } from '../../../../src/state/tables/audit-trail.ts';
 import type { Replica } from '../../replica/replica.ts';
 
@@ -229,7 +230,7 @@ async function* merge(
 
 const isEntry = shape({
   principal: isString,
-  token: orNull(isString),
+  token: orNull(isString) as Check<AuditEntry['token']>,
   address: orNull(isString),
   action: isString,
   kind: isString,
@@ -250,7 +251,7 @@ const isEntry = shape({
  * A record may have been altered in the database so that it cannot be shown, or names another place. Then its hash is
  * empty, so that `verify` reports it.
  */
-function toEntry(record: AuditEntry, place: Pick<AuditEntry, 'chain' | 'number'>): AuditEntry {
+function toEntry(record: unknown, place: Pick<AuditEntry, 'chain' | 'number'>): AuditEntry {
   if (isEntry(record) && record.chain === place.chain && record.number === place.number) return record;
   const what = { action: 'unreadable', kind: '', objects: [], through: null, count: 0, project: null, refused: null };
   const by = { principal: '', token: null, address: null };

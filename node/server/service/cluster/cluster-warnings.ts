@@ -10,7 +10,7 @@ import { formatDuration } from '../../../../src/base/units.ts';
 import { type Isolation, isolationLabel, OFFERED } from '../../../../src/jobs/isolation.ts';
 import { declaredBy, poolsServing } from '../../../../src/matching/pool-fit.ts';
 import { POOL_LABEL } from '../../../../src/matching/worker.ts';
-import { SET_BACK_FROM_MS } from '../../../../src/state/commands/set-clock.ts';
+import { SET_BACK_FROM_MS } from '../../../../src/state/commands/clock.ts';
 import type { DesiredRole } from '../../../../src/state/tables/records.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { NodeWarning } from '../../../platform/node-warnings.ts';

@@ -4,7 +4,7 @@ import { allows, type Identity } from '../../../../src/access/auth.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
-import { voterPolicyOf } from '../../../../src/state/cluster/voter-policy.ts';
+import { voterPolicyOf } from '../../../../src/state/cluster/policies.ts';
 import type { DesiredRole } from '../../../../src/state/tables/records.ts';
 import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
 import { marginAfter } from '../../cluster/quorum-margin.ts';

@@ -8,7 +8,7 @@ import { levelHas } from '../../../../src/base/features.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import { type FinalJob, isFinal, type Job, type JobState } from '../../../../src/jobs/job.ts';
 import { purgedJob } from '../../../../src/state/commands/purge.ts';
-import type { DependencyOutcome } from '../../../../src/state/commands/retry.ts';
+import type { DependencyOutcome } from '../../../../src/state/commands/cancel-and-retry.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { MemberInquiry } from '../../cluster/member-inquiry.ts';

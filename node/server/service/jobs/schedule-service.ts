@@ -11,11 +11,11 @@ import type { Page } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
-import { keyOfScoped, type ScopedName, withDefaultProject } from '../../../../src/projects/project-names.ts';
+import { keyOfScoped, withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { nameOfSchedule, type Schedule, type ScheduleSettings } from '../../../../src/schedules/schedule.ts';
-import { countUnfinished } from '../../../../src/state/jobs/schedules.ts';
+import { countUnfinished } from '../../../../src/state/commands/schedules.ts';
 import type { Command, CommandResult, Idempotency } from '../../../../src/state/proposal.ts';
-import { type FullName, nameAtLevel } from '../../../../src/state/tables/project-table.ts';
+import { type FullName, type NameAtLevel, nameAtLevel } from '../../../../src/state/tables/project-table.ts';
 import { newId } from '../../../platform/new-id.ts';
 import type { CronLines } from '../../cron/cron-line.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -126,7 +126,7 @@ export class ScheduleService {
     return results[0] ?? { ok: true };
   }
 
-  #inCommand(name: FullName): ScopedName {
+  #inCommand(name: FullName): NameAtLevel {
     return nameAtLevel(this.#parts.replica.state, name);
   }
 

@@ -7,7 +7,7 @@ import { DurableEnds } from '../../../../node/server/logs/durable-ends.ts';
 import { COPIES_WAIT_MS } from '../../../../node/worker/files/file-failures.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { AttemptEnd } from '../../../../src/jobs/job.ts';
-import type { EndedCommand } from '../../../../src/state/commands/ended.ts';
+import type { EndedCommand } from '../../../../src/state/commands/attempts.ts';
 import { ending, I1, jobId, START } from '../../../src/builders.ts';
 import { tempDataDir } from '../../runner/support.ts';
 

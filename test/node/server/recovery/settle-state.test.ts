@@ -7,14 +7,14 @@ import { openStateStore } from '../../../../node/server/storage/state-store.ts';
 import { toJobView } from '../../../../src/api/views/job-view.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
-import { storageOf } from '../../../../src/state/admission/storage-limits.ts';
+import { storageOf } from '../../../../src/state/admission/quotas.ts';
 import type { Succession } from '../../../../src/state/content/detach-original.ts';
 import { activeBackupSchedule } from '../../../../src/state/cluster/backups.ts';
 import { purgedJob } from '../../../../src/state/commands/purge.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { memoryRuleOf } from '../../../../src/state/placement/memory-rule.ts';
+import { memoryRuleOf } from '../../../../src/state/tables/queries.ts';
 import { LATEST_LEVEL, levelOf } from '../../../../src/state/tables/cluster-level.ts';
-import { logKey } from '../../../../src/state/tables/log-key.ts';
+import { logKey } from '../../../../src/state/tables/records.ts';
 import {
   archiveLogs,
   assign,

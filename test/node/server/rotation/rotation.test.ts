@@ -16,8 +16,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { runnerTokenName } from '../../../../src/gitlab/connection.ts';
 import type { LiveJob } from '../../../../src/jobs/job.ts';
 import type { Machine } from '../../../../src/pools/machine.ts';
-import { keysOf } from '../../../../src/state/keys/rotation.ts';
-import { sealedTexts, tagOf } from '../../../../src/state/keys/sealed-texts.ts';
+import { keysOf, sealedTexts, tagOf } from '../../../../src/state/cluster/keys.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { assign, ended, jobId, LOCAL, R1, START, started, submit, TestReplica } from '../../../src/builders.ts';
 

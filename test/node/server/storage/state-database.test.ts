@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { openStateStore } from '../../../../node/server/storage/state-store.ts';
 import type { Incarnation, NodeId } from '../../../../src/base/ids.ts';
 import type { EndedAttempt } from '../../../../src/jobs/job.ts';
-import { copiedLogKey, logKey } from '../../../../src/state/tables/log-key.ts';
+import { copiedLogKey, logKey } from '../../../../src/state/tables/records.ts';
 import type { StateRecord } from '../../../../src/state/tables/tables.ts';
 import { collect, job, jobId } from './state-builders.ts';
 import { tempFolder } from './temp-folder.ts';

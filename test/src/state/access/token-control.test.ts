@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { Scope } from '../../../../src/access/auth.ts';
 import type { Grant } from '../../../../src/access/grants.ts';
 import type { TokenId } from '../../../../src/base/ids.ts';
-import { usesOf } from '../../../../src/state/access/token-uses.ts';
-import type { RotateTokenCommand } from '../../../../src/state/commands/rotate-token.ts';
+import { usesOf } from '../../../../src/state/access/tokens.ts';
+import type { RotateTokenCommand } from '../../../../src/state/commands/tokens.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { bearer, createSchedule, createToken, jobId, START, submit, TestReplica } from '../../builders.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { purgedJob } from '../../../../src/state/commands/purge.ts';
-import { storageOf } from '../../../../src/state/admission/storage-limits.ts';
+import { storageOf } from '../../../../src/state/admission/quotas.ts';
 import {
   assign,
   changeNames,

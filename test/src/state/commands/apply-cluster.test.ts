@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { replaceDeadAfterMs, voterPolicyOf } from '../../../../src/state/cluster/voter-policy.ts';
+import { replaceDeadAfterMs, voterPolicyOf } from '../../../../src/state/cluster/policies.ts';
 import {
   amounts,
   assign,

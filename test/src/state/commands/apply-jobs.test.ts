@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { WaitingJob } from '../../../../src/jobs/job.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import type { CreateTokenCommand } from '../../../../src/state/commands/create-token.ts';
+import type { CreateTokenCommand } from '../../../../src/state/commands/tokens.ts';
 import { nextDue } from '../../../../src/state/tables/queries.ts';
 import {
   amounts,

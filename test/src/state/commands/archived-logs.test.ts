@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { LOGS_PER_ARCHIVE } from '../../../../src/state/commands/archive-logs.ts';
-import { copiedLogKey, logKey } from '../../../../src/state/tables/log-key.ts';
+import { LOGS_PER_ARCHIVE } from '../../../../src/state/commands/logs.ts';
+import { copiedLogKey, logKey } from '../../../../src/state/tables/records.ts';
 import { archiveLogs, jobId, LOCAL, TestReplica } from '../../builders.ts';
 
 const PACK = `sha256:${'a'.repeat(64)}`;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { NewName } from '../../../../src/state/commands/change-names.ts';
+import type { NewName } from '../../../../src/state/commands/names.ts';
 import { changeNames, TestReplica } from '../../builders.ts';
 
 function manifest(digest: string, some: Partial<NewName> = {}, ...tags: readonly string[]) {

@@ -6,8 +6,8 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { FinalJob } from '../../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { secretOfVariable } from '../../../../src/pipelines/pipeline-settings.ts';
-import { usesOf } from '../../../../src/state/access/token-uses.ts';
-import type { ResumePipelineCommand } from '../../../../src/state/commands/resume-pipeline.ts';
+import { usesOf } from '../../../../src/state/access/tokens.ts';
+import type { ResumePipelineCommand } from '../../../../src/state/commands/pipelines.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { lower } from '../../../tooling/shared-limits/contest.ts';
 import {

@@ -6,7 +6,7 @@ import { getPool, listPools } from '../../../../src/api/endpoints/pools.ts';
 import type { TokenId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { spellAsPool } from '../../../../src/state/cluster/machines.ts';
-import type { MachineChange } from '../../../../src/state/commands/change-machines.ts';
+import type { MachineChange } from '../../../../src/state/commands/machines.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
 import { randomRuns } from '../../../support/random-runs.ts';

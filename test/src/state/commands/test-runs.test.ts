@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { storageOf } from '../../../../src/state/admission/storage-limits.ts';
+import { storageOf } from '../../../../src/state/admission/quotas.ts';
 import {
   assign,
   bearer,

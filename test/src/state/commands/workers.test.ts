@@ -7,7 +7,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { WorkerTerms } from '../../../../src/matching/worker.ts';
 import { explain } from '../../../../src/scheduling/explain.ts';
 import { schedule } from '../../../../src/scheduling/place.ts';
-import type { RegisterWorkerCommand } from '../../../../src/state/commands/register-worker.ts';
+import type { RegisterWorkerCommand } from '../../../../src/state/commands/workers.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
 import {

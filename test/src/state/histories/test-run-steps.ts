@@ -1,6 +1,6 @@
 import { assert } from '../../../../src/base/errors.ts';
 import { nameKey } from '../../../../src/content/content-name.ts';
-import type { Progress } from '../../../../src/state/commands/record-test-run.ts';
+import type { Progress } from '../../../../src/state/commands/test-runs.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { isLive } from '../../../../src/state/tables/state.ts';
 import { nameOfResults } from '../../../../src/test-runs/test-run.ts';

@@ -1,7 +1,7 @@
 import { keptUntil } from '../../../../src/jobs/job.ts';
 import { restartWait } from '../../../../src/jobs/restart-wait.ts';
 import { purgedJob } from '../../../../src/state/commands/purge.ts';
-import { SET_BACK_FROM_MS } from '../../../../src/state/commands/set-clock.ts';
+import { SET_BACK_FROM_MS } from '../../../../src/state/commands/clock.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import { purgeAs } from './job-steps.ts';

@@ -73,7 +73,7 @@ it('notices a change of the texts that a schedule or a job can store', async () 
   const patterns = [
     'src/state/admission/*.ts',
     'src/state/access/permissions.ts',
-    'src/state/commands/{submit,schedule-firings,lose-runner,register-runner}.ts',
+    'src/state/commands/{submit,schedule-firings,runners}.ts',
     'src/state/jobs/lost-attempts.ts',
     'src/state/placement/project-limits.ts',
     'src/matching/infeasible.ts',

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../../src/base/ids.ts';
-import { memoryRuleOf } from '../../../../src/state/placement/memory-rule.ts';
+import { memoryRuleOf } from '../../../../src/state/tables/queries.ts';
 import { TestReplica } from '../../builders.ts';
 
 const member = { kind: 'announceNode', node: 'n' as NodeId, addresses: [], http: null, version: '0.2.0' } as const;

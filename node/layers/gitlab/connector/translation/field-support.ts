@@ -2,7 +2,7 @@
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { shorten } from '../../../../../src/base/shorten.ts';
 import { noEffect, type Support, SUPPORTED, supportOf } from '../../../../../src/gitlab/job/support.ts';
-import { isObject } from '../../../../../src/state/checks/checks.ts';
+import { isObject } from '../../../../../src/base/checks.ts';
 
 const INFORMATION = noEffect('it only informs the runner');
 const BY_NAME = noEffect('as for gitlab-runner, only the name after_script makes a step special');

@@ -5,7 +5,7 @@ import { JobStore } from '../../../../../node/server/service/jobs/job-store.ts';
 import type { JobsAmong, StateStore } from '../../../../../node/server/storage/ports.ts';
 import type { Job } from '../../../../../src/jobs/job.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
-import { copiedLogKey, logKey } from '../../../../../src/state/tables/log-key.ts';
+import { copiedLogKey, logKey } from '../../../../../src/state/tables/records.ts';
 import { cancel, groupId, I1, jobId, R1, started, submit, TestReplica } from '../../../../src/builders.ts';
 
 /** Newest first, as the state's database returns them. */

@@ -1,0 +1,135 @@
+import { allows, type Principal, type Scope } from '../../access/auth.ts';
+import { type Rights, scopeNotHeld } from '../../access/grants.ts';
+import type { TokenId } from '../../base/ids.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import type { GitlabConnection } from '../../gitlab/connection.ts';
+import { isFinished, type Pipeline } from '../../pipelines/pipeline.ts';
+import type { Schedule } from '../../schedules/schedule.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
+import type { JoinTokenRecord, RunnerRecord, TokenRecord } from '../tables/records.ts';
+import type { ClusterState } from '../tables/state.ts';
+import type { Caller } from './permissions.ts';
+
+/** How tokens depend on each other, which of them a caller may end, and what ends with them. */
+
+interface Created {
+  readonly id: TokenId;
+  readonly createdWith?: TokenId;
+}
+
+/**
+ * The tokens and all that were created with them, directly or not, also join tokens. Left out are `kept` and those that
+ * it created.
+ */
+export function withCreated(
+  { tokens, joinTokens }: ClusterState,
+  ids: Iterable<TokenId>,
+  kept: TokenId | null,
+): ReadonlySet<TokenId> {
+  const all: readonly Created[] = [...tokens.values(), ...joinTokens.values()];
+  const createdWith = Map.groupBy(all, (token) => token.createdWith);
+  const found = new Set(ids);
+  // The set grows while it is read.
+  for (const parent of found) {
+    for (const { id } of createdWith.get(parent) ?? []) if (id !== kept) found.add(id);
+  }
+  return found;
+}
+
+/** Lets the tokens that these have created count as created with `creator`, or with none. */
+export function handOverCreated(changes: ChangeSet, ids: ReadonlySet<TokenId>, creator: TokenId | undefined): void {
+  const { tokens, joinTokens } = changes.state;
+  const isOrphan = ({ createdWith }: Created): boolean => createdWith !== undefined && ids.has(createdWith);
+  for (const one of tokens.values()) if (isOrphan(one)) changes.put(tokens, one.id, adopted(one, creator));
+  for (const one of joinTokens.values()) if (isOrphan(one)) changes.put(joinTokens, one.id, adopted(one, creator));
+}
+
+function adopted<One extends Created>({ createdWith: _, ...rest }: One, creator: TokenId | undefined) {
+  return creator === undefined ? rest : { ...rest, createdWith: creator };
+}
+
+/** A token controls only tokens that it could have created, so that it cannot lock out a stronger one. */
+export function permitControl(caller: Rights, token: TokenRecord | JoinTokenRecord): Refusal | null {
+  const missing = scopeLacked(caller, token);
+  if (missing === null) return null;
+  return refuse('forbidden', `the token ${token.id} has rights that yours lacks: this needs the scope ${missing}`);
+}
+
+function scopeLacked(caller: Rights, token: TokenRecord | JoinTokenRecord): Scope | null {
+  const isForMachines = !('scopes' in token) || token.runners !== undefined || token.workers !== undefined;
+  const { scopes = [], grants = [] }: Partial<Rights> = 'scopes' in token ? token : {};
+  const needed: readonly Scope[] = isForMachines ? [...scopes, 'cluster:write'] : scopes;
+  const inCluster = needed.find((scope) => !allows(caller.scopes, scope));
+  return inCluster ?? grants.map((grant) => scopeNotHeld(caller, grant)).find((scope) => scope !== null) ?? null;
+}
+
+/**
+ * Refuses to end these tokens if an administrator is among them, and none is left that does not expire. A cluster that is
+ * open on loopback needs none.
+ */
+export function refuseLastAdmin({ cluster, tokens }: ClusterState, ending: ReadonlySet<TokenId>): Refusal | null {
+  const isAdmin = ({ scopes, expiresAt }: TokenRecord): boolean => scopes.includes('admin') && expiresAt === null;
+  const admins = [...tokens.values()].filter(isAdmin);
+  const isLast = cluster?.auth === 'required' && admins.length > 0 && admins.every(({ id }) => ending.has(id));
+  return isLast ? refuse('conflict', 'no admin token without an expiry would remain: create one first') : null;
+}
+
+/** A login ends after some hours, and the schedules that it created would end with it. */
+export function refuseLogin(state: ClusterState, caller: Caller): Refusal | null {
+  if (!clusterHas(state, 'schedulesRefuseLogins') || caller.kind !== 'token' || !isOfLogin(state, caller.token))
+    return null;
+  const remedy = 'use a token that an administrator created with: quorate token create';
+  return refuse('forbidden', `a schedule would stop when your login expires: ${remedy}`);
+}
+
+/** Whether it is the token of a login, or was created with one. */
+function isOfLogin({ tokens }: ClusterState, id: TokenId | null): boolean {
+  for (let token = tokens.get(id as TokenId); token !== undefined; token = tokens.get(token.createdWith as TokenId)) {
+    if (token.provider !== undefined) return true;
+  }
+  return false;
+}
+
+/** The records that work with the rights of a token without a request, and therefore stop when it ends. */
+export interface TokenUses {
+  readonly schedules: readonly Schedule[];
+  readonly gitlabConnections: readonly GitlabConnection[];
+  /** Those that have not ended. */
+  readonly pipelines: readonly Pipeline[];
+  readonly runners: readonly RunnerRecord[];
+}
+
+export function usesOf({ schedules, gitlab, pipelines, runners }: ClusterState, ids: ReadonlySet<TokenId>): TokenUses {
+  const isUsed = (token: TokenId | null = null): boolean => token !== null && ids.has(token);
+  return {
+    schedules: [...schedules.values()].filter(({ owner }) => isUsed(owner.token)),
+    gitlabConnections: [...gitlab.connections.values()].filter(({ owner }) => isUsed(owner.token)),
+    pipelines: [...pipelines.values()].filter((one) => isUsed(one.owner.token) && !isFinished(one)),
+    runners: [...runners.values()].filter(({ hosted, worker }) => isUsed((hosted ?? worker)?.token)),
+  };
+}
+
+/** Lets everything that uses one token continue with another one that has the same name and rights. */
+export function moveUses(changes: ChangeSet, from: TokenId, to: TokenId): void {
+  const { state, now } = changes;
+  const moved = (principal: Principal): Principal =>
+    principal.token === from ? { ...principal, token: to } : principal;
+  for (const schedule of state.schedules.values()) {
+    const { owner, buffered } = schedule;
+    // A firing that waits belongs to the token that triggered it.
+    if (owner.token !== from && buffered?.by.token !== from) continue;
+    const waiting = buffered && { ...buffered, by: moved(buffered.by) };
+    changes.putSchedule({ ...schedule, owner: moved(owner), buffered: waiting, index: now.index });
+  }
+  for (const one of state.pipelines.values())
+    if (one.owner.token === from) changes.putPipeline({ ...one, owner: moved(one.owner), epoch: one.epoch + 1 });
+  const { gitlabConnections, runners } = usesOf(state, new Set([from]));
+  for (const one of gitlabConnections) changes.put(state.gitlab, one.name, { ...one, owner: moved(one.owner) });
+  for (const one of runners) {
+    if (one.hosted) changes.putRunner({ ...one, hosted: { ...one.hosted, token: to } });
+    if (one.worker) changes.putRunner({ ...one, worker: { ...one.worker, token: to } });
+  }
+  for (const [id, one] of state.workerCredentials)
+    if (one.token === from) changes.put(state.workerCredentials, id, { ...one, token: to });
+}

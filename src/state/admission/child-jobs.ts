@@ -1,0 +1,75 @@
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import type { Enclosure } from '../../jobs/group.ts';
+import { isolationOf } from '../../jobs/isolation.ts';
+import type { LiveJob } from '../../jobs/job.ts';
+import type { JobSpec } from '../../jobs/spec.ts';
+import type { JobCaller } from '../access/permissions.ts';
+import { projectOfSpec } from '../access/projects.ts';
+import { refusePrivateSecrets, secretsOf } from '../tables/secrets.ts';
+import type { ClusterState } from '../tables/state.ts';
+
+/** What a job may submit with its own token. */
+
+/** A job submits its own children, to its own group or to one that it created. */
+export function permitChild(
+  state: ClusterState,
+  caller: JobCaller,
+  { spec: given }: { readonly spec: JobSpec },
+): Refusal | null {
+  const { limits, plan } = caller.job;
+  const spec = limits === undefined ? given : { project: plan.project, ...given };
+  if (spec.parent !== caller.job.id) return refuse('forbidden', 'a job can submit only its own children', 'parent');
+  const { group } = spec;
+  const mayJoin =
+    group === undefined || group === caller.job.plan.group || state.groups.get(group)?.createdBy === caller.id;
+  if (!mayJoin) return refuse('forbidden', 'a job can submit only to its own group or to one that it created', 'group');
+  if (caller.access?.state === 'granted')
+    return refusePrivateSecrets({ ...caller.job.spec, inCi: caller.job.inCi }, spec);
+  if (!sharesSecrets(caller.job, spec)) {
+    return refuse(
+      'forbidden',
+      'a job can pass on only secrets that it has itself, unless its access is "project"',
+      'secrets',
+    );
+  }
+  if (spec.caches === undefined || !isFromOtherProject(caller.job, spec)) return null;
+  return refuse('forbidden', 'caches: a job cannot use those of another project through its children', 'caches');
+}
+
+/** Caches are what later jobs of a project run. Without the ancestors, a child could get them for its own children. */
+export function isFromOtherProject({ plan, fromOtherProject }: LiveJob, child: JobSpec): boolean {
+  return fromOtherProject === true || projectOfSpec(child) !== plan.project;
+}
+
+/** A job passes on only secrets that it has itself: a child must not give it those of other jobs of its project. */
+function sharesSecrets({ plan, spec }: LiveJob, child: JobSpec): boolean {
+  const named = secretsOf(child);
+  const own: readonly string[] = spec.secrets ?? [];
+  return named.length === 0 || (projectOfSpec(child) === plan.project && named.every(({ name }) => own.includes(name)));
+}
+
+/**
+ * The spec of a child that a job submits itself. It is isolated at least as its parent is: a job in a sandbox could
+ * otherwise leave it through a child. What the child leaves open is taken from the parent.
+ */
+export function isolateChild(parent: Omit<Enclosure, 'secrets'>, child: JobSpec): JobSpec | Refusal {
+  const own = parent.isolation;
+  const chosen = isolationOf(child);
+  // If the parent has not chosen either, its machine has, and the state does not know how.
+  if (chosen === 'process' && own !== 'process') {
+    return refuse(
+      'forbidden',
+      'isolation: a job can submit children as "process" only if it requested that itself',
+      'isolation',
+    );
+  }
+  if (parent.network === 'none' && child.network === 'outgoing') {
+    return refuse('forbidden', 'network: a job without a network can submit only children without one', 'network');
+  }
+  if (own === null || own === 'process') return child;
+  return {
+    ...child,
+    ...(chosen === null && { isolation: 'sandbox' as const }),
+    ...(parent.network === 'none' && { network: 'none' as const }),
+  };
+}

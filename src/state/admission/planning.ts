@@ -1,0 +1,176 @@
+import { isCount, isId, isName, isNewJobId, isTime, listOf, oneOf, orNull, shape } from '../../base/checks.ts';
+import { Rejection } from '../../base/errors.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import { compactSpec } from '../../jobs/compact-job.ts';
+import { isolationOf } from '../../jobs/isolation.ts';
+import type { Job } from '../../jobs/job.ts';
+import { DEFAULT_NAME, type JobPlan, planOf, sharePlan } from '../../jobs/plan.ts';
+import type { QueueLimits } from '../../jobs/queue-settings.ts';
+import type { JobSpec } from '../../jobs/spec.ts';
+import { couldHold, takesJobs, type Wanted } from '../../matching/feasibility.ts';
+import { type Infeasible, whyInfeasible } from '../../matching/infeasible.ts';
+import { LIFETIME_MARGIN_MS, outlasts } from '../../matching/pool-fit.ts';
+import { limitInTheWay, NO_USE } from '../../queue/use.ts';
+import { formatConstraint, RUNNER_LABEL } from '../../resources/constraint.ts';
+import { findAbove } from '../placement/project-limits.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
+import type { RunnerRecord } from '../tables/records.ts';
+import { checkSecrets } from '../tables/secrets.ts';
+import { type ClusterState, settingsOf } from '../tables/state.ts';
+import { isResources, OUTCOMES } from './field-checks.ts';
+
+/** Completes the spec of a new job and derives its plan. It refuses a job that could never run. */
+export function planSubmission(state: ClusterState, given: JobSpec): Pick<Job, 'spec' | 'plan'> | Refusal {
+  const isolated = isolateForQueue(state, given);
+  if ('code' in isolated) return isolated;
+  const spec = avoidRunners(state, isolated);
+  if ('code' in spec) return spec;
+  const plan = planOrRefuse(spec);
+  if ('code' in plan) return plan;
+  const unknownSecret = checkSecrets(state, plan.project, spec);
+  if (unknownSecret !== null) return unknownSecret;
+  const infeasible = spec.infeasible === 'refuse' ? (whyNoMachine(state, plan) ?? demandOverLimit(state, plan)) : null;
+  if (infeasible !== null) return refuse('infeasible', infeasible.message, infeasible.field ?? undefined);
+  return { spec: compactSpec(spec), plan };
+}
+
+/** The spec with the isolation that the job's queue sets for jobs that do not choose; or a refusal of what it chose. */
+export function isolateForQueue(state: ClusterState, spec: JobSpec): JobSpec | Refusal {
+  const queue = spec.queue ?? DEFAULT_NAME;
+  const { isolation: allowed } = settingsOf(state, queue);
+  if (allowed === undefined) return spec;
+  const chosen = isolationOf(spec);
+  if (chosen === null) {
+    const isolation = allowed.find((way) => way !== 'image');
+    if (isolation !== undefined) return { ...spec, isolation };
+    return refuse('forbidden', `image: the queue ${queue} allows only jobs with an image`, 'image');
+  }
+  if (allowed.includes(chosen)) return spec;
+  const field = chosen === 'image' ? 'image' : 'isolation';
+  return refuse('forbidden', `${field}: the queue ${queue} allows only ${allowed.join(', ')}`, field);
+}
+
+const isRunnerList = listOf(LIMITS.constraints, isId);
+
+/**
+ * Turns `avoidRunners` into constraints, provided that a runner which takes jobs now meets them. Deciding this once
+ * costs the scheduler nothing, and `explain` shows the result like any other constraint.
+ */
+function avoidRunners(state: ClusterState, spec: JobSpec): JobSpec | Refusal {
+  if (spec.avoidRunners === undefined) return spec;
+  if (!isRunnerList(spec.avoidRunners) || 'code' in planOrRefuse(spec)) {
+    return refuse('invalidRequest', 'the spec is malformed');
+  }
+  const added = spec.avoidRunners.map((id) =>
+    formatConstraint({ label: RUNNER_LABEL, operator: 'notIn', values: [id] }),
+  );
+  const narrowed = { ...spec, constraints: [...new Set([...(spec.constraints ?? []), ...added])] };
+  const plan = planOrRefuse(narrowed);
+  if ('code' in plan) return plan;
+  return someRunnerCouldHold(state, plan, takesJobs) ? narrowed : spec;
+}
+
+const isTimeOrNull = orNull(isTime);
+const isNameOrNull = orNull(isName);
+const isJobIdOrNull = orNull(isNewJobId);
+const isDependencies = listOf(
+  LIMITS.dependencies,
+  shape({ job: isNewJobId, on: oneOf('succeeded', 'failed', 'finished') }),
+);
+const isOutcomes = listOf(OUTCOMES.length, oneOf(...OUTCOMES));
+
+/**
+ * The plan of a spec. The edge has validated the spec; a malformed one in the log is refused by every replica alike.
+ */
+export function planOrRefuse(spec: JobSpec): JobPlan | Refusal {
+  try {
+    const plan = planOf(spec);
+    if (isValidPlan(plan)) return sharePlan(plan);
+  } catch (error) {
+    if (error instanceof Rejection) return refuse('invalidRequest', error.message);
+  }
+  return refuse('invalidRequest', 'the spec is malformed');
+}
+
+/** Whether the sums, keys and times that are computed from a plan are integers within their range. */
+function isValidPlan(plan: JobPlan): boolean {
+  const { priority, retry, timeoutMs, idleTimeoutMs, queueTimeoutMs, notBefore } = plan;
+  return (
+    isCount(priority) &&
+    priority <= LIMITS.priorityMax &&
+    isName(plan.project) &&
+    isName(plan.queue) &&
+    isResources(plan.demand) &&
+    isTimeOrNull(timeoutMs) &&
+    isTimeOrNull(idleTimeoutMs) &&
+    isTimeOrNull(queueTimeoutMs) &&
+    isTimeOrNull(notBefore) &&
+    isTime(plan.retentionMs) &&
+    isDependencies(plan.dependsOn) &&
+    isJobIdOrNull(plan.parent) &&
+    (plan.awaitedBy === undefined || isNewJobId(plan.awaitedBy)) &&
+    isJobIdOrNull(plan.group) &&
+    isNameOrNull(plan.resourceGroup) &&
+    isCount(retry.max) &&
+    isCount(retry.lostMax) &&
+    isOutcomes(retry.on) &&
+    (retry.exitCodes === null || Array.isArray(retry.exitCodes)) &&
+    isTime(retry.backoff.initialMs) &&
+    isTime(retry.backoff.factor) &&
+    isTime(retry.backoff.maxMs)
+  );
+}
+
+function whyNoMachine(state: ClusterState, plan: JobPlan): Infeasible | null {
+  const marginMs = clusterHas(state, 'lifetimeMargin') ? LIFETIME_MARGIN_MS : 0;
+  const isInTime = marginMs === 0 || state.pools.values().every((pool) => outlasts(pool, plan));
+  if (isInTime && someRunnerCouldHold(state, plan)) return null;
+  return whyInfeasible(state.runners.values(), plan, state.pools.values(), marginMs);
+}
+
+/** Up to this many runners are simply compared, and this many that were found among more are remembered. */
+const FEW = 32;
+
+/**
+ * Whether any runner could run such a job if it were idle, and meets the condition. What was found before only decides
+ * where the search begins, so all replicas get the same answer.
+ */
+export function someRunnerCouldHold(
+  { runners, runnerIndex, recentlyFound }: ClusterState,
+  wanted: Wanted,
+  condition: (runner: RunnerRecord) => boolean = () => true,
+): boolean {
+  const holds = (runner: RunnerRecord | undefined): boolean =>
+    runner !== undefined && condition(runner) && couldHold(runner, wanted);
+  if (runners.size <= FEW) return runners.values().some(holds);
+  if (recentlyFound.some((id) => holds(runners.get(id)))) return true;
+  if (runnerIndex.labelled(wanted.constraints, FEW)?.some(({ record }) => holds(record)) === true) return true;
+  const found = runners.values().find(holds);
+  if (found !== undefined && recentlyFound.unshift(found.id) > FEW) recentlyFound.pop();
+  return found !== undefined;
+}
+
+const UNITS = {
+  cpuMilli: { field: 'resources.cpu', what: 'processors', perUnit: 1000 },
+  memoryBytes: { field: 'resources.memory', what: 'bytes of memory', perUnit: 1 },
+} as const;
+
+/** Why a limit of its queue or project keeps a job from starting, even if nothing else runs; null: none does. */
+export function demandOverLimit(state: ClusterState, { queue, project, demand }: JobPlan): Infeasible | null {
+  if (!clusterHas(state, 'demandWithinLimits')) return null;
+  function over(limits: QueueLimits, whose: string): Infeasible | null {
+    // A limit of no running jobs is a pause.
+    const found = limitInTheWay(NO_USE, { ...limits, running: null }, demand, 'requested');
+    if (found === null || found.limit === 'running') return null;
+    const { field, what, perUnit } = UNITS[found.limit];
+    const [wanted, most] = [found.wanted / perUnit, found.most / perUnit];
+    return { message: `the job requests ${wanted} ${what}, and ${whose} may use at most ${most}`, field };
+  }
+  const { limits, projectLimits } = settingsOf(state, queue);
+  return (
+    over(limits, `the queue ${queue}`) ??
+    over(projectLimits, `each project in the queue ${queue}`) ??
+    findAbove(state, project, (name, ofProject) => over(ofProject, `the project ${name}`))
+  );
+}

@@ -1,0 +1,86 @@
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse, refuseOver } from '../../base/refusal.ts';
+import type { Holding } from '../../base/shares.ts';
+import { DEFAULT_NAME } from '../../jobs/plan.ts';
+import type { JobSpec } from '../../jobs/spec.ts';
+import { NOTHING_STORED, type StoredBytes } from '../../projects/stored-bytes.ts';
+import { findAbove, refuseTooManyJobs } from '../placement/project-limits.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
+import type { StateLimit } from '../tables/holdings.ts';
+import type { ClusterState } from '../tables/state.ts';
+
+const COUNTED = {
+  liveJobs: 'jobs that are not final',
+  idempotencyKeys: 'idempotency keys',
+  groups: 'groups',
+  schedules: 'schedules',
+  secrets: 'secrets',
+  contentNames: 'names for content',
+  allContentParts: 'references to blobs in names',
+  pipelines: 'pipelines',
+  runningPipelines: 'running pipelines',
+  pipelineSecretBytes: 'bytes of private variables of pipelines',
+  allPipelineSettingsLength: 'characters of pipeline settings',
+  tokens: 'tokens',
+  exchangedTokens: 'exchanged identity tokens',
+} as const satisfies Partial<Record<StateLimit, string>>;
+
+/** Refuses what the projects want of a limit that all share, unless each of them stays within its share. */
+export function refuseOverShare(
+  state: Pick<ClusterState, 'cluster' | 'holdings'>,
+  name: keyof typeof COUNTED,
+  ...wanted: readonly Holding[]
+): Refusal | null {
+  const shares = state.holdings[name];
+  const value = LIMITS[name];
+  if (wanted.reduce((sum, [, amount]) => sum + amount, shares.total) <= value) return null;
+  const code = name === 'liveJobs' ? 'queueFull' : 'tooManyRequests';
+  const full = `the cluster holds ${value} ${COUNTED[name]} (${name})`;
+  // Lower levels name the limit in a field only for jobs.
+  if (!clusterHas(state, 'sharedLimits'))
+    return name === 'liveJobs' ? refuseOver(code, { name, value }, full) : refuse(code, full);
+  if (shares.hasRoom(value, wanted)) return null;
+  return refuseOver(code, { name, value }, `${full}; its reserve is for projects that hold fewer`);
+}
+
+/** The field by which a record that names no project otherwise is counted. Lower levels do not store it. */
+export function chargedTo(state: Pick<ClusterState, 'cluster'>, project: string): { readonly project?: string } {
+  return clusterHas(state, 'sharedLimits') ? { project } : {};
+}
+
+type StorageState = Pick<ClusterState, 'projects' | 'storedBytes' | 'names'>;
+
+/** What a project and everything below it have stored, caches and images among the files. */
+export function storageOf({ storedBytes, names }: Omit<StorageState, 'projects'>, project: string): StoredBytes {
+  const { files, logs } = storedBytes.get(project) ?? NOTHING_STORED;
+  return { files: files + names.bytes.of(project), logs };
+}
+
+/**
+ * Refuses what would store more while the project, or one that contains it, has reached its limit. Jobs that were
+ * accepted before still store their files and logs.
+ * @param growth bytes of files; null: a job, whose files and logs are not known yet
+ */
+export function refuseFullStorage(state: StorageState, project: string, growth: number | null): Refusal | null {
+  if (growth !== null && growth <= 0) return null;
+  return findAbove(state, project, (name, { storageBytes, logBytes }) => {
+    const { files, logs } = storageOf(state, name);
+    if (storageBytes !== null && files + (growth ?? 1) > storageBytes) {
+      const what = `the project ${name} stores ${files} bytes of ${storageBytes} in outputs, caches and images`;
+      return refuseOver('storageFull', { name: 'storage', value: storageBytes }, `${what} (storage)`);
+    }
+    if (growth !== null || logBytes === null || logs < logBytes) return null;
+    const message = `the project ${name} stores ${logs} bytes of ${logBytes} in logs (logs)`;
+    return refuseOver('storageFull', { name: 'logs', value: logBytes }, message);
+  });
+}
+
+/** Refuses a job that is submitted, or retried, while there are too many already or its project has stored too much. */
+export function refuseMoreJobs(state: ClusterState, spec: Pick<JobSpec, 'project'>): Refusal | null {
+  const { project = DEFAULT_NAME } = spec;
+  return (
+    refuseOverShare(state, 'liveJobs', [project, 1]) ??
+    refuseTooManyJobs(state, spec) ??
+    refuseFullStorage(state, project, null)
+  );
+}

@@ -1,0 +1,218 @@
+import {
+  isAnyJobId,
+  isCount,
+  isIncarnation,
+  isNodeId,
+  isPositive,
+  isTime,
+  optional,
+  orNull,
+} from '../../base/checks.ts';
+import { levelHas } from '../../base/features.ts';
+import type { JobId } from '../../base/ids.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import type { AttemptEnd, Job, LiveJob, Outputs, Placement, QueuedJob, UnfinishedJob, Usage } from '../../jobs/job.ts';
+import { assignJob, endJob, handBackJob, startJob } from '../../jobs/lifecycle.ts';
+import { isAttemptEnd, isOutputs, isPlacement } from '../admission/field-checks.ts';
+import { asHost, checkLoan, hostsOf } from '../placement/lending.ts';
+import { checkPlacement, checkSuccession, currentAllocation, refuseAtWorker } from '../placement/placement.ts';
+import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
+import { clusterHas, levelOf } from '../tables/cluster-level.ts';
+import { type ClusterState, isLive } from '../tables/state.ts';
+import { type CommandOf, defineCommand } from './definition.ts';
+
+/**
+ * An attempt is assigned, starts and ends. Each of these commands finds the job, takes a step of src/jobs/lifecycle.ts,
+ * which returns the next record or a refusal, and stores that. `ChangeSet.putJob` does all that follows, such as
+ * freeing resources and notifying dependent jobs.
+ */
+
+/** Characters that are kept of what a runner reports as signal and reason. */
+const MAX_REASON_LENGTH = 1024;
+
+/** Gives a queued job to a runner. Its proposer saw an older state, so the placement is checked again. */
+export const assign = defineCommand({
+  kind: 'assign',
+  fields: {
+    job: isAnyJobId,
+    attempt: isPositive,
+    placement: isPlacement,
+    /** The job whose attempt on this runner leaves its resources to this one. Until then this attempt has none. */
+    takesOverFrom: optional(isAnyJobId),
+    /** It may use what the jobs above this depth lend, and has no predecessor. */
+    borrowsAt: optional(isPositive),
+  },
+  featuresOfFields: ({ borrowsAt }) => [borrowsAt !== undefined && 'lending'],
+  scope: null,
+  system: 'may',
+  apply(changes, command) {
+    const job = findJob(changes, command.job);
+    if (!isJob(job)) return job;
+    const { placement, takesOverFrom = null, borrowsAt } = command;
+    const next = assignJob(job, command.attempt, { placement, takesOverFrom }, changes.now);
+    if (!isJob(next)) return next;
+    if (job.state !== 'queued') return answerRepeatedAssignment(changes.state, placement);
+    if (borrowsAt !== undefined) return assignOnLoan(changes, job, next, borrowsAt);
+    const refusal =
+      takesOverFrom === null
+        ? checkPlacement(changes.state, job, placement)
+        : checkSuccession(changes.state, job.plan, placement, takesOverFrom);
+    return refusal ?? putStep(changes, job, next);
+  },
+});
+
+/** From the runner: the process of an attempt runs. */
+export const started = defineCommand({
+  kind: 'started',
+  fields: {
+    job: isAnyJobId,
+    attempt: isPositive,
+    incarnation: isIncarnation,
+    /** For a worker, which chooses its incarnation and may use that of another runner. */
+    runner: optional(isNodeId),
+    at: isTime,
+    /** For a hosted runner: the member that keeps the log. */
+    via: optional(isNodeId),
+    /** For a hosted runner: outputs that are stored already. */
+    outputs: optional(isOutputs),
+  },
+  featuresOfFields: ({ runner, via, outputs }) => [
+    runner !== undefined && 'workers',
+    (via !== undefined || outputs !== undefined) && 'hostedRunners',
+  ],
+  scope: null,
+  system: 'may',
+  apply(changes, command) {
+    const job = findJob(changes, command.job);
+    return isJob(job) ? putStep(changes, job, startJob(job, command, changes.now)) : job;
+  },
+});
+export type StartedCommand = CommandOf<typeof started>;
+
+/** From the runner: an attempt is over, and how. The job becomes final, or gets another attempt. */
+export const ended = defineCommand({
+  kind: 'ended',
+  fields: {
+    job: isAnyJobId,
+    attempt: isPositive,
+    incarnation: isIncarnation,
+    /** For a worker, which chooses its incarnation and may use that of another runner. */
+    runner: optional(isNodeId),
+    startedAt: orNull(isTime),
+    endedAt: isTime,
+    end: isAttemptEnd,
+  },
+  featuresOfFields: ({ runner }) => [runner !== undefined && 'workers'],
+  scope: null,
+  system: 'may',
+  apply(changes, command): CommandResult {
+    const job = findJob(changes, command.job);
+    if (!isJob(job)) return job;
+    const level = levelOf(changes.state);
+    const report = { ...command, end: toStoredEnd(command.end, level) };
+    const rules = levelHas(level, 'retryRules') ? 'current' : 'level1';
+    const result = putStep(changes, job, endJob(job, report, changes.now, rules));
+    if (result.ok) pauseIfMachineFailed(changes, job, report);
+    return result;
+  },
+});
+export type EndedCommand = CommandOf<typeof ended>;
+
+export function findJob({ state }: ChangeSet, id: JobId): UnfinishedJob | Refusal {
+  return state.jobs.get(id) ?? refuse('alreadyFinal', 'the job has already ended, or does not exist');
+}
+
+/** @param next what the step returned for `before` */
+export function putStep(changes: ChangeSet, before: Job, next: Job | Refusal): CommandResult {
+  if (!isJob(next)) return next;
+  changes.putJob(before, next);
+  return DONE;
+}
+
+export function isJob<J extends Job>(job: J | Refusal): job is J {
+  return !('code' in job);
+}
+
+/** Only the fields that the members know at this level, because the record of the job keeps them for long. */
+export function toStoredEnd(end: AttemptEnd, level: number): AttemptEnd {
+  const { outcome, exitCode, signal, reason, usage, outputs, silent, logBytes = 0, cut, causedBy } = end;
+  const isCounted = levelHas(level, 'storedBytes') && (logBytes > 0 || outputs !== undefined);
+  return {
+    outcome,
+    exitCode,
+    signal: signal?.slice(0, MAX_REASON_LENGTH) ?? null,
+    reason: reason?.slice(0, MAX_REASON_LENGTH) ?? null,
+    usage: usage === null ? null : toStoredUsage(usage, level),
+    ...(outputs === undefined ? {} : { outputs: toStoredOutputs(outputs) }),
+    ...(silent === undefined ? {} : { silent }),
+    ...(isCounted ? { logBytes } : {}),
+    ...(cut === undefined ? {} : { cut }),
+    ...(causedBy === undefined || !levelHas(level, 'pausedRunners') ? {} : { causedBy }),
+  };
+}
+
+function toStoredOutputs({ rootDigest, entries, bytes }: Outputs): Outputs {
+  return { rootDigest, entries, bytes };
+}
+
+function toStoredUsage(usage: Usage, level: number): Usage {
+  const { cpuUserMs, cpuSystemMs, maxRssBytes, memoryPeakBytes, readBytes, writtenBytes } = usage;
+  const known = { cpuUserMs, cpuSystemMs, maxRssBytes };
+  if (!levelHas(level, 'usageOfAllProcesses')) return known;
+  return {
+    ...known,
+    ...(memoryPeakBytes === undefined ? {} : { memoryPeakBytes }),
+    ...(readBytes === undefined ? {} : { readBytes }),
+    ...(writtenBytes === undefined ? {} : { writtenBytes }),
+  };
+}
+
+export type AssignCommand = CommandOf<typeof assign>;
+
+// Special cases.
+
+/** A nested job starts with the processors of the jobs that wait for it. */
+function assignOnLoan(changes: ChangeSet, job: QueuedJob, assigned: LiveJob, borrowsAt: number): CommandResult {
+  const { state } = changes;
+  const { current } = assigned;
+  if (current.takesOverFrom !== undefined) return refuse('invalidRequest', 'a successor cannot borrow');
+  const found = currentAllocation(state, current);
+  if ('code' in found) return found;
+  const allocation = hostsOf(state, job.plan).includes(found) ? asHost(found, found.jobs.size) : found;
+  const refusal = refuseAtWorker(state, allocation, job.plan) ?? checkLoan(state, job, allocation, borrowsAt);
+  if (refusal !== null) return refusal;
+  if (allocation !== found) changes.putRunner(allocation.record);
+  return putStep(changes, job, { ...assigned, current: { ...current, borrowsAt } });
+}
+
+/** Two members may choose the same job for two requests of a hosted runner, which would run it for each of them. */
+function answerRepeatedAssignment(state: ClusterState, { runner }: Placement): CommandResult {
+  const wouldRunTwice = clusterHas(state, 'singleDelivery') && state.runners.get(runner)?.hosted !== undefined;
+  return wouldRunTwice ? refuse('wrongState', 'the job is assigned already') : DONE;
+}
+
+/** Pauses a runner whose machine could not run the attempt. That is in the same entry, so no job is placed in between. */
+function pauseIfMachineFailed(changes: ChangeSet, job: Job, { attempt, end }: EndedCommand): void {
+  const hasFailed = end.causedBy === 'machine' && isLive(job) && job.current.attempt === attempt;
+  if (!hasFailed) return;
+  const { runner, incarnation } = job.current;
+  const known = changes.state.runners.get(runner);
+  if (known?.incarnation !== incarnation || known.paused !== undefined) return;
+  changes.putRunner({ ...known, paused: { since: changes.now.at, reason: end.reason ?? '' } });
+}
+
+/** From the runner that the job is assigned to, which has not started it and will not. */
+export const handBack = defineCommand({
+  kind: 'handBack',
+  fields: {
+    job: isAnyJobId,
+    /** Of the job as the runner saw it. */
+    index: isCount,
+  },
+  scope: null,
+  system: 'may',
+  apply(changes, { job: id, index }) {
+    const job = findJob(changes, id);
+    return isJob(job) ? putStep(changes, job, handBackJob(job, index, changes.now)) : job;
+  },
+});

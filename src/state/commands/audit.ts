@@ -1,0 +1,42 @@
+import { AUDIT_OBJECTS_MAX, type AuditAction } from '../../access/audit/entry.ts';
+import { type ChecksOf, isPositive, isTokenId, listOf, orNull, shape, textOf } from '../../base/checks.ts';
+import { DONE } from '../tables/change-set.ts';
+import { defineCommand } from './definition.ts';
+
+export type Access = Omit<AuditAction, 'through'>;
+
+export const ACCESSES_MAX = 100;
+/** Longer than any name in the API. */
+const TEXT_MAX = 1024;
+
+const isText = textOf(TEXT_MAX);
+const isAccess = shape({
+  principal: isText,
+  token: orNull(isTokenId),
+  address: orNull(isText),
+  action: isText,
+  kind: isText,
+  objects: listOf(AUDIT_OBJECTS_MAX, isText),
+  count: isPositive,
+  project: orNull(isText),
+  refused: orNull(isText),
+} satisfies ChecksOf<Access>);
+
+/**
+ * From a node: what clients did that changes no state, such as commands in running jobs, and what it refused. It only
+ * adds entries to the audit log.
+ */
+export const noteAccess = defineCommand({
+  kind: 'noteAccess',
+  fields: { accesses: listOf(ACCESSES_MAX, isAccess) },
+  feature: 'auditLog',
+  scope: null,
+  system: 'may',
+  apply(changes, { accesses }) {
+    for (const { principal, token, address, action, kind, objects, count, project, refused } of accesses) {
+      const what = { action, kind, objects, through: null, count, project, refused };
+      changes.audit.note(refused === null ? 'access' : 'refused', { principal, token, address, ...what });
+    }
+    return DONE;
+  },
+});

@@ -1,0 +1,119 @@
+import {
+  type ChecksOf,
+  isAnyGroupId,
+  isName,
+  isNewGroupId,
+  oneOf,
+  optional,
+  orNull,
+  positiveUpTo,
+  shape,
+} from '../../base/checks.ts';
+import type { GroupId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import { closeGroup as close, createGroup as newGroup, type Group, type GroupSpec } from '../../jobs/group.ts';
+import { wokenPipeline } from '../../pipelines/pipeline.ts';
+import { type JobCaller, NOT_OWN } from '../access/permissions.ts';
+import { projectsOfGroup } from '../access/projects.ts';
+import { isLabels } from '../admission/field-checks.ts';
+import { limitedRightsOf } from '../admission/limited-jobs.ts';
+import { refuseOverShare } from '../admission/quotas.ts';
+import { isIdempotency, knownRequest, noteRequest, repeatedRequest } from '../jobs/idempotency.ts';
+import { DONE } from '../tables/change-set.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
+import type { ClusterState } from '../tables/state.ts';
+import { defineCommand } from './definition.ts';
+
+const isGroupSpec = shape({
+  name: orNull(isName),
+  project: isName,
+  labels: isLabels,
+  maxRunning: orNull(positiveUpTo(LIMITS.groupRunningMax)),
+  onFailure: oneOf('continue', 'cancel'),
+} satisfies ChecksOf<GroupSpec>);
+
+export const createGroup = defineCommand({
+  kind: 'createGroup',
+  fields: {
+    id: isNewGroupId,
+    spec: isGroupSpec,
+    /** Absent: none. */
+    idempotency: optional(orNull(isIdempotency)),
+  },
+  scope: 'jobs:write',
+  system: 'mayNot',
+  projectsOf: (_, { spec }) => [spec.project],
+  permitJob(_, { job: { limits, plan } }, { spec }) {
+    if (limits === undefined || spec.project === plan.project) return null;
+    return refuse(
+      'forbidden',
+      `project: this job can create groups only in its own project ${plan.project}`,
+      'project',
+    );
+  },
+  audit: ({ id }) => ({ action: 'createGroup', kind: 'group', objects: [id], effect: 'createOnly' }),
+  apply(changes, command, by) {
+    const { id, spec, idempotency = null } = command;
+    const { groups } = changes.state;
+    const known = knownRequest(changes.state, idempotency, by, 'group');
+    if (known !== null) return known;
+    if (groups.has(id)) return refuse('conflict', 'the id is already in use');
+    const refusal =
+      refuseOverShare(changes.state, 'groups', [spec.project, 1]) ??
+      noteRequest(changes, idempotency, by, { group: id }, spec.project);
+    if (refusal !== null) return refusal;
+    const { name, project, labels, maxRunning, onFailure } = spec;
+    const group = newGroup(id, { name, project, labels, maxRunning, onFailure }, by.id, changes.now);
+    const rights = clusterHas(changes.state, 'keptJobLimits') ? limitedRightsOf(by, project) : undefined;
+    changes.putGroup({ ...group, ...(rights && { rights }) });
+    return { ok: true, group: id };
+  },
+  repeat: (state, { id, idempotency = null }, by) => repeatedRequest(state, idempotency, by, { group: id }),
+});
+
+export const closeGroup = defineCommand({
+  kind: 'closeGroup',
+  fields: { id: isAnyGroupId },
+  scope: 'jobs:write',
+  system: 'mayNot',
+  projectsOf: projectsOfGroup,
+  permitJob: (state, caller, { id }) => permitOwnGroup(state, caller, id),
+  audit: ({ id }) => ({ action: 'closeGroup', kind: 'group', objects: [id] }),
+  apply(changes, { id }) {
+    const group = findGroup(changes.state, id);
+    if ('code' in group) return group;
+    const closed = close(group, changes.now);
+    if (closed !== group) changes.putGroup(closed);
+    // Its jobs can no longer be played, so the controller must compute another status.
+    const pipeline = changes.state.pipelines.get(id);
+    if (pipeline?.status === 'manual') changes.putPipeline(wokenPipeline(pipeline));
+    return DONE;
+  },
+});
+
+export const cancelGroup = defineCommand({
+  kind: 'cancelGroup',
+  fields: { id: isAnyGroupId },
+  scope: 'jobs:write',
+  system: 'mayNot',
+  projectsOf: projectsOfGroup,
+  permitJob: (state, caller, { id }) => permitOwnGroup(state, caller, id),
+  audit: ({ id }) => ({ action: 'cancelGroup', kind: 'group', objects: [id] }),
+  apply(changes, { id }, { id: by }) {
+    const group = findGroup(changes.state, id);
+    if ('code' in group) return group;
+    if (group.state === 'finished') return refuse('alreadyFinal', 'the group has already finished');
+    changes.cancelGroup(group, by);
+    return DONE;
+  },
+});
+
+function findGroup({ groups }: ClusterState, id: GroupId): Group | Refusal {
+  return groups.get(id) ?? refuse('unknownGroup', `no group has the id ${id}`);
+}
+
+/** A job changes only groups that it created. */
+export function permitOwnGroup({ groups }: ClusterState, caller: JobCaller, id: GroupId): Refusal | null {
+  return groups.get(id)?.createdBy === caller.id ? null : NOT_OWN;
+}

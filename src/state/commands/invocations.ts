@@ -1,0 +1,106 @@
+import {
+  type ChecksOf,
+  isCount,
+  isId,
+  isInteger,
+  isName,
+  isTime,
+  listOf,
+  partialShape,
+  shape,
+  where,
+} from '../../base/checks.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { refuse } from '../../base/refusal.ts';
+import {
+  EVENT_BLOBS_MAX,
+  type EventBlob,
+  type Invocation,
+  INVOCATION_ID,
+  type InvocationFacts,
+  type KeptEvents,
+  NO_EVENTS,
+} from '../../invocations/invocation.ts';
+import { permitWithAccess } from '../access/delegation.ts';
+import { type ChangeSet, DONE } from '../tables/change-set.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
+import { nameAtLevel } from '../tables/project-table.ts';
+import type { ClusterState } from '../tables/state.ts';
+import { defineCommand } from './definition.ts';
+
+const isEventBlob = shape({ blob: isName, bytes: isCount } satisfies ChecksOf<EventBlob>);
+const isFacts = partialShape({
+  command: isName,
+  user: isName,
+  tool: isName,
+  startedAt: isTime,
+  finishedAt: isTime,
+  exitCode: isInteger,
+  actions: isCount,
+  cacheHits: isCount,
+} satisfies ChecksOf<InvocationFacts>);
+
+/** What a build tool reported of an invocation: events after number `after` up to `events.last`, and their facts. */
+export const noteInvocation = defineCommand({
+  kind: 'noteInvocation',
+  fields: {
+    id: where(isId, (id) => INVOCATION_ID.test(id)),
+    project: isName,
+    after: isCount,
+    events: shape({ last: isCount, packs: listOf(EVENT_BLOBS_MAX, isEventBlob) } satisfies ChecksOf<
+      Omit<KeptEvents, 'lost'>
+    >),
+    facts: isFacts,
+  },
+  scope: 'jobs:write',
+  system: 'mayNot',
+  permitJob: permitWithAccess,
+  projectsOf: (state, command) => [command.project, continuedInvocation(state, command)?.project ?? command.project],
+  /**
+   * Two nodes may receive the events of one invocation at once, from a client that has reconnected. The one
+   * that does not continue from where the known events end is refused, and reads the record again.
+   */
+  apply(changes, { id, project, after, events, facts }, { id: owner }) {
+    const { state, now } = changes;
+    const known = continuedInvocation(state, { id, project });
+    if (known !== undefined && known.owner !== owner) {
+      return refuse('forbidden', 'this invocation was reported by another principal');
+    }
+    const { last } = known?.events ?? NO_EVENTS;
+    if (last !== after)
+      return refuse('conflict', `the next events of this invocation must follow event ${last}, not ${after}`);
+    if (known === undefined) makeRoom(changes);
+    const filtered = clusterHas(state, 'filteredBuildEvents') && { filtered: true as const };
+    const first = known ?? { id, project, owner, createdAt: now.at, ...filtered };
+    const invocation = { ...first, ...facts, events, changedAt: now.at };
+    changes.put(state.invocations, state.invocations.keyOf(state, invocation), invocation);
+    return DONE;
+  },
+});
+
+/** The invocation that events with this id and project are added to. */
+export function continuedInvocation(
+  state: ClusterState,
+  { id, project }: Pick<Invocation, 'id' | 'project'>,
+): Invocation | undefined {
+  return state.invocations.find(nameAtLevel(state, { name: id, project }));
+}
+
+/** Removes the least recently updated invocation of the project that has most. */
+function makeRoom(changes: ChangeSet): void {
+  const { invocations, holdings } = changes.state;
+  if (invocations.size < LIMITS.invocations) return;
+  const surplus = clusterHas(changes.state, 'sharedLimits') ? holdings.invocations.surplus(invocations.size - 1) : null;
+  let oldest: Invocation | null = null;
+  for (const invocation of invocations.values()) {
+    if (oldest !== null && !isBefore(invocation, oldest)) continue;
+    if (surplus === null || surplus.has(invocation.project)) oldest = invocation;
+  }
+  if (oldest !== null) changes.put(invocations, invocations.keyOf(changes.state, oldest), null);
+}
+
+/** In a total order, so that every replica chooses the same one. */
+function isBefore(a: Invocation, b: Invocation): boolean {
+  if (a.changedAt !== b.changedAt) return a.changedAt < b.changedAt;
+  return a.id === b.id ? a.project < b.project : a.id < b.id;
+}

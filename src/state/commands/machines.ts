@@ -1,0 +1,229 @@
+import {
+  type Checked,
+  type ChecksOf,
+  isCount,
+  isId,
+  isName,
+  isNodeId,
+  isString,
+  isTime,
+  listOf,
+  matching,
+  oneOf,
+  optional,
+  orNull,
+  shape,
+  variants,
+} from '../../base/checks.ts';
+import { unreachable } from '../../base/errors.ts';
+import type { NodeId } from '../../base/ids.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import type { Timestamp } from '../../base/time.ts';
+import { withEndOfMachine } from '../../jobs/interruptions.ts';
+import { type Machine, MACHINE_NAME } from '../../pools/machine.ts';
+import { type Pool, type PoolProblem, PROBLEM_KINDS } from '../../pools/pool.ts';
+import { NOT_STOPPED } from '../../pools/problem.ts';
+import {
+  asAccepted,
+  awaitsWorker,
+  bindWorker,
+  hostsWorker,
+  machinesOf,
+  putMachine,
+  updateMachineRunner,
+} from '../cluster/machines.ts';
+import { removeMachine, removeMachineWorker, removePoolIfDeleted } from '../cluster/removal.ts';
+import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
+import type { ClusterState } from '../tables/state.ts';
+import { type CommandOf, defineCommand } from './definition.ts';
+
+const isMachineName = matching(MACHINE_NAME);
+const isProblem = shape({
+  kind: oneOf(...PROBLEM_KINDS),
+  message: isString,
+  since: isTime,
+  failures: isCount,
+  retryAt: isTime,
+} satisfies ChecksOf<PoolProblem>);
+
+/**
+ * Each change may be repeated. One that came too late, such as the drain of a machine whose worker has left, or that
+ * concerns a forgotten machine, does nothing. Messages are cut to `engineMessageLength`.
+ */
+const isMachineChange = variants({
+  /** Refused unless the pool is active. The name comes from `machineName`. */
+  request: { name: isMachineName },
+  /** The engine has the machine. */
+  accept: { name: isMachineName, id: optional(isName) },
+  /**
+   * As `accept`, for an anonymous machine; again when its addresses change. Refused if the machine has another id, or
+   * another machine this one.
+   */
+  bind: { name: isMachineName, id: isName, addresses: listOf(LIMITS.machineAddresses, isName) },
+  message: { name: isMachineName, message: orNull(isString) },
+  /** Only a running machine drains. Its worker gets no jobs, but stays. */
+  drain: { name: isMachineName, message: optional(isString) },
+  cancelDrain: { name: isMachineName },
+  /** From any state. Refused if the machine has a job. Its worker and its token end at once. */
+  stop: { name: isMachineName, message: optional(isString) },
+  /** Refused unless the machine is `requested` or `stopping`. A deleted pool goes with its last machine. */
+  forget: { name: isMachineName },
+  problem: { problem: orNull(isProblem) },
+  mismatch: { message: orNull(isString) },
+});
+export type MachineChange = Checked<typeof isMachineChange>;
+
+/**
+ * From the manager of a pool. If one change is refused, none is made, so changes that must not hold each other up belong
+ * in separate commands of one proposal. A former manager gets `conflict`.
+ */
+export const changeMachines = defineCommand({
+  kind: 'changeMachines',
+  fields: {
+    pool: isId,
+    manager: shape({ node: isNodeId, epoch: isCount }),
+    changes: listOf(LIMITS.machineChanges, isMachineChange),
+  },
+  feature: 'pools',
+  scope: null,
+  system: 'may',
+  apply(changes, command): CommandResult {
+    const { state, now } = changes;
+    const pool = state.pools.get(command.pool);
+    if (pool === undefined) return refuse('notFound', `there is no pool ${command.pool}`);
+    const { node, epoch } = command.manager;
+    if (pool.manager?.node !== node || pool.manager.epoch !== epoch)
+      return refuse('conflict', `${node} no longer manages the pool ${pool.name}`);
+    const plan = planChanges(state, pool, command, now.at);
+    if ('code' in plan) return plan;
+    const reported = command.changes.reduce(withReport, pool);
+    if (reported !== pool) changes.put(state.pools, pool.name, reported);
+    for (const [key, after] of plan) carryOut(changes, state.machines.get(key), after);
+    if (command.changes.some(({ kind }) => kind === 'bind')) bindEarlyWorkers(changes, pool.name, plan);
+    removePoolIfDeleted(changes, pool.name);
+    return DONE;
+  },
+});
+type ChangeMachinesCommand = CommandOf<typeof changeMachines>;
+
+/** The machines as they will be. Null: forgotten. */
+type Plan = Map<string, Machine | null>;
+
+function withReport(pool: Pool, one: MachineChange): Pool {
+  if (one.kind === 'problem') return { ...pool, problem: one.problem && toStoredProblem(one.problem) };
+  if (one.kind !== 'mismatch') return pool;
+  const { mismatch: _, ...rest } = pool;
+  return one.message === null ? rest : { ...rest, mismatch: cut(one.message) };
+}
+
+function planChanges(state: ClusterState, pool: Pool, command: ChangeMachinesCommand, at: Timestamp): Plan | Refusal {
+  const plan: Plan = new Map();
+  let count = state.machines.size;
+  for (const one of command.changes) {
+    if (one.kind === 'problem' || one.kind === 'mismatch') continue;
+    const before = (plan.has(one.name) ? plan.get(one.name) : state.machines.get(one.name)) ?? null;
+    if (before !== null && before.pool !== pool.name) return refuse('forbidden', `${one.name} belongs to another pool`);
+    if (before === null && (one.kind !== 'request' || plan.has(one.name))) continue;
+    if (before === null && ++count > LIMITS.machines)
+      return refuse('tooManyRequests', `the cluster has ${LIMITS.machines} machines (machines)`);
+    const after = before === null ? requested(pool, one.name, command.manager.node, at) : step(state, before, one, at);
+    if (after !== null && 'code' in after) return after;
+    if (after !== before) plan.set(one.name, after);
+  }
+  return (command.changes.some(({ kind }) => kind === 'bind') ? refuseSharedId(state, pool.name, plan) : null) ?? plan;
+}
+
+function requested(pool: Pool, machine: string, requestedBy: NodeId, at: Timestamp): Machine | Refusal {
+  const { name: of, state, revision } = pool;
+  if (state !== 'active') return refuse('wrongState', `the pool ${of} is ${state}`);
+  return { name: machine, pool: of, revision, state: 'requested', requestedBy, requestedAt: at, changedAt: at };
+}
+
+function step(
+  state: ClusterState,
+  machine: Machine,
+  one: Exclude<MachineChange, { kind: 'problem' | 'mismatch' }>,
+  at: Timestamp,
+): Machine | null | Refusal {
+  const enter = (next: Machine['state'], message?: string): Machine =>
+    withMessage({ ...machine, state: next, changedAt: at }, message);
+  switch (one.kind) {
+    case 'request':
+      return machine;
+    case 'accept':
+      return { ...asAccepted(machine, at), ...(one.id !== undefined && { id: one.id }) };
+    case 'bind':
+      if ((machine.id ?? one.id) !== one.id) return refuse('wrongState', `the machine ${machine.name} has another id`);
+      return { ...asAccepted(machine, at), id: one.id, addresses: one.addresses };
+    case 'message':
+      return withMessage(machine, one.message ?? undefined);
+    case 'drain':
+      return machine.state === 'running' ? enter('draining', one.message) : machine;
+    case 'cancelDrain':
+      return machine.state === 'draining' ? enter('running') : machine;
+    case 'stop':
+      if (machine.state === 'stopping') return machine;
+      if (machine.worker !== undefined && (state.allocations.get(machine.worker)?.jobs.size ?? 0) > 0)
+        return refuse('wrongState', `the machine ${machine.name} has a job`);
+      return enter('stopping', one.message ?? machine.message);
+    case 'forget':
+      if (machine.state === 'requested' || machine.state === 'stopping') return null;
+      return refuse('wrongState', `the machine ${machine.name} is ${machine.state}, and must be stopped first`);
+    default:
+      return unreachable(one);
+  }
+}
+
+function refuseSharedId(state: ClusterState, pool: string, plan: Plan): Refusal | null {
+  const all = [...machinesOf(state, pool).filter((machine) => !plan.has(machine.name)), ...plan.values()];
+  const ids = all.flatMap((machine) => (machine?.addresses === undefined ? [] : [machine.id]));
+  return new Set(ids).size === ids.length ? null : refuse('wrongState', 'two machines cannot have the same id');
+}
+
+function carryOut(changes: ChangeSet, before: Machine | undefined, after: Machine | null): void {
+  if (after === null) {
+    if (before !== undefined) removeMachine(changes, before);
+    return;
+  }
+  putMachine(changes, after);
+  if ((after.lostAt ?? after.leftAt) !== undefined) explainInterruptions(changes, after);
+  if (after.state === 'stopping') removeMachineWorker(changes, after);
+  else if (after.state !== before?.state) updateMachineRunner(changes, after);
+}
+
+function explainInterruptions(changes: ChangeSet, machine: Machine): void {
+  if (machine.message?.startsWith(NOT_STOPPED) === true) return;
+  for (const id of machine.interrupted ?? []) {
+    const job = changes.state.jobs.get(id);
+    if (job !== undefined) changes.putJob(job, withEndOfMachine(job, machine, changes.now));
+  }
+}
+
+/** A worker with a shared token may come before the engine lists its machine. */
+function bindEarlyWorkers(changes: ChangeSet, pool: string, plan: Plan): void {
+  const { workerCredentials, tokens } = changes.state;
+  const waiting = new Set([...plan.values()].filter((machine) => machine !== null).filter(awaitsWorker));
+  const early = [...workerCredentials].filter(
+    ([, { token, machine }]) =>
+      machine === undefined && token !== undefined && tokens.get(token)?.workers?.pool === pool,
+  );
+  for (const [id, credential] of early.sort(([a], [b]) => (a < b ? -1 : 1))) {
+    const machine = waiting.values().find((one) => hostsWorker(one, credential));
+    if (machine === undefined) continue;
+    waiting.delete(machine);
+    bindWorker(changes, machine, id);
+  }
+}
+
+function withMessage({ message: _, ...machine }: Machine, message: string | undefined): Machine {
+  return message === undefined ? machine : { ...machine, message: cut(message) };
+}
+
+function toStoredProblem({ kind, message, since, failures, retryAt }: PoolProblem): PoolProblem {
+  return { kind, message: cut(message), since, failures, retryAt };
+}
+
+function cut(message: string): string {
+  return message.slice(0, LIMITS.engineMessageLength).toWellFormed();
+}

@@ -1,0 +1,196 @@
+import {
+  type Checked,
+  type ChecksOf,
+  isCount,
+  isKeyPart,
+  isName,
+  isString,
+  listOf,
+  oneOf,
+  optional,
+  orNull,
+  recordOf,
+  shape,
+  textOf,
+} from '../../base/checks.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import type { Holding } from '../../base/shares.ts';
+import {
+  CACHE_SPACE,
+  IMAGE_SPACE,
+  type NamedContent,
+  nameKey,
+  type NameReference,
+  permitNames,
+  UPLOAD_SPACE,
+} from '../../content/content-name.ts';
+import { manifestDeletion } from '../../content/images/manifest-links.ts';
+import { permitWithAccess } from '../access/delegation.ts';
+import { refuseFullStorage, refuseOverShare } from '../admission/quotas.ts';
+import { DONE } from '../tables/change-set.ts';
+import type { ClusterState } from '../tables/state.ts';
+import { type CommandOf, defineCommand } from './definition.ts';
+
+export type NewName = NameReference & NamedContent;
+
+const NAME_FIELDS = { space: isKeyPart, project: isKeyPart, name: textOf(LIMITS.contentNameLength) };
+const isDigest = textOf(LIMITS.nameLength);
+const isNewName = shape({
+  ...NAME_FIELDS,
+  digest: isDigest,
+  content: oneOf('tree', 'blob'),
+  parts: listOf(LIMITS.contentParts, isDigest),
+  bytes: isCount,
+  attributes: recordOf(isString),
+  ttlMs: orNull(isCount),
+} satisfies ChecksOf<NewName>);
+const isDeletedName = shape({
+  ...NAME_FIELDS,
+  /** The name is deleted only if it still has this digest, because someone may have set it again. */
+  digest: optional(isDigest),
+});
+export type DeletedName = Checked<typeof isDeletedName>;
+
+/** Sets and deletes names for content, all or none. A name that is set replaces one that exists. */
+export const changeNames = defineCommand({
+  kind: 'changeNames',
+  fields: {
+    set: listOf(LIMITS.namesAtOnce, isNewName),
+    /** Names that do not exist are ignored. */
+    deleted: listOf(LIMITS.namesAtOnce, isDeletedName),
+    /** Names that must exist, or nothing is changed: an index of images needs its manifests. */
+    needed: optional(listOf(LIMITS.contentParts, shape(NAME_FIELDS))),
+    /** The owner of the names that the cluster itself sets, such as the job whose cache it stores. Null: the caller. */
+    owner: orNull(isName),
+  },
+  feature: 'contentNames',
+  scope: 'blobs:write',
+  system: 'may',
+  permitJob: permitWithAccess,
+  projectsOf: (_, { set, deleted }) => [...set, ...deleted].map(({ project }) => project),
+  audit({ set, deleted }) {
+    // The registry marks layers that no image has yet.
+    const named = [...set, ...deleted].filter(({ space }) => space !== UPLOAD_SPACE);
+    if (named.length === 0) return null;
+    const objects = named.map(({ space, name }) => `${space}/${name}`);
+    return { action: set.length > 0 ? 'setName' : 'deleteName', kind: 'name', objects };
+  },
+  apply(changes, { set, deleted, needed = [], owner }, caller) {
+    const { now, state } = changes;
+    const forbidden = caller.kind === 'system' ? null : permitNames(caller, [...set, ...deleted]);
+    if (forbidden !== null) return forbidden;
+    const tooLarge = set.find(({ space, bytes }) => space === CACHE_SPACE && bytes > LIMITS.cacheBytes);
+    if (tooLarge !== undefined) {
+      return refuse('tooLarge', `the cache ${tooLarge.name} has more than ${LIMITS.cacheBytes} bytes (cacheBytes)`);
+    }
+    const missing = needed.find((name) => !state.names.has(nameKey(name)));
+    if (missing !== undefined) return refuse('conflict', `${missing.name} has just been deleted`);
+    const leaving = deleted.filter((name) => {
+      const known = state.names.get(nameKey(name));
+      return known !== undefined && (name.digest === undefined || name.digest === known.digest);
+    });
+    const refusal = refuseNames(state, set, leaving);
+    if (refusal !== null) return refusal;
+    for (const name of leaving) changes.put(state.names, nameKey(name), null);
+    let existed = set.length > 0;
+    for (const { space, project, name, digest, content, parts, bytes, attributes, ttlMs } of set) {
+      const key = nameKey({ space, project, name });
+      const known = state.names.get(key);
+      existed &&= known !== undefined;
+      const by = caller.kind === 'system' ? (owner ?? caller.id) : caller.id;
+      const times = { createdAt: known?.createdAt ?? now.at, changedAt: now.at, usedAt: now.at };
+      const what = { digest, content, parts, bytes, attributes, ttlMs };
+      changes.put(state.names, key, { space, project, name, ...what, owner: by, ...times });
+    }
+    for (const project of new Set(set.filter(({ space }) => space === CACHE_SPACE).map((name) => name.project))) {
+      const surplus = state.names.caches.surplus(project, LIMITS.cacheBytes, new Set(set.map(nameKey)));
+      for (const key of surplus) changes.put(state.names, key, null);
+    }
+    return existed ? { ok: true, existed: true } : DONE;
+  },
+});
+export type ChangeNamesCommand = CommandOf<typeof changeNames>;
+
+/** Refuses a change of names for which the cluster or a project has no room. */
+export function refuseNames(
+  state: ClusterState,
+  set: readonly NewName[],
+  deleted: readonly NameReference[],
+): Refusal | null {
+  return checkRoom(state, set, deleted) ?? checkStorage(state, set, deleted);
+}
+
+function checkStorage(state: ClusterState, set: readonly NewName[], deleted: readonly NameReference[]): Refusal | null {
+  const replaced = new Set([...set, ...deleted].map(nameKey));
+  const removed = [...replaced].flatMap((key) => state.names.get(key) ?? []);
+  for (const [project, added] of Map.groupBy(set, (name) => name.project)) {
+    const gone = removed.filter((name) => name.project === project);
+    const full = refuseFullStorage(state, project, state.names.bytes.growth(added, gone));
+    if (full !== null) return full;
+  }
+  return null;
+}
+
+function checkRoom(state: ClusterState, set: readonly NewName[], deleted: readonly NameReference[]): Refusal | null {
+  const replaced = new Set([...set, ...deleted].map(nameKey));
+  const removed = [...replaced].flatMap((key) => state.names.get(key) ?? []);
+  const added = new Map(set.map((name) => [nameKey(name), name]));
+  const names = [
+    ...added.values().map(({ project }): Holding => [project, 1]),
+    ...removed.map(({ project }): Holding => [project, -1]),
+  ];
+  const blobs = [
+    ...set.map(({ project, parts }): Holding => [project, parts.length]),
+    ...removed.map(({ project, parts }): Holding => [project, -parts.length]),
+  ];
+  return refuseOverShare(state, 'contentNames', ...names) ?? refuseOverShare(state, 'allContentParts', ...blobs);
+}
+
+/** Records that a name was used, so that it expires later. A name that was deleted meanwhile is ignored. */
+export const useName = defineCommand({
+  kind: 'useName',
+  fields: NAME_FIELDS,
+  feature: 'contentNames',
+  // Reading the content of a name counts as its use.
+  scope: 'blobs:read',
+  system: 'may',
+  permitJob: permitWithAccess,
+  projectsOf: (_, { project }) => [project],
+  apply(changes, name) {
+    const { names } = changes.state;
+    const key = nameKey(name);
+    const known = names.get(key);
+    if (known !== undefined) changes.put(names, key, { ...known, usedAt: Math.max(known.usedAt, changes.now.at) });
+    return DONE;
+  },
+});
+
+/** Deletes a manifest of the image registry with everything that only it needs. */
+export const deleteManifest = defineCommand({
+  kind: 'deleteManifest',
+  fields: {
+    project: isKeyPart,
+    /** The name of the repository in its project. */
+    path: textOf(LIMITS.contentNameLength),
+    digest: textOf(LIMITS.nameLength),
+  },
+  feature: 'contentNames',
+  scope: 'blobs:write',
+  system: 'mayNot',
+  permitJob: permitWithAccess,
+  projectsOf: (_, { project }) => [project],
+  audit: ({ path, digest }) => ({ action: 'deleteName', kind: 'name', objects: [`${IMAGE_SPACE}/${path}@${digest}`] }),
+  apply(changes, { project, path, digest }, caller) {
+    const forbidden = caller.kind === 'system' ? null : permitNames(caller, [{ space: IMAGE_SPACE, project }]);
+    if (forbidden !== null) return forbidden;
+    const { names } = changes.state;
+    const deletion = manifestDeletion(names.in(IMAGE_SPACE, project), names.images.of(project, path), path, digest);
+    if (deletion.kind === 'unknown') return refuse('notFound', 'the repository does not have this manifest');
+    if (deletion.kind === 'listed') {
+      return refuse('conflict', `delete the index ${deletion.index} first, which lists this manifest`);
+    }
+    for (const name of deletion.names) changes.put(names, nameKey(name), null);
+    return DONE;
+  },
+});

@@ -1,0 +1,124 @@
+import {
+  type ChecksOf,
+  isCount,
+  isName,
+  isPositive,
+  listOf,
+  oneOf,
+  orNull,
+  partialShape,
+  positiveUpTo,
+} from '../../base/checks.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { refuse } from '../../base/refusal.ts';
+import { ISOLATIONS } from '../../jobs/isolation.ts';
+import { changeQueue, type QueueChange, type QueueLimits, STRATEGIES } from '../../jobs/queue-settings.ts';
+import { changeProject, type ProjectChange, type ProjectLimits } from '../../projects/project-settings.ts';
+import { refuseSimilarProjects } from '../access/projects.ts';
+import { DONE } from '../tables/change-set.ts';
+import { projectSettingsOf, settingsOf } from '../tables/state.ts';
+import { defineCommand } from './definition.ts';
+
+const isQueueLimits = partialShape({
+  running: orNull(isCount),
+  cpuMilli: orNull(isCount),
+  memoryBytes: orNull(isCount),
+} satisfies ChecksOf<QueueLimits>);
+const isQueueChange = partialShape({
+  weight: positiveUpTo(LIMITS.queueWeightMax),
+  state: oneOf('open', 'paused'),
+  strategy: oneOf(...STRATEGIES),
+  preemption: oneOf('off', 'requeue'),
+  limits: isQueueLimits,
+  projectLimits: isQueueLimits,
+  memory: oneOf('enforce', 'reserve'),
+  isolation: orNull(listOf(ISOLATIONS.length, oneOf(...ISOLATIONS))),
+} satisfies ChecksOf<QueueChange>);
+
+/** Changes how the jobs of a queue are scheduled; what is left out stays as it is. */
+export const setQueue = defineCommand({
+  kind: 'setQueue',
+  fields: { name: isName, change: isQueueChange },
+  featuresOfFields: ({ change }) => ['isolation' in change && 'queueIsolation', 'memory' in change && 'enforcedMemory'],
+  scope: 'cluster:write',
+  system: 'mayNot',
+  audit: ({ name }) => ({ action: 'setQueue', kind: 'queue', objects: [name] }),
+  apply(changes, { name, change }) {
+    const { state, now } = changes;
+    if (!state.queues.has(name) && state.queues.size >= LIMITS.queues) {
+      return refuse(
+        'tooManyRequests',
+        `the cluster has reached its limit of ${LIMITS.queues} queues with settings (queues)`,
+      );
+    }
+    changes.putQueue(name, { ...changeQueue(settingsOf(state, name), change), index: now.index });
+    return DONE;
+  },
+});
+
+/** Gives a queue its default settings again; its jobs stay. */
+export const resetQueue = defineCommand({
+  kind: 'resetQueue',
+  fields: { name: isName },
+  scope: 'cluster:write',
+  system: 'mayNot',
+  audit: ({ name }) => ({ action: 'resetQueue', kind: 'queue', objects: [name] }),
+  apply(changes, { name }) {
+    if (changes.state.queues.has(name)) changes.putQueue(name, null);
+    return DONE;
+  },
+});
+
+const isProjectChange = partialShape({
+  weight: positiveUpTo(LIMITS.projectWeightMax),
+  limits: partialShape({
+    queued: orNull(isCount),
+    running: orNull(isCount),
+    cpuMilli: orNull(isCount),
+    memoryBytes: orNull(isCount),
+    storageBytes: orNull(isCount),
+    logBytes: orNull(isCount),
+    requests: orNull(isPositive),
+  } satisfies ChecksOf<ProjectLimits>),
+} satisfies ChecksOf<ProjectChange>);
+
+/** Changes what a project may use; what is left out stays as it is. */
+export const setProject = defineCommand({
+  kind: 'setProject',
+  fields: { name: isName, change: isProjectChange },
+  feature: 'projectSettings',
+  scope: 'cluster:write',
+  system: 'mayNot',
+  audit: ({ name }) => ({ action: 'setProject', kind: 'project', objects: [name] }),
+  apply(changes, { name, change }, caller) {
+    const { state, now } = changes;
+    if (name.split('/').length > LIMITS.projectLevels) {
+      const message = `a project with settings can have at most ${LIMITS.projectLevels} levels (projectLevels)`;
+      return refuse('invalidRequest', message, 'name');
+    }
+    const similar = refuseSimilarProjects(state, caller, [name]);
+    if (similar !== null) return similar;
+    if (!state.projects.has(name) && state.projects.size >= LIMITS.projects) {
+      return refuse(
+        'tooManyRequests',
+        `the cluster has reached its limit of ${LIMITS.projects} projects with settings (projects)`,
+      );
+    }
+    changes.putProject(name, { ...changeProject(projectSettingsOf(state, name), change), index: now.index });
+    return DONE;
+  },
+});
+
+/** Deletes what is set for a project; its jobs stay. */
+export const deleteProject = defineCommand({
+  kind: 'deleteProject',
+  fields: { name: isName },
+  feature: 'projectSettings',
+  scope: 'cluster:write',
+  system: 'mayNot',
+  audit: ({ name }) => ({ action: 'deleteProject', kind: 'project', objects: [name] }),
+  apply(changes, { name }) {
+    if (changes.state.projects.has(name)) changes.putProject(name, null);
+    return DONE;
+  },
+});

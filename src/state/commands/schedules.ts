@@ -1,0 +1,202 @@
+import type { JobLimits } from '../../access/grants.ts';
+import {
+  type ChecksOf,
+  isId,
+  isName,
+  oneOf,
+  optional,
+  partialShape,
+  positiveUpTo,
+  shape,
+  textOf,
+} from '../../base/checks.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import { featuresOfSpec } from '../../jobs/spec-level.ts';
+import type { JobSpec } from '../../jobs/spec.ts';
+import { keyOfScoped, type ScopedName } from '../../projects/project-names.ts';
+import {
+  changeSchedule,
+  createSchedule as newSchedule,
+  nameOfSchedule,
+  OVERLAPS,
+  type Schedule,
+  type ScheduleSettings,
+} from '../../schedules/schedule.ts';
+import { toPrincipal } from '../access/delegation.ts';
+import { identify, mayIn } from '../access/permissions.ts';
+import { projectOfSpec, projectsOfSchedule } from '../access/projects.ts';
+import { refuseLogin } from '../access/tokens.ts';
+import { isSpec } from '../admission/field-checks.ts';
+import { limitJob, limitStoredJob } from '../admission/limited-jobs.ts';
+import { refuseOverShare } from '../admission/quotas.ts';
+import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
+import { featuresOfName, nameAtLevel } from '../tables/project-table.ts';
+import type { ClusterState } from '../tables/state.ts';
+import { defineCommand } from './definition.ts';
+
+const SETTINGS_FIELDS = {
+  cron: textOf(LIMITS.cronLength),
+  timeZone: isName,
+  spec: isSpec,
+  overlap: oneOf(...OVERLAPS),
+  catchUpMs: positiveUpTo(LIMITS.catchUpMaxMs),
+  mode: oneOf('active', 'paused'),
+} satisfies ChecksOf<ScheduleSettings>;
+
+/** The fields by which a command names a schedule. */
+export const SCHEDULE_NAME_FIELDS = { name: isId, project: optional(isName) } satisfies ChecksOf<ScopedName>;
+
+export const createSchedule = defineCommand({
+  kind: 'createSchedule',
+  fields: { name: isId, settings: shape(SETTINGS_FIELDS) },
+  featuresOfFields: ({ settings }) => featuresOfSpec(settings.spec),
+  scope: 'jobs:write',
+  system: 'mayNot',
+  projectsOf: (_, { settings }) => [projectOfSpec(settings.spec)],
+  audit: ({ name }) => ({ action: 'createSchedule', kind: 'schedule', objects: [name], effect: 'createOnly' }),
+  /** To create the same schedule again changes nothing. */
+  apply(changes, { name, settings }, caller) {
+    const { state, now } = changes;
+    const limited = limitJob(caller, settings.spec);
+    if ('code' in limited) return limited;
+    const malformed = refuseMalformedProject(state, settings.spec);
+    if (malformed !== null) return malformed;
+    const known = state.schedules.find(nameAtLevel(state, { name, project: projectOfSpec(settings.spec) }));
+    if (known !== undefined) {
+      // The settings of a schedule must not be revealed to other projects.
+      const mayKnow = mayIn(caller, 'jobs:write', projectOfSpec(known.spec));
+      const isSame = mayKnow && JSON.stringify(pickSettings(known)) === JSON.stringify(pickSettings(settings));
+      return isSame
+        ? { ok: true, existed: true }
+        : refuse('conflict', `a different schedule named ${name} already exists`, 'name');
+    }
+    const refusal =
+      refuseLogin(state, caller) ?? refuseOverShare(state, 'schedules', [projectOfSpec(settings.spec), 1]);
+    if (refusal !== null) return refusal;
+    const schedule = newSchedule(name, pickSettings(settings), toPrincipal(caller), now);
+    changes.putSchedule(withLimits(state, schedule, limited.limits));
+    return DONE;
+  },
+});
+
+/** Only the settings, and always in this order, so that two of them can be compared as text. */
+function pickSettings({ cron, timeZone, spec, overlap, catchUpMs, mode }: ScheduleSettings): ScheduleSettings {
+  return { cron, timeZone, spec, overlap, catchUpMs, mode };
+}
+
+/** Changes settings of a schedule; those left out stay as they are. */
+export const setSchedule = defineCommand({
+  kind: 'setSchedule',
+  fields: { ...SCHEDULE_NAME_FIELDS, change: partialShape(SETTINGS_FIELDS) },
+  featuresOfFields: ({ change: { spec }, ...name }) => [
+    ...featuresOfName(name),
+    ...(spec === undefined ? [] : featuresOfSpec(spec)),
+  ],
+  scope: 'jobs:write',
+  system: 'mayNot',
+  projectsOf: (state, { change: { spec }, ...name }) => [
+    ...projectsOfSchedule(state, name),
+    ...(spec === undefined ? [] : [projectOfSpec(spec)]),
+  ],
+  audit: ({ name }) => ({ action: 'setSchedule', kind: 'schedule', objects: [name] }),
+  apply(changes, { change, ...name }, caller) {
+    const schedule = findSchedule(changes.state, name);
+    if ('code' in schedule) return schedule;
+    const isTakeover = takesOver(changes, schedule, change);
+    const kept = change.spec === undefined ? schedule.limits : undefined;
+    const limited = limitStoredJob(caller, change.spec ?? schedule.spec, isTakeover ? kept : undefined);
+    if ('code' in limited) return limited;
+    const refusal = refuseLogin(changes.state, caller);
+    // Everyone may pause a schedule or change its times. It continues as that of its owner.
+    if (refusal !== null && change.spec !== undefined) return refusal;
+    const [from, to] = [projectOfSpec(schedule.spec), projectOfSpec(change.spec ?? schedule.spec)];
+    const full = refuseOverShare(changes.state, 'schedules', [from, -1], [to, 1]);
+    if (full !== null) return full;
+    const owner = isTakeover && refusal === null ? toPrincipal(caller) : schedule.owner;
+    const changed = changeSchedule(schedule, change, owner, changes.now);
+    const limits = change.spec === undefined ? kept : limited.limits;
+    return replace(changes, schedule, withLimits(changes.state, changed, limits));
+  },
+});
+
+/** An owner whose token is valid stays, unless the caller replaces the job or asks for a takeover by changing nothing. */
+function takesOver({ state, now }: ChangeSet, { owner }: Schedule, change: Partial<ScheduleSettings>): boolean {
+  if (!clusterHas(state, 'keptJobLimits') || change.spec !== undefined || Object.keys(change).length === 0) return true;
+  return 'code' in identify(state, owner, now.at);
+}
+
+/** A spec with another project moves the schedule there. */
+function replace(changes: ChangeSet, before: Schedule, after: Schedule): CommandResult {
+  const malformed = refuseMalformedProject(changes.state, after.spec);
+  if (malformed !== null) return malformed;
+  const { name, project } = nameOfSchedule(after);
+  if (project !== nameOfSchedule(before).project) {
+    if (changes.state.schedules.find({ name, project }) !== undefined) {
+      return refuse('conflict', `the project ${project} already has a schedule named ${name}`, 'spec.project');
+    }
+    changes.removeSchedule(before);
+  }
+  changes.putSchedule(after);
+  return DONE;
+}
+
+/** Deletes a schedule; its jobs stay. */
+export const deleteSchedule = defineCommand({
+  kind: 'deleteSchedule',
+  fields: SCHEDULE_NAME_FIELDS,
+  featuresOfFields: featuresOfName,
+  scope: 'jobs:write',
+  system: 'mayNot',
+  projectsOf: projectsOfSchedule,
+  audit: ({ name }) => ({ action: 'deleteSchedule', kind: 'schedule', objects: [name] }),
+  apply(changes, name) {
+    const schedule = findSchedule(changes.state, name);
+    if ('code' in schedule) return schedule;
+    changes.removeSchedule(schedule);
+    return DONE;
+  },
+});
+
+export function findSchedule({ schedules }: ClusterState, name: ScopedName): Schedule | Refusal {
+  return schedules.find(name) ?? refuse('unknownSchedule', `there is no schedule ${name.name}`);
+}
+
+/** What `Relations.scheduledBy` knows its jobs by. */
+export function jobsKeyOf(state: ClusterState, schedule: Schedule): string {
+  return keyOfScoped(nameAtLevel(state, nameOfSchedule(schedule)));
+}
+
+/** The number of its jobs that are not final. */
+export function countUnfinished(state: ClusterState, schedule: Schedule): number {
+  return state.relations.scheduledBy(jobsKeyOf(state, schedule)).size;
+}
+
+/** The edge has validated the spec. A malformed project in the log must not become part of a key. */
+function refuseMalformedProject(state: ClusterState, { project }: JobSpec): Refusal | null {
+  const isValid = !clusterHas(state, 'namesPerProject') || project === undefined || isName(project);
+  return isValid ? null : refuse('invalidRequest', 'the spec is malformed');
+}
+
+/** The schedule with the limits of the token that has set its spec. */
+function withLimits(state: ClusterState, schedule: Schedule, limits: JobLimits | undefined): Schedule {
+  const { limits: _, ...rest } = schedule;
+  return limits === undefined || !clusterHas(state, 'keptJobLimits') ? rest : { ...rest, limits };
+}
+
+/**
+ * Gives the schedules of lower levels the limits of their owners, also of expired ones. Those of a revoked token are
+ * unknown, so its schedules get the limits that every limited token has by default.
+ */
+export function noteLimitsOfSchedules(changes: ChangeSet): void {
+  const { state } = changes;
+  // The order of the table may differ between replicas, and that of the events must not.
+  const sortKey = (schedule: Schedule): string => keyOfScoped(nameOfSchedule(schedule));
+  for (const schedule of [...state.schedules.values()].toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))) {
+    const owner = identify(state, schedule.owner, 0);
+    const limited = 'code' in owner ? owner : limitJob(owner, schedule.spec);
+    const limits = 'code' in limited ? {} : limited.limits;
+    if (limits !== undefined) changes.putSchedule(withLimits(state, schedule, limits));
+  }
+}

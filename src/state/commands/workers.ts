@@ -1,0 +1,251 @@
+import { workerIdOf } from '../../access/worker-credential.ts';
+import {
+  isAnyJobId,
+  isCount,
+  isId,
+  isIncarnation,
+  isName,
+  isNodeId,
+  isPositive,
+  isTokenId,
+  listOf,
+  optional,
+} from '../../base/checks.ts';
+import { LIMITS } from '../../base/limits.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import { POOL_LABEL, type WorkerRunner } from '../../matching/worker.ts';
+import { RUNNER_LABEL } from '../../resources/constraint.ts';
+import type { Resources } from '../../resources/resources.ts';
+import { isLabels, isResources } from '../admission/field-checks.ts';
+import { awaitsWorker, bindWorker, hostsWorker, machinesOf, noteJoined, termsOf } from '../cluster/machines.ts';
+import { countWorkers } from '../cluster/removal.ts';
+import { type CommandResult, DONE } from '../tables/change-set.ts';
+import { type CommandOf, defineCommand } from './definition.ts';
+import { putRegistration } from './runners.ts';
+
+/** A worker is admitted once, which gives it a credential, and registers whenever it connects. */
+
+/** From a member that has checked the token of a pool: stores the credential of one worker. It may be repeated. */
+export const admitWorker = defineCommand({
+  kind: 'admitWorker',
+  fields: {
+    token: isTokenId,
+    /** Of the worker's own token. Its id follows from this. */
+    hash: isId,
+    name: isName,
+    /** Those of its machine, by which that is recognised if the cluster manages the pool. */
+    addresses: optional(listOf(LIMITS.machineAddresses, isName)),
+  },
+  feature: 'workers',
+  scope: null,
+  system: 'may',
+  // Pools that grow and shrink all day must not push entries out of the chain of settings.
+  audit: ({ token, hash }) => ({
+    action: 'admitWorker',
+    kind: 'runner',
+    objects: [workerIdOf(hash)],
+    effect: 'createOnly',
+    chain: 'activity',
+    principal: `workerToken:${token}`,
+  }),
+  apply(changes, command) {
+    const { token: tokenId, hash, name, addresses } = command;
+    const { state, now } = changes;
+    const { tokens, workerCredentials, runners } = state;
+    const token = tokens.get(tokenId);
+    if (token?.workers === undefined) return refuse('unauthenticated', 'the token is not known to this cluster');
+    const { pool, uses = Infinity, used } = token.workers;
+    const id = workerIdOf(hash);
+    const known = workerCredentials.get(id);
+    if (known !== undefined || runners.has(id)) {
+      const owner = known?.hash === hash && known.token !== undefined ? tokens.get(known.token) : undefined;
+      if (owner !== undefined && (owner.firstId ?? owner.id) === (token.firstId ?? token.id)) {
+        return { ok: true, existed: true };
+      }
+      return refuse('conflict', `the worker ${id} is registered with another token: start it with a new data folder`);
+    }
+    if (token.expiresAt !== null && token.expiresAt <= now.at) return refuse('tokenExpired', 'the token has expired');
+    if (used >= uses) {
+      const count = uses === 1 ? 'one worker' : `${uses} workers`;
+      return refuse('tokenUsedUp', `the token of the pool ${pool} is used up: it was valid for ${count}`);
+    }
+    if (workerCredentials.size >= LIMITS.workers) {
+      return refuse('tooManyRequests', `the cluster has ${LIMITS.workers} workers (workers)`);
+    }
+    const isManaged = state.pools.has(pool);
+    const matching = isManaged ? machinesOf(state, pool).filter((one) => hostsWorker(one, command)) : [];
+    const machine = matching.find(awaitsWorker);
+    // Its jobs would end with that machine, which would count as idle.
+    if (machine === undefined && matching[0] !== undefined)
+      return refuse(
+        'wrongState',
+        `the machine ${matching[0].name} has this name or address, and admits no further worker`,
+      );
+    const expiresAt = now.at + LIMITS.lostWorkerKeptMs;
+    changes.put(workerCredentials, id, {
+      hash,
+      name,
+      token: tokenId,
+      expiresAt,
+      ...(isManaged && addresses && { addresses }),
+    });
+    if (machine !== undefined) bindWorker(changes, machine, id);
+    countWorkers(changes, token, { used: 1, present: 1 });
+    return DONE;
+  },
+});
+
+/** From a member that has checked the token of a machine: stores the credential of its only worker. It may be repeated. */
+export const admitMachine = defineCommand({
+  kind: 'admitMachine',
+  fields: {
+    machine: isId,
+    /** As in `admitWorker`. */
+    hash: isId,
+    name: isName,
+  },
+  feature: 'pools',
+  scope: null,
+  system: 'may',
+  audit: ({ machine, hash }) => ({
+    action: 'admitWorker',
+    kind: 'runner',
+    objects: [workerIdOf(hash)],
+    effect: 'createOnly',
+    chain: 'activity',
+    principal: `machine:${machine}`,
+  }),
+  apply(changes, { machine: machineName, hash, name }) {
+    const { machines, pools, workerCredentials, runners } = changes.state;
+    const { at } = changes.now;
+    const machine = machines.get(machineName);
+    const pool = machine && pools.get(machine.pool);
+    if (machine === undefined || pool === undefined || machine.state === 'stopping')
+      return refuse('unauthenticated', `the machine ${machineName} was removed from its pool`);
+    const id = workerIdOf(hash);
+    const known = workerCredentials.get(id);
+    if (known?.hash === hash && known.machine === machineName) return { ok: true, existed: true };
+    if (known !== undefined || runners.has(id))
+      return refuse('conflict', `the worker ${id} is registered with another token: start it with a new data folder`);
+    if (!awaitsWorker(machine)) return refuse('tokenUsedUp', `the machine ${machineName} already has a worker`);
+    if (at >= machine.requestedAt + pool.settings.startTimeoutMs)
+      return refuse('tokenExpired', `the machine ${machineName} did not join within the startTimeout of its pool`);
+    if (workerCredentials.size >= LIMITS.workers)
+      return refuse('tooManyRequests', `the cluster has ${LIMITS.workers} workers (workers)`);
+    changes.put(workerCredentials, id, { hash, name, expiresAt: at + LIMITS.lostWorkerKeptMs });
+    bindWorker(changes, machine, id);
+    return DONE;
+  },
+});
+
+/** Ten years. An end beyond the range of dates could not be shown. */
+const LONGEST_MS = 10 * 365 * 24 * 60 * 60 * 1000;
+
+/**
+ * From the member that has the session of a worker and has checked its credential. All values are the worker's own
+ * claims, which `apply` checks. A worker stops taking jobs with `stopRunner`, and ends with `leaveRunner`.
+ */
+export const registerWorker = defineCommand({
+  kind: 'registerWorker',
+  fields: {
+    runner: isNodeId,
+    incarnation: isIncarnation,
+    total: isResources,
+    /** `pool` and `runner.id` are added. Other values for them are refused. */
+    labels: isLabels,
+    /** As in `registerRunner`. */
+    ended: optional(listOf(LIMITS.runnerAttempts, isAnyJobId)),
+    /** The silence after which its jobs have stopped. Absent: as the leader is configured. */
+    lostAfterMs: optional(isPositive),
+    /** The time until its machine ends. It is relative because the worker's clock may be wrong. Absent: not known. */
+    remainingMs: optional(isCount),
+    /** The further attempts after which it ends. Registering again never raises what is left. Absent: no limit. */
+    maxJobs: optional(isPositive),
+  },
+  feature: 'workers',
+  scope: null,
+  system: 'may',
+  apply(changes, command): CommandResult {
+    const { state, now } = changes;
+    const { runner: id, incarnation, remainingMs, maxJobs } = command;
+    const credential = state.workerCredentials.get(id);
+    const terms = credential && termsOf(state, credential);
+    if (credential === undefined || terms === undefined) {
+      return refuse('unauthenticated', `the worker ${id} has left, was lost for too long, or its token was revoked`);
+    }
+    const { pool, projects } = terms;
+    const given = { [POOL_LABEL]: pool, [RUNNER_LABEL]: id };
+    const refusal = refuseClaimedLabels(command.labels, given) ?? refuseOffer(command);
+    if (refusal !== null) return refusal;
+    const known = state.runners.get(id);
+    const held = state.allocations.get(id)?.jobs.size ?? 0;
+    const jobsLeft = Math.min(known?.worker?.jobsLeft ?? Infinity, held + (maxJobs ?? Infinity));
+    const worker: WorkerRunner = {
+      name: credential.name,
+      pool,
+      ...(projects && { projects }),
+      ...(credential.token !== undefined && { token: credential.token }),
+      ...(credential.machine !== undefined && { machine: credential.machine }),
+      ...(known?.state === 'draining' && known.worker?.drainedByPool && { drainedByPool: true }),
+      ...(remainingMs !== undefined && { endsAt: now.at + Math.min(remainingMs, LONGEST_MS) }),
+      ...(jobsLeft !== Infinity && { jobsLeft }),
+    };
+    // A worker that connects again while it stops must not get jobs.
+    const stopped = known?.incarnation === incarnation ? known.stopped : undefined;
+    if (credential.expiresAt !== null) changes.put(state.workerCredentials, id, { ...credential, expiresAt: null });
+    putRegistration(
+      changes,
+      { ...command, labels: { ...command.labels, ...given } },
+      { worker, ...(stopped && { stopped }), ...(jobsLeft === 0 && { state: 'draining' }) },
+    );
+    if (credential.machine !== undefined) noteJoined(changes, credential.machine);
+    return DONE;
+  },
+});
+export type RegisterWorkerCommand = CommandOf<typeof registerWorker>;
+
+function refuseClaimedLabels(labels: RegisterWorkerCommand['labels'], given: Record<string, string>): Refusal | null {
+  for (const [name, value] of Object.entries(given)) {
+    if (!Object.hasOwn(labels, name) || labels[name] === value) continue;
+    return refuse('forbidden', `a worker cannot set the label "${name}": its credential makes it ${value}`, 'labels');
+  }
+  return null;
+}
+
+/** What a worker says about its machine. */
+interface WorkerOffer {
+  readonly total: Resources;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly lostAfterMs?: number;
+}
+
+/** Refuses what no machine has. Such values would distort all shares, or fill the memory of the members. */
+function refuseOffer({ total, labels, lostAfterMs = 0 }: WorkerOffer): Refusal | null {
+  const custom = Object.entries(total.custom);
+  const amounts = [
+    ['processors', total.cpuMilli / 1000, 'workerUnits'],
+    ['GPUs', total.gpu, 'workerUnits'],
+    ['bytes of memory', total.memoryBytes, 'workerMemoryBytes'],
+    ['bytes of disk', total.diskBytes, 'workerDiskBytes'],
+    [
+      'units of a custom resource',
+      custom.reduce((most, [, milli]) => Math.max(most, milli / 1000), 0),
+      'workerCustomUnits',
+    ],
+    [
+      'characters of labels and names of resources',
+      countCharacters(labels) + countCharacters(total.custom),
+      'workerOfferLength',
+    ],
+    ['milliseconds until it counts as lost', lostAfterMs, 'lostWorkerKeptMs'],
+  ] as const;
+  for (const [what, amount, limit] of amounts) {
+    if (amount <= LIMITS[limit]) continue;
+    return refuse('tooLarge', `the worker has ${amount} ${what}; the maximum is ${LIMITS[limit]} (${limit})`);
+  }
+  return null;
+}
+
+function countCharacters(record: Readonly<Record<string, string | number>>): number {
+  return Object.entries(record).reduce((sum, [name, value]) => sum + name.length + String(value).length + 1, 0);
+}
