@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { type BlobName, parseName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { bytes, count, defineCall, defineStream, text } from '../../platform/messages/message-shapes.ts';
+import { type BlobName, parseName } from '../../../src/content/cas/digest.ts';
+import { bytes, count, defineCall, defineStream, text } from '../../platform/messages/declarations.ts';
+import { answerCodec, MemberProtocol } from '../../platform/messages/member-protocol.ts';
 import { BLOB_LIMITS } from '../bytes/limits.ts';
-import { answerCodec, MemberProtocol } from '../../platform/messages/versioned.ts';
 
 /** The maximum number of names in one request. */
 export const NAMES_MAX = 1024;

@@ -10,7 +10,8 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import { findJoinToken, refuseMember } from '../../../src/state/commands/members.ts';
 import { levelOf, levelOfVersion } from '../../../src/state/tables/cluster-level.ts';
 import { OWN_ADDRESSES_MAX } from '../../platform/libp2p/addresses.ts';
-import { count, members, nodeId, text, tokenId } from '../../platform/messages/message-shapes.ts';
+import { count, members, nodeId, text, tokenId } from '../../platform/messages/declarations.ts';
+import { answerCodec, requestCodec } from '../../platform/messages/member-protocol.ts';
 import type { AccessNotes } from '../identity/access-notes.ts';
 import { hashSecret } from '../identity/token-service.ts';
 import { formatOtherKeys, otherKeysSchema } from '../keys/key-ring.ts';
@@ -20,7 +21,6 @@ import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
 import type { ClusterKeys, OtherKey } from '../secrets/cluster-keys.ts';
 import type { KnownMembers } from './membership.ts';
-import { answerCodec, requestCodec } from '../../platform/messages/versioned.ts';
 
 const CHANGE_RETRIES = 49;
 const CHANGE_PAUSE_MS = 200;

@@ -19,7 +19,7 @@ import {
   parseAttemptName,
 } from '../../platform/attempts/attempt-layout.ts';
 import { alignedDelayMs } from '../../platform/every.ts';
-import { count } from '../../platform/messages/message-shapes.ts';
+import { count } from '../../platform/messages/declarations.ts';
 import type { LogOffsets, LogPiece, LogReader } from '../../runner/protocol/ports.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import { decodeLogFrames, encodeLogFrame, OPEN } from '../p2p/open-messages.ts';

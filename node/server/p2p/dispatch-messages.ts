@@ -2,16 +2,8 @@ import type { Logger } from 'pino';
 import { z } from 'zod';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { poolName } from '../../../src/pools/settings.ts';
-import {
-  count,
-  defineCall,
-  incarnation,
-  jobId,
-  nodeId,
-  noFields,
-  text,
-} from '../../platform/messages/message-shapes.ts';
-import { MemberProtocol } from '../../platform/messages/versioned.ts';
+import { count, defineCall, incarnation, jobId, nodeId, noFields, text } from '../../platform/messages/declarations.ts';
+import { MemberProtocol } from '../../platform/messages/member-protocol.ts';
 import type { PeerNetwork } from './network.ts';
 
 const BULK_ADDRESSES_MAX = 64;

@@ -1,6 +1,7 @@
 import { pack } from 'msgpackr';
 import { z } from 'zod';
 import { Fault } from '../../../src/base/errors.ts';
+import { FrameDecoder, prefixLength } from '../../platform/libp2p/framing.ts';
 import {
   attemptKey,
   bytes,
@@ -9,10 +10,9 @@ import {
   defineStream,
   logOffsets,
   noFields,
-} from '../../platform/messages/message-shapes.ts';
-import { FrameDecoder, prefixLength } from '../../platform/libp2p/framing.ts';
+} from '../../platform/messages/declarations.ts';
+import { MemberProtocol, unpackMessage } from '../../platform/messages/member-protocol.ts';
 import type { LogPiece } from '../../runner/protocol/ports.ts';
-import { MemberProtocol, unpackMessage } from '../../platform/messages/versioned.ts';
 
 /** How many logs of running attempts one node copies from others. */
 export const MAX_COPIED_LOGS = 5000;

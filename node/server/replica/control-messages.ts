@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { count, defineCall, members, nodeId, noFields, text, tokenId } from '../../platform/messages/message-shapes.ts';
+import { count, defineCall, members, nodeId, noFields, text, tokenId } from '../../platform/messages/declarations.ts';
+import { answerCodec, MemberProtocol } from '../../platform/messages/member-protocol.ts';
 import { configurationSchema } from '../storage/block-codec.ts';
 import { REPLICA_LIMITS } from './limits.ts';
-import { answerCodec, MemberProtocol } from '../../platform/messages/versioned.ts';
 
 const { entryProposals, proposalBytes } = REPLICA_LIMITS;
 const proposal = z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.length <= proposalBytes);

@@ -5,9 +5,12 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { Incarnation, NodeId } from '../../../src/base/ids.ts';
 import { toRejection } from '../../../src/base/refusal.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
+import { every } from '../../platform/every.ts';
+import type { Call } from '../../platform/messages/declarations.ts';
 import { Connection } from '../../worker/protocol/connection.ts';
+import * as core from '../../worker/protocol/core.ts';
 import { Handlers } from '../../worker/protocol/handlers.ts';
-import type { Call } from '../../platform/messages/message-shapes.ts';
+import { appendLogs } from '../../worker/protocol/streams.ts';
 import type { TimingConfig } from '../config/config.ts';
 import type { WorkerCredentials } from '../identity/worker-credentials.ts';
 import type { LeaseBatcher } from '../leader/lease-batcher.ts';
@@ -17,11 +20,8 @@ import { AssignmentFeed, type FeedDependencies } from './assignment-feed.ts';
 import { GatewayMetrics } from './gateway-metrics.ts';
 import { ReportBatcher } from './report-batcher.ts';
 import { SessionAdmission } from './session-admission.ts';
-import { WorkerReports, type WorkerReportsDependencies } from './worker-reports.ts';
-import { every } from '../../platform/every.ts';
-import { appendLogs } from '../../worker/protocol/streams.ts';
 import type { WorkerLogs } from './worker-logs.ts';
-import * as core from '../../worker/protocol/core.ts';
+import { WorkerReports, type WorkerReportsDependencies } from './worker-reports.ts';
 
 /** One timer reviews all sessions at this interval. */
 const REVIEW_MS = 1_000;

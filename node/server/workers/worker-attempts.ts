@@ -5,14 +5,14 @@ import { levelHas } from '../../../src/base/features.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { levelOfVersion } from '../../../src/state/tables/cluster-level.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import { defineStream, nodeId } from '../../platform/messages/message-shapes.ts';
+import { defineStream, nodeId } from '../../platform/messages/declarations.ts';
+import { MemberProtocol } from '../../platform/messages/member-protocol.ts';
 import { execRequest, type MemberExec, relayExec } from '../../worker/exec/exec-here.ts';
 import { attemptWait, exec } from '../../worker/protocol/streams.ts';
 import type { SessionLocator } from '../leader/session-locator.ts';
 import { dispatch } from '../p2p/dispatch-messages.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { Gateway, WorkerSession } from './gateway.ts';
-import { MemberProtocol } from '../../platform/messages/versioned.ts';
 
 /** How long a command waits for a worker that moves: until it has connected, and renewed its lease there. */
 const SEARCH_MS = 10_000;

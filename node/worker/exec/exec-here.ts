@@ -3,13 +3,13 @@ import type { Logger } from 'pino';
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { commandWords } from '../../../src/base/fields.ts';
-import { count, defineStream, jobId, text } from '../../platform/messages/message-shapes.ts';
+import { count, defineStream, jobId, text } from '../../platform/messages/declarations.ts';
+import { MemberProtocol } from '../../platform/messages/member-protocol.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
 import { refusal } from '../../runner/exec/limits.ts';
 import { encodeFrame } from '../../runner/protocol/frames.ts';
 import type { RunnerSupervisor } from '../../runner/protocol/ports.ts';
 import { ResumableExec } from './resumable-exec.ts';
-import { MemberProtocol } from '../../platform/messages/versioned.ts';
 
 export const execRequest = z.object({
   /** The principal of the client. No other can resume the process. */

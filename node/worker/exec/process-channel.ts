@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { count, text } from '../../platform/messages/message-shapes.ts';
+import { count, text } from '../../platform/messages/declarations.ts';
 import type { ExecError, FromProcess, ToProcess } from '../../runner/protocol/exec-messages.ts';
 import { createFrameDecoder, encodeFrame } from '../../runner/protocol/frames.ts';
 

@@ -3,11 +3,11 @@ import type { WebSocket } from 'ws';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { decodeError, encodeError } from '../../platform/libp2p/error-codec.ts';
+import type { Call, Notification, StreamKind } from '../../platform/messages/declarations.ts';
 import { RateLimiter } from '../../platform/rate-limiter.ts';
 import { ByteStream, type StreamLink } from './byte-stream.ts';
 import { decodeFrame, encodeFrame, type Frame } from './frames.ts';
 import { checked, type Handlers } from './handlers.ts';
-import type { Call, Notification, StreamKind } from '../../platform/messages/message-shapes.ts';
 
 export const SESSION_PATH = '/v1/workers/session';
 /** The subprotocol of the WebSocket. It names the format of frames; `hello` carries the version of the messages. */

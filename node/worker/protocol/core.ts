@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { isId } from '../../../src/base/checks.ts';
 import { jobReference, labelValue, shortText } from '../../../src/base/fields.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -6,9 +7,8 @@ import type { AttemptEnd, Job, LiveJob } from '../../../src/jobs/job.ts';
 import type { QueueSettings } from '../../../src/jobs/queue-settings.ts';
 import type { Resources } from '../../../src/resources/resources.ts';
 import { isAttemptEnd } from '../../../src/state/admission/field-checks.ts';
-import { isId } from '../../../src/base/checks.ts';
+import { count, defineCall, defineNotification, noFields } from '../../platform/messages/declarations.ts';
 import type { ReportResult, RevealedSecret } from '../control/control.ts';
-import { count, defineCall, defineNotification, noFields } from '../../platform/messages/message-shapes.ts';
 
 /** The messages with which a worker gets its jobs and reports on them. All calls go to the member. */
 

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type ContentName, contentName } from '../../../src/content/content-name.ts';
 import { BATCH } from '../../blobs/workers/transfer-format.ts';
-import { count, defineCall, type Received } from '../../platform/messages/message-shapes.ts';
+import { count, defineCall, type Received } from '../../platform/messages/declarations.ts';
 
 /** The requests of a worker for files and images (ADR 82). Each is a POST to `FILES_PATH/NAME`. */
 export const FILES_PATH = '/v1/workers/files';

@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import type { z } from 'zod';
 import { assert, Rejection } from '../../../src/base/errors.ts';
 import { fieldPath } from '../../../src/base/fields.ts';
-import type { Call, Notification, StreamKind } from '../../platform/messages/message-shapes.ts';
+import type { Call, Notification, StreamKind } from '../../platform/messages/declarations.ts';
 
 /** @param signal aborted when the connection ends */
 type CallHandler<Peer, Request, Answer> = (

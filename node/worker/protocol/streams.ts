@@ -6,7 +6,7 @@ import {
   defineCall,
   defineStream,
   logOffsets,
-} from '../../platform/messages/message-shapes.ts';
+} from '../../platform/messages/declarations.ts';
 import { execRequest } from '../exec/exec-here.ts';
 
 /** The messages for the logs of a worker's jobs, for commands in them, and for what they wait for. */

@@ -1,10 +1,10 @@
-import type { Incarnation } from '../../../src/base/ids.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import type { Incarnation } from '../../../src/base/ids.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
+import type { Call } from '../../platform/messages/declarations.ts';
 import type { AttemptStart, EndedEvent, Registration, ReportResult, ReportSink } from '../control/control.ts';
-import type { Call } from '../../platform/messages/message-shapes.ts';
-import type { MemberSession } from './link/member-session.ts';
 import * as core from '../protocol/core.ts';
+import type { MemberSession } from './link/member-session.ts';
 
 /** What a worker reports to the cluster about its end. */
 export interface WorkerLimits {

@@ -1,6 +1,6 @@
 import type { BulkHandlers } from '../../../node/blobs/network/bulk-network.ts';
 import type { BulkOpener } from '../../../node/blobs/peers/peers.ts';
-import { decodeVersioned } from '../../../node/platform/messages/versioned.ts';
+import { decodeVersioned } from '../../../node/platform/messages/member-protocol.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { Owner } from '../support/event-loop.ts';

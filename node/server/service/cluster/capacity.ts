@@ -7,10 +7,10 @@ import type { NodeId } from '../../../../src/base/ids.ts';
 import { loadBeyondJobs } from '../../../../src/scheduling/measured-load.ts';
 import type { ChangeEvent } from '../../../../src/state/apply.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
-import { decodeVersioned, encodeVersioned } from '../../../platform/messages/versioned.ts';
+import { every, type Repeating } from '../../../platform/every.ts';
+import { decodeVersioned, encodeVersioned } from '../../../platform/messages/member-protocol.ts';
 import type { PeerNetwork } from '../../p2p/network.ts';
 import { heapShare, type HeapUse, recentHeapShare } from './heap-room.ts';
-import { every, type Repeating } from '../../../platform/every.ts';
 
 const PROCESSORS = availableParallelism();
 

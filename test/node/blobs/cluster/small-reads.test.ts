@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { SmallReads } from '../../../../node/blobs/cluster/small-reads.ts';
-import { decodeVersioned } from '../../../../node/platform/messages/versioned.ts';
+import { SHORT } from '../../../../node/blobs/peers/bulk-messages.ts';
+import { decodeVersioned } from '../../../../node/platform/messages/member-protocol.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
@@ -9,7 +10,6 @@ import { EMPTY_BLOB, formatName } from '../../../../src/content/cas/digest.ts';
 import { wantedHolders } from '../../../../src/content/cas/placement.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 import { IDS, startMembers } from './start-members.ts';
-import { SHORT } from '../../../../node/blobs/peers/bulk-messages.ts';
 
 const TEXTS = Array.from({ length: 40 }, (_, at) => `blob ${at}`);
 const DIGESTS = TEXTS.map((text) => digestOf(Buffer.from(text)));

@@ -3,7 +3,7 @@ import { pino } from 'pino';
 import { onTestFinished } from 'vitest';
 import { BlobHost } from '../../../../node/blobs/blob-host.ts';
 import type { BulkHandlers } from '../../../../node/blobs/network/bulk-network.ts';
-import { decodeVersioned } from '../../../../node/platform/messages/versioned.ts';
+import { decodeVersioned } from '../../../../node/platform/messages/member-protocol.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
 import { MemoryNetwork } from './memory-network.ts';

@@ -1,5 +1,6 @@
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { encodeVersioned } from '../../../../node/platform/messages/member-protocol.ts';
 import { answerNonMember, requestStanding, join, tryJoin } from '../../../../node/server/cluster/joining.ts';
 import type { RefusedRequest } from '../../../../node/server/identity/access-notes.ts';
 import { hashSecret } from '../../../../node/server/identity/token-service.ts';
@@ -7,7 +8,6 @@ import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
-import { encodeVersioned } from '../../../../node/platform/messages/versioned.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { ClusterState } from '../../../../src/state/tables/state.ts';
 

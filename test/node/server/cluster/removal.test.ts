@@ -1,6 +1,6 @@
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { encodeVersioned } from '../../../../node/platform/messages/versioned.ts';
+import { encodeVersioned } from '../../../../node/platform/messages/member-protocol.ts';
 import { NodeWarnings } from '../../../../node/platform/node-warnings.ts';
 import { REMOVAL_WATCH_TIMES, RemovalWatch } from '../../../../node/server/cluster/removal.ts';
 import type { Configuration } from '../../../../raft/types.ts';

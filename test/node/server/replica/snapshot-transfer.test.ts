@@ -1,13 +1,13 @@
 import { pino } from 'pino';
 import { expect, it } from 'vitest';
+import { encodeVersioned } from '../../../../node/platform/messages/member-protocol.ts';
+import { SNAPSHOT_META } from '../../../../node/server/replica/control-messages.ts';
 import { REPLICA_TIMES } from '../../../../node/server/replica/limits.ts';
 import { SYSTEM_RUNTIME } from '../../../../node/server/replica/runtime.ts';
 import { SnapshotTransfer, type SnapshotTransferParts } from '../../../../node/server/replica/snapshot-transfer.ts';
-import { encodeVersioned } from '../../../../node/platform/messages/versioned.ts';
-import type { NodeId } from '../../../../src/base/ids.ts';
 import { Fault } from '../../../../src/base/errors.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
 import { meta } from '../storage/log-builders.ts';
-import { SNAPSHOT_META } from '../../../../node/server/replica/control-messages.ts';
 
 const LEADER = 'leader' as NodeId;
 

@@ -5,11 +5,11 @@ import { buffer } from 'node:stream/consumers';
 import { pack } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { defineCall, defineNotification, defineStream } from '../../../../node/platform/messages/declarations.ts';
 import { WINDOW_BYTES } from '../../../../node/worker/protocol/byte-stream.ts';
 import { Connection } from '../../../../node/worker/protocol/connection.ts';
 import { decodeFrame, encodeFrame } from '../../../../node/worker/protocol/frames.ts';
 import { Handlers } from '../../../../node/worker/protocol/handlers.ts';
-import { defineCall, defineNotification, defineStream } from '../../../../node/platform/messages/message-shapes.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { socketPair } from './socket-pair.ts';
 

@@ -1,14 +1,14 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { once } from 'node:events';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { checkStoredData } from '../../../../../node/doctor/machine/stored-data.ts';
 import { createNodeKey, encodeNodeKey, nodeIdOf } from '../../../../../node/platform/libp2p/identity.ts';
-import { encodeVersioned } from '../../../../../node/platform/messages/versioned.ts';
+import { encodeVersioned } from '../../../../../node/platform/messages/member-protocol.ts';
 import { VERSION } from '../../../../../node/platform/version.ts';
 import { encodeJoinToken } from '../../../../../node/server/p2p/join-token.ts';
 import type { ClusterView } from '../../../../../src/api/views/views.ts';

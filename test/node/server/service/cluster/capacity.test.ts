@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
+import { encodeVersioned } from '../../../../../node/platform/messages/member-protocol.ts';
 import type { PeerNetwork } from '../../../../../node/server/p2p/network.ts';
 import { CapacityView } from '../../../../../node/server/service/cluster/capacity.ts';
-import { encodeVersioned } from '../../../../../node/platform/messages/versioned.ts';
 import type { NodeId } from '../../../../../src/base/ids.ts';
 import { amounts, I1, register, TestReplica } from '../../../../src/builders.ts';
 

@@ -2,7 +2,7 @@ import { pack, unpack } from 'msgpackr';
 import type { z } from 'zod';
 import { isObject } from '../../../src/base/checks.ts';
 import { assert, Fault, Rejection } from '../../../src/base/errors.ts';
-import type { Call, Message, Received, StreamKind } from './message-shapes.ts';
+import type { Call, Message, Received, StreamKind } from './declarations.ts';
 
 const VERSION = 1;
 

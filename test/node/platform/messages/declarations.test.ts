@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { encodeVersioned, MemberProtocol } from '../../../../node/platform/messages/versioned.ts';
-import { defineStream, noFields } from '../../../../node/platform/messages/message-shapes.ts';
+import { BLOB_HEAD, BULK } from '../../../../node/blobs/peers/bulk-messages.ts';
+import { defineStream, noFields } from '../../../../node/platform/messages/declarations.ts';
+import { encodeVersioned, MemberProtocol } from '../../../../node/platform/messages/member-protocol.ts';
 import { DISPATCH } from '../../../../node/server/p2p/dispatch-messages.ts';
 import { OPEN } from '../../../../node/server/p2p/open-messages.ts';
 import { CONTROL, SNAPSHOT_META } from '../../../../node/server/replica/control-messages.ts';
-import { BLOB_HEAD, BULK } from '../../../../node/blobs/peers/bulk-messages.ts';
 
 const NONSENSE = [null, 7, 'x', [], {}, { kind: 'unheardOf' }, { kind: 'toString' }];
 const FROM = { stdout: 0, stderr: 0 };
