@@ -5,7 +5,8 @@ import { LIMITS } from './limits.ts';
  * Checks the form of a value from the log or from another process, and is the declaration of its type. Unlike the
  * schemas of the API, a check neither copies the value nor says what is wrong with it.
  *
- * Every replica has to refuse the same commands, so what an existing check accepts must never change.
+ * Commands are checked although the API has validated them: their bytes come from disks and other members, and `apply`
+ * must be total. Every replica has to refuse the same ones, so what an existing check accepts must never change.
  *
  * Without `& object`, TypeScript infers the checks of a definition only after the callbacks that need their types.
  */

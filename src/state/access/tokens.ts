@@ -41,11 +41,11 @@ export function withCreated(
 export function handOverCreated(changes: ChangeSet, ids: ReadonlySet<TokenId>, creator: TokenId | undefined): void {
   const { tokens, joinTokens } = changes.state;
   const isOrphan = ({ createdWith }: Created): boolean => createdWith !== undefined && ids.has(createdWith);
-  for (const one of tokens.values()) if (isOrphan(one)) changes.put(tokens, one.id, adopted(one, creator));
-  for (const one of joinTokens.values()) if (isOrphan(one)) changes.put(joinTokens, one.id, adopted(one, creator));
+  for (const one of tokens.values()) if (isOrphan(one)) changes.put(tokens, one.id, withCreator(one, creator));
+  for (const one of joinTokens.values()) if (isOrphan(one)) changes.put(joinTokens, one.id, withCreator(one, creator));
 }
 
-function adopted<One extends Created>({ createdWith: _, ...rest }: One, creator: TokenId | undefined) {
+function withCreator<One extends Created>({ createdWith: _, ...rest }: One, creator: TokenId | undefined) {
   return creator === undefined ? rest : { ...rest, createdWith: creator };
 }
 

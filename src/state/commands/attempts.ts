@@ -19,7 +19,7 @@ import { checkPlacement, checkSuccession, currentAllocation, refuseAtWorker } fr
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
 import { clusterHas, levelOf } from '../tables/cluster-level.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 
 /**
  * An attempt is assigned, starts and ends. Each of these commands finds the job, takes a step of src/jobs/lifecycle.ts,
@@ -31,7 +31,7 @@ import { type CommandOf, defineCommand } from './definition.ts';
 const MAX_REASON_LENGTH = 1024;
 
 /** Gives a queued job to a runner. Its proposer saw an older state, so the placement is checked again. */
-export const assign = defineCommand({
+export const assign = defineLogCommand({
   kind: 'assign',
   fields: {
     job: isAnyJobId,
@@ -60,9 +60,10 @@ export const assign = defineCommand({
     return refusal ?? putStep(changes, job, next);
   },
 });
+export type AssignCommand = CommandOf<typeof assign>;
 
 /** From the runner: the process of an attempt runs. */
-export const started = defineCommand({
+export const started = defineLogCommand({
   kind: 'started',
   fields: {
     job: isAnyJobId,
@@ -90,7 +91,7 @@ export const started = defineCommand({
 export type StartedCommand = CommandOf<typeof started>;
 
 /** From the runner: an attempt is over, and how. The job becomes final, or gets another attempt. */
-export const ended = defineCommand({
+export const ended = defineLogCommand({
   kind: 'ended',
   fields: {
     job: isAnyJobId,
@@ -167,8 +168,6 @@ function toStoredUsage(usage: Usage, level: number): Usage {
   };
 }
 
-export type AssignCommand = CommandOf<typeof assign>;
-
 // Special cases.
 
 /** A nested job starts with the processors of the jobs that wait for it. */
@@ -202,7 +201,7 @@ function pauseIfMachineFailed(changes: ChangeSet, job: Job, { attempt, end }: En
 }
 
 /** From the runner that the job is assigned to, which has not started it and will not. */
-export const handBack = defineCommand({
+export const handBack = defineLogCommand({
   kind: 'handBack',
   fields: {
     job: isAnyJobId,

@@ -1,7 +1,7 @@
 import { AUDIT_OBJECTS_MAX, type AuditAction } from '../../access/audit/entry.ts';
 import { type ChecksOf, isPositive, isTokenId, listOf, orNull, shape, textOf } from '../../base/checks.ts';
 import { DONE } from '../tables/change-set.ts';
-import { defineCommand } from './definition.ts';
+import { defineLogCommand } from './definition.ts';
 
 export type Access = Omit<AuditAction, 'through'>;
 
@@ -26,7 +26,7 @@ const isAccess = shape({
  * From a node: what clients did that changes no state, such as commands in running jobs, and what it refused. It only
  * adds entries to the audit log.
  */
-export const noteAccess = defineCommand({
+export const noteAccess = defineLogCommand({
   kind: 'noteAccess',
   fields: { accesses: listOf(ACCESSES_MAX, isAccess) },
   feature: 'auditLog',

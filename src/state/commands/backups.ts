@@ -4,10 +4,10 @@ import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
 import { activeBackupSchedule, expectsCompleteBackups, recordFailure, recordSuccess } from '../cluster/backups.ts';
 import { DONE } from '../tables/change-set.ts';
-import { defineCommand } from './definition.ts';
+import { defineLogCommand } from './definition.ts';
 
 /** How a backup has ended that a client made. With an id and an error, it is complete but earlier ones were not removed. */
-export const noteBackup = defineCommand({
+export const noteBackup = defineLogCommand({
   kind: 'noteBackup',
   fields: {
     scope: oneOf('full', 'state'),
@@ -31,7 +31,7 @@ export const noteBackup = defineCommand({
 const SEALED_LENGTH = 50 * LIMITS.nameLength;
 
 /** Replaces the schedule. A running backup is stopped, and the first one with these settings is due at once. */
-export const setBackupSchedule = defineCommand({
+export const setBackupSchedule = defineLogCommand({
   kind: 'setBackupSchedule',
   fields: {
     cron: textOf(LIMITS.cronLength),
@@ -57,7 +57,7 @@ export const setBackupSchedule = defineCommand({
   },
 });
 
-export const deleteBackupSchedule = defineCommand({
+export const deleteBackupSchedule = defineLogCommand({
   kind: 'deleteBackupSchedule',
   fields: {},
   feature: 'backups',
@@ -73,7 +73,7 @@ export const deleteBackupSchedule = defineCommand({
 });
 
 /** From the leader, before it makes a backup. Only one can be started until it has ended. */
-export const startBackup = defineCommand({
+export const startBackup = defineLogCommand({
   kind: 'startBackup',
   fields: { revision: isPositive, dueAt: isTime, run: isId, node: isNodeId },
   feature: 'backups',
@@ -90,7 +90,7 @@ export const startBackup = defineCommand({
 });
 
 /** From the leader, also for a backup that its predecessor had started. `id` and `error` are as in `noteBackup`. */
-export const endBackup = defineCommand({
+export const endBackup = defineLogCommand({
   kind: 'endBackup',
   fields: { run: isId, id: orNull(isId), error: orNull(textOf(BACKUP_ERROR_LENGTH)), dueAt: orNull(isTime) },
   feature: 'backups',

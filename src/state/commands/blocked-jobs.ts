@@ -12,7 +12,7 @@ import { ancestorsOf, comingFree, MAX_VICTIMS, sparedBecause } from '../placemen
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
 import { type Allocation, type ClusterState, isLive } from '../tables/state.ts';
 import { findJob, isJob, putStep } from './attempts.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 
 /** What the leader does about jobs that cannot start because of other jobs. */
 
@@ -20,7 +20,7 @@ import { type CommandOf, defineCommand } from './definition.ts';
  * Stops attempts at one runner to make room there for a queued job, whose next attempt is `attempt`. Either all of
  * them are stopped or none.
  */
-export const preempt = defineCommand({
+export const preempt = defineLogCommand({
   kind: 'preempt',
   fields: {
     job: isAnyJobId,
@@ -92,7 +92,7 @@ function checkNeed(
 }
 
 /** From the leader: queues a nested job whose group has reached `maxRunning` only because it counts lenders. */
-export const lendPermit = defineCommand({
+export const lendPermit = defineLogCommand({
   kind: 'lendPermit',
   fields: { job: isAnyJobId },
   feature: 'lending',
@@ -108,7 +108,7 @@ export const lendPermit = defineCommand({
 });
 
 /** From the leader: ends a nested job that cannot start while the jobs that wait for it exist. */
-export const endDeadlock = defineCommand({
+export const endDeadlock = defineLogCommand({
   kind: 'endDeadlock',
   fields: {
     job: isAnyJobId,

@@ -45,10 +45,10 @@ import { clusterHas } from '../tables/cluster-level.ts';
 import { followUpKey } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { findJob, isJob, putStep } from './attempts.ts';
-import { defineCommand } from './definition.ts';
+import { defineLogCommand } from './definition.ts';
 import { refuseIfPurgedSince } from './purge.ts';
 
-export const cancel = defineCommand({
+export const cancel = defineLogCommand({
   kind: 'cancel',
   fields: { job: isAnyJobId, mode: oneOf('any', 'queued') },
   scope: 'jobs:write',
@@ -101,7 +101,7 @@ const isFinalJob = shape({
 }) as Check<FinalJob>;
 
 /** Gives a final job another attempt. */
-export const retry = defineCommand({
+export const retry = defineLogCommand({
   kind: 'retry',
   fields: {
     job: isAnyJobId,

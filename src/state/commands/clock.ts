@@ -15,13 +15,13 @@ import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import type { Due } from '../tables/due-times.ts';
 import { isLive } from '../tables/state.ts';
 import type { StateTable } from '../tables/tables.ts';
-import { defineCommand } from './definition.ts';
+import { defineLogCommand } from './definition.ts';
 
 /** Due things that one command processes, so that no entry takes long. The leader proposes the next one at once. */
 const DUE_PER_CLOCK = 1000;
 
 /** From the leader, when something is due: releases of jobs, queue timeouts, the expiry of records. */
-export const clock = defineCommand({
+export const clock = defineLogCommand({
   kind: 'clock',
   fields: {},
   scope: null,
@@ -32,16 +32,16 @@ export const clock = defineCommand({
       const first = due.first();
       if (first === null || first.at > changes.now.at) break;
       due.delete(first.kind, first.key);
-      carryOut(changes, first);
+      handleDue(changes, first);
     }
     return DONE;
   },
 });
 
-function carryOut(changes: ChangeSet, { kind, key }: Due<StateTable | 'claim'>): void {
+function handleDue(changes: ChangeSet, { kind, key }: Due<StateTable | 'claim'>): void {
   switch (kind) {
     case 'job':
-      return carryOutJob(changes, key as JobId);
+      return handleDueJob(changes, key as JobId);
     case 'claim':
       return reviewClaim(changes, key as JobId);
     case 'runner':
@@ -84,7 +84,7 @@ function reviewClaim(changes: ChangeSet, id: JobId): void {
   else changes.putJob(job, extendClaim(job, job.claim, now));
 }
 
-function carryOutJob(changes: ChangeSet, id: JobId): void {
+function handleDueJob(changes: ChangeSet, id: JobId): void {
   const job = changes.state.jobs.get(id);
   if (job?.state === 'waiting') changes.putJob(job, releaseJob(job, changes.now));
   if (job?.state !== 'queued') return;
@@ -99,7 +99,7 @@ export const SET_BACK_FROM_MS = 10_000;
  * From the leader, when the time of the log is far ahead of the clocks of most voters. It is the only way in which that
  * time goes back. The leader then lets jobs wait again with `restartWaits`.
  */
-export const setClock = defineCommand({
+export const setClock = defineLogCommand({
   kind: 'setClock',
   fields: { at: isTime },
   feature: 'clockCorrection',
@@ -149,7 +149,7 @@ function isPlannedFor({ timing }: Schedule, at: Timestamp): boolean {
 export const WAITS_PER_COMMAND = 1000;
 
 /** From the leader, for jobs whose deadlines were computed while the time of the log was ahead. */
-export const restartWaits = defineCommand({
+export const restartWaits = defineLogCommand({
   kind: 'restartWaits',
   fields: { jobs: listOf(WAITS_PER_COMMAND, isNewJobId) },
   feature: 'clockCorrection',

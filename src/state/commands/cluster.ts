@@ -9,12 +9,12 @@ import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import { clusterHas, expectKnownLevel, levelOf, levelOfVersion } from '../tables/cluster-level.ts';
 import type { ClusterRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { defineCommand } from './definition.ts';
+import { defineLogCommand } from './definition.ts';
 import { removeIssuer } from './identities.ts';
 import { noteLimitsOfSchedules } from './schedules.ts';
 
 /** The first command of a cluster. */
-export const createCluster = defineCommand({
+export const createCluster = defineLogCommand({
   kind: 'createCluster',
   fields: { clusterId: isId, auth: oneOf('required', 'loopbackOpen') },
   scope: null,
@@ -30,7 +30,7 @@ export const createCluster = defineCommand({
 });
 
 /** Null leaves a part as it is. */
-export const setVoterPolicy = defineCommand({
+export const setVoterPolicy = defineLogCommand({
   kind: 'setVoterPolicy',
   fields: {
     voters: orNull(oneOf<number[]>(...VOTER_COUNTS)),
@@ -48,7 +48,7 @@ export const setVoterPolicy = defineCommand({
   },
 });
 
-export const setUpgradePolicy = defineCommand({
+export const setUpgradePolicy = defineLogCommand({
   kind: 'setUpgradePolicy',
   fields: { after: anyOf(isTime, oneOf('never')) },
   feature: 'upgradePolicy',
@@ -63,7 +63,7 @@ export const setUpgradePolicy = defineCommand({
 });
 
 /** From the leader, once every member has confirmed that it supports the level. */
-export const raiseLevel = defineCommand({
+export const raiseLevel = defineLogCommand({
   kind: 'raiseLevel',
   fields: { level: isPositive },
   scope: null,
@@ -106,7 +106,7 @@ const KEY_LENGTH_MAX = 4096;
  * From the leader: every member computes a digest of its state as it is after this entry (ADR 39). It
  * changes nothing.
  */
-export const compareState = defineCommand({
+export const compareState = defineLogCommand({
   kind: 'compareState',
   fields: {
     /** The key in the state database from which on records are compared; empty: from the first. */
@@ -124,7 +124,7 @@ export const compareState = defineCommand({
 /**
  * Written offline, by a recovery or a restore: the state becomes that of another cluster, whose only member is `keep`.
  */
-export const forkCluster = defineCommand({
+export const forkCluster = defineLogCommand({
   kind: 'forkCluster',
   fields: {
     clusterId: isId,

@@ -56,7 +56,7 @@ export interface CommandDefinition<Command> extends ProposalRule<Command> {
 export type CommandOf<Definition> = Definition extends { readonly isValid: Check<infer Command> } ? Command : never;
 
 /** Declares a command. Its type and its validation both follow from `fields`. */
-export function defineCommand<const Kind extends string, All extends Fields>({
+export function defineLogCommand<const Kind extends string, All extends Fields>({
   fields,
   ...rules
 }: { readonly kind: Kind; readonly fields: All } & NoInfer<

@@ -27,11 +27,11 @@ import { isSpec } from '../admission/field-checks.ts';
 import { limitJob } from '../admission/limited-jobs.ts';
 import { cancelWithChildren } from '../jobs/follow-ups.ts';
 import { type ChangeSet, DONE } from '../tables/change-set.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 import { submit, submitAs } from './submit.ts';
 
 /** Makes the cluster a runner of a GitLab server, or replaces the settings of the connection with this name. */
-export const setGitlabConnection = defineCommand({
+export const setGitlabConnection = defineLogCommand({
   kind: 'setGitlabConnection',
   fields: {
     name: isKeyPart,
@@ -67,7 +67,7 @@ export const setGitlabConnection = defineCommand({
 });
 
 /** No further jobs are requested from the server. The connection ends when GitLab knows how its last job ended. */
-export const deleteGitlabConnection = defineCommand({
+export const deleteGitlabConnection = defineLogCommand({
   kind: 'deleteGitlabConnection',
   fields: { name: isKeyPart },
   feature: 'gitlabConnections',
@@ -85,7 +85,7 @@ export const deleteGitlabConnection = defineCommand({
 });
 
 /** From the leader: why a GitLab server gives it no jobs, or that it does so again. */
-export const noteGitlabProblem = defineCommand({
+export const noteGitlabProblem = defineLogCommand({
   kind: 'noteGitlabProblem',
   fields: { name: isKeyPart, problem: orNull(textOf(LIMITS.nameLength)) },
   feature: 'gitlabConnections',
@@ -101,7 +101,7 @@ export const noteGitlabProblem = defineCommand({
 });
 
 /** From the leader, which got the job from a GitLab server. It is submitted once its inputs are there. */
-export const receiveGitlabJob = defineCommand({
+export const receiveGitlabJob = defineLogCommand({
   kind: 'receiveGitlabJob',
   fields: { connection: isKeyPart, id: isCount, job: isNewJobId, sealed: textOf(2 * LIMITS.gitlabJobBytes) },
   feature: 'gitlabConnections',
@@ -121,7 +121,7 @@ export const receiveGitlabJob = defineCommand({
 export type ReceiveGitlabJobCommand = CommandOf<typeof receiveGitlabJob>;
 
 /** From the leader: the cluster's job for one of GitLab, with secrets that only this job needs. */
-export const submitGitlabJob = defineCommand({
+export const submitGitlabJob = defineLogCommand({
   kind: 'submitGitlabJob',
   fields: {
     connection: isKeyPart,
@@ -182,7 +182,7 @@ function connectionLimits({ template }: GitlabConnection): JobLimits {
 }
 
 /** From the leader, before it sends the log of another attempt: the next leader must know where that began. */
-export const noteGitlabLog = defineCommand({
+export const noteGitlabLog = defineLogCommand({
   kind: 'noteGitlabLog',
   fields: { connection: isKeyPart, id: isCount, attempt: isPositive, start: isCount },
   feature: 'gitlabConnections',
@@ -202,7 +202,7 @@ export const noteGitlabLog = defineCommand({
  * From the leader. `cancel`: the job was cancelled at GitLab. `forget`: GitLab knows how it ended, or accepts
  * no further reports.
  */
-export const endGitlabJob = defineCommand({
+export const endGitlabJob = defineLogCommand({
   kind: 'endGitlabJob',
   fields: { connection: isKeyPart, id: isCount, mode: oneOf('cancel', 'forget') },
   feature: 'gitlabConnections',

@@ -23,7 +23,7 @@ import { isIdempotency, knownRequest, noteRequest, repeatedRequest } from '../jo
 import { DONE } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { defineCommand } from './definition.ts';
+import { defineLogCommand } from './definition.ts';
 
 const isGroupSpec = shape({
   name: orNull(isName),
@@ -33,7 +33,7 @@ const isGroupSpec = shape({
   onFailure: oneOf('continue', 'cancel'),
 } satisfies ChecksOf<GroupSpec>);
 
-export const createGroup = defineCommand({
+export const createGroup = defineLogCommand({
   kind: 'createGroup',
   fields: {
     id: isNewGroupId,
@@ -72,7 +72,7 @@ export const createGroup = defineCommand({
   repeat: (state, { id, idempotency = null }, by) => repeatedRequest(state, idempotency, by, { group: id }),
 });
 
-export const closeGroup = defineCommand({
+export const closeGroup = defineLogCommand({
   kind: 'closeGroup',
   fields: { id: isAnyGroupId },
   scope: 'jobs:write',
@@ -92,7 +92,7 @@ export const closeGroup = defineCommand({
   },
 });
 
-export const cancelGroup = defineCommand({
+export const cancelGroup = defineLogCommand({
   kind: 'cancelGroup',
   fields: { id: isAnyGroupId },
   scope: 'jobs:write',

@@ -32,7 +32,7 @@ import { removeTokens } from '../cluster/removal.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
 import type { TokenRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 
 /** Identities of other systems in this cluster, and those of its jobs in other systems. */
 
@@ -51,7 +51,7 @@ const isLogin = shape({
 } satisfies ChecksOf<LoginSettings>);
 
 /** Creates an identity provider, or replaces the one of this name. */
-export const setIdentityProvider = defineCommand({
+export const setIdentityProvider = defineLogCommand({
   kind: 'setIdentityProvider',
   fields: {
     name: isId,
@@ -97,7 +97,7 @@ export const setIdentityProvider = defineCommand({
 });
 
 /** Also revokes the tokens that identities of the provider have, and those that they created. */
-export const deleteIdentityProvider = defineCommand({
+export const deleteIdentityProvider = defineLogCommand({
   kind: 'deleteIdentityProvider',
   fields: { name: isId },
   feature: 'identities',
@@ -119,7 +119,7 @@ export const deleteIdentityProvider = defineCommand({
  * Creates the token that an identity token is exchanged for. The node that proposes it has verified the signature. What
  * the token may do is decided here, from the rules in the state.
  */
-export const exchangeToken = defineCommand({
+export const exchangeToken = defineLogCommand({
   kind: 'exchangeToken',
   fields: {
     /** Derived from the identity token, so that the same one always leads to the same token. */
@@ -157,7 +157,7 @@ export const exchangeToken = defineCommand({
     }
     const usableUntil = until + LIMITS.clockDifferenceMs;
     if (usableUntil <= now.at) return refuse('identityRefused', 'the identity token has expired');
-    const token = makeToken(changes, command);
+    const token = deriveToken(changes, command);
     if ('code' in token) return token;
     const identity = hashIdentity(command);
     const project = holderOf(token);
@@ -187,7 +187,7 @@ function refuseSubject({ exchanges }: ClusterState, identity: string): Refusal |
   return refuse('tooManyRequests', `${each} identity tokens of this subject are in use (exchangedTokensEach)`);
 }
 
-function makeToken(
+function deriveToken(
   { state, now }: ChangeSet,
   { provider: name, index, subject, claims, until }: ExchangeTokenCommand,
 ): (Omit<TokenRecord, 'id' | 'hash'> & { readonly expiresAt: Timestamp }) | Refusal {
@@ -219,7 +219,7 @@ export const isSigningKey = shape({ id: isId, x: isId, y: isId, sealed: isName }
 >);
 
 /** Sets the address by which other systems know this cluster when they check the identity of its jobs. */
-export const setIssuerUrl = defineCommand({
+export const setIssuerUrl = defineLogCommand({
   kind: 'setIssuerUrl',
   fields: {
     /** Null: jobs have no identity, and those that they had are no longer accepted. */

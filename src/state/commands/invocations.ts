@@ -26,7 +26,7 @@ import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import { nameAtLevel } from '../tables/project-table.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { defineCommand } from './definition.ts';
+import { defineLogCommand } from './definition.ts';
 
 const isEventBlob = shape({ blob: isName, bytes: isCount } satisfies ChecksOf<EventBlob>);
 const isFacts = partialShape({
@@ -41,7 +41,7 @@ const isFacts = partialShape({
 } satisfies ChecksOf<InvocationFacts>);
 
 /** What a build tool reported of an invocation: events after number `after` up to `events.last`, and their facts. */
-export const noteInvocation = defineCommand({
+export const noteInvocation = defineLogCommand({
   kind: 'noteInvocation',
   fields: {
     id: where(isId, (id) => INVOCATION_ID.test(id)),

@@ -5,11 +5,11 @@ import { refuse } from '../../base/refusal.ts';
 import { beginRotation, keysOf, putKeys, SEALED_TABLES, tagOf } from '../cluster/keys.ts';
 import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import type { KeysRecord } from '../tables/records.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 import { isSigningKey } from './identities.ts';
 
 /** Begins a rotation of the cluster key, which the leader carries out with `advanceKeyRotation`. */
-export const rotateKey = defineCommand({
+export const rotateKey = defineLogCommand({
   kind: 'rotateKey',
   fields: {},
   feature: 'keyRotation',
@@ -39,7 +39,7 @@ export type RotationStep = Checked<typeof isRotationStep>;
 const PHASE_BEFORE = { switch: 'distributing', close: 'switching', finish: 'closing', forget: 'done' } as const;
 
 /** From the leader; see docs/adr/0100-key-rotation.md. */
-export const advanceKeyRotation = defineCommand({
+export const advanceKeyRotation = defineLogCommand({
   kind: 'advanceKeyRotation',
   fields: {
     /** The number of the rotation, so that a late step does not affect a later one. */
@@ -87,7 +87,7 @@ function advance(changes: ChangeSet, keys: KeysRecord, step: RotationStep): Keys
 }
 
 /** From the leader: replaces an encrypted text by the same text under the current key, unless it has changed since. */
-export const reseal = defineCommand({
+export const reseal = defineLogCommand({
   kind: 'reseal',
   fields: {
     table: oneOf(...SEALED_TABLES),

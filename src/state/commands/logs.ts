@@ -12,7 +12,7 @@ import {
 } from '../../base/checks.ts';
 import { DONE } from '../tables/change-set.ts';
 import { copiedLogKey, logKey } from '../tables/records.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 
 /** Logs in one blob, so that no entry takes long. */
 export const LOGS_PER_ARCHIVE = 1000;
@@ -28,7 +28,7 @@ const LOG_FIELDS = {
 export type ArchivedLog = Shape<typeof LOG_FIELDS>;
 
 /** Records that a blob contains these logs of ended attempts, one after the other. */
-export const archiveLogs = defineCommand({
+export const archiveLogs = defineLogCommand({
   kind: 'archiveLogs',
   fields: {
     blob: isName,
@@ -55,7 +55,7 @@ export const archiveLogs = defineCommand({
 export type ArchiveLogsCommand = CommandOf<typeof archiveLogs>;
 
 /** A short log in the entry that ends its attempt, where it needs no further sync. */
-export const keepLog = defineCommand({
+export const keepLog = defineLogCommand({
   kind: 'keepLog',
   fields: {
     ...LOG_FIELDS,

@@ -36,7 +36,7 @@ import {
 import { removeMachine, removeMachineWorker, removePoolIfDeleted } from '../cluster/removal.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 
 const isMachineName = matching(MACHINE_NAME);
 const isProblem = shape({
@@ -78,7 +78,7 @@ export type MachineChange = Checked<typeof isMachineChange>;
  * From the manager of a pool. If one change is refused, none is made, so changes that must not hold each other up belong
  * in separate commands of one proposal. A former manager gets `conflict`.
  */
-export const changeMachines = defineCommand({
+export const changeMachines = defineLogCommand({
   kind: 'changeMachines',
   fields: {
     pool: isId,
@@ -99,7 +99,7 @@ export const changeMachines = defineCommand({
     if ('code' in plan) return plan;
     const reported = command.changes.reduce(withReport, pool);
     if (reported !== pool) changes.put(state.pools, pool.name, reported);
-    for (const [key, after] of plan) carryOut(changes, state.machines.get(key), after);
+    for (const [key, after] of plan) storeMachine(changes, state.machines.get(key), after);
     if (command.changes.some(({ kind }) => kind === 'bind')) bindEarlyWorkers(changes, pool.name, plan);
     removePoolIfDeleted(changes, pool.name);
     return DONE;
@@ -114,7 +114,7 @@ function withReport(pool: Pool, one: MachineChange): Pool {
   if (one.kind === 'problem') return { ...pool, problem: one.problem && toStoredProblem(one.problem) };
   if (one.kind !== 'mismatch') return pool;
   const { mismatch: _, ...rest } = pool;
-  return one.message === null ? rest : { ...rest, mismatch: cut(one.message) };
+  return one.message === null ? rest : { ...rest, mismatch: shortenMessage(one.message) };
 }
 
 function planChanges(state: ClusterState, pool: Pool, command: ChangeMachinesCommand, at: Timestamp): Plan | Refusal {
@@ -127,20 +127,23 @@ function planChanges(state: ClusterState, pool: Pool, command: ChangeMachinesCom
     if (before === null && (one.kind !== 'request' || plan.has(one.name))) continue;
     if (before === null && ++count > LIMITS.machines)
       return refuse('tooManyRequests', `the cluster has ${LIMITS.machines} machines (machines)`);
-    const after = before === null ? requested(pool, one.name, command.manager.node, at) : step(state, before, one, at);
+    const after =
+      before === null
+        ? requestMachine(pool, one.name, command.manager.node, at)
+        : changeMachine(state, before, one, at);
     if (after !== null && 'code' in after) return after;
     if (after !== before) plan.set(one.name, after);
   }
   return (command.changes.some(({ kind }) => kind === 'bind') ? refuseSharedId(state, pool.name, plan) : null) ?? plan;
 }
 
-function requested(pool: Pool, machine: string, requestedBy: NodeId, at: Timestamp): Machine | Refusal {
+function requestMachine(pool: Pool, machine: string, requestedBy: NodeId, at: Timestamp): Machine | Refusal {
   const { name: of, state, revision } = pool;
   if (state !== 'active') return refuse('wrongState', `the pool ${of} is ${state}`);
   return { name: machine, pool: of, revision, state: 'requested', requestedBy, requestedAt: at, changedAt: at };
 }
 
-function step(
+function changeMachine(
   state: ClusterState,
   machine: Machine,
   one: Exclude<MachineChange, { kind: 'problem' | 'mismatch' }>,
@@ -181,7 +184,7 @@ function refuseSharedId(state: ClusterState, pool: string, plan: Plan): Refusal 
   return new Set(ids).size === ids.length ? null : refuse('wrongState', 'two machines cannot have the same id');
 }
 
-function carryOut(changes: ChangeSet, before: Machine | undefined, after: Machine | null): void {
+function storeMachine(changes: ChangeSet, before: Machine | undefined, after: Machine | null): void {
   if (after === null) {
     if (before !== undefined) removeMachine(changes, before);
     return;
@@ -217,13 +220,13 @@ function bindEarlyWorkers(changes: ChangeSet, pool: string, plan: Plan): void {
 }
 
 function withMessage({ message: _, ...machine }: Machine, message: string | undefined): Machine {
-  return message === undefined ? machine : { ...machine, message: cut(message) };
+  return message === undefined ? machine : { ...machine, message: shortenMessage(message) };
 }
 
 function toStoredProblem({ kind, message, since, failures, retryAt }: PoolProblem): PoolProblem {
-  return { kind, message: cut(message), since, failures, retryAt };
+  return { kind, message: shortenMessage(message), since, failures, retryAt };
 }
 
-function cut(message: string): string {
+function shortenMessage(message: string): string {
   return message.slice(0, LIMITS.engineMessageLength).toWellFormed();
 }

@@ -23,9 +23,9 @@ import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.t
 import { clusterHas, levelOf, levelOfVersion } from '../tables/cluster-level.ts';
 import type { JoinTokenRecord, NodeRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 
-export const createJoinToken = defineCommand({
+export const createJoinToken = defineLogCommand({
   kind: 'createJoinToken',
   fields: {
     id: isTokenId,
@@ -59,7 +59,7 @@ export const createJoinToken = defineCommand({
 });
 
 /** A node joins the cluster. It may repeat this with the same token, because it may not have received the result. */
-export const useJoinToken = defineCommand({
+export const useJoinToken = defineLogCommand({
   kind: 'useJoinToken',
   fields: { id: isTokenId, hash: isId, node: isNodeId, addresses: isAddresses, version: isName },
   scope: null,
@@ -105,7 +105,7 @@ export function findJoinToken(
 }
 
 /** From a node itself, when it has started or its addresses have changed. */
-export const announceNode = defineCommand({
+export const announceNode = defineLogCommand({
   kind: 'announceNode',
   fields: {
     node: isNodeId,
@@ -123,7 +123,7 @@ export const announceNode = defineCommand({
 });
 
 /** Stores the role that a user requests for a member. The leader changes the membership, and retries until it succeeds. */
-export const setDesiredRole = defineCommand({
+export const setDesiredRole = defineLogCommand({
   kind: 'setDesiredRole',
   fields: { node: isNodeId, role: oneOf('voter', 'learner', 'leave', 'none') },
   scope: 'cluster:write',
@@ -147,7 +147,7 @@ export const setDesiredRole = defineCommand({
 });
 
 /** Removes a node that is no longer a member, with its record and its runner. What it still sends is refused. */
-export const forgetNode = defineCommand({
+export const forgetNode = defineLogCommand({
   kind: 'forgetNode',
   fields: { node: isNodeId },
   scope: 'cluster:write',

@@ -30,7 +30,7 @@ import { permitWithAccess } from '../access/delegation.ts';
 import { refuseFullStorage, refuseOverShare } from '../admission/quotas.ts';
 import { DONE } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 
 export type NewName = NameReference & NamedContent;
 
@@ -53,7 +53,7 @@ const isDeletedName = shape({
 export type DeletedName = Checked<typeof isDeletedName>;
 
 /** Sets and deletes names for content, all or none. A name that is set replaces one that exists. */
-export const changeNames = defineCommand({
+export const changeNames = defineLogCommand({
   kind: 'changeNames',
   fields: {
     set: listOf(LIMITS.namesAtOnce, isNewName),
@@ -148,7 +148,7 @@ function checkRoom(state: ClusterState, set: readonly NewName[], deleted: readon
 }
 
 /** Records that a name was used, so that it expires later. A name that was deleted meanwhile is ignored. */
-export const useName = defineCommand({
+export const useName = defineLogCommand({
   kind: 'useName',
   fields: NAME_FIELDS,
   feature: 'contentNames',
@@ -167,7 +167,7 @@ export const useName = defineCommand({
 });
 
 /** Deletes a manifest of the image registry with everything that only it needs. */
-export const deleteManifest = defineCommand({
+export const deleteManifest = defineLogCommand({
   kind: 'deleteManifest',
   fields: {
     project: isKeyPart,

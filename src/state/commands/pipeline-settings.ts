@@ -30,7 +30,7 @@ import type { Caller } from '../access/permissions.ts';
 import { refuseOverShare } from '../admission/quotas.ts';
 import { DONE } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 import { isSealed } from './secrets.ts';
 
 const NAME = { key: matching(VARIABLE_KEY), scope: isName };
@@ -40,7 +40,7 @@ const isPrivate = shape({ ...ATTRIBUTES, value: oneOf(null), sealed: isSealed })
 const isVariable: Check<StoredVariable & { readonly sealed?: string }> = anyOf(isPublic, isPrivate);
 
 /** Changes the pipeline settings of a project. What is absent stays. */
-export const setPipelineSettings = defineCommand({
+export const setPipelineSettings = defineLogCommand({
   kind: 'setPipelineSettings',
   fields: {
     project: isKeyPart,
@@ -142,7 +142,7 @@ function refuseGrowth(
 }
 
 /** Deletes the pipeline settings of a project, with the secrets of its private variables. */
-export const deletePipelineSettings = defineCommand({
+export const deletePipelineSettings = defineLogCommand({
   kind: 'deletePipelineSettings',
   fields: { project: isKeyPart },
   feature: 'pipelines',

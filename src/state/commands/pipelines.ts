@@ -48,7 +48,7 @@ import {
 } from '../jobs/pipelines.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { type AuditedCommand, type CommandOf, defineCommand } from './definition.ts';
+import { type AuditedCommand, type CommandOf, defineLogCommand } from './definition.ts';
 import { permitOwnGroup } from './groups.ts';
 import { isSealed } from './secrets.ts';
 
@@ -60,7 +60,7 @@ const SUBJECT_FIELDS = {
 } satisfies ChecksOf<PipelineSubject>;
 
 /** Creates a pipeline together with its group and its secrets. */
-export const createPipeline = defineCommand({
+export const createPipeline = defineLogCommand({
   kind: 'createPipeline',
   fields: {
     id: isNewGroupId,
@@ -126,7 +126,7 @@ export type CreatePipelineCommand = CommandOf<typeof createPipeline>;
  * It is refused with `conflict` if it is outdated; the controller then reads the pipeline, its group and its jobs again, in
  * this order. To report only a problem, repeat the other fields of the stored pipeline.
  */
-export const notePipeline = defineCommand({
+export const notePipeline = defineLogCommand({
   kind: 'notePipeline',
   fields: {
     id: isAnyGroupId,
@@ -169,7 +169,7 @@ export const notePipeline = defineCommand({
 export type NotePipelineCommand = CommandOf<typeof notePipeline>;
 
 /** Ends a pipeline and cancels its jobs. It needs no controller. */
-export const cancelPipeline = defineCommand({
+export const cancelPipeline = defineLogCommand({
   kind: 'cancelPipeline',
   fields: { id: isAnyGroupId },
   feature: 'pipelines',
@@ -191,7 +191,7 @@ export const cancelPipeline = defineCommand({
 const isAdoption = shape({ ...SUBJECT_FIELDS, secrets: listOf(LIMITS.jobSecrets, isOwnSecret) });
 
 /** Makes the caller the owner of a pipeline. A group that version 0.2 created for a pipeline becomes one. */
-export const resumePipeline = defineCommand({
+export const resumePipeline = defineLogCommand({
   kind: 'resumePipeline',
   fields: {
     id: isAnyGroupId,
@@ -222,7 +222,7 @@ export const resumePipeline = defineCommand({
       refuseDecisions(state, command) ??
       (ifEnded === 'reopen' ? refuseReopening(state, id) : null) ??
       (runs ? refuseWaking(state, id) : null) ??
-      (known === undefined ? adopt(changes, command, caller, owner) : null);
+      (known === undefined ? adoptGroup(changes, command, caller, owner) : null);
     if (refusal !== null) return refusal;
     const group = state.groups.get(id);
     if (group !== undefined && decisions !== undefined)
@@ -252,7 +252,12 @@ function refuseDecisions({ groups }: ClusterState, { id, ifEnded, decisions }: R
 }
 
 /** It begins as `running`, also if its group has finished: only the controller can compute its status. */
-function adopt(changes: ChangeSet, command: ResumePipelineCommand, caller: Caller, owner: Principal): Refusal | null {
+function adoptGroup(
+  changes: ChangeSet,
+  command: ResumePipelineCommand,
+  caller: Caller,
+  owner: Principal,
+): Refusal | null {
   const { state, now } = changes;
   const { id, adopt: { commit = null, ref = null, source = null, secrets: names = [] } = {} } = command;
   const group = state.groups.get(id);

@@ -37,7 +37,7 @@ import { abandonMachines, removePoolIfDeleted } from '../cluster/removal.ts';
 import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 
 /** Levels of nesting. The templates of engines have about ten. */
 const SETTINGS_DEPTH = 32;
@@ -88,7 +88,7 @@ const isPoolSettings = shape({
 } satisfies ChecksOf<PoolSettings>);
 
 /** Creates a pool, or replaces its settings. A paused pool stays so, and one that is being deleted is kept. */
-export const setPool = defineCommand({
+export const setPool = defineLogCommand({
   kind: 'setPool',
   fields: {
     name: isKeyPart,
@@ -180,7 +180,7 @@ function isSame(a: unknown, b: unknown): boolean {
 }
 
 /** A paused pool starts no machines. Resuming also ends the wait after a problem. */
-export const pausePool = defineCommand({
+export const pausePool = defineLogCommand({
   kind: 'pausePool',
   fields: { name: isId, mode: oneOf('pause', 'resume') },
   feature: 'pools',
@@ -201,7 +201,7 @@ export const pausePool = defineCommand({
 });
 
 /** The manager drains and stops the machines of the pool, which is removed with the last one. */
-export const deletePool = defineCommand({
+export const deletePool = defineLogCommand({
   kind: 'deletePool',
   fields: {
     name: isId,
@@ -227,7 +227,7 @@ export const deletePool = defineCommand({
  * From the leader. The epoch of a new manager is the index of this entry, so none is used twice, even by a later pool of
  * the same name. Naming the current manager changes nothing.
  */
-export const setPoolManager = defineCommand({
+export const setPoolManager = defineLogCommand({
   kind: 'setPoolManager',
   fields: {
     pool: isId,

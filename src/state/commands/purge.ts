@@ -14,7 +14,7 @@ import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { storedBy, type StoredBytes } from '../../projects/stored-bytes.ts';
 import { DONE } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { defineCommand } from './definition.ts';
+import { defineLogCommand } from './definition.ts';
 
 /** Jobs that one entry purges, so that none takes long. */
 export const JOBS_PER_PURGE = 1000;
@@ -37,7 +37,7 @@ const isPurgedJob = shape({
 export type PurgedJob = Checked<typeof isPurgedJob>;
 
 /** From the leader: removes final jobs that were kept long enough, or of which there are too many. */
-export const purge = defineCommand({
+export const purge = defineLogCommand({
   kind: 'purge',
   fields: {
     /** Final jobs are not in memory: `index` is that of the record that the leader read, which made the job final. */
@@ -73,7 +73,7 @@ export function refuseIfPurgedSince({ cluster }: ClusterState, readAt: number): 
 }
 
 /** Purges a final job before its retention ends, so that its outputs and logs no longer count for its project. */
-export const deleteJob = defineCommand({
+export const deleteJob = defineLogCommand({
   kind: 'deleteJob',
   fields: {
     purged: isPurgedJob,

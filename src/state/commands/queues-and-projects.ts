@@ -17,7 +17,7 @@ import { changeProject, type ProjectChange, type ProjectLimits } from '../../pro
 import { refuseSimilarProjects } from '../access/projects.ts';
 import { DONE } from '../tables/change-set.ts';
 import { projectSettingsOf, settingsOf } from '../tables/state.ts';
-import { defineCommand } from './definition.ts';
+import { defineLogCommand } from './definition.ts';
 
 const isQueueLimits = partialShape({
   running: orNull(isCount),
@@ -36,7 +36,7 @@ const isQueueChange = partialShape({
 } satisfies ChecksOf<QueueChange>);
 
 /** Changes how the jobs of a queue are scheduled; what is left out stays as it is. */
-export const setQueue = defineCommand({
+export const setQueue = defineLogCommand({
   kind: 'setQueue',
   fields: { name: isName, change: isQueueChange },
   featuresOfFields: ({ change }) => ['isolation' in change && 'queueIsolation', 'memory' in change && 'enforcedMemory'],
@@ -57,7 +57,7 @@ export const setQueue = defineCommand({
 });
 
 /** Gives a queue its default settings again; its jobs stay. */
-export const resetQueue = defineCommand({
+export const resetQueue = defineLogCommand({
   kind: 'resetQueue',
   fields: { name: isName },
   scope: 'cluster:write',
@@ -83,7 +83,7 @@ const isProjectChange = partialShape({
 } satisfies ChecksOf<ProjectChange>);
 
 /** Changes what a project may use; what is left out stays as it is. */
-export const setProject = defineCommand({
+export const setProject = defineLogCommand({
   kind: 'setProject',
   fields: { name: isName, change: isProjectChange },
   feature: 'projectSettings',
@@ -110,7 +110,7 @@ export const setProject = defineCommand({
 });
 
 /** Deletes what is set for a project; its jobs stay. */
-export const deleteProject = defineCommand({
+export const deleteProject = defineLogCommand({
   kind: 'deleteProject',
   fields: { name: isName },
   feature: 'projectSettings',

@@ -26,7 +26,7 @@ import { staleRunner, unknownRunner } from '../placement/placement.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
 import type { RunnerRecord } from '../tables/records.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 import { refuseRemoved } from './members.ts';
 
 type Registration = Omit<RegisterRunnerCommand, 'kind' | 'hosted'>;
@@ -46,7 +46,7 @@ const isHosted = shape({
 } satisfies ChecksOf<HostedRunner>);
 
 /** From a node, when its runner process has started or is connected again, or when a hosted runner asks it for jobs. */
-export const registerRunner = defineCommand({
+export const registerRunner = defineLogCommand({
   kind: 'registerRunner',
   fields: {
     runner: isNodeId,
@@ -147,7 +147,7 @@ function returnedIncarnations(known: RunnerRecord | undefined, incarnation: Inca
 }
 
 /** A draining runner finishes its jobs and gets no new ones. */
-export const drainRunner = defineCommand({
+export const drainRunner = defineLogCommand({
   kind: 'drainRunner',
   fields: { runner: isNodeId, mode: oneOf('drain', 'undrain') },
   scope: 'runners:write',
@@ -173,7 +173,7 @@ export const drainRunner = defineCommand({
 });
 
 /** From a member whose runner process ends as planned. The runner gets no jobs until it is registered again. */
-export const stopRunner = defineCommand({
+export const stopRunner = defineLogCommand({
   kind: 'stopRunner',
   fields: { runner: isNodeId, incarnation: isIncarnation },
   feature: 'stoppedRunners',
@@ -189,7 +189,7 @@ export const stopRunner = defineCommand({
 });
 
 /** From a node that a hosted runner or a worker has informed of its stop. A worker's credential ends with it. */
-export const leaveRunner = defineCommand({
+export const leaveRunner = defineLogCommand({
   kind: 'leaveRunner',
   fields: { runner: isNodeId, incarnation: isIncarnation },
   feature: 'hostedRunners',
@@ -213,7 +213,7 @@ export const leaveRunner = defineCommand({
 });
 
 /** From the leader, when the lease of this incarnation is over. */
-export const loseRunner = defineCommand({
+export const loseRunner = defineLogCommand({
   kind: 'loseRunner',
   fields: {
     runner: isNodeId,

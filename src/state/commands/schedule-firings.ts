@@ -25,14 +25,14 @@ import { storedText } from '../jobs/stored-text.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
 import { featuresOfName } from '../tables/project-table.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { defineCommand } from './definition.ts';
+import { defineLogCommand } from './definition.ts';
 import { countUnfinished, findSchedule, jobsKeyOf, SCHEDULE_NAME_FIELDS } from './schedules.ts';
 import { submit, submitAs } from './submit.ts';
 
 const MAX_MESSAGE_LENGTH = 4096;
 
 /** From the leader, which knows cron lines and time zones: when a schedule fires next. */
-export const planSchedule = defineCommand({
+export const planSchedule = defineLogCommand({
   kind: 'planSchedule',
   fields: {
     ...SCHEDULE_NAME_FIELDS,
@@ -68,7 +68,7 @@ export const planSchedule = defineCommand({
  * From the leader, when the time `due` of a schedule has come. Of all its times that have come since, only the last
  * one, `latest`, is fired.
  */
-export const fireSchedule = defineCommand({
+export const fireSchedule = defineLogCommand({
   kind: 'fireSchedule',
   fields: {
     ...SCHEDULE_NAME_FIELDS,
@@ -110,7 +110,7 @@ export const fireSchedule = defineCommand({
 });
 
 /** Fires a schedule at once, on behalf of the principal that proposes it. */
-export const triggerSchedule = defineCommand({
+export const triggerSchedule = defineLogCommand({
   kind: 'triggerSchedule',
   fields: {
     ...SCHEDULE_NAME_FIELDS,

@@ -34,7 +34,7 @@ import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.t
 import { clusterHas } from '../tables/cluster-level.ts';
 import { featuresOfName, nameAtLevel } from '../tables/project-table.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { defineCommand } from './definition.ts';
+import { defineLogCommand } from './definition.ts';
 
 const SETTINGS_FIELDS = {
   cron: textOf(LIMITS.cronLength),
@@ -48,7 +48,7 @@ const SETTINGS_FIELDS = {
 /** The fields by which a command names a schedule. */
 export const SCHEDULE_NAME_FIELDS = { name: isId, project: optional(isName) } satisfies ChecksOf<ScopedName>;
 
-export const createSchedule = defineCommand({
+export const createSchedule = defineLogCommand({
   kind: 'createSchedule',
   fields: { name: isId, settings: shape(SETTINGS_FIELDS) },
   featuresOfFields: ({ settings }) => featuresOfSpec(settings.spec),
@@ -87,7 +87,7 @@ function pickSettings({ cron, timeZone, spec, overlap, catchUpMs, mode }: Schedu
 }
 
 /** Changes settings of a schedule; those left out stay as they are. */
-export const setSchedule = defineCommand({
+export const setSchedule = defineLogCommand({
   kind: 'setSchedule',
   fields: { ...SCHEDULE_NAME_FIELDS, change: partialShape(SETTINGS_FIELDS) },
   featuresOfFields: ({ change: { spec }, ...name }) => [
@@ -117,7 +117,7 @@ export const setSchedule = defineCommand({
     const owner = isTakeover && refusal === null ? toPrincipal(caller) : schedule.owner;
     const changed = changeSchedule(schedule, change, owner, changes.now);
     const limits = change.spec === undefined ? kept : limited.limits;
-    return replace(changes, schedule, withLimits(changes.state, changed, limits));
+    return replaceSchedule(changes, schedule, withLimits(changes.state, changed, limits));
   },
 });
 
@@ -128,7 +128,7 @@ function takesOver({ state, now }: ChangeSet, { owner }: Schedule, change: Parti
 }
 
 /** A spec with another project moves the schedule there. */
-function replace(changes: ChangeSet, before: Schedule, after: Schedule): CommandResult {
+function replaceSchedule(changes: ChangeSet, before: Schedule, after: Schedule): CommandResult {
   const malformed = refuseMalformedProject(changes.state, after.spec);
   if (malformed !== null) return malformed;
   const { name, project } = nameOfSchedule(after);
@@ -143,7 +143,7 @@ function replace(changes: ChangeSet, before: Schedule, after: Schedule): Command
 }
 
 /** Deletes a schedule; its jobs stay. */
-export const deleteSchedule = defineCommand({
+export const deleteSchedule = defineLogCommand({
   kind: 'deleteSchedule',
   fields: SCHEDULE_NAME_FIELDS,
   featuresOfFields: featuresOfName,

@@ -8,13 +8,13 @@ import { refuseOverShare } from '../admission/quotas.ts';
 import { DONE } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import { refuseChange } from '../tables/secrets.ts';
-import { defineCommand } from './definition.ts';
+import { defineLogCommand } from './definition.ts';
 
 /** In base64, which is longer than the value. */
 export const isSealed = textOf(2 * LIMITS.secretBytes);
 
 /** Creates a secret, or replaces the value of the one with the same name. */
-export const setSecret = defineCommand({
+export const setSecret = defineLogCommand({
   kind: 'setSecret',
   fields: {
     project: isKeyPart,
@@ -44,7 +44,7 @@ export const setSecret = defineCommand({
 });
 
 /** Jobs that run keep the value; jobs that name the secret and have not started fail. */
-export const deleteSecret = defineCommand({
+export const deleteSecret = defineLogCommand({
   kind: 'deleteSecret',
   fields: { project: isKeyPart, name: isKeyPart },
   scope: 'secrets:write',

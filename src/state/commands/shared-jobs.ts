@@ -8,7 +8,7 @@ import { projectsOfJob } from '../access/projects.ts';
 import { cancelWithChildren } from '../jobs/follow-ups.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { defineCommand } from './definition.ts';
+import { defineLogCommand } from './definition.ts';
 
 /**
  * Equal work is done once: while a job is not final, further submissions with its share key return the same job and wait
@@ -29,7 +29,7 @@ export function joinShared(changes: ChangeSet, key: string | undefined): Command
 }
 
 /** Adds a submission that waits for a shared job. */
-export const addWaiter = defineCommand({
+export const addWaiter = defineLogCommand({
   kind: 'addWaiter',
   fields: { job: isAnyJobId },
   scope: 'jobs:write',
@@ -40,7 +40,7 @@ export const addWaiter = defineCommand({
 });
 
 /** Removes a submission that waited for a shared job. The job is cancelled when none is left. */
-export const removeWaiter = defineCommand({
+export const removeWaiter = defineLogCommand({
   kind: 'removeWaiter',
   fields: { job: isAnyJobId },
   scope: 'jobs:write',

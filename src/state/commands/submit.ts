@@ -37,11 +37,11 @@ import type { ChangeSet, CommandResult } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { isJob } from './attempts.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 import { joinShared, repeatedShare } from './shared-jobs.ts';
 
 /** Creates a job, and assigns it at once if its proposer has found room for it. */
-export const submit = defineCommand({
+export const submit = defineLogCommand({
   kind: 'submit',
   fields: {
     id: isNewJobId,

@@ -34,7 +34,7 @@ import { permitWithAccess } from '../access/delegation.ts';
 import { type JobCaller, NOT_OWN } from '../access/permissions.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 import { permitOwnGroup } from './groups.ts';
 import { type NewName, refuseNames } from './names.ts';
 
@@ -72,7 +72,7 @@ const isProgress = shape({
 
 const RULE = { feature: 'testRuns', scope: 'jobs:write', system: 'mayNot' } as const;
 
-export const createTestRun = defineCommand({
+export const createTestRun = defineLogCommand({
   kind: 'createTestRun',
   fields: { id: isKeyPart, origin: isOrigin, progress: orNull(isProgress) },
   ...RULE,
@@ -114,7 +114,7 @@ export const createTestRun = defineCommand({
     const refusal = refuseProgress(state, run, first) ?? (first.result === null ? refuseEndedJob(state, run) : null);
     if (refusal !== null) return refusal;
     makeRoom(changes);
-    return advance(changes, run, first);
+    return recordProgress(changes, run, first);
   },
   repeat: (state, { id, origin }) => {
     const known = testRunWithKey(state, origin);
@@ -123,7 +123,7 @@ export const createTestRun = defineCommand({
 });
 export type CreateTestRunCommand = CommandOf<typeof createTestRun>;
 
-export const updateTestRun = defineCommand({
+export const updateTestRun = defineLogCommand({
   kind: 'updateTestRun',
   fields: { id: isId, sequence: isPositive, progress: isProgress },
   ...RULE,
@@ -135,12 +135,12 @@ export const updateTestRun = defineCommand({
     if (sequence <= run.sequence) return DONE;
     if (run.owner !== caller.id) return refuse('forbidden', 'this test run is recorded by another principal');
     if (!run.isOpen) return refuse('alreadyFinal', `the test run has already ended as ${run.state}`);
-    return refuseProgress(changes.state, run, progress) ?? advance(changes, { ...run, sequence }, progress);
+    return refuseProgress(changes.state, run, progress) ?? recordProgress(changes, { ...run, sequence }, progress);
   },
 });
 export type UpdateTestRunCommand = CommandOf<typeof updateTestRun>;
 
-export const cancelTestRun = defineCommand({
+export const cancelTestRun = defineLogCommand({
   kind: 'cancelTestRun',
   fields: { id: isId },
   ...RULE,
@@ -209,7 +209,7 @@ function refuseProgress(state: ClusterState, run: TestRunRecord, { group, result
   return name === null ? null : refuseNames(state, [name], []);
 }
 
-function advance(changes: ChangeSet, run: TestRunRecord, progress: Progress): CommandResult {
+function recordProgress(changes: ChangeSet, run: TestRunRecord, progress: Progress): CommandResult {
   const { state, now } = changes;
   const { result, counts, openTests, results, problem } = progress;
   const name = nameResults(run, results);

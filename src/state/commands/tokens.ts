@@ -40,7 +40,7 @@ import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import type { TokenRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 
 const isRunnerTerms = shape({
   protocol: oneOf('gitlab'),
@@ -55,7 +55,7 @@ const isWorkerTerms = shape({
   uses: optional(isPositive),
 } satisfies ChecksOf<WorkerTerms>);
 
-export const createToken = defineCommand({
+export const createToken = defineLogCommand({
   kind: 'createToken',
   fields: {
     id: isTokenId,
@@ -99,7 +99,7 @@ export const createToken = defineCommand({
     const known = tokens.get(id);
     if (known !== undefined)
       return known.hash === hash ? DONE : refuse('conflict', 'the id of the token is already in use');
-    const provider = clusterHas(changes.state, 'reservedLoginNames') ? providerIn(changes.state, name) : null;
+    const provider = clusterHas(changes.state, 'reservedLoginNames') ? findProviderInName(changes.state, name) : null;
     if (provider !== null) {
       return refuse(
         'forbidden',
@@ -126,7 +126,7 @@ export const createToken = defineCommand({
 export type CreateTokenCommand = CommandOf<typeof createToken>;
 
 /** The identity provider that the name of a token begins with. */
-function providerIn({ identityProviders }: ClusterState, name: string): string | null {
+function findProviderInName({ identityProviders }: ClusterState, name: string): string | null {
   const end = name.indexOf(':');
   const provider = name.slice(0, Math.max(end, 0));
   return identityProviders.has(provider) ? provider : null;
@@ -138,7 +138,7 @@ function mayAddRunners(caller: Caller): boolean {
 }
 
 /** Revokes a token of a client or a join token. */
-export const revokeToken = defineCommand({
+export const revokeToken = defineLogCommand({
   kind: 'revokeToken',
   fields: {
     id: isTokenId,
@@ -177,7 +177,7 @@ export const revokeToken = defineCommand({
 });
 
 /** Replaces a token by one with the same name and rights, which takes over what used it: docs/adr/0064-rotating-tokens.md. */
-export const rotateToken = defineCommand({
+export const rotateToken = defineLogCommand({
   kind: 'rotateToken',
   fields: {
     id: isTokenId,
@@ -260,7 +260,7 @@ function chooseCreator(state: ClusterState, caller: Caller, old: TokenRecord): T
  * Creates a token with all rights for a person who can read the data folder of a member, after all others were lost. Its
  * node has checked that.
  */
-export const recoverToken = defineCommand({
+export const recoverToken = defineLogCommand({
   kind: 'recoverToken',
   fields: {
     id: isTokenId,

@@ -20,13 +20,13 @@ import { isLabels, isResources } from '../admission/field-checks.ts';
 import { awaitsWorker, bindWorker, hostsWorker, machinesOf, noteJoined, termsOf } from '../cluster/machines.ts';
 import { countWorkers } from '../cluster/removal.ts';
 import { type CommandResult, DONE } from '../tables/change-set.ts';
-import { type CommandOf, defineCommand } from './definition.ts';
+import { type CommandOf, defineLogCommand } from './definition.ts';
 import { putRegistration } from './runners.ts';
 
 /** A worker is admitted once, which gives it a credential, and registers whenever it connects. */
 
 /** From a member that has checked the token of a pool: stores the credential of one worker. It may be repeated. */
-export const admitWorker = defineCommand({
+export const admitWorker = defineLogCommand({
   kind: 'admitWorker',
   fields: {
     token: isTokenId,
@@ -96,7 +96,7 @@ export const admitWorker = defineCommand({
 });
 
 /** From a member that has checked the token of a machine: stores the credential of its only worker. It may be repeated. */
-export const admitMachine = defineCommand({
+export const admitMachine = defineLogCommand({
   kind: 'admitMachine',
   fields: {
     machine: isId,
@@ -145,7 +145,7 @@ const LONGEST_MS = 10 * 365 * 24 * 60 * 60 * 1000;
  * From the member that has the session of a worker and has checked its credential. All values are the worker's own
  * claims, which `apply` checks. A worker stops taking jobs with `stopRunner`, and ends with `leaveRunner`.
  */
-export const registerWorker = defineCommand({
+export const registerWorker = defineLogCommand({
   kind: 'registerWorker',
   fields: {
     runner: isNodeId,

@@ -94,7 +94,9 @@ export function roomForPipeline(state: ClusterState, project: string, secretByte
   if (busy !== null) return busy;
   const forRecord = roomIn(state, 'pipelines', [project, 1], () => 1);
   if ('code' in forRecord || secretBytes === 0) return forRecord;
-  const forSecrets = roomIn(state, 'pipelineSecretBytes', [project, secretBytes], (one) => secretBytesOf(state, one));
+  const forSecrets = roomIn(state, 'pipelineSecretBytes', [project, secretBytes], (one) =>
+    countSecretBytes(state, one),
+  );
   return 'code' in forSecrets ? forSecrets : [...new Set([...forRecord, ...forSecrets])];
 }
 
@@ -131,7 +133,7 @@ function byAge(a: Pipeline, b: Pipeline): number {
   return Number(isFinished(b)) - Number(isFinished(a)) || a.createdAt - b.createdAt || (a.id < b.id ? -1 : 1);
 }
 
-function secretBytesOf({ secrets }: ClusterState, { project, secrets: names }: Pipeline): number {
+function countSecretBytes({ secrets }: ClusterState, { project, secrets: names }: Pipeline): number {
   return names.reduce((sum, name) => sum + (secrets.get(secretKey({ project, name }))?.sealed?.length ?? 0), 0);
 }
 

@@ -224,7 +224,7 @@ export type StateTables = {
   readonly cluster: ClusterRecord;
   /** Final jobs are not in memory. */
   readonly job: Job;
-  /** Not in memory, and removed with the job. Key: see `log-key.ts`. */
+  /** Not in memory, and removed with the job. Key: see `logKey`. */
   readonly log: LogRecord;
   /** Not in memory. Key: see `auditKey`. */
   readonly audit: AuditEntry;

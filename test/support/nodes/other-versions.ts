@@ -80,8 +80,8 @@ const NEW_FILES: Readonly<Record<string, string>> = {
   'src/state/commands/set-note.ts': `
 import { isName } from '../../base/checks.ts';
 import { DONE } from '../tables/change-set.ts';
-import { defineCommand } from './definition.ts';
-export const setNote = defineCommand({
+import { defineLogCommand } from './definition.ts';
+export const setNote = defineLogCommand({
   kind: 'setNote',
   feature: 'notes',
   fields: { name: isName, text: isName },
