@@ -11,7 +11,7 @@ import {
   noteIdle,
 } from '../../jobs/group.ts';
 import { afterInterruption } from '../../jobs/interruptions.ts';
-import { type Claim, isFinal, isUnmet, type Job, type LiveJob, type UnmetJob } from '../../jobs/job.ts';
+import { type Claim, type FinalJob, isFinal, isUnmet, type Job, type LiveJob, type UnmetJob } from '../../jobs/job.ts';
 import { cancelBeforeQueueing, giveUpClaim, releaseJob, takeOverRoom, waitForTurn } from '../../jobs/lifecycle.ts';
 import { takesJobs } from '../../matching/feasibility.ts';
 import { cancelledPipeline, type Pipeline, wokenPipeline } from '../../pipelines/pipeline.ts';
@@ -63,7 +63,7 @@ export class ChangeSet extends TableChanges {
   readonly #tally = new JobTally();
   readonly #storage = new StorageTally();
   /** Schedules that had a job which became final. */
-  readonly #endedOf = new Set<string>();
+  readonly #endedSchedules = new Set<string>();
 
   constructor(state: ClusterState, now: Moment) {
     super(state);
@@ -73,10 +73,29 @@ export class ChangeSet extends TableChanges {
   /** @param before the job as the state held it, or as it was when it was final; null for a new one */
   putJob(before: Job | null, next: Job): void {
     if (before === next) return;
-    const job = before !== null && isLive(before) ? this.#afterAttempt(before, next) : next;
+    const job = before !== null && isLive(before) ? this.#applyInterruption(before, next) : next;
     if (before !== null && isUnmet(before) && isUnmet(job) && before.shared === job.shared) {
-      return this.#putCloser(before, job);
+      return this.#putMetDependency(before, job);
     }
+    const after = this.#replaceInMemory(before, job);
+    this.#recordChange(before, after);
+
+    // The consequences for other records. Their order decides that of the events, so it must stay.
+    this.#countInGroup(before, after);
+    if (isFinal(after)) this.#notifyDependents(after);
+    // Only the cancellation of its group makes a job final while it is admitted.
+    if (isFinal(after) && !isFinal(job)) this.#cancelChildren(after);
+    const hasLeftRunner = before !== null && isLive(before) && !isLive(after);
+    if (hasLeftRunner) this.closeTestRunsOf(after.id, this.now.at);
+    this.letThrough(this.state.relations.passagesOf(after.plan));
+    if (hasLeftRunner) {
+      this.#countAtWorker(before, after);
+      this.#passRoomToSuccessor(before);
+    }
+  }
+
+  /** Updates the jobs in memory, their indexes and what they use. @returns the job as `admit` has left it */
+  #replaceInMemory(before: Job | null, job: Job): Job {
     // The account of the queue stays open while the job changes its state.
     if (before !== null) this.state.use.open(job.plan);
     if (before !== null && !isFinal(before)) leaveJob(this.state, before);
@@ -86,7 +105,7 @@ export class ChangeSet extends TableChanges {
     if (isFinal(after)) {
       this.state.jobs.delete(after.id);
       if ((after.revivals ?? 0) > 0) this.put(this.state.revived, after.id, { index: this.now.index });
-      if (after.schedule !== undefined) this.#endedOf.add(after.schedule.name);
+      if (after.schedule !== undefined) this.#endedSchedules.add(after.schedule.name);
     } else {
       this.state.jobs.set(after.id, after);
       enterJob(this.state, after);
@@ -97,6 +116,11 @@ export class ChangeSet extends TableChanges {
       this.audit.noteSecrets(after);
     }
     if (before !== null) this.state.use.close(job.plan);
+    return after;
+  }
+
+  /** Adds the change to the totals, records and events of this entry. */
+  #recordChange(before: Job | null, after: Job): void {
     this.#tally.count(before, after);
     this.#storage.count(before, after);
     this.#jobs.set(after.id, after);
@@ -104,23 +128,21 @@ export class ChangeSet extends TableChanges {
     const waitedMs = waitEndedBy(before, after, this.now.at);
     const event = waitedMs === null ? changed : { ...changed, waitedMs };
     this.events.push(hasClaim(before) && !hasClaim(after) ? { ...event, claim: 'over' } : event);
-    this.#countInGroup(before, after);
-    if (isFinal(after) && this.state.relations.dependentsOf(after.id).size > 0) {
-      const { id, state: outcome, sequence: since } = after;
-      this.putFollowUp({ kind: 'dependents', job: id, outcome, since, at: this.now.at });
-    }
-    if (isFinal(after) && !isFinal(job) && this.state.relations.childrenOf(after.id).size > 0) {
-      this.putFollowUp({ kind: 'children', job: after.id, by: `its parent ${after.id}`, after: 0, at: this.now.at });
-    }
-    if (before !== null && isLive(before) && !isLive(after)) this.closeTestRunsOf(after.id, this.now.at);
-    this.letThrough(this.state.relations.passagesOf(after.plan));
-    if (before !== null && isLive(before) && !isLive(after)) {
-      this.#countAtWorker(before, after);
-      this.#passOn(before);
-    }
   }
 
-  #afterAttempt({ past, current }: LiveJob, job: Job): Job {
+  /** These jobs can be many, so follow-ups reach them. */
+  #notifyDependents({ id, state: outcome, sequence: since }: FinalJob): void {
+    if (this.state.relations.dependentsOf(id).size === 0) return;
+    this.putFollowUp({ kind: 'dependents', job: id, outcome, since, at: this.now.at });
+  }
+
+  #cancelChildren({ id }: FinalJob): void {
+    if (this.state.relations.childrenOf(id).size === 0) return;
+    this.putFollowUp({ kind: 'children', job: id, by: `its parent ${id}`, after: 0, at: this.now.at });
+  }
+
+  /** A lost attempt may have been interrupted by the end of its machine, which has rules of its own. */
+  #applyInterruption({ past, current }: LiveJob, job: Job): Job {
     if (job.past[past.length]?.outcome !== 'lost' || !clusterHas(this.state, 'interruptions')) return job;
     return afterInterruption(job, this.state.runners.get(current.runner)?.worker ?? {}, this.now);
   }
@@ -140,7 +162,7 @@ export class ChangeSet extends TableChanges {
    * The job waits for fewer jobs than before, and nothing else changes. Most such steps are not written: see
    * `dropMetDependencies`.
    */
-  #putCloser(before: UnmetJob, job: UnmetJob): void {
+  #putMetDependency(before: UnmetJob, job: UnmetJob): void {
     this.state.jobs.set(job.id, job);
     this.state.relations.meet(before, job);
     if (job.index === before.index) return;
@@ -186,8 +208,8 @@ export class ChangeSet extends TableChanges {
 
   /** The names of the schedules that had a job which became final since the last call. */
   takeEndedSchedules(): readonly string[] {
-    const names = [...this.#endedOf];
-    this.#endedOf.clear();
+    const names = [...this.#endedSchedules];
+    this.#endedSchedules.clear();
     return names;
   }
 
@@ -287,7 +309,7 @@ export class ChangeSet extends TableChanges {
   }
 
   /** Gives the room of an ended attempt to its successor in the same entry, so that no other job gets it. */
-  #passOn({ id, current }: LiveJob): void {
+  #passRoomToSuccessor({ id, current }: LiveJob): void {
     const { jobs, successors } = this.state;
     const next = successors.get(id);
     const job = next === undefined ? undefined : jobs.get(next);
