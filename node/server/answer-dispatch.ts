@@ -35,10 +35,10 @@ export async function answerDispatch(
   body: Uint8Array,
 ): Promise<Uint8Array> {
   const request = DISPATCH.decode(body);
-  return DISPATCH.encodeAnswer(request.kind, await handle(dependencies, from, request));
+  return DISPATCH.encodeAnswer(request.kind, await handleDispatch(dependencies, from, request));
 }
 
-async function handle(
+async function handleDispatch(
   {
     replica,
     duties,

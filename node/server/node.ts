@@ -8,7 +8,7 @@ import type { ReportCertificate } from '../platform/net/certificate-watch.ts';
 import { answerDispatch } from './answer-dispatch.ts';
 import { portOf } from '../platform/libp2p/addresses.ts';
 import { formatAddress } from '../platform/net/address.ts';
-import { sharedSettingsOf } from './cluster/setting-comparison.ts';
+import { sharedSettings } from './cluster/setting-comparison.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import type { LayerPort, PipelineLayer } from './layer-port.ts';
@@ -24,10 +24,10 @@ import type { Replica } from './replica/replica.ts';
 import { VERSION } from '../platform/version.ts';
 import { type Foundation, openFoundation, storeSettings } from './foundation.ts';
 import { openGateway } from './open-gateway.ts';
-import { enginesOf } from './open-pools.ts';
+import { announcedEngines } from './open-pools.ts';
 import { openReplica } from './open-replica.ts';
 import { createServices, type Services } from './services.ts';
-import { readinessOf } from './readiness.ts';
+import { nodeReadiness } from './readiness.ts';
 import { hasRootJobs } from '../worker/machine/machine.ts';
 import { startRunner } from './start-runner.ts';
 
@@ -79,7 +79,7 @@ async function compose(
   let pipelines: PipelineLayer | null = null;
   const services = await createServices(foundation, replica, shutdown, {
     blobThread: layers.blobThread,
-    readiness: () => readinessOf(foundation, replica, readiness.runner),
+    readiness: () => nodeReadiness(foundation, replica, readiness.runner),
     supervisor: () => readiness.runner?.supervisor ?? null,
     pipelines() {
       if (pipelines === null) throw new Fault('noLeader', 'this node is still starting');
@@ -91,7 +91,7 @@ async function compose(
   const http = await serveHttp(foundation, replica, services, layers, shutdown);
   const grpc = await layers.serveGrpc(
     { ...services, logger, reportCertificate: certificateReport(foundation, 'gRPC') },
-    { listen: config.grpc, tls: config.grpcTls, ...config.layers, auth: authOf(foundation, replica) },
+    { listen: config.grpc, tls: config.grpcTls, ...config.layers, auth: authMode(foundation, replica) },
   );
   await storeSettings(foundation);
   replica.start();
@@ -106,7 +106,7 @@ async function compose(
   const backups = layers.startBackups({ ...work, url: http.localUrl });
   foundation.reactions.connectBackups(shutdown.adopt(backups, (layer) => layer.stop()));
   services.pools.manage(http.localUrl, shutdown);
-  void services.membership.announce({ http: http.url, version: VERSION, ...enginesOf(config) });
+  void services.membership.announce({ http: http.url, version: VERSION, ...announcedEngines(config) });
   const p2p = formatAddress({ host: config.p2p.host, port: config.p2p.port || announcedPort(foundation.network) });
   await foundation.folder.writeNodeFile({
     nodeId: foundation.network.self,
@@ -154,7 +154,7 @@ function answerPeers(foundation: Foundation, replica: Replica, services: Service
     replica,
     warnings,
     rootJobs: hasRootJobs(config),
-    settings: sharedSettingsOf(config),
+    settings: sharedSettings(config),
   };
   network.handle('dispatch', (from, body) => answerDispatch(answering, from, body));
   network.handleOpen((_from, body, signal) => answerOpen({ replica, reader: logs.reader }, body, signal));
@@ -193,7 +193,7 @@ async function serveHttp(
       layerRoutes: [...(await layers.httpRoutes({ core, blobs, mirror, logger })), ...workerRoutes],
       poolUrls: () => urlsInUse(replica.state),
     },
-    { address, tls, url, allowedHosts, allowedOrigins, auth: authOf(foundation, replica), version: VERSION },
+    { address, tls, url, allowedHosts, allowedOrigins, auth: authMode(foundation, replica), version: VERSION },
   );
   return shutdown.adopt(server, (opened) => {
     // The server waits for every connection.
@@ -210,14 +210,14 @@ function certificateReport({ warnings, certificateExpiry }: Foundation, listener
 }
 
 /** The cluster's state decides whether a token is needed; until it has arrived, the mode of this node does. */
-function authOf({ config }: Foundation, replica: Replica): 'required' | 'loopbackOpen' {
+function authMode({ config }: Foundation, replica: Replica): 'required' | 'loopbackOpen' {
   return replica.state.cluster?.auth ?? (config.mode === 'dev' ? 'loopbackOpen' : 'required');
 }
 
 async function foundIfNew(foundation: Foundation, replica: Replica): Promise<CreatedTokens | null> {
   const { introduced } = foundation;
   if (introduced.size > 0 || replica.state.cluster !== null) return null;
-  return createCluster({ ...foundation, replica }, authOf(foundation, replica));
+  return createCluster({ ...foundation, replica }, authMode(foundation, replica));
 }
 
 function announcedPort(network: PeerNetwork): number {

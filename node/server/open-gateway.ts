@@ -2,7 +2,7 @@ import { endpoint } from '../../src/api/endpoints/endpoint.ts';
 import { liveJobsOn } from '../../src/state/tables/queries.ts';
 import { MESSAGE_BYTES_MAX, SESSION_PATH, SESSION_PROTOCOL } from '../worker/protocol/connection.ts';
 import type { Foundation } from './foundation.ts';
-import { bearerOf } from './http/requests/guard.ts';
+import { readBearerToken } from './http/requests/guard.ts';
 import { type Route, handle, type RouteProtocol } from './http/requests/route.ts';
 import { acceptWebSocket, endRequest } from './http/requests/web-socket.ts';
 import { findWorker } from './identity/worker-credentials.ts';
@@ -87,7 +87,7 @@ const openSession = endpoint({
 });
 
 const protocol: RouteProtocol = {
-  tokenOf: bearerOf,
+  tokenOf: readBearerToken,
   errorAnswer: (error, problem) => ({
     status: problem.status,
     headers: error instanceof NotAdmitted ? { 'retry-after': String(Math.ceil(error.retryAfterMs / 1000)) } : {},
@@ -97,7 +97,7 @@ const protocol: RouteProtocol = {
 
 function sessionRoute(gateway: Pick<Gateway, 'accept'>): Route {
   const route = handle(openSession, async ({ raw, headers }) => {
-    await gateway.accept(bearerOf(headers.authorization), () =>
+    await gateway.accept(readBearerToken(headers.authorization), () =>
       acceptWebSocket(raw, { protocol: SESSION_PROTOCOL, messageBytesMax: MESSAGE_BYTES_MAX.member }),
     );
     endRequest(raw);

@@ -64,7 +64,7 @@ export function openPools(foundation: Foundation, replica: Replica, sealer: Secr
 }
 
 /** What a member announces of its engines. */
-export function enginesOf({ engines }: NodeConfig): Pick<NodeRecord, 'engines' | 'platform'> {
+export function announcedEngines({ engines }: NodeConfig): Pick<NodeRecord, 'engines' | 'platform'> {
   const kinds = Object.entries(engines).map(([name, { kind }]) => [name, kind] as const);
   return kinds.length === 0 ? {} : { engines: Object.fromEntries(kinds), platform: platformLabels() };
 }

@@ -14,7 +14,7 @@ export interface ReadinessSources {
 
 export const KEY_REFUSED = 'other members refuse the cluster key of this node: see `quorate rejoin`';
 
-export function readinessOf(
+export function nodeReadiness(
   { config, network, warnings }: ReadinessSources,
   replica: Pick<Replica, 'leader' | 'state'>,
   runner: Pick<RunnerHost, 'isRegistered' | 'obstacle' | 'isProbing'> | null,

@@ -19,7 +19,7 @@ import { MemberInquiry } from './cluster/member-inquiry.ts';
 import { MemberSearch } from './cluster/member-search.ts';
 import { Membership } from './cluster/membership.ts';
 import { RemovalWatch } from './cluster/removal.ts';
-import { compareSettings, sharedSettingsOf } from './cluster/setting-comparison.ts';
+import { compareSettings, sharedSettings } from './cluster/setting-comparison.ts';
 import { StateComparison } from './cluster/state-comparison.ts';
 import { CronLines } from './cron/cron-line.ts';
 import type { Foundation } from './foundation.ts';
@@ -50,7 +50,7 @@ import { TokenRecovery } from './service/access/token-recovery.ts';
 import { BackupService } from './service/cluster/backup-service.ts';
 import { CapacityView } from './service/cluster/capacity.ts';
 import { ClusterService } from './service/cluster/cluster-service.ts';
-import { pictureOf } from './service/cluster/cluster-view.ts';
+import { memberPicture } from './service/cluster/cluster-view.ts';
 import { HeapRoom } from './service/cluster/heap-room.ts';
 import { MEMBER_SERVICE_TIMES, MemberService } from './service/cluster/member-service.ts';
 import { QuorumWatch } from './service/cluster/quorum-watch.ts';
@@ -149,7 +149,7 @@ export async function createServices(
     inquiry,
     clock,
     logger,
-    answered: (others) => compareSettings(warnings, sharedSettingsOf(config), others),
+    answered: (others) => compareSettings(warnings, sharedSettings(config), others),
   });
   const compareClocks = (): Promise<void> => clocks.compare();
   const keys = openKeys(foundation, replica, { inquiry, search, blobs: (): BlobClient => blobs });
@@ -315,7 +315,7 @@ function watchMembers(
   const quorum = new QuorumWatch({
     logger,
     registry,
-    members: () => pictureOf({ self, replica, connected: network.connected(), report: duties.memberReport() }),
+    members: () => memberPicture({ self, replica, connected: network.connected(), report: duties.memberReport() }),
     role() {
       if (replica.isLeader) return 'leads';
       if (replica.state.nodes.get(self)?.desiredRole === 'leave') return 'leaves';

@@ -11,7 +11,7 @@ import { parseFileName } from '../../src/content/cas/digest.ts';
 import { SharedLimit } from '../platform/shared-limit.ts';
 import { FILE_CALLS, FILES_PATH, readRequest, REQUESTS_MAX, uploadOwner } from '../worker/protocol/files.ts';
 import { readChunks, readText } from './http/requests/body.ts';
-import { bearerOf } from './http/requests/guard.ts';
+import { readBearerToken } from './http/requests/guard.ts';
 import { type Answer, handle, json, type Route, type RouteProtocol } from './http/requests/route.ts';
 import type { WorkerIdentity } from './identity/worker-credentials.ts';
 import type { WorkerFiles } from './workers/worker-files.ts';
@@ -56,7 +56,7 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
     kind: 'transfer' | 'call',
     answer: (worker: NodeId) => Promise<Answer<object>>,
   ): Promise<Answer<object>> {
-    const caller = await authenticate(bearerOf(raw.headers.authorization));
+    const caller = await authenticate(readBearerToken(raw.headers.authorization));
     const { id } = caller;
     if ((inProgress.get(id) ?? 0) >= REQUESTS_MAX) {
       throw new Rejection('tooManyRequests', `this worker has ${REQUESTS_MAX} requests for files in progress`);
@@ -99,7 +99,7 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
       const caller = findWorker(authorization.replace(/^Bearer +/i, ''));
       return caller === null ? null : shareOf(caller);
     },
-    checkTokens: async ({ authorization }) => void (await authenticate(bearerOf(authorization))),
+    checkTokens: async ({ authorization }) => void (await authenticate(readBearerToken(authorization))),
     errorAnswer: (_error, problem) => ({ status: problem.status, headers: {}, body: problem }),
   };
   return [read, write, writePart, ...calls].map((route) => ({ ...route, protocol }));

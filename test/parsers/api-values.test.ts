@@ -16,7 +16,7 @@ import { subordinateIdsOf } from '../../node/runner/isolation/users/user-namespa
 import { splitLabels } from '../../node/server/config/sources.ts';
 import { CronLines } from '../../node/server/cron/cron-line.ts';
 import { splitBatch } from '../../node/server/http/batch/batch-splitter.ts';
-import { bearerOf } from '../../node/server/http/requests/guard.ts';
+import { readBearerToken } from '../../node/server/http/requests/guard.ts';
 import { readIdempotencyKey } from '../../node/server/http/requests/idempotency-key.ts';
 import { HttpError } from '../../node/server/http/requests/problem.ts';
 import { checkPreconditions, parseRange } from '../../node/server/http/routes/blobs.ts';
@@ -125,7 +125,7 @@ describeParsers([
   { name: 'OTLP responses', samples: [Buffer.from('0a050801120161', 'hex')], parse: rejectedInProtobuf },
   { name: 'RetryInfo', samples: ['\x1A\x1D\n\x15/google.rpc.RetryInfo\x12\x04\n\x02\b\x01'], parse: retryDelayMs },
   { name: 'identity tokens', samples: [JWT], parse: text(issuerOf) },
-  { name: 'Authorization', samples: ['Bearer  abc'], parse: text(bearerOf), maxBytes: HEADER_BYTES },
+  { name: 'Authorization', samples: ['Bearer  abc'], parse: text(readBearerToken), maxBytes: HEADER_BYTES },
   {
     name: 'Idempotency-Key',
     samples: ['"a\\"b"', 'ab'],

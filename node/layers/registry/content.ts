@@ -1,6 +1,6 @@
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
-import { bytesOf } from '../../server/http/routes/blobs.ts';
+import { serveBlob } from '../../server/http/routes/blobs.ts';
 import { HttpError } from '../../server/http/requests/problem.ts';
 import type { Answer, Headers } from '../../server/http/requests/route.ts';
 import type { RegistryContext, RegistryRequest } from './registry-request.ts';
@@ -24,7 +24,7 @@ export async function contentAnswer(
     return { kind: 'empty', status: 200, headers: { ...length, ...headers } };
   }
   checkRange(request.headers.range, found.size);
-  const answer = await bytesOf(blobs, { ...name, size: found.size }, request);
+  const answer = await serveBlob(blobs, { ...name, size: found.size }, request);
   return { ...answer, headers: { ...answer.headers, ...headers } };
 }
 

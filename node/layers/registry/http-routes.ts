@@ -8,7 +8,7 @@ import { IMAGE_SPACE, permitNames } from '../../../src/content/content-name.ts';
 import { isRegistry } from '../../../src/content/images/image-name.ts';
 import type { Repository } from '../../../src/content/images/repository.ts';
 import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
-import { bearerOf } from '../../server/http/requests/guard.ts';
+import { readBearerToken } from '../../server/http/requests/guard.ts';
 import { type Answer, handle, type Route, type RouteProtocol } from '../../server/http/requests/route.ts';
 import { deleteBlob, getBlob } from './blobs.ts';
 import { listReferrers, listRepositories, listTags } from './listing.ts';
@@ -142,7 +142,7 @@ const MAX_LENGTH = 4096;
 const registryProtocol: RouteProtocol = {
   tokenOf(authorization) {
     const basic = /^Basic +([A-Za-z0-9+/_-]+=*)$/i.exec(authorization?.slice(0, MAX_LENGTH + 1) ?? '')?.[1];
-    if (basic === undefined) return bearerOf(authorization);
+    if (basic === undefined) return readBearerToken(authorization);
     const credentials = Buffer.from(basic, 'base64').toString('utf8');
     const password = credentials.slice(credentials.indexOf(':') + 1);
     if (authorization !== undefined && authorization.length <= MAX_LENGTH && password !== '') return password;

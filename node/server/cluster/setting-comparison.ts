@@ -6,7 +6,7 @@ import type { MemberPosition } from '../p2p/dispatch-messages.ts';
 /** The values of the settings that should be the same on all members, by their flags. */
 export type SharedSettings = Readonly<Record<string, string>>;
 
-export function sharedSettingsOf({
+export function sharedSettings({
   timing,
   blobs,
   traces,

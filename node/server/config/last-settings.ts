@@ -32,15 +32,15 @@ export async function withLastSettings(
   dataDir: string,
   file: 'given' | 'none',
 ): Promise<{ readonly settings: Settings; readonly history: SettingsHistory }> {
-  const isRestart = file === 'none' && namesOf(given.raw).every((name) => OF_A_RESTART.includes(name));
+  const isRestart = file === 'none' && givenNames(given.raw).every((name) => OF_A_RESTART.includes(name));
   const path = join(dataDir, SETTINGS_FILE);
   const result = ({ settings, raw }: Source, last: SettingsHistory['last'], previous = NO_SETTINGS) => ({
     settings,
     history: {
       last,
       dropped: droppedProtections(previous, settings),
-      next: storedOf(raw),
-      previous: storedOf(previous.raw),
+      next: settingsToStore(raw),
+      previous: settingsToStore(previous.raw),
     },
   });
   if (!existsSync(path)) return result(given, isRestart && existsSync(join(dataDir, NODE_FILE)) ? 'unknown' : 'none');
@@ -64,12 +64,12 @@ async function readPrevious(dataDir: string): Promise<Source> {
   }
 }
 
-function storedOf(raw: RawSettings): RawSettings {
-  const names = namesOf(raw).filter((name) => !OF_ONE_START.includes(name) && !ADDRESSES.includes(name));
+function settingsToStore(raw: RawSettings): RawSettings {
+  const names = givenNames(raw).filter((name) => !OF_ONE_START.includes(name) && !ADDRESSES.includes(name));
   return Object.fromEntries(names.map((name) => [name, PATHS.includes(name) ? resolve(String(raw[name])) : raw[name]]));
 }
 
-function namesOf(raw: RawSettings): readonly SettingName[] {
+function givenNames(raw: RawSettings): readonly SettingName[] {
   return (Object.keys(raw) as SettingName[]).filter((name) => raw[name] !== undefined);
 }
 
@@ -148,7 +148,7 @@ export function droppedProtections({ raw, settings: before }: Source, now: Setti
     const weaker = compare(before, now);
     if (weaker === false) return [];
     const names = [name as SettingName, KEY_OF[name as SettingName] ?? []].flat();
-    const flags = names.flatMap((one) => flagsOf(one, { raw, settings: before })).join(' ');
+    const flags = names.flatMap((one) => formatFlags(one, { raw, settings: before })).join(' ');
     return `${weaker}: if that is not intended, start with your other settings and ${flags}`;
   });
 }
@@ -156,7 +156,7 @@ export function droppedProtections({ raw, settings: before }: Source, now: Setti
 const KEY_OF: Partial<Record<SettingName, SettingName>> = { httpTlsCert: 'httpTlsKey', grpcTlsCert: 'grpcTlsKey' };
 
 /** A setting as it is written on the command line. */
-function flagsOf(name: SettingName, { raw, settings }: Source): readonly string[] {
+function formatFlags(name: SettingName, { raw, settings }: Source): readonly string[] {
   const flag = FLAG_OF[name];
   if (settings[name] === undefined) return [];
   if (typeof settings[name] === 'boolean') return [flag];

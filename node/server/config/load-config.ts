@@ -50,7 +50,7 @@ export async function loadNodeConfig(request: ConfigRequest): Promise<NodeConfig
   const dataDir = resolve(given.settings.data ?? request.defaultDataDir);
   const { settings, history } = await withLastSettings(given, dataDir, path === '' ? 'none' : 'given');
   try {
-    return await configOf({ ...settings, data: dataDir }, history, request);
+    return await buildConfig({ ...settings, data: dataDir }, history, request);
   } catch (error) {
     if (history.last !== 'used' || !(error instanceof Rejection)) throw error;
     const origin = `this restart uses the settings of the last start, in ${join(dataDir, SETTINGS_FILE)}`;
@@ -58,13 +58,13 @@ export async function loadNodeConfig(request: ConfigRequest): Promise<NodeConfig
   }
 }
 
-async function configOf(
+async function buildConfig(
   settings: Settings & { readonly data: string },
   history: SettingsHistory,
   { mode, defaultLogLevel, env }: ConfigRequest,
 ): Promise<NodeConfig> {
   const dataDir = settings.data;
-  const addresses = await addressesOf(settings, dataDir);
+  const addresses = await resolveAddresses(settings, dataDir);
   const config: NodeConfig = {
     dataDir,
     mode,
@@ -95,7 +95,7 @@ async function configOf(
     onStop: (settings.killJobs ?? mode === 'dev') ? 'killJobs' : 'keepJobs',
     firstTokens: settings.printTokens === false ? 'files' : 'values',
     logLevel: settings.logLevel ?? defaultLogLevel,
-    timing: timingOf(settings),
+    timing: resolveTiming(settings),
     history,
     traces: traceVariables(env),
   };
@@ -103,7 +103,7 @@ async function configOf(
   return config;
 }
 
-async function addressesOf(settings: Settings, dataDir: string): Promise<Pick<NodeConfig, ServiceName>> {
+async function resolveAddresses(settings: Settings, dataDir: string): Promise<Pick<NodeConfig, ServiceName>> {
   const last = await readLastStart(dataDir);
   const addressOf = async (name: ServiceName) => {
     const wanted = settings[name] && withIpv4Fallback(settings[name]);
@@ -125,7 +125,7 @@ function defaultBulkAddress(p2p: Address): Address {
   return { host: p2p.host, port: p2p.port === DEFAULT_ADDRESSES.p2p.port ? BULK_PORT : 0 };
 }
 
-function timingOf(settings: Settings): TimingConfig {
+function resolveTiming(settings: Settings): TimingConfig {
   const leaseMs = settings.runnerLease ?? DEFAULT_TIMING.leaseMs;
   const grace = DEFAULT_TIMING.lostAfterMs / DEFAULT_TIMING.leaseMs;
   const electionMs = settings.election ?? DEFAULT_TIMING.electionMs;

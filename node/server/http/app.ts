@@ -194,7 +194,7 @@ const PREFLIGHT_HEADERS = {
   'access-control-max-age': '600',
 } as const;
 
-const EXPOSED = 'quorate-index, location, retry-after, content-range, etag';
+const EXPOSED_HEADERS = 'quorate-index, location, retry-after, content-range, etag';
 
 /** @returns `answered` for a preflight, which a browser sends before the request itself */
 function shareWithOrigin(
@@ -207,7 +207,7 @@ function shareWithOrigin(
   if (origin === undefined || !allowed.has(origin)) return 'continue';
   response.setHeader('access-control-allow-origin', origin);
   if (method !== 'OPTIONS' || headers['access-control-request-method'] === undefined) {
-    response.setHeader('access-control-expose-headers', EXPOSED);
+    response.setHeader('access-control-expose-headers', EXPOSED_HEADERS);
     return 'continue';
   }
   response.writeHead(204, PREFLIGHT_HEADERS).end();

@@ -43,17 +43,17 @@ export interface TableDependencies extends SessionDependencies {
 /** Every endpoint with its handler, or with the generic one that follows its definition. */
 export function routeTable(dependencies: TableDependencies): readonly Route[] {
   const { core } = dependencies;
-  const handlers = new Map(handledRoutes(dependencies).map((route) => [nameOf(route), route]));
+  const handlers = new Map(handledRoutes(dependencies).map((route) => [methodAndPath(route), route]));
   return ENDPOINTS.map((endpoint) => {
-    const handled = handlers.get(nameOf(endpoint));
+    const handled = handlers.get(methodAndPath(endpoint));
     if (handled !== undefined) return handled;
     const isDeclared = endpoint.command !== undefined || endpoint.answer !== undefined;
-    assert(isDeclared, `${nameOf(endpoint)} has a handler, a command or an answer`);
+    assert(isDeclared, `${methodAndPath(endpoint)} has a handler, a command or an answer`);
     return stateRoute(core, endpoint);
   });
 }
 
-function nameOf({ method, path }: Endpoint): string {
+function methodAndPath({ method, path }: Endpoint): string {
   return `${method} ${path}`;
 }
 

@@ -128,7 +128,7 @@ export class WorkerCredentials {
 }
 
 /** `qm_` MACHINE `_` MAC. */
-const TOKEN = /^qm_([a-z0-9-]{1,63})_([0-9a-f]{64})$/;
+const MACHINE_TOKEN = /^qm_([a-z0-9-]{1,63})_([0-9a-f]{64})$/;
 
 /**
  * The tokens with which the machines of pools register their workers. None is stored, so every member can repeat a
@@ -147,7 +147,7 @@ export class MachineTokens {
 
   /** The name of the machine that a token was made for; null: this cluster has not made it. */
   parse(text: string): string | null {
-    const [, machine, mac = ''] = TOKEN.exec(text) ?? [];
+    const [, machine, mac = ''] = MACHINE_TOKEN.exec(text) ?? [];
     if (machine === undefined) return null;
     const keys = keysSince(this.#keys, this.#requestedAt(machine));
     return keys.some((key) => timingSafeEqual(Buffer.from(mac, 'hex'), this.#mac(key, machine))) ? machine : null;

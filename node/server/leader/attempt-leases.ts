@@ -56,13 +56,13 @@ export class AttemptLeases {
       .slice(0, LEADER_LIMITS.lossesPerRound)
       .flatMap(({ key }) => {
         const job = state.jobs.get(key);
-        return job !== undefined && isLive(job) ? [endOf(job, state.cluster?.clock ?? 0)] : [];
+        return job !== undefined && isLive(job) ? [endAsLost(job, state.cluster?.clock ?? 0)] : [];
       });
   }
 }
 
 /** An attempt that never started does not count as lost. */
-function endOf({ id, current }: LiveJob, endedAt: number): Command {
+function endAsLost({ id, current }: LiveJob, endedAt: number): Command {
   const { attempt, incarnation } = current;
   const lost = { outcome: 'lost', exitCode: null, signal: null, usage: null } as const;
   const key = { kind: 'ended', job: id, attempt, incarnation, endedAt } as const;

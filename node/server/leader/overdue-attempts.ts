@@ -70,7 +70,7 @@ export class OverdueAttempts {
       const name = attemptName({ job: job.id, attempt: job.current.attempt });
       const since = before.get(name) ?? now;
       this.#since.set(name, since);
-      if (now - since >= LIMITS.workerOverdueMs) ends.push(endOf(job, outcome, at));
+      if (now - since >= LIMITS.workerOverdueMs) ends.push(endAsOverdue(job, outcome, at));
     }
     return ends;
   }
@@ -94,7 +94,7 @@ function overdueOutcome(job: LiveJob, at: Timestamp): 'cancelled' | 'timedOut' |
   return preempt === undefined ? null : 'cancelled';
 }
 
-function endOf({ id, current }: LiveJob, outcome: 'cancelled' | 'timedOut', endedAt: Timestamp): EndedCommand {
+function endAsOverdue({ id, current }: LiveJob, outcome: 'cancelled' | 'timedOut', endedAt: Timestamp): EndedCommand {
   const { attempt, runner, incarnation } = current;
   const after = outcome === 'timedOut' ? 'its timeout' : 'the request to stop it';
   const reason = `its worker did not report its end in time after ${after} (workerOverdueMs)`;

@@ -170,7 +170,7 @@ function count(tenure: Tenure, change: 1 | -1): void {
 }
 
 /** Jobs that are read together. */
-const STEP = 256;
+const JOBS_PER_READ = 256;
 
 interface Source {
   readonly state: Pick<ClusterState, 'holdings'>;
@@ -205,7 +205,7 @@ class SurplusJobs {
   async next(most: number): Promise<readonly KeptJob[]> {
     const found: KeptJob[] = [];
     while (found.length < most && !this.#surplus.isRemoved) {
-      const jobs = await this.#applier.read((store) => store.firstToExpire(STEP, this.#after));
+      const jobs = await this.#applier.read((store) => store.firstToExpire(JOBS_PER_READ, this.#after));
       if (jobs.length === 0) break;
       const records = await this.#applier.read((store) => Promise.all(jobs.map(({ id }) => store.get('job', id))));
       for (const [at, job] of jobs.entries()) {

@@ -95,7 +95,7 @@ export interface CountingBudget {
   left: number;
 }
 
-export interface Moment {
+export interface Round {
   readonly now: Timestamp;
   readonly budget: CountingBudget;
   /** Lets the event loop run when this round has used up its time slice. */
@@ -103,7 +103,7 @@ export interface Moment {
 }
 
 /** Returns the command to propose for a schedule, or null when nothing is due. */
-async function proposalFor(schedule: Schedule & ScopedName, lines: CronLines, moment: Moment): Promise<Command | null> {
+async function proposalFor(schedule: Schedule & ScopedName, lines: CronLines, moment: Round): Promise<Command | null> {
   const { timing, cron, timeZone } = schedule;
   let line: CronLine;
   try {
@@ -114,12 +114,12 @@ async function proposalFor(schedule: Schedule & ScopedName, lines: CronLines, mo
   }
   if (timing.state === 'unplanned') {
     const { after } = timing;
-    return { kind: 'planSchedule', ...identityOf(schedule), after, next: line.next(after), problem: null };
+    return { kind: 'planSchedule', ...nameAndRevision(schedule), after, next: line.next(after), problem: null };
   }
   if (timing.state !== 'planned' || timing.at > moment.now) return null;
-  const { latest, next, missed } = await passed(line, timing.at, moment);
+  const { latest, next, missed } = await countPassedTimes(line, timing.at, moment);
   const job = newId() as JobId;
-  return { kind: 'fireSchedule', ...identityOf(schedule), due: timing.at, latest, next, missed, job };
+  return { kind: 'fireSchedule', ...nameAndRevision(schedule), due: timing.at, latest, next, missed, job };
 }
 
 /**
@@ -130,14 +130,14 @@ function unreadable(schedule: Schedule & ScopedName, code: RejectionCode, messag
   const { timing } = schedule;
   if (timing.state !== 'unplanned' && timing.state !== 'planned') return null;
   const after = timing.state === 'unplanned' ? timing.after : timing.at;
-  return { kind: 'planSchedule', ...identityOf(schedule), after, next: null, problem: { code, message } };
+  return { kind: 'planSchedule', ...nameAndRevision(schedule), after, next: null, problem: { code, message } };
 }
 
-function identityOf({ name, project, revision }: Schedule & ScopedName) {
+function nameAndRevision({ name, project, revision }: Schedule & ScopedName) {
   return { name, ...(project !== undefined && { project }), revision };
 }
 
-interface Passed {
+interface PassedTimes {
   readonly latest: Timestamp;
   readonly next: Timestamp | null;
   readonly missed: Extract<Command, { kind: 'fireSchedule' }>['missed'];
@@ -146,7 +146,11 @@ interface Passed {
 /**
  * Returns the last time of a cron line from `due` until now, the number of times before it, and the next one after it.
  */
-async function passed(line: CronLine, due: Timestamp, { now, budget, yieldToEventLoop }: Moment): Promise<Passed> {
+async function countPassedTimes(
+  line: CronLine,
+  due: Timestamp,
+  { now, budget, yieldToEventLoop }: Round,
+): Promise<PassedTimes> {
   let latest = due;
   let count = 0;
   let next = line.next(due);

@@ -92,7 +92,7 @@ export function compareMachines(input: Comparison): readonly Step[] {
   const unbound = input.machines.filter(({ machine }) => isAnonymous && machine.id === undefined).sort(compareClaims);
   const found = new Map(unbound.map((watched, at) => [watched, claim(fresh[at]?.id)]));
   const steps = input.machines.flatMap((watched, at) =>
-    stepsOf(input, watched, found.get(watched) ?? claimed[at] ?? []),
+    machineSteps(input, watched, found.get(watched) ?? claimed[at] ?? []),
   );
   return [...steps, ...[...unclaimed.values()].flat().map((entry) => stop(entry))];
 }
@@ -108,29 +108,35 @@ function compareClaims(a: WatchedMachine, b: WatchedMachine): number {
   return Number(b.notes.askedAt > a.notes.askedAt) - Number(b.notes.askedAt < a.notes.askedAt);
 }
 
-function stepsOf(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
+function machineSteps(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
   const { machine } = watched;
   if (machine.state === 'stopping')
-    return lastWords(input, watched, entries) ?? [...unaskedEnd(input, watched), ...stopping(input, watched, entries)];
-  if (machine.joinedAt === undefined) return starting(input, watched, entries);
-  return [...joined(input, watched, entries), ...surplusCopies(input, watched, entries)];
+    return (
+      recordEndReason(input, watched, entries) ?? [
+        ...unexpectedEnd(input, watched),
+        ...stoppingSteps(input, watched, entries),
+      ]
+    );
+  if (machine.joinedAt === undefined) return startingSteps(input, watched, entries);
+  return [...joinedSteps(input, watched, entries), ...surplusCopies(input, watched, entries)];
 }
 
-function starting(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
+function startingSteps(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
   const { now, pool } = input;
   const { machine, notes } = watched;
   const { name } = machine;
   const remove = (outcome: Outcome, reason: string): Step[] => [{ kind: 'remove', name, outcome, reason }];
   const alive = entries.find(({ state }) => state === 'running') ?? entries.find(isAlive);
-  if (alive === undefined && entries.length > 0) return remove('failed', saying('ended before it joined', entries));
+  if (alive === undefined && entries.length > 0)
+    return remove('failed', withEngineMessage('ended before it joined', entries));
   const problem = alive?.state === 'pending' ? alive.problem : undefined;
-  if (problem === 'refused') return remove('refused', saying('cannot start', entries));
+  if (problem === 'refused') return remove('refused', withEngineMessage('cannot start', entries));
   if (now - machine.requestedAt >= pool.settings.startTimeoutMs) {
     const reason = `did not join within ${formatDuration(pool.settings.startTimeoutMs)}`;
     const url = pool.settings.urls?.join(', ') ?? "the members' addresses (the pool has no url)";
     const isUnheard = alive?.state === 'running' && machine.worker === undefined;
     const advice = isUnheard ? `; check that it can reach ${url}, and read the log of the next machine's worker` : '';
-    return remove('failed', saying(reason, [...entries, machine]) + advice);
+    return remove('failed', withEngineMessage(reason, [...entries, machine]) + advice);
   }
   if (isForeign(input, machine)) {
     const isOverdue = now - notes.askedAt >= MANAGER_TIMES.foreignStartMs;
@@ -140,15 +146,15 @@ function starting(input: Comparison, watched: WatchedMachine, entries: readonly 
     const { id, state } = alive;
     const needsWorker = input.driver.isAnonymous === true && state === 'running' && machine.worker === undefined;
     const start: Step[] = needsWorker && machine.id === id ? [{ kind: 'startWorker', name, id }] : [];
-    const message = saying(`the machine ${name} cannot start at present`, entries);
+    const message = withEngineMessage(`the machine ${name} cannot start at present`, entries);
     const report: Step[] = problem ? [{ kind: 'report', failure: { kind: problem, message, source: 'list' } }] : [];
-    return [...newsOf(input, machine, alive).map(record), ...start, ...report];
+    return [...changesFromListing(input, machine, alive).map(record), ...start, ...report];
   }
   // A group without capacity lists nothing, and keeps trying.
   if (input.driver.isAnonymous === true && machine.id === undefined && machine.state === 'starting') return [];
   if (machine.state === 'starting' || notes.listedAt !== undefined) {
     const isGone = missingMs(input, notes) >= MANAGER_TIMES.listLagMs;
-    return isGone ? remove('failed', saying('disappeared before it joined', [machine])) : [];
+    return isGone ? remove('failed', withEngineMessage('disappeared before it joined', [machine])) : [];
   }
   if (missingMs(input, notes) < MANAGER_TIMES.repeatMs || now < (pool.problem?.retryAt ?? 0)) return [];
   // Engines recognise a repeated request only if it is the same.
@@ -156,7 +162,7 @@ function starting(input: Comparison, watched: WatchedMachine, entries: readonly 
   return pool.state === 'active' ? [{ kind: 'start', name }] : remove('ended', 'is no longer needed');
 }
 
-function newsOf({ driver }: Comparison, machine: Machine, entry: EngineMachine): readonly MachineChange[] {
+function changesFromListing({ driver }: Comparison, machine: Machine, entry: EngineMachine): readonly MachineChange[] {
   const { name } = machine;
   const { id, message = null } = entry;
   const news: MachineChange[] = [];
@@ -171,7 +177,7 @@ function newsOf({ driver }: Comparison, machine: Machine, entry: EngineMachine):
 }
 
 /** A worker that keeps its lease proves that its machine runs, whatever the engine says. */
-function joined(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
+function joinedSteps(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
   const { machine, notes } = watched;
   const { name, lostAt } = machine;
   if (lostAt !== undefined) {
@@ -179,23 +185,23 @@ function joined(input: Comparison, watched: WatchedMachine, entries: readonly En
     const isGone = isListed && (entries.length > 0 || notes.listedAt !== undefined) && !entries.some(isAlive);
     if (!isGone && input.now - lostAt < MANAGER_TIMES.lostMs) return [];
     const isFailure = isEarly(input, machine, lostAt);
-    const reason = saying(isFailure ? 'lost its worker in its first minute' : 'lost its worker', [
+    const reason = withEngineMessage(isFailure ? 'lost its worker in its first minute' : 'lost its worker', [
       ...entries,
       { message: notes.said },
     ]);
     return [{ kind: 'remove', name, outcome: isFailure ? earlyOutcome(machine) : 'ended', reason }];
   }
-  const defect = defectOf(input, watched);
+  const defect = findDefect(input, watched);
   const outcome = machine.hasWorked === true && machine.lacks === undefined ? 'suspect' : 'failed';
   if (defect !== null) return [{ kind: 'remove', name, outcome, reason: defect }];
   const [entry] = entries;
   if (entry === undefined || machine.id !== undefined) return [];
-  return newsOf(input, machine, entry)
+  return changesFromListing(input, machine, entry)
     .filter(({ kind }) => kind !== 'message')
     .map(record);
 }
 
-function defectOf({ now }: Comparison, { machine, runner, notes: { pauses = [] } }: WatchedMachine): string | null {
+function findDefect({ now }: Comparison, { machine, runner, notes: { pauses = [] } }: WatchedMachine): string | null {
   // Otherwise the pool would grow to its maximum for jobs that none of its machines accepts.
   if (machine.lacks !== undefined) return describeLack(machine.lacks, runner?.labels);
   const { paused } = runner ?? {};
@@ -218,7 +224,7 @@ function describeLack(lacks: string, labels: RunnerRecord['labels'] = {}): strin
  * reason. So it is recorded first.
  * @returns null when the machine can be stopped
  */
-function lastWords(
+function recordEndReason(
   input: Comparison,
   { machine, notes }: WatchedMachine,
   entries: readonly EngineMachine[],
@@ -233,11 +239,18 @@ function lastWords(
 }
 
 /** Its worker has left before the manager stopped it. */
-function unaskedEnd(input: Comparison, { machine, notes }: WatchedMachine): readonly Step[] {
+function unexpectedEnd(input: Comparison, { machine, notes }: WatchedMachine): readonly Step[] {
   const { name, leftAt, lostAt, joinedAt } = machine;
   if (leftAt === undefined || notes.isCounted === true || !isEarly(input, machine, lostAt ?? leftAt)) return [];
   const reason = joinedAt === undefined ? 'ended before it joined' : 'ended in its first minute';
-  return [{ kind: 'remove', name, outcome: earlyOutcome(machine), reason: saying(reason, [{ message: notes.said }]) }];
+  return [
+    {
+      kind: 'remove',
+      name,
+      outcome: earlyOutcome(machine),
+      reason: withEngineMessage(reason, [{ message: notes.said }]),
+    },
+  ];
 }
 
 /** A job that ends with its machine has only a few attempts, so that loop ends without a pause of the pool. */
@@ -268,7 +281,7 @@ function surplusCopies(
   return entries.filter(({ state }) => state === 'ended').map(({ id }) => stop({ id, name: null }));
 }
 
-function stopping(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
+function stoppingSteps(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
   const { machine, notes } = watched;
   const { name, id } = machine;
   if (input.driver.isAnonymous === true && id === undefined) {
@@ -314,7 +327,7 @@ function record(change: MachineChange): Step {
   return { kind: 'record', change };
 }
 
-function saying(reason: string, sources: readonly { readonly message?: string | undefined }[]): string {
+function withEngineMessage(reason: string, sources: readonly { readonly message?: string | undefined }[]): string {
   const message = sources.find((source) => source.message !== undefined)?.message;
   return message === undefined ? reason : `${reason}: ${message}`;
 }

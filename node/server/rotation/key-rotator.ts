@@ -136,7 +136,7 @@ export class KeyRotator {
 }
 
 /** What is decrypted before the event loop may run, and proposed together. */
-const BATCH = { texts: 128, length: 256 * 1024 } as const;
+const RESEAL_BATCH = { texts: 128, length: 256 * 1024 } as const;
 
 /** Encrypts with the current key everything in the state that another key of the ring can read. @throws as `propose` */
 async function resealAll(replica: Pick<Replica, 'state' | 'propose'>, keys: ClusterKeys): Promise<void> {
@@ -151,7 +151,7 @@ async function resealAll(replica: Pick<Replica, 'state' | 'propose'>, keys: Clus
   // A copy, because the state changes meanwhile.
   const texts = [...sealedTexts(replica.state)];
   for (const { table, key, name, sealed: old } of texts) {
-    if (count >= BATCH.texts || length + old.length > BATCH.length) await flush();
+    if (count >= RESEAL_BATCH.texts || length + old.length > RESEAL_BATCH.length) await flush();
     count += 1;
     length += old.length;
     const sealed = name === null ? signingKeys.renew(key, old) : sealer.renew(name, old);

@@ -43,7 +43,7 @@ export interface IssuingKeys extends ClusterKeys {
   readonly state?: Pick<ClusterState, 'cluster' | 'jobs' | 'machines'>;
 }
 
-const idOf = perKey(keyIdOf);
+const cachedKeyId = perKey(keyIdOf);
 
 /**
  * The key for what belongs to an attempt or a machine that began at this time. The log decides it, so that it is the
@@ -53,14 +53,14 @@ export function keyAt(keys: Omit<IssuingKeys, 'clusterId'>, began: Timestamp = I
   const record = keys.state?.cluster?.keys;
   if (record === undefined) return keys.clusterKey;
   const id = record.retired.find(({ at }) => began <= at)?.id ?? record.keyId;
-  return keys.otherKeys?.find(({ key }) => idOf(key) === id)?.key ?? keys.clusterKey;
+  return keys.otherKeys?.find(({ key }) => cachedKeyId(key) === id)?.key ?? keys.clusterKey;
 }
 
 /** The keys that verify what belongs to an attempt or a machine: a retired one only if that began before its end. */
 export function keysSince(keys: Omit<IssuingKeys, 'clusterId'>, began: Timestamp = Infinity): Uint8Array[] {
   const { clusterKey, otherKeys = [], state } = keys;
   const isValid = (key: Uint8Array): boolean =>
-    state?.cluster?.keys?.retired.some(({ id, at }) => began <= at && id === idOf(key)) === true;
+    state?.cluster?.keys?.retired.some(({ id, at }) => began <= at && id === cachedKeyId(key)) === true;
   const others = otherKeys.filter(({ use, key }) => use === 'accepted' || (use === 'retired' && isValid(key)));
   return [clusterKey, ...others.map(({ key }) => key)];
 }

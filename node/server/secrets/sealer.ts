@@ -6,7 +6,7 @@ import type { RevealedSecret } from '../../worker/control/control.ts';
 import type { ClusterKeys } from './cluster-keys.ts';
 import { TextCipher, textKeysOf } from './text-cipher.ts';
 
-type Of = Pick<Secret, 'project' | 'name'>;
+type NamedSecret = Pick<Secret, 'project' | 'name'>;
 
 /** Encrypts the values of secrets for the log. */
 export class SecretSealer {
@@ -18,12 +18,12 @@ export class SecretSealer {
     this.#cipher = new TextCipher(keys, 'quorate secret 1');
   }
 
-  seal(secret: Of, value: string): string {
+  seal(secret: NamedSecret, value: string): string {
     return this.#cipher.encrypt(secretKey(secret), value);
   }
 
   /** @returns as `TextCipher.renew` */
-  renew(secret: Of, sealed: string): string | null {
+  renew(secret: NamedSecret, sealed: string): string | null {
     return this.#cipher.renew(secretKey(secret), sealed);
   }
 
@@ -33,7 +33,7 @@ export class SecretSealer {
   }
 
   /** @throws Fault `corrupt` when it was not sealed for this name, with this key */
-  open(secret: Of, sealed: string): string {
+  open(secret: NamedSecret, sealed: string): string {
     const value = this.#cipher.decrypt(secretKey(secret), sealed);
     if (value !== null) return value;
     const { project, name } = secret;

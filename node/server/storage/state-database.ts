@@ -182,7 +182,7 @@ export function addOperations(
   );
   if (place.formerKey !== null) operations.push({ type: 'del', key: place.formerKey });
   if (record.value === null && former !== undefined) {
-    for (const key of logKeysOf(former)) operations.push({ type: 'del', key });
+    for (const key of logLocationKeys(former)) operations.push({ type: 'del', key });
   }
   if (record.table === 'job' && record.value !== null) {
     for (const { key, value } of indexRowsOf(record.value)) operations.push({ type: 'put', key, value });
@@ -220,7 +220,7 @@ export async function withoutOrphans(
 }
 
 /** Returns the keys of the log locations of a job. */
-function logKeysOf({ id, past }: Job): readonly string[] {
+function logLocationKeys({ id, past }: Job): readonly string[] {
   const keys = past.flatMap(({ attempt }) => [logKey(id, attempt), copiedLogKey(id, attempt)]);
   return keys.map((key) => TABLE_PREFIXES.log + key);
 }

@@ -37,7 +37,7 @@ export function jobSpan(job: FinalJob, context: JobContext, seen: Seen, links: r
       ...Object.fromEntries(labels),
     },
     links,
-    ...errorOf(state, reason),
+    ...spanError(state, reason),
   };
 }
 
@@ -73,7 +73,7 @@ export function attemptSpans(
   ];
   if (startedAt === null) {
     const last = before.pop() as Span;
-    return [...before, { ...last, attributes: { ...last.attributes, ...result }, ...errorOf(outcome, reason) }];
+    return [...before, { ...last, attributes: { ...last.attributes, ...result }, ...spanError(outcome, reason) }];
   }
   const running = part('running', startedAt, endedAt, {
     ...result,
@@ -86,7 +86,7 @@ export function attemptSpans(
   const stored = { 'quorate.outputs.bytes': outputs?.bytes, 'quorate.outputs.entries': outputs?.entries };
   return [
     ...before,
-    { ...running, ...errorOf(outcome, reason) },
+    { ...running, ...spanError(outcome, reason) },
     ...(stores ? [part('storing outputs', endedAt, Math.max(endedAt, now), stored)] : []),
   ];
 }
@@ -104,11 +104,11 @@ function partSpan(
   more: Attributes = {},
 ): Span {
   const attributes = { 'quorate.job.id': job.id, 'quorate.attempt': attempt, ...more };
-  return { traceId, spanId: partIdOf(job, attempt, name), parentSpanId, name, start, end, attributes };
+  return { traceId, spanId: partSpanId(job, attempt, name), parentSpanId, name, start, end, attributes };
 }
 
 /** Cancelling and preempting are decisions, not errors. */
-function errorOf(outcome: FinalJob['state'] | EndedAttempt['outcome'], reason: string | null): Pick<Span, 'error'> {
+function spanError(outcome: FinalJob['state'] | EndedAttempt['outcome'], reason: string | null): Pick<Span, 'error'> {
   const isError = outcome !== 'succeeded' && outcome !== 'cancelled' && outcome !== 'preempted';
   return isError ? { error: reason ?? outcome } : {};
 }
@@ -148,7 +148,7 @@ export class TraceIds {
     const traceId = parent?.traceId ?? this.#rootOf(`job ${job.id}`).traceId;
     return {
       traceId,
-      spanId: spanIdOf(`job ${job.id} ${job.revivals ?? 0}`),
+      spanId: deriveSpanId(`job ${job.id} ${job.revivals ?? 0}`),
       parentSpanId: parent?.spanId ?? null,
       isSampled: submitter !== null && this.#sampler.followsParent ? submitter.isSampled : this.#samples(traceId),
     };
@@ -157,13 +157,13 @@ export class TraceIds {
   /** The span in which the program of a job runs now; that of the job itself if it has no attempt. */
   within(job: Job): SpanContext {
     const context = this.ofJob(job);
-    return 'current' in job ? { ...context, spanId: partIdOf(job, job.current.attempt, 'running') } : context;
+    return 'current' in job ? { ...context, spanId: partSpanId(job, job.current.attempt, 'running') } : context;
   }
 
   /** The spans of the pipeline and of the build that a job belongs to. */
   wholesOf(job: Job): readonly SpanContext[] {
     const pipeline = this.pipelineOf(job);
-    const build = buildOf(job);
+    const build = buildName(job);
     return [
       ...(pipeline === null ? [] : [this.ofPipeline(pipeline)]),
       ...(build === null ? [] : [this.ofBuild(build)]),
@@ -193,15 +193,15 @@ export class TraceIds {
   }
 }
 
-export function buildOf({ spec, plan }: Job): BuildName | null {
+export function buildName({ spec, plan }: Job): BuildName | null {
   const name = spec.labels?.['invocation'];
   return name === undefined ? null : { project: plan.project, name };
 }
 
-function partIdOf({ id, revivals = 0 }: Job, attempt: number, part: AttemptPart): string {
-  return spanIdOf(`job ${id} ${revivals} ${attempt} ${part}`);
+function partSpanId({ id, revivals = 0 }: Job, attempt: number, part: AttemptPart): string {
+  return deriveSpanId(`job ${id} ${revivals} ${attempt} ${part}`);
 }
 
-function spanIdOf(subject: string): string {
+function deriveSpanId(subject: string): string {
   return hash('sha256', subject).slice(0, 16);
 }

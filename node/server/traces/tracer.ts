@@ -8,7 +8,7 @@ import type { ChangeEvent } from '../../../src/state/apply.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import { createLru } from '../../platform/lru.ts';
-import { attemptSpans, type BuildName, buildOf, jobSpan, lastWaitSpan, type Seen, TraceIds } from './job-spans.ts';
+import { attemptSpans, type BuildName, buildName, jobSpan, lastWaitSpan, type Seen, TraceIds } from './job-spans.ts';
 import type { Span } from './span.ts';
 import type { Sampler } from './trace-settings.ts';
 
@@ -162,7 +162,7 @@ export class Tracer {
   }
 
   #noteBuild(job: FinalJob): void {
-    const name = buildOf(job);
+    const name = buildName(job);
     if (name === null) return;
     const { traceId, isSampled } = this.#ids.ofBuild(name);
     if (!isSampled) return;

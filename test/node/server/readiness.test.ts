@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Obstacle } from '../../../node/worker/machine/isolation-here.ts';
-import { KEY_REFUSED, type ReadinessSources, readinessOf } from '../../../node/server/readiness.ts';
+import { KEY_REFUSED, type ReadinessSources, nodeReadiness } from '../../../node/server/readiness.ts';
 import { ClusterState } from '../../../src/state/tables/state.ts';
 import { R1, TestReplica } from '../../src/builders.ts';
 
@@ -13,7 +13,7 @@ const { state } = TestReplica.founded();
 
 function readyWith(isRegistered: boolean, kind: Obstacle['kind'] | null): boolean {
   const runner = { isRegistered, isProbing: false, obstacle: kind === null ? null : { kind, reason: kind } };
-  const { ready, missing } = readinessOf(sources, { leader: R1, state }, runner);
+  const { ready, missing } = nodeReadiness(sources, { leader: R1, state }, runner);
   expect(missing.includes(String(kind))).toBe(!ready && kind !== null);
   return ready;
 }
@@ -29,19 +29,19 @@ it('a node is ready while jobs of an earlier version keep its runner process fro
 
 it('a node is not ready before it knows what it offers', () => {
   const runner = { isRegistered: true, isProbing: true, obstacle: null };
-  expect(readinessOf(sources, { leader: R1, state }, runner).ready).toBe(false);
+  expect(nodeReadiness(sources, { leader: R1, state }, runner).ready).toBe(false);
 });
 
 it('a node is not ready without a leader and the state of its cluster', () => {
   const runner = { isRegistered: true, isProbing: false, obstacle: null };
-  const { missing } = readinessOf(sources, { leader: null, state: new ClusterState() }, runner);
+  const { missing } = nodeReadiness(sources, { leader: null, state: new ClusterState() }, runner);
   expect(missing).toEqual(['no leader is known', 'the state of the cluster has not arrived yet']);
 });
 
 it('a node whose key is refused is not ready, even if it remembers a leader', () => {
   const warnings = { list: () => [{ code: 'keyRefused', detail: '' }] };
   const runner = { isRegistered: true, isProbing: false, obstacle: null };
-  expect(readinessOf({ ...sources, warnings }, { leader: R1, state }, runner).missing).toEqual([KEY_REFUSED]);
+  expect(nodeReadiness({ ...sources, warnings }, { leader: R1, state }, runner).missing).toEqual([KEY_REFUSED]);
 });
 
 it('a node is not ready before a pool can name its engines', () => {
@@ -49,7 +49,7 @@ it('a node is not ready before a pool can name its engines', () => {
   const replica = TestReplica.founded();
   replica.system({ kind: 'raiseLevel', level: 3 });
   const { state } = replica;
-  const missing = () => readinessOf({ ...sources, config }, { leader: R1, state }, null).missing;
+  const missing = () => nodeReadiness({ ...sources, config }, { leader: R1, state }, null).missing;
   expect(missing()).toEqual(['the cluster does not know the engines of this node yet']);
   state.nodes.set(R1, { engines: { local: 'local' } } as never);
   expect(missing()).toEqual([]);

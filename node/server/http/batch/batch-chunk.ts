@@ -65,7 +65,8 @@ export async function submitChunk(
     );
   }
   for (const { line, refusal } of open) {
-    if (specOf(line, dependencies) !== null) settleLine(line, { kind: 'refused', error: problemOfResult(refusal) });
+    if (resolveOrRefuse(line, dependencies) !== null)
+      settleLine(line, { kind: 'refused', error: refusalToProblem(refusal) });
   }
 }
 
@@ -81,7 +82,7 @@ async function submitOnce(lines: readonly ChunkLine[], dependencies: ChunkDepend
   const items: SubmitItem[] = [];
   const submitted: ChunkLine[] = [];
   for (const line of lines) {
-    const spec = specOf(line, dependencies);
+    const spec = resolveOrRefuse(line, dependencies);
     if (spec === null) continue;
     const { id, batch } = line;
     items.push({ id, spec, idempotency: null, ...(batch === undefined ? {} : { batch }) });
@@ -100,7 +101,7 @@ async function submitOnce(lines: readonly ChunkLine[], dependencies: ChunkDepend
 }
 
 /** The job's spec; null for a line that is refused, or that depends on one that is. */
-function specOf(line: ChunkLine, { names }: ChunkDependencies) {
+function resolveOrRefuse(line: ChunkLine, { names }: ChunkDependencies) {
   if (line.spec === null || line.outcome !== null) return null;
   try {
     return names.specOf(line.spec);
@@ -119,11 +120,11 @@ function settleByResult(line: ChunkLine, result: SubmitResult): readonly OpenLin
   const mayExistLater =
     result.code === 'unknownDependency' && line.spec?.dependsOn?.some(({ ref }) => ref !== undefined);
   if (mayExistLater === true) return [{ line, refusal: result }];
-  settleLine(line, { kind: 'refused', error: problemOfResult(result) });
+  settleLine(line, { kind: 'refused', error: refusalToProblem(result) });
   return [];
 }
 
-function problemOfResult(refusal: Refusal): Problem {
+function refusalToProblem(refusal: Refusal): Problem {
   const { code, message, details } = toRejection(refusal);
   return problem(code, message, details);
 }

@@ -45,7 +45,7 @@ export async function resultsPage(
     const { stream } = await blobs.open(parseName(blob)).catch(throwGone('the event log of this build'));
     // A blob is read from its beginning, so that no cursor can make a part of an event pass for an event.
     for await (const [offset, event] of eventsIn(await concat(stream), from - start)) {
-      const result = resultOf(event && harmless(event));
+      const result = toBuildResult(event && harmless(event));
       if (result === null || !matches(result, query)) continue;
       // Bazel reports a target that fails by itself twice: as the failure and as its cause.
       if (result.state === 'failed' && isDeepStrictEqual(result, items.at(-1))) continue;
@@ -72,7 +72,7 @@ async function* eventsIn(blob: Uint8Array, from: number): AsyncGenerator<readonl
   }
 }
 
-function resultOf(event: Uint8Array | null): BuildResult | null {
+function toBuildResult(event: Uint8Array | null): BuildResult | null {
   try {
     return event === null ? UNREADABLE : resultOfEvent(event);
   } catch {

@@ -16,7 +16,7 @@ import type { Core } from '../../service/core.ts';
 import { Admission } from './admission.ts';
 import { discardAnswer, sendAnswer, sendText } from './answer.ts';
 import { checkMediaType, hasBody, readText } from './body.ts';
-import { bearerOf, type Guard } from './guard.ts';
+import { readBearerToken, type Guard } from './guard.ts';
 import type { HttpMetrics } from './http-metrics.ts';
 import { isInternal, problemHeaders, problemOf } from './problem.ts';
 import { refusedRequest } from './refused-request.ts';
@@ -215,7 +215,8 @@ export class Serving {
 
   #authenticateToken(route: Route, raw: IncomingMessage): Promise<Identity> {
     const { authorization } = raw.headers;
-    const bearer = route.protocol === undefined ? bearerOf(authorization) : route.protocol.tokenOf(authorization);
+    const bearer =
+      route.protocol === undefined ? readBearerToken(authorization) : route.protocol.tokenOf(authorization);
     const given = bearer ?? tokenOfWebSocket(raw);
     const token = isSessionKey(given) ? tokenOfSession(given, raw.headers) : given;
     if (token === null && this.#dependencies.anonymous === 'refused') {

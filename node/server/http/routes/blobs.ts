@@ -44,7 +44,7 @@ export function blobRoutes(blobs: ServedBlobs): readonly Route[] {
       return json({ missing: missing.map(formatName) });
     }),
     handle(readBlob, async ({ params: { hash }, ...request }) =>
-      bytesOf(blobs, { ...blobName('sha256', hash), ...(await expectBlob(blobs, hash)) }, request),
+      serveBlob(blobs, { ...blobName('sha256', hash), ...(await expectBlob(blobs, hash)) }, request),
     ),
     handle(findBlob, async ({ params: { hash }, headers }) => {
       const { size } = await expectBlob(blobs, hash);
@@ -64,14 +64,14 @@ function checkAnnounced(bytes: number): void {
 }
 
 /** The whole blob, the requested range, or 304 for a client that has it. @throws HttpError `preconditionFailed` */
-export async function bytesOf(
+export async function serveBlob(
   blobs: Pick<ServedBlobs, 'open'>,
   { size, ...name }: Digest,
   { headers: wanted, raw }: Pick<RouteInput<unknown, unknown, unknown>, 'headers' | 'raw'>,
 ): Promise<Extract<Answer, { readonly kind: 'empty' | 'stream' }>> {
   const own = blobHeaders(name);
   if (isUnmodified(wanted, own.etag)) return { kind: 'empty', status: 304, headers: own };
-  const range = parseRange(raw.method === 'GET' ? rangeOf(wanted, own.etag) : undefined, size);
+  const range = parseRange(raw.method === 'GET' ? requestedRange(wanted, own.etag) : undefined, size);
   switch (range.kind) {
     case 'whole': {
       const { stream } = await blobs.open(name);
@@ -139,9 +139,9 @@ export type Precondition = 'holds' | 'notModified' | 'failed';
  */
 export function checkPreconditions(headers: IncomingHttpHeaders, etag: string): Precondition {
   const { 'if-match': match, 'if-none-match': noneMatch } = headers;
-  if (match !== undefined && !names(match, etag)) return 'failed';
+  if (match !== undefined && !matchesEtag(match, etag)) return 'failed';
   // If-None-Match uses weak comparison: a compressing proxy marks the tag as weak.
-  if (noneMatch !== undefined && names(noneMatch.replaceAll('W/"', '"'), etag)) return 'notModified';
+  if (noneMatch !== undefined && matchesEtag(noneMatch.replaceAll('W/"', '"'), etag)) return 'notModified';
   return 'holds';
 }
 
@@ -149,12 +149,12 @@ export function checkPreconditions(headers: IncomingHttpHeaders, etag: string): 
  * The range to send. One that continues a download of another file, as `If-Range` shows, is ignored: the client then
  * gets the whole file instead of a part that does not fit.
  */
-function rangeOf({ range, 'if-range': ifRange }: IncomingHttpHeaders, etag: string): string | undefined {
+function requestedRange({ range, 'if-range': ifRange }: IncomingHttpHeaders, etag: string): string | undefined {
   return ifRange === undefined || ifRange === etag ? range : undefined;
 }
 
 /** @param list tags separated by commas, or `*` for any file */
-function names(list: string, etag: string): boolean {
+function matchesEtag(list: string, etag: string): boolean {
   return list.trim() === '*' || [...list.matchAll(/(?:W\/)?"[^"]*"/g)].some(([tag]) => tag === etag);
 }
 

@@ -24,12 +24,12 @@ export function clusterRoutes(core: Core): readonly Route[] {
     }),
     handle(getCluster, async ({ query }) => json(await core.cluster.view(query.consistency))),
     handle(addMember, async ({ body, identity }) => {
-      if ('id' in body) return json(await core.cluster.setRole(identity, body.id, body.role, modeOf(body.force)));
+      if ('id' in body) return json(await core.cluster.setRole(identity, body.id, body.role, changeMode(body.force)));
       const created = await core.tokens.createJoinToken(identity, { uses: 1, ttlMs: body.ttl });
       return { kind: 'json', status: 201, body: { ...created, command: `quorate up --join ${created.token}` } };
     }),
     handle(removeMember, async ({ params, query, identity }) =>
-      json(await core.cluster.remove(identity, params.id, modeOf(query.force))),
+      json(await core.cluster.remove(identity, params.id, changeMode(query.force))),
     ),
     handle(transferLeadership, async ({ body, identity }) => json(await core.cluster.transfer(identity, body.to))),
     handle(upgradeCluster, async ({ identity }) => json(await core.cluster.upgrade(identity))),
@@ -51,7 +51,7 @@ export function clusterRoutes(core: Core): readonly Route[] {
   ];
 }
 
-function modeOf(forced: boolean): ChangeMode {
+function changeMode(forced: boolean): ChangeMode {
   return forced ? 'force' : 'safely';
 }
 

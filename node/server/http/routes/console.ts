@@ -122,7 +122,7 @@ export class ConsoleFiles {
     if (this.#loaded === null || (version !== null && version !== this.#loaded.version)) {
       this.#loaded = {
         version: version ?? '',
-        files: (checkout === null ? readBundle() : runBundler(checkout)).then(filesOf),
+        files: (checkout === null ? readBundle() : runBundler(checkout)).then(decodeBundle),
       };
     }
     const loaded = this.#loaded;
@@ -135,7 +135,7 @@ export class ConsoleFiles {
   }
 }
 
-function filesOf(json: string): Files {
+function decodeBundle(json: string): Files {
   const bundle = JSON.parse(json) as ConsoleBundle;
   return new Map(Object.entries(bundle).map(([path, text]) => [path, Buffer.from(text, 'base64')]));
 }

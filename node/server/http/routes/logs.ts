@@ -31,7 +31,7 @@ export function logRoutes(core: Core, followers: SharedLimit): readonly Route[] 
       };
       const events = await core.logs.read(id, query, signal);
       const encoding = wantedEvents(input);
-      if (encoding !== null) return serverSentEvents(eventStream(events, signal, { encoding }), requestId);
+      if (encoding !== null) return serverSentEvents(encodeLogEvents(events, signal, { encoding }), requestId);
       return { kind: 'stream', status: 200, headers: TEXT_HEADERS, pieces: octets(events, signal) };
     }),
   ];
@@ -107,7 +107,7 @@ export interface EventStreamOptions {
  * Server-sent events of a log: `log` with `{stream, at, data}` or `{stream, at, base64}`, then `truncated` for each
  * output that was longer than is kept, and one `end`.
  */
-export async function* eventStream(
+export async function* encodeLogEvents(
   events: AsyncIterable<LogEvent>,
   signal: AbortSignal,
   { encoding, heartbeatMs = HEARTBEAT_MS }: EventStreamOptions,
@@ -140,12 +140,14 @@ class TextEvents {
     const bytes = before.length === 0 ? data : Buffer.concat([before, data]);
     const whole = bytes.length - partialBytes(bytes);
     this.#partial[stream] = bytes.slice(whole);
-    return textEvent(stream, at, textOf(bytes.subarray(0, whole)), next && this.#withoutPartial(next));
+    return textEvent(stream, at, decodeUtf8(bytes.subarray(0, whole)), next && this.#withoutPartial(next));
   }
 
   finish(): string {
     const { stdout, stderr } = this.#partial;
-    return textEvent('stdout', this.#lastAt, textOf(stdout)) + textEvent('stderr', this.#lastAt, textOf(stderr));
+    return (
+      textEvent('stdout', this.#lastAt, decodeUtf8(stdout)) + textEvent('stderr', this.#lastAt, decodeUtf8(stderr))
+    );
   }
 
   /** A reader that reconnects has not received the bytes that were held back. */
@@ -155,7 +157,7 @@ class TextEvents {
   }
 }
 
-function textOf(bytes: Uint8Array): string {
+function decodeUtf8(bytes: Uint8Array): string {
   return new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes);
 }
 

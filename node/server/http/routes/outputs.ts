@@ -12,7 +12,7 @@ import type { Outputs } from '../../../../src/jobs/job.ts';
 import { readDirectory } from '../../../blobs/trees/read-directory.ts';
 import type { Core } from '../../service/core.ts';
 import { type Answer, handle, json, type Route } from '../requests/route.ts';
-import { bytesOf, type ServedBlobs } from './blobs.ts';
+import { serveBlob, type ServedBlobs } from './blobs.ts';
 import { throwGone } from './throw-gone.ts';
 
 /** Folders and entries that are read before the event loop may serve other requests. */
@@ -32,14 +32,14 @@ interface OutputBlobs extends Pick<ServedBlobs, 'open'> {
 
 function listRoute(core: Core, blobs: OutputBlobs): Route {
   return handle(listOutputs, async ({ params, query }) => {
-    const outputs = outputsOf(await core.jobs.get(params.id, query.consistency), query.attempt);
+    const outputs = attemptOutputs(await core.jobs.get(params.id, query.consistency), query.attempt);
     const { cursor, limit, path } = query;
     if (outputs?.lost && path === undefined)
       throw new Rejection('gone', 'the outputs of the job were not in the restored backup');
     if (query.format === 'tar') return asTar(blobs, outputs, params.id);
     if (path !== undefined) {
       const item = toItem({ kind: 'file', ...(await findFile(blobs, outputs, path)), path });
-      return json({ ...summaryOf(outputs), items: [item], nextCursor: null });
+      return json({ ...summarize(outputs), items: [item], nextCursor: null });
     }
     const items: OutputItem[] = [];
     let nextCursor: string | null = null;
@@ -50,24 +50,24 @@ function listRoute(core: Core, blobs: OutputBlobs): Route {
       }
       items.push(toItem(entry));
     }
-    return json({ ...summaryOf(outputs), items, nextCursor });
+    return json({ ...summarize(outputs), items, nextCursor });
   });
 }
 
 function readRoute(core: Core, blobs: OutputBlobs): Route {
   return handle(readOutput, async ({ params, query, ...request }) => {
-    const outputs = outputsOf(await core.jobs.get(params.id, query.consistency), query.attempt);
+    const outputs = attemptOutputs(await core.jobs.get(params.id, query.consistency), query.attempt);
     const { digest } = await findFile(blobs, outputs, params['*']);
-    return await bytesOf(blobs, digest, request);
+    return await serveBlob(blobs, digest, request);
   });
 }
 
-function summaryOf(outputs: Outputs | null) {
+function summarize(outputs: Outputs | null) {
   return { rootDigest: outputs?.rootDigest ?? null, entries: outputs?.entries ?? 0, bytes: outputs?.bytes ?? 0 };
 }
 
 /** Null if the attempt has no outputs. @throws Rejection `notFound` when the job had no such attempt */
-function outputsOf(job: JobView, wanted: number | undefined): AttemptView['outputs'] {
+function attemptOutputs(job: JobView, wanted: number | undefined): AttemptView['outputs'] {
   if (wanted === undefined) return job.attempts.at(-1)?.outputs ?? null;
   const found = job.attempts.find((one) => one.attempt === wanted);
   if (found === undefined) throw new Rejection('notFound', `there was no attempt ${wanted}`, { field: 'attempt' });
@@ -117,7 +117,7 @@ function asTar(blobs: OutputBlobs, outputs: Outputs | null, id: JobId): Answer<n
     kind: 'stream',
     status: 200,
     headers: { 'content-type': 'application/x-tar', 'content-disposition': `attachment; filename="${id}.tar"` },
-    pieces: tarOf(walk(blobs, outputs), async (digest) => (await blobs.open(digest)).stream),
+    pieces: writeTar(walk(blobs, outputs), async (digest) => (await blobs.open(digest)).stream),
   };
 }
 
@@ -135,14 +135,14 @@ const MADE_AT = new Date(0);
  * A tree as an archive (POSIX.1-2001 pax), written while it is read. @param open returns the bytes of a file
  * @throws what `open` and the entries throw; the archive has no end then
  */
-async function* tarOf(
+async function* writeTar(
   entries: AsyncIterable<TreeEntry>,
   open: (digest: Digest) => Promise<AsyncIterable<Uint8Array>>,
 ): AsyncGenerator<Uint8Array, void> {
   const { readable, controller } = createTarPacker();
   const packed = (async () => {
     for await (const entry of entries) {
-      const body = controller.add(headerOf(entry));
+      const body = controller.add(tarHeader(entry));
       if (entry.kind === 'file') await ReadableStream.from(await open(entry.digest)).pipeTo(body);
       else await body.close();
     }
@@ -156,7 +156,7 @@ async function* tarOf(
   }
 }
 
-function headerOf(entry: TreeEntry) {
+function tarHeader(entry: TreeEntry) {
   const common = { name: entry.path, size: 0, mtime: MADE_AT };
   switch (entry.kind) {
     case 'file': {

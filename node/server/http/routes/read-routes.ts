@@ -15,7 +15,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { inertTypeOf, RESULTS_TREE } from '../../../../src/test-runs/results-tree.ts';
 import type { Core } from '../../service/core.ts';
 import { handle, type Headers, json, type Route } from '../requests/route.ts';
-import { bytesOf } from './blobs.ts';
+import { serveBlob } from './blobs.ts';
 import type { StoredCases } from './stored-cases.ts';
 
 /**
@@ -47,7 +47,7 @@ export function testRunReadRoutes({ state }: Pick<Core, 'state'>, stored: Stored
       const folder = root === undefined ? null : await stored.folder(root, [RESULTS_TREE.files, ...names.slice(0, -1)]);
       const file = folder?.files.find(({ name }) => name === names.at(-1));
       if (file === undefined) throw new Rejection('notFound', `the test run has no file ${path}`);
-      const answer = await bytesOf(stored, file.digest, request);
+      const answer = await serveBlob(stored, file.digest, request);
       return { ...answer, headers: { ...answer.headers, ...headersFor(path) } };
     }),
     handle(getTestHistory, async ({ query, identity }) => {

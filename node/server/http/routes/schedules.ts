@@ -35,7 +35,7 @@ export function scheduleRoutes(core: Core): readonly Route[] {
     scope: Scope,
   ): Promise<FullName> {
     const found = await core.state.read(consistency, ({ schedules }) =>
-      findNamed(schedules, { name, project }, identity, scope, (several) => ownFirstOf(several, identity)),
+      findNamed(schedules, { name, project }, identity, scope, (several) => ownScheduleIfOldest(several, identity)),
     );
     if (found === null) throw new Rejection('unknownSchedule', `there is no schedule ${name}`);
     return nameOfSchedule(found);
@@ -84,7 +84,7 @@ export function scheduleRoutes(core: Core): readonly Route[] {
  * A name keeps meaning the caller's own schedule when others use it later. A newer schedule is never chosen, because a
  * call that reached the older one would then silently reach another.
  */
-function ownFirstOf(schedules: readonly Schedule[], identity: Identity): Schedule | undefined {
+function ownScheduleIfOldest(schedules: readonly Schedule[], identity: Identity): Schedule | undefined {
   const isOwn = (one: Schedule): boolean =>
     one.owner.id === identity.principal.id || nameOfSchedule(one).project === defaultProject(identity);
   const own = schedules.find(isOwn);

@@ -14,7 +14,7 @@ import type { CallerView } from '../../../../src/api/views/token-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { defaultProject } from '../../../../src/projects/project-names.ts';
 import type { Core } from '../../service/core.ts';
-import { bearerOf, expectOwnOrigin } from '../requests/guard.ts';
+import { readBearerToken, expectOwnOrigin } from '../requests/guard.ts';
 import { type Answer, handle, json, type Route } from '../requests/route.ts';
 import type { HttpLogger } from '../requests/serve.ts';
 import {
@@ -41,10 +41,10 @@ export function sessionRoutes(dependencies: SessionDependencies): readonly Route
   // Most nodes never need it, so they start without it.
   const singleSignOn = async () => new (await import('./single-sign-on.ts')).SingleSignOn(dependencies);
   return [
-    handle(getOwnToken, async ({ identity }) => json(await callerOf(core, identity))),
+    handle(getOwnToken, async ({ identity }) => json(await describeCaller(core, identity))),
     handle(getSession, async ({ raw }) => {
-      const identity = await identityOf(dependencies, raw);
-      const session = identity && (await sessionOf(core, identity));
+      const identity = await findIdentity(dependencies, raw);
+      const session = identity && (await describeSession(core, identity));
       const headers = raw.headers.authorization === undefined && core.quorum.loss() === null ? PROBE_HEADERS : {};
       return { kind: 'json', status: 200, body: { session }, headers };
     }),
@@ -60,7 +60,7 @@ export function sessionRoutes(dependencies: SessionDependencies): readonly Route
       return await logIn(core, raw, { key, token });
     }),
     handle(deleteSession, async ({ raw }) => {
-      const key = bearerOf(raw.headers.authorization);
+      const key = readBearerToken(raw.headers.authorization);
       return { kind: 'empty', status: 204, headers: isSessionKey(key) ? forgetToken(raw, key) : {} };
     }),
   ];
@@ -75,12 +75,12 @@ async function logIn(
   expectOwnOrigin(raw.headers);
   const identity = await core.tokens.authenticate(token);
   if (identity.principal.kind === 'job') throw new Rejection('forbidden', 'the token of a job cannot log in');
-  return { kind: 'json', status: 200, body: await callerOf(core, identity), headers: keepToken(raw, key, token) };
+  return { kind: 'json', status: 200, body: await describeCaller(core, identity), headers: keepToken(raw, key, token) };
 }
 
 /** Null instead of a refusal, which browsers would report as an error of the page. */
-async function identityOf({ core, anonymous }: SessionDependencies, raw: IncomingMessage): Promise<Identity | null> {
-  const bearer = bearerOf(raw.headers.authorization);
+async function findIdentity({ core, anonymous }: SessionDependencies, raw: IncomingMessage): Promise<Identity | null> {
+  const bearer = readBearerToken(raw.headers.authorization);
   const token = isSessionKey(bearer) ? tokenOfSession(bearer, raw.headers) : bearer;
   if (token === null && anonymous === 'refused') return null;
   try {
@@ -92,13 +92,13 @@ async function identityOf({ core, anonymous }: SessionDependencies, raw: Incomin
   }
 }
 
-async function sessionOf(core: Core, identity: Identity): Promise<SessionView> {
+async function describeSession(core: Core, identity: Identity): Promise<SessionView> {
   const { node, leader, appliedIndex: index, members } = await core.cluster.view('stale');
   const others = members.flatMap(({ id, http, health }) =>
     id === node || http === null ? [] : [{ url: http, isAlive: health === 'alive' }],
   );
   return {
-    caller: await callerOf(core, identity),
+    caller: await describeCaller(core, identity),
     leader,
     index,
     others,
@@ -106,7 +106,7 @@ async function sessionOf(core: Core, identity: Identity): Promise<SessionView> {
   };
 }
 
-async function callerOf(core: Core, identity: Identity): Promise<CallerView> {
+async function describeCaller(core: Core, identity: Identity): Promise<CallerView> {
   const { principal, scopes, grants = [] } = identity;
   const id = principal.token;
   const token = await core.state.read('stale', ({ tokens }) => (id === null ? undefined : tokens.get(id)));

@@ -32,13 +32,13 @@ export function stateRoute(core: Pick<Core, 'state' | 'sealer'>, endpoint: Endpo
         seal: (secret, value) => core.sealer.seal(secret, value),
       });
       return await core.state.propose(identity, command, (state, moment) =>
-        answerOf(endpoint, input, state, { ...moment, ...caller }),
+        commandAnswer(endpoint, input, state, { ...moment, ...caller }),
       );
     },
   };
 }
 
-function answerOf(
+function commandAnswer(
   endpoint: Endpoint,
   input: Parameters<NonNullable<Endpoint['answer']>>[1],
   state: ClusterState,

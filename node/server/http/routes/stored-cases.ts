@@ -103,7 +103,7 @@ export class StoredCases {
     for (const [line, text] of lines.entries()) {
       if (line < first || text === '') continue;
       if (checked++ % CASES_PER_TURN === 0) await nextTurn();
-      const one = caseOf(text);
+      const one = parseCase(text);
       if (one === null || !chunk.name.startsWith(`${one.verdict}-`)) {
         throw damaged(`line ${line + 1} of ${chunk.name} is not a case with that verdict`);
       }
@@ -118,7 +118,7 @@ export class StoredCases {
   }
 }
 
-function caseOf(line: string): TestCaseView | null {
+function parseCase(line: string): TestCaseView | null {
   try {
     const value: unknown = JSON.parse(line);
     // The check reports every wrong element, which would take long for a list of thousands.

@@ -28,7 +28,7 @@ import { defaultProject } from '../../../../src/projects/project-names.ts';
 import { permitControl, usesOf, withCreated } from '../../../../src/state/access/tokens.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { Core } from '../../service/core.ts';
-import { bearerOf } from '../requests/guard.ts';
+import { readBearerToken } from '../requests/guard.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 
 export function tokenRoutes(core: Core): readonly Route[] {
@@ -67,7 +67,7 @@ export function tokenRoutes(core: Core): readonly Route[] {
       json(await core.tokenExchanges.exchange(identity, token)),
     ),
     handle(admitWorker, async ({ body, headers }) =>
-      json(await core.workerCredentials.admit(bearerOf(headers.authorization), body)),
+      json(await core.workerCredentials.admit(readBearerToken(headers.authorization), body)),
     ),
     handle(recoverToken, async ({ body, identity }) => {
       await core.tokenRecovery.recover(identity, body);
@@ -111,14 +111,14 @@ export function identityTokenRoutes(core: Core): readonly Route[] {
   const { identities } = core;
   return [
     // The route is public, so it must not cause requests to other members.
-    handle(listLogins, async () => json(await core.state.read('stale', loginsOf))),
+    handle(listLogins, async () => json(await core.state.read('stale', loginProviders))),
     handle(createIdentityToken, async ({ body, identity }) => json(await identities.issue(identity, body.audience))),
     handle(getOpenIdConfiguration, async () => json(identities.configuration())),
     handle(getIdentityKeys, async () => json(identities.keys)),
   ];
 }
 
-function loginsOf({ identityProviders }: ClusterState): AnswerBody<(typeof listLogins)['responses']> {
+function loginProviders({ identityProviders }: ClusterState): AnswerBody<(typeof listLogins)['responses']> {
   const items = valuesByKey(identityProviders).flatMap(({ name, issuer, login }) =>
     login === undefined ? [] : [{ name, issuer, ...login }],
   );

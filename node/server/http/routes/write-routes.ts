@@ -50,7 +50,7 @@ export function testRunWriteRoutes(core: Core, blobs: ServedBlobs, stored: Store
     handle(createTestRun, async ({ body, identity }) => {
       const { project, key, suite, branch = null, command = null, framework = null, durationMs } = body;
       expectScope(identity, 'jobs:write', project);
-      const links = await linksOf(core, identity, body);
+      const links = await findJobAndPipeline(core, identity, body);
       const origin = {
         project,
         key,
@@ -81,7 +81,7 @@ export function testRunWriteRoutes(core: Core, blobs: ServedBlobs, stored: Store
 }
 
 /** @throws Rejection `notFound` unless the job is in the project of the run and had this attempt */
-async function linksOf(
+async function findJobAndPipeline(
   core: Core,
   { principal }: Identity,
   given: { readonly project: string; readonly job?: string | undefined; readonly attempt?: number | undefined },
@@ -100,11 +100,11 @@ async function linksOf(
   if (attempt !== calling && !job.attempts.some((one) => one.attempt === attempt)) {
     throw new Rejection('notFound', `the job had no attempt ${attempt}`, { field: 'attempt' });
   }
-  return { job: { id, attempt }, pipeline: await pipelineOf(core, job) };
+  return { job: { id, attempt }, pipeline: await findPipeline(core, job) };
 }
 
 /** That of the job, or of the nearest job above it in the same project. */
-async function pipelineOf(core: Core, first: JobView): Promise<GroupId | null> {
+async function findPipeline(core: Core, first: JobView): Promise<GroupId | null> {
   let job: JobView | null = first;
   for (let depth = 0; job?.project === first.project && depth <= LIMITS.childDepth; depth += 1) {
     const group = job.group as GroupId | null;

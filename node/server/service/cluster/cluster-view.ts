@@ -41,7 +41,7 @@ export interface ClusterSources {
 export function describeCluster(sources: ClusterSources): ClusterView {
   const { self, replica } = sources;
   const { consensus, state } = replica;
-  const picture = pictureOf(sources);
+  const picture = memberPicture(sources);
   const { voters, learners, learnersNext } = consensus.configuration;
   const policy = voterPolicyOf(state);
   return {
@@ -56,11 +56,11 @@ export function describeCluster(sources: ClusterSources): ClusterView {
       ...[...learners, ...learnersNext].map((id) => memberView(sources, id, 'learner')),
     ],
     level: levelOf(state),
-    upgrade: upgradeOf(sources),
+    upgrade: describeUpgrade(sources),
     faultTolerance: faultTolerance(picture),
-    warnings: [...clusterWarnings(picture), ...clockWarnings(clocksOf(sources), state.cluster?.clock ?? 0)],
+    warnings: [...clusterWarnings(picture), ...clockWarnings(memberClocks(sources), state.cluster?.clock ?? 0)],
     advice: rootJobsAdvice(sources),
-    nodeWarnings: nodeWarningsOf(sources),
+    nodeWarnings: collectNodeWarnings(sources),
     ...(clusterHas(state, 'backups') && { backups: toBackupsView(state) }),
     settings: {
       voters: policy.voters,
@@ -90,7 +90,7 @@ export function withoutSelf(view: ClusterView): ClusterView {
 }
 
 /** What the clocks of the members show now, as far as they reported it. */
-function clocksOf({ self, positions, now, monotonic }: ClusterSources): ReadonlyMap<NodeId, Timestamp> {
+function memberClocks({ self, positions, now, monotonic }: ClusterSources): ReadonlyMap<NodeId, Timestamp> {
   const others = [...positions].flatMap(([id, { clock }]) =>
     clock === null ? [] : [[id, clock + monotonic] as const],
   );
@@ -98,7 +98,7 @@ function clocksOf({ self, positions, now, monotonic }: ClusterSources): Readonly
 }
 
 /** Sorted by member, so that the order does not depend on who responded first. */
-function nodeWarningsOf({ self, warnings, positions, replica, now }: ClusterSources): NodeWarningView[] {
+function collectNodeWarnings({ self, warnings, positions, replica, now }: ClusterSources): NodeWarningView[] {
   // The warnings about teams concern the whole cluster, but released clients accept new codes only in this list.
   const own = [...teamWarnings(replica.state, now), ...warnings];
   return [[self, { warnings: own }] as const, ...positions]
@@ -116,7 +116,7 @@ function rootJobsAdvice({ self, rootJobs, positions }: ClusterSources): AdviceVi
   return [{ code: 'rootJobs', detail, member: members.length === 1 ? first : null }];
 }
 
-function upgradeOf({ replica: { consensus, state }, report, now }: ClusterSources): ClusterView['upgrade'] {
+function describeUpgrade({ replica: { consensus, state }, report, now }: ClusterSources): ClusterView['upgrade'] {
   if (levelOf(state) >= LATEST_LEVEL) return null;
   const { voters, learners, learnersNext } = consensus.configuration;
   const supports = (id: NodeId): boolean => levelOfVersion(state.nodes.get(id)?.version ?? '') >= LATEST_LEVEL;
@@ -129,7 +129,7 @@ function upgradeOf({ replica: { consensus, state }, report, now }: ClusterSource
 }
 
 /** Uses the report of the leader if there is one, else the connections of this node. */
-export function pictureOf({
+export function memberPicture({
   self,
   replica,
   connected,
@@ -159,7 +159,7 @@ function memberView(sources: ClusterSources, id: NodeId, role: MemberView['role'
   const isHere = id === self;
   const reported = report?.members.find((member) => member.id === id);
   const position = isHere ? { commitIndex: consensus.commitIndex, appliedIndex: applier.applied } : positions.get(id);
-  const isAlive = pictureOf(sources).isAlive(id);
+  const isAlive = memberPicture(sources).isAlive(id);
   const heardMsAgo = isHere || positions.has(id) ? 0 : (reported?.heardMsAgo ?? null);
   return {
     id,
@@ -171,13 +171,13 @@ function memberView(sources: ClusterSources, id: NodeId, role: MemberView['role'
     wish: desiredRoleOf(state, id),
     commitIndex: position?.commitIndex ?? null,
     appliedIndex: position?.appliedIndex ?? null,
-    lag: lagOf(sources, id),
+    lag: replicationLag(sources, id),
     lastSeen: heardMsAgo === null ? null : new Date(now - heardMsAgo).toISOString(),
   };
 }
 
 /** Entries of the leader's log that the member does not hold; null when the leader was not asked. */
-function lagOf({ replica, report }: ClusterSources, id: NodeId): number | null {
+function replicationLag({ replica, report }: ClusterSources, id: NodeId): number | null {
   if (report === null) return null;
   if (id === replica.consensus.leader) return 0;
   const member = report.members.find((reported) => reported.id === id);

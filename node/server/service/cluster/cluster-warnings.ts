@@ -127,7 +127,7 @@ function roomWarnings({ isHeldByParents }: MemberPicture): WarningView[] {
   return [{ code: 'heldByParents', detail, member: null }];
 }
 
-interface Offer {
+interface IsolationOffer {
   readonly pool: string | undefined;
   /** Undefined: all. */
   readonly projects: readonly string[] | undefined;
@@ -142,7 +142,7 @@ export function teamWarnings(state: ClusterState, now: Timestamp): NodeWarning[]
     ({ scopes, expiresAt }) => !allows(scopes, 'jobs:write') && (expiresAt ?? Infinity) > now,
   );
   return SEPARATED.flatMap((isolation) => {
-    const offers = offersOf(state, isolation);
+    const offers = isolationOffers(state, isolation);
     const lacks = (grant: Grant): boolean => neededBy(grant) === isolation && !offers.some((one) => serves(one, grant));
     const count = tokens.filter(({ grants = [] }) => grants.some(lacks)).length;
     if (count === 0) return [];
@@ -159,7 +159,7 @@ function neededBy({ scopes, isolation = SEPARATED }: Grant): Isolation | null {
 }
 
 /** Without duplicates, since thousands of workers may be alike. */
-function offersOf({ runners, pools }: ClusterState, isolation: Isolation): readonly Offer[] {
+function isolationOffers({ runners, pools }: ClusterState, isolation: Isolation): readonly IsolationOffer[] {
   const machines = [
     ...[...runners.values()].filter(({ state }) => state !== 'lost'),
     ...poolsServing(pools.values(), undefined).map((pool) => ({ ...declaredBy(pool), worker: pool.settings })),
@@ -171,7 +171,7 @@ function offersOf({ runners, pools }: ClusterState, isolation: Isolation): reado
 }
 
 /** Both sides may have patterns. One common project is enough. */
-function serves({ pool, projects }: Offer, grant: Grant): boolean {
+function serves({ pool, projects }: IsolationOffer, grant: Grant): boolean {
   if (grant.pools !== undefined && (pool === undefined || !grant.pools.includes(pool))) return false;
   if (projects === undefined) return true;
   return grant.projects.some((one) => isAmong(projects, one)) || projects.some((one) => isAmong(grant.projects, one));
@@ -193,17 +193,17 @@ export function clockWarnings(clocks: ReadonlyMap<NodeId, Timestamp>, logged: Ti
   for (const [member, shown] of [...clocks].toSorted(byKey)) {
     const difference = shown - usual;
     if (Math.abs(difference) < CLOCK_WRONG_FROM_MS) continue;
-    const detail = `the clock of ${member} is ${describe(difference)} those of other members: synchronise the clocks, for example with NTP`;
+    const detail = `the clock of ${member} is ${describeClockOffset(difference)} those of other members: synchronise the clocks, for example with NTP`;
     warnings.push({ code: 'clockWrong', detail, member });
   }
   if (logged - usual > SET_BACK_FROM_MS) {
-    const detail = `the time of the cluster is ${describe(logged - usual)} the clocks of its members, because one was wrong: schedules and jobs with notBefore start early`;
+    const detail = `the time of the cluster is ${describeClockOffset(logged - usual)} the clocks of its members, because one was wrong: schedules and jobs with notBefore start early`;
     warnings.push({ code: 'clockWrong', detail, member: null });
   }
   return warnings;
 }
 
-function describe(difference: number): string {
+function describeClockOffset(difference: number): string {
   const seconds = Math.round(Math.abs(difference) / 1000);
   return `${formatDuration(seconds * 1000)} ${difference > 0 ? 'ahead of' : 'behind'}`;
 }

@@ -49,7 +49,7 @@ export class LoadFiles {
     const minutes: LoadMinute[] = [];
     for (const name of await this.#removeOld(now)) {
       const lines = (await readFile(join(this.#folder, name), 'utf8')).split('\n');
-      minutes.push(...lines.flatMap((line) => minuteOf(line) ?? []));
+      minutes.push(...lines.flatMap((line) => parseMinute(line) ?? []));
     }
     return minutes;
   }
@@ -75,7 +75,7 @@ export class LoadFiles {
   }
 }
 
-function minuteOf(line: string): LoadMinute | null {
+function parseMinute(line: string): LoadMinute | null {
   try {
     return line === '' ? null : loadMinute.parse(JSON.parse(line));
   } catch {

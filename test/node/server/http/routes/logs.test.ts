@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SharedLimit } from '../../../../../node/platform/shared-limit.ts';
-import { eventStream } from '../../../../../node/server/http/routes/logs.ts';
+import { encodeLogEvents } from '../../../../../node/server/http/routes/logs.ts';
 import type { LogEvent } from '../../../../../src/api/views/views.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
@@ -225,7 +225,7 @@ describe('the log as events', () => {
   it('has periodic comments while there is no output', async () => {
     const log = live();
     const abort = new AbortController();
-    const stream = eventStream(log.follow(null, abort.signal), abort.signal, { encoding: 'text', heartbeatMs: 5 });
+    const stream = encodeLogEvents(log.follow(null, abort.signal), abort.signal, { encoding: 'text', heartbeatMs: 5 });
     expect((await stream.next()).value).toBe(': alive\n\n');
     expect((await stream.next()).value).toBe(': alive\n\n');
     log.give(event('late'));
@@ -238,7 +238,7 @@ describe('the log as events', () => {
 
 async function textsOf(events: AsyncIterable<LogEvent>): Promise<readonly string[]> {
   const texts: string[] = [];
-  for await (const piece of eventStream(events, new AbortController().signal, { encoding: 'text' })) {
+  for await (const piece of encodeLogEvents(events, new AbortController().signal, { encoding: 'text' })) {
     for (const [, data = ''] of Buffer.from(piece)
       .toString()
       .matchAll(/event: log\ndata: (.*)\n\n/g)) {
