@@ -3,7 +3,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { type OutputChunk, type Plugin, rolldown } from 'rolldown';
-import type { ConsoleBundle } from '../node/server/http/routes/console.ts';
+import type { ConsoleBundle } from '../node/server/http/routes/console-files.ts';
 
 /** Bundles the web console for browsers. As a program, it prints the bundle as JSON. */
 

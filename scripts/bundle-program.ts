@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { copyFile, cp, mkdir, realpath, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import { type OutputOptions, type Plugin, rolldown } from 'rolldown';
-import { CONSOLE_BUNDLE } from '../node/server/http/routes/console.ts';
+import { CONSOLE_BUNDLE } from '../node/server/http/routes/console-files.ts';
 import { bundleConsole } from './bundle-console.ts';
 
 /**

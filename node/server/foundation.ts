@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import type { PrivateKey } from '@libp2p/interface';
 import type { Logger } from 'pino';
 import type { Gauge, Registry } from 'prom-client';
@@ -7,7 +8,7 @@ import { loadNodeKey } from '../platform/libp2p/identity.ts';
 import { NodeWarnings } from '../platform/node-warnings.ts';
 import { removeInterrupted } from '../runner/attempts/recover.ts';
 import { removeFolder } from '../worker/images/own-user-namespace.ts';
-import { findCluster, type Founding, introduce } from './cluster/founding.ts';
+import { findCluster, type Founding, initialConfiguration, introduce } from './cluster/founding.ts';
 import type { KnownMembers } from './cluster/membership.ts';
 import { expectNotRemoved } from './cluster/removal.ts';
 import type { NodeConfig } from './config/config.ts';
@@ -17,10 +18,16 @@ import { createPeerNetwork } from './p2p/host.ts';
 import type { PeerNetwork } from './p2p/network.ts';
 import { Reactions } from './reactions.ts';
 import { expectNotWrong } from './recovery/wrong-state.ts';
+import { raftOptions, REPLICA_LIMITS, REPLICA_TIMES } from './replica/limits.ts';
+import { registerReplicaMetrics } from './replica/metrics.ts';
+import { Replica } from './replica/replica.ts';
 import { SYSTEM_RUNTIME } from './replica/runtime.ts';
 import { type DataFolder, openDataFolder } from './storage/data-folder.ts';
 import { LogRoom } from './storage/log-room.ts';
+import { openLogStore } from './storage/log-store.ts';
 import { PREVIOUS_SETTINGS_FILE, type SecretName, SETTINGS_FILE } from './storage/node-files.ts';
+import { createSnapshotInbox } from './storage/snapshot-inbox.ts';
+import { openStateStore } from './storage/state-store.ts';
 
 /** The dependencies that all parts of a running node share. */
 export interface Foundation {
@@ -99,4 +106,30 @@ export async function storeSettings({ config, folder }: Pick<Foundation, 'config
   // In this order, so that a crash never leaves weaker settings without their warnings.
   await store(PREVIOUS_SETTINGS_FILE, config.history.previous);
   await store(SETTINGS_FILE, config.history.next);
+}
+
+export async function openReplica(foundation: Foundation, shutdown: AsyncDisposableStack): Promise<Replica> {
+  const { folder, room, network, config, clock, logger, registry, reactions, introduced } = foundation;
+  const self = network.self;
+  const log = await openLogStore(folder.parts.log, {
+    expected: folder.format.nodeId === null ? 'any' : 'existing',
+    ensureRoom: room.ensure,
+  });
+  await folder.bindNode(self);
+  const store = await openStateStore(folder.parts.state, log.loaded.snapshot?.index ?? 0, room.ensure);
+  const inbox = createSnapshotInbox(folder.parts.state, room.ensure);
+  const session = randomBytes(9).toString('base64url');
+  const replica = await Replica.open(
+    { self, session, log, store, inbox, network, logger, runtime: { ...SYSTEM_RUNTIME, date: () => clock.now() } },
+    {
+      timing: config.timing,
+      raft: raftOptions(config.timing),
+      initial: initialConfiguration(self, introduced),
+      limits: REPLICA_LIMITS,
+      times: REPLICA_TIMES,
+    },
+    reactions,
+  );
+  registerReplicaMetrics(registry, replica, log);
+  return shutdown.adopt(replica, (opened) => opened.close());
 }

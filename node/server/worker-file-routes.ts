@@ -11,8 +11,7 @@ import { parseFileName } from '../../src/content/cas/digest.ts';
 import { SharedLimit } from '../platform/shared-limit.ts';
 import { FILE_CALLS, FILES_PATH, readRequest, REQUESTS_MAX, uploadOwner } from '../worker/protocol/files.ts';
 import { readChunks, readText } from './http/requests/body.ts';
-import { readBearerToken } from './http/requests/guard.ts';
-import { type Answer, handle, json, type Route, type RouteProtocol } from './http/requests/route.ts';
+import { type Answer, handle, json, readBearerToken, type Route, type RouteProtocol } from './http/requests/route.ts';
 import type { WorkerIdentity } from './identity/worker-credentials.ts';
 import type { WorkerFiles } from './workers/worker-files.ts';
 

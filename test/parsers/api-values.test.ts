@@ -16,9 +16,9 @@ import { subordinateIdsOf } from '../../node/runner/isolation/users/user-namespa
 import { splitLabels } from '../../node/server/config/sources.ts';
 import { CronLines } from '../../node/server/cron/cron-line.ts';
 import { splitBatch } from '../../node/server/http/batch/batch-splitter.ts';
-import { readBearerToken } from '../../node/server/http/requests/guard.ts';
 import { readIdempotencyKey } from '../../node/server/http/requests/idempotency-key.ts';
 import { HttpError } from '../../node/server/http/requests/problem.ts';
+import { readBearerToken } from '../../node/server/http/requests/route.ts';
 import { checkPreconditions, parseRange } from '../../node/server/http/routes/blobs.ts';
 import { JobTokens } from '../../node/server/identity/job-tokens.ts';
 import { formatToken, makeToken, parseToken } from '../../node/server/identity/token-service.ts';

@@ -8,8 +8,13 @@ import { IMAGE_SPACE, permitNames } from '../../../src/content/content-name.ts';
 import { isRegistry } from '../../../src/content/images/image-name.ts';
 import type { Repository } from '../../../src/content/images/repository.ts';
 import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
-import { readBearerToken } from '../../server/http/requests/guard.ts';
-import { type Answer, handle, type Route, type RouteProtocol } from '../../server/http/requests/route.ts';
+import {
+  type Answer,
+  handle,
+  readBearerToken,
+  type Route,
+  type RouteProtocol,
+} from '../../server/http/requests/route.ts';
 import { deleteBlob, getBlob } from './blobs.ts';
 import { listReferrers, listRepositories, listTags } from './listing.ts';
 import { deleteManifest, getManifest, putManifest } from './manifests.ts';

@@ -1,29 +1,16 @@
 import { join, resolve } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import {
-  type Address,
-  formatAddress,
-  interfaceAddresses,
-  isLoopback,
-  sameAddress,
-} from '../../platform/net/address.ts';
+import { formatAddress, isLoopback, sameAddress } from '../../platform/net/address.ts';
 import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
 import { namedEngines } from '../../pools/engines.ts';
 import { SETTINGS_FILE } from '../storage/node-files.ts';
+import { defaultBulkAddress, resolveAddresses, withIpv4Fallback } from './addresses.ts';
 import { DEFAULT_TIMING, type NodeConfig, type SettingsHistory, type TimingConfig, DEFAULT_COPIES } from './config.ts';
-import { readLastStart, resolveAddress, type ServiceName, withLastSettings } from './last-settings.ts';
+import { withLastSettings } from './last-settings.ts';
 import { refuse, runnerOf } from './runner-settings.ts';
 import { FLAG_OF, type RawSettings, type Settings } from './settings.ts';
 import { checkEnvironment, checkFile, checkFlags, mergeSources } from './sources.ts';
-
-export const DEFAULT_ADDRESSES: Readonly<Record<ServiceName, Address>> = {
-  http: { host: '127.0.0.1', port: 8750 },
-  p2p: { host: '127.0.0.1', port: 8751 },
-  grpc: { host: '127.0.0.1', port: 8752 },
-};
-
-const BULK_PORT = 8753;
 
 export interface ConfigRequest {
   readonly mode: NodeConfig['mode'];
@@ -101,28 +88,6 @@ async function buildConfig(
   };
   checkTogether(config);
   return config;
-}
-
-async function resolveAddresses(settings: Settings, dataDir: string): Promise<Pick<NodeConfig, ServiceName>> {
-  const last = await readLastStart(dataDir);
-  const addressOf = async (name: ServiceName) => {
-    const wanted = settings[name] && withIpv4Fallback(settings[name]);
-    return await resolveAddress(wanted, last[name] && withIpv4Fallback(last[name]), DEFAULT_ADDRESSES[name]);
-  };
-  return { http: await addressOf('http'), p2p: await addressOf('p2p'), grpc: await addressOf('grpc') };
-}
-
-/** `::` means all addresses, also where IPv6 is disabled and the system may refuse to bind it. */
-function withIpv4Fallback(address: Address): Address {
-  if (address.host !== '::') return address;
-  const found = interfaceAddresses();
-  const lacksIpv6 = found.length > 0 && !found.some(({ family, scopeid }) => family === 'IPv6' && scopeid === 0);
-  return lacksIpv6 ? { ...address, host: '0.0.0.0' } : address;
-}
-
-/** Uses the host of the p2p address. Members learn the port from this node, so it may change at each start. */
-function defaultBulkAddress(p2p: Address): Address {
-  return { host: p2p.host, port: p2p.port === DEFAULT_ADDRESSES.p2p.port ? BULK_PORT : 0 };
 }
 
 function resolveTiming(settings: Settings): TimingConfig {

@@ -5,7 +5,8 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { HttpError } from './requests/problem.ts';
 import type { Route, RouteProtocol } from './requests/route.ts';
 import type { Exchange, Serving } from './requests/serve.ts';
-import { ConsoleFiles, consoleRoutes, ENTRANCE, isAtEntrance } from './routes/console.ts';
+import { ConsoleFiles } from './routes/console-files.ts';
+import { consoleRoutes, ENTRANCE, isAtEntrance } from './routes/console.ts';
 
 const MAX_PARAM_LENGTH = 512;
 /** A type and a subtype, before any parameters (RFC 9110, 8.3.1). */

@@ -10,7 +10,8 @@ import type { RunnerRecord } from '../../../src/state/tables/records.ts';
 import type { Renewal } from '../p2p/dispatch-messages.ts';
 import type { Replica } from '../replica/replica.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
-import { AttemptLeases, Expiries } from './attempt-leases.ts';
+import { AttemptLeases } from './attempt-leases.ts';
+import { Expiries } from './expiries.ts';
 import { LEADER_LIMITS, LEADER_TIMES } from './limits.ts';
 
 /** If a review is later than this, the process was suspended and this node may no longer be the leader. */

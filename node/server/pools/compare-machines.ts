@@ -1,4 +1,3 @@
-import { backoffMs } from '../../../src/base/backoff.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
@@ -11,7 +10,7 @@ import type { MachineChange } from '../../../src/state/commands/machines.ts';
 import type { RunnerRecord } from '../../../src/state/tables/records.ts';
 import type { Driver, EngineMachine } from '../../pools/driver.ts';
 import { DEADLINE_MARGIN_MS } from '../../worker/remote/worker-config.ts';
-import { MANAGER_LIMITS, MANAGER_TIMES, PAUSES } from './limits.ts';
+import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
 
 const HAS_LEFT = 'its worker has left: ';
 
@@ -335,57 +334,4 @@ function withEngineMessage(reason: string, sources: readonly { readonly message?
 export interface Failure extends Pick<PoolProblem, 'kind' | 'message'> {
   /** `list`: it is over when a list no longer shows it. `job`: a job may have caused it, so it must not delay others. */
   readonly source: 'list' | 'job' | 'other';
-}
-
-/** Failures during a pause began before it, so ten machines that fail together count once. */
-export function afterFailure(
-  problem: PoolProblem | null,
-  { kind, message, source }: Failure,
-  now: Timestamp,
-): PoolProblem {
-  if (problem !== null && now < problem.retryAt) return problem;
-  const before = problem?.failures ?? 0;
-  if (source === 'job')
-    return problem !== null && before > 0
-      ? problem
-      : { kind, message, since: problem?.since ?? now, failures: 0, retryAt: now };
-  const retryAt = now + backoffMs(before, PAUSES[kind]);
-  return { kind, message, since: problem?.since ?? now, failures: before + 1, retryAt };
-}
-
-export interface Evidence {
-  readonly now: Timestamp;
-  readonly machines: readonly WatchedMachine[];
-  readonly jobsPerMachine: number | undefined;
-  /** Machines end under their jobs, so one that lasts proves nothing. */
-  readonly needsJob: boolean;
-  /** When the engine was last asked for a list, if it answered. */
-  readonly listedAt: Timestamp | null;
-}
-
-/** Whether the pool has shown since its last failure that it works, or has had no reason to fail for a long time. */
-export function isSolved(
-  problem: PoolProblem,
-  { now, machines, listedAt, needsJob, jobsPerMachine = Infinity }: Evidence,
-): boolean {
-  if (listedAt === null) return false;
-  const failedAt =
-    problem.retryAt - (problem.failures === 0 ? 0 : backoffMs(problem.failures - 1, PAUSES[problem.kind]));
-  const states = new Set(machines.map(({ machine }) => machine.state));
-  if (problem.kind === 'unreachable' && listedAt >= problem.retryAt && !states.has('requested')) return true;
-  const isSick = machines.some(
-    ({ machine, runner }) => runner !== undefined && (runner.paused ?? machine.lacks) !== undefined,
-  );
-  const isQuiet = !isSick && !states.has('requested') && !states.has('starting');
-  if (isQuiet && now - problem.retryAt >= MANAGER_TIMES.problemKeptMs) return true;
-  return machines.some(({ machine, runner, notes }) => {
-    const { requestedAt, joinedAt, lostAt, lacks, hasWorked, attempts = 0, lastEndedAt = 0 } = machine;
-    if (joinedAt === undefined) return false;
-    // Any machine can show that a job was at fault, but only a new one that machines start.
-    if ((problem.failures === 0 ? Math.max(joinedAt, lastEndedAt) : requestedAt) < failedAt) return false;
-    if (problem.kind !== 'machine') return true;
-    if (needsJob || lostAt !== undefined || lacks !== undefined || notes.pauses !== undefined) return false;
-    if (hasWorked === true || attempts >= jobsPerMachine) return true;
-    return runner !== undefined && now - joinedAt >= PROVEN_MS;
-  });
 }

@@ -12,17 +12,11 @@ import type { RunnerRecord, WorkerCredentialRecord } from '../../../src/state/ta
 import type { MachineRequest } from '../../pools/driver.ts';
 import type { Replica } from '../replica/replica.ts';
 import { Casualties } from './casualties.ts';
-import {
-  afterFailure,
-  compareMachines,
-  type Failure,
-  isSolved,
-  type Step,
-  type WatchedMachine,
-} from './compare-machines.ts';
+import { compareMachines, type Failure, type Step, type WatchedMachine } from './compare-machines.ts';
 import { EngineCalls } from './engine-calls.ts';
 import type { EngineLink } from './engine-link.ts';
 import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
+import { afterFailure, isSolved } from './pool-problem.ts';
 
 export interface PoolManagerDependencies {
   readonly replica: Pick<Replica, 'state' | 'propose' | 'barrier'>;

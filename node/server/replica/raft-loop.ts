@@ -10,7 +10,7 @@ import type { PeerNetwork } from '../p2p/network.ts';
 import { decodeMessage, encodeMessage } from '../p2p/raft-codec.ts';
 import type { LogStore } from '../storage/ports.ts';
 import type { Runtime } from './runtime.ts';
-import { TickClock, TickWatch } from './tick-clock.ts';
+import { TickClock, TickWatch } from './ticks.ts';
 
 /** The part of the election timeout that may pass after a message of the leader before a follower wakes up. */
 const UNWATCHED_SHARE = 0.6;

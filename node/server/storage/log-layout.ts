@@ -1,7 +1,6 @@
 import { z } from 'zod';
-import type { Configuration, Index, NodeId, SnapshotMeta, Term } from '../../../raft/types.ts';
+import type { Configuration, Index, NodeId, SnapshotMeta } from '../../../raft/types.ts';
 import { Fault } from '../../../src/base/errors.ts';
-import { readIfPresent, writeDurably } from '../../platform/fs/durable-file.ts';
 import { configurationSchema } from './block-codec.ts';
 import { seal, unseal } from './sealed.ts';
 
@@ -93,37 +92,4 @@ export function decodeHead(bytes: Uint8Array): Head {
 
 export function decodeSnapshot(bytes: Uint8Array): SnapshotMeta {
   return unseal(bytes, snapshotSchema, "the log's snapshot record");
-}
-
-/**
- * A second copy of term and vote. LevelDB skips damaged records of its write-ahead log without an error, and voting
- * twice in one term breaks consensus. The file is written after the database, so it is never newer than an undamaged
- * one.
- */
-export interface VoteFile {
-  read(): Promise<Ballot | null>;
-  write(ballot: Ballot): Promise<void>;
-}
-
-export interface Ballot {
-  readonly term: Term;
-  readonly vote: NodeId | null;
-}
-
-const ballotSchema = z.strictObject({
-  term: z.int().nonnegative(),
-  vote: z
-    .string()
-    .transform((id) => id as NodeId)
-    .nullable(),
-});
-
-export function voteFileAt(path: string): VoteFile {
-  return {
-    async read() {
-      const bytes = await readIfPresent(path);
-      return bytes && unseal(bytes, ballotSchema, 'the vote file');
-    },
-    write: ({ term, vote }) => writeDurably(path, seal({ term, vote }), 0o600),
-  };
 }

@@ -3,7 +3,6 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { Database } from '../../platform/fs/database.ts';
 import { decodeBlock } from './block-codec.ts';
 import {
-  type Ballot,
   blockKey,
   BLOCKS_END,
   configurationKey,
@@ -18,6 +17,7 @@ import {
   indexOfKey,
   SNAPSHOT_KEY,
 } from './log-layout.ts';
+import type { Ballot } from './vote-file.ts';
 
 export interface Block {
   readonly first: Index;

@@ -9,12 +9,12 @@ import { type Database, openDatabase } from '../../platform/fs/database.ts';
 import { removeTemporaryFiles, syncFolder } from '../../platform/fs/durable-file.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { buildChange, type Log, type LogChange, settle } from './log-change.ts';
-import { type VoteFile, voteFileAt } from './log-layout.ts';
 import { type LoadedLog, loadLog } from './log-load.ts';
 import { type LogWrite, planWrites, writeBytes } from './log-plan.ts';
 import { createPurge, type Purge } from './log-purge.ts';
 import { ANY_ROOM, type EnsureRoom } from './log-room.ts';
 import type { LogStore } from './ports.ts';
+import { type VoteFile, voteFileAt } from './vote-file.ts';
 
 export interface LogStoreOptions {
   /** Waiting writes are combined into one batch up to this many bytes of entries. */

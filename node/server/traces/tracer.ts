@@ -8,8 +8,9 @@ import type { ChangeEvent } from '../../../src/state/apply.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import { createLru } from '../../platform/lru.ts';
-import { attemptSpans, type BuildName, buildName, jobSpan, lastWaitSpan, type Seen, TraceIds } from './job-spans.ts';
+import { attemptSpans, jobSpan, lastWaitSpan, type Seen } from './job-spans.ts';
 import type { Span } from './span.ts';
+import { buildName, type BuildName, TraceIds } from './trace-ids.ts';
 import type { Sampler } from './trace-settings.ts';
 
 /** A build that reports no end counts as ended when no action has ended and no event has arrived for this long. */

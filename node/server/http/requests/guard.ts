@@ -119,14 +119,3 @@ function originHost(origin: string): string | null {
 function bracketed(host: string): string {
   return isIP(host) === 6 ? `[${host}]` : host.toLowerCase();
 }
-
-const AUTHORIZATION_LENGTH = 4096;
-
-/** The token in an Authorization header; null when the client sent no credentials. @throws Rejection `unauthenticated` */
-export function readBearerToken(header: string | undefined): string | null {
-  if (header === undefined) return null;
-  const match = header.length <= AUTHORIZATION_LENGTH ? /^Bearer +(\S+)$/i.exec(header) : null;
-  if (match?.[1] === undefined)
-    throw new Rejection('unauthenticated', 'the Authorization header must be a Bearer token');
-  return match[1];
-}

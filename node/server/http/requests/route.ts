@@ -1,8 +1,9 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { z } from 'zod';
+import type { Identity } from '../../../../src/access/auth.ts';
 import type { AnswerBody, Endpoint, EndpointInput, Method, Responses } from '../../../../src/api/endpoints/endpoint.ts';
 import type { Problem } from '../../../../src/api/views/views.ts';
-import type { Identity } from '../../../../src/access/auth.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 
 export interface RouteInput<Params, Query, Body> extends EndpointInput<Params, Query, Body> {
   readonly identity: Identity;
@@ -90,4 +91,15 @@ export function handle<
 
 export function json<Body>(body: Body): Answer<Body> {
   return { kind: 'json', status: 200, body };
+}
+
+const AUTHORIZATION_LENGTH = 4096;
+
+/** The token in an Authorization header; null when the client sent no credentials. @throws Rejection `unauthenticated` */
+export function readBearerToken(header: string | undefined): string | null {
+  if (header === undefined) return null;
+  const match = header.length <= AUTHORIZATION_LENGTH ? /^Bearer +(\S+)$/i.exec(header) : null;
+  if (match?.[1] === undefined)
+    throw new Rejection('unauthenticated', 'the Authorization header must be a Bearer token');
+  return match[1];
 }

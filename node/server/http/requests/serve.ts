@@ -16,11 +16,11 @@ import type { Core } from '../../service/core.ts';
 import { Admission } from './admission.ts';
 import { discardAnswer, sendAnswer, sendText } from './answer.ts';
 import { checkMediaType, hasBody, readText } from './body.ts';
-import { readBearerToken, type Guard } from './guard.ts';
+import type { Guard } from './guard.ts';
 import type { HttpMetrics } from './http-metrics.ts';
 import { isInternal, problemHeaders, problemOf } from './problem.ts';
 import { refusedRequest } from './refused-request.ts';
-import { needsQuorum, type Route, type RouteProtocol } from './route.ts';
+import { needsQuorum, readBearerToken, type Route, type RouteProtocol } from './route.ts';
 import { isSessionKey, tokenOfSession } from './session-cookie.ts';
 import { isUpgrade, tokenOfWebSocket } from './web-socket.ts';
 

@@ -8,8 +8,8 @@ import { type EventPosition, formatPosition, parsePosition } from '../../../../s
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
+import { projectFilter } from '../../service/access/project-access.ts';
 import type { Core } from '../../service/core.ts';
-import { projectFilter } from '../requests/project-filter.ts';
 import { handle, type Route } from '../requests/route.ts';
 import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
 

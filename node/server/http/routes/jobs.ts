@@ -1,4 +1,5 @@
 import type { Identity } from '../../../../src/access/auth.ts';
+import { submitToGroup, waitForGroup } from '../../../../src/api/endpoints/groups.ts';
 import {
   cancelJob,
   deleteJob,
@@ -13,21 +14,22 @@ import {
   submitJob,
   waitForJob,
 } from '../../../../src/api/endpoints/jobs.ts';
+import { listPipelineJobs, playPipeline, retryPipeline } from '../../../../src/api/endpoints/pipelines.ts';
 import { toJobTimesView } from '../../../../src/api/views/job-times-view.ts';
 import type { JobView } from '../../../../src/api/views/job-view.ts';
 import { toPlatformView } from '../../../../src/api/views/runner-view.ts';
 import type { Page } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { JobId } from '../../../../src/base/ids.ts';
+import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
 import { capacityFor } from '../../../../src/state/admission/capacity-for.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
+import { projectFilter, onlyProject } from '../../service/access/project-access.ts';
 import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
-import { projectFilter, onlyProject } from '../requests/project-filter.ts';
 import { type Answer, handle, json, type Route, type RouteInput } from '../requests/route.ts';
 
 export function jobRoutes(core: Core): readonly Route[] {
@@ -67,7 +69,7 @@ export function jobRoutes(core: Core): readonly Route[] {
   ];
 }
 
-export async function submitOne(
+async function submitOne(
   core: Core,
   spec: JobSpec,
   { identity, headers }: Pick<RouteInput<unknown, unknown, unknown>, 'identity' | 'headers'>,
@@ -131,4 +133,44 @@ async function listFor(
   const project = filter.project ?? onlyProject(identity, 'jobs:read');
   const wanted = { filter: project === undefined ? filter : { ...filter, project }, limit, cursor: cursor ?? null };
   return await core.jobs.list({ ...wanted, ...projectFilter(identity, 'jobs:read') }, consistency);
+}
+
+export function groupRoutes(core: Core): readonly Route[] {
+  return [
+    handle(
+      submitToGroup,
+      async ({ params, body, ...request }) => await submitOne(core, inGroup(body, params.id), request),
+    ),
+    handle(waitForGroup, async ({ params, query, signal }) => {
+      const abort = signal();
+      const group = await core.groups.wait(params.id, query.timeout, abort).catch((error: unknown) => {
+        abort.throwIfAborted();
+        throw error;
+      });
+      return json(group);
+    }),
+  ];
+}
+
+/** @throws Rejection `invalidRequest` for a spec that names another group */
+function inGroup(spec: JobSpec, group: GroupId): JobSpec {
+  if (spec.group !== undefined && spec.group !== group) {
+    throw new Rejection('invalidRequest', 'group: differs from the group in the path', { field: 'group' });
+  }
+  return { ...spec, group };
+}
+
+/** The endpoints of pipelines that need the plan, which only the pipeline thread reads. */
+export function pipelineRoutes(core: Core): readonly Route[] {
+  return [
+    handle(listPipelineJobs, async ({ identity, params, query, signal }) =>
+      json(await core.pipelines().listJobs(identity, params.id, query, signal())),
+    ),
+    handle(playPipeline, async ({ identity, params, body: { job, variables = {} }, signal }) =>
+      json(await core.pipelines().decide(identity, params.id, { kind: 'play', job, variables }, signal())),
+    ),
+    handle(retryPipeline, async ({ identity, params, body: { jobs = null }, signal }) =>
+      json(await core.pipelines().decide(identity, params.id, { kind: 'retry', jobs }, signal())),
+    ),
+  ];
 }

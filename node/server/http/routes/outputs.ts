@@ -12,8 +12,7 @@ import type { Outputs } from '../../../../src/jobs/job.ts';
 import { readDirectory } from '../../../blobs/trees/read-directory.ts';
 import type { Core } from '../../service/core.ts';
 import { type Answer, handle, json, type Route } from '../requests/route.ts';
-import { serveBlob, type ServedBlobs } from './blobs.ts';
-import { throwGone } from './throw-gone.ts';
+import { serveBlob, type ServedBlobs, throwGone } from './blobs.ts';
 
 /** Folders and entries that are read before the event loop may serve other requests. */
 const STEPS_PER_TURN = 1000;

@@ -17,9 +17,9 @@ import { defaultProject } from '../../../../src/projects/project-names.ts';
 import { nameOfSchedule, type Schedule } from '../../../../src/schedules/schedule.ts';
 import { findNamed } from '../../../../src/state/access/projects.ts';
 import type { FullName } from '../../../../src/state/tables/project-table.ts';
+import { projectFilter } from '../../service/access/project-access.ts';
 import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
-import { projectFilter } from '../requests/project-filter.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 
 interface NamingRequest {

@@ -1,9 +1,12 @@
-import { newId } from '../../../platform/new-id.ts';
 import { allows } from '../../../../src/access/auth.ts';
-import type { Endpoint, StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
-import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import { allowsIn } from '../../../../src/access/grants.ts';
+import type { Endpoint, StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
+import { ENDPOINTS } from '../../../../src/api/endpoints/table.ts';
+import type { Consistency } from '../../../../src/api/fields/fields.ts';
+import { type ProjectView, withInputs } from '../../../../src/api/views/project-view.ts';
+import type { Page } from '../../../../src/api/views/views.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
+import { newId } from '../../../platform/new-id.ts';
 import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
 import { type Answer, json, type Route } from '../requests/route.ts';
@@ -49,4 +52,27 @@ function commandAnswer(
   const isNew = 201 in endpoint.responses && moment.result.existed !== true;
   const headers = endpoint.location === undefined ? {} : { headers: { location: endpoint.location(body) } };
   return { kind: 'json', status: isNew ? 201 : 200, body, ...headers };
+}
+
+/** Adds the size of the inputs to what the endpoints of projects answer from the state, which does not know it. */
+export function projectRoutes(core: Pick<Core, 'state' | 'sealer' | 'storage'>): readonly Route[] {
+  return ENDPOINTS.filter(({ path }) => path.startsWith('/v1/projects')).map((endpoint): Route => {
+    const route = stateRoute(core, endpoint);
+    return {
+      ...route,
+      async handle(input) {
+        const answer = await route.handle(input);
+        if (answer.kind !== 'json') return answer;
+        const body = answer.body as ProjectView | Page<ProjectView>;
+        const views = 'items' in body ? body.items : [body];
+        const { consistency = 'linearizable' } = (input.query ?? {}) as { readonly consistency?: Consistency };
+        const inputs = await core.storage.inputsOf(
+          views.map(({ name }) => name),
+          consistency,
+        );
+        const items = views.map((view, at) => withInputs(view, inputs[at] ?? 0));
+        return { ...answer, body: 'items' in body ? { ...body, items } : items[0] };
+      },
+    };
+  });
 }

@@ -12,8 +12,7 @@ import type { Verdict } from '../../../../src/testing/report.ts';
 import { qualifiedName } from '../../../../src/testing/test.ts';
 import { concat } from '../../../blobs/bytes/blob-bytes.ts';
 import { readDirectory } from '../../../blobs/trees/read-directory.ts';
-import type { ServedBlobs } from './blobs.ts';
-import { throwGone } from './throw-gone.ts';
+import { type ServedBlobs, throwGone } from './blobs.ts';
 
 export interface CaseQuery {
   readonly verdict?: readonly Verdict[] | undefined;

@@ -28,8 +28,7 @@ import { defaultProject } from '../../../../src/projects/project-names.ts';
 import { permitControl, usesOf, withCreated } from '../../../../src/state/access/tokens.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { Core } from '../../service/core.ts';
-import { readBearerToken } from '../requests/guard.ts';
-import { handle, json, type Route } from '../requests/route.ts';
+import { handle, json, readBearerToken, type Route } from '../requests/route.ts';
 
 export function tokenRoutes(core: Core): readonly Route[] {
   return [

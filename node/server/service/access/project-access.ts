@@ -1,7 +1,7 @@
-import type { Identity, Scope } from '../../../../src/access/auth.ts';
-import { Rejection, unreachable } from '../../../../src/base/errors.ts';
-import { allowsIn, isVisibleTo } from '../../../../src/access/grants.ts';
+import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
+import { allowsIn, isVisibleTo, type Sees } from '../../../../src/access/grants.ts';
 import { findGroup } from '../../../../src/api/endpoints/groups.ts';
+import { Rejection, unreachable } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { JobStore } from '../jobs/job-store.ts';
@@ -65,4 +65,16 @@ function unknown(target: InProject): Rejection {
     default:
       return unreachable(target);
   }
+}
+
+/** The filter that limits a list to the projects of a token; empty for a token with the scope in the whole cluster. */
+export function projectFilter(identity: Identity, scope: Scope): { readonly sees?: Sees } {
+  return allows(identity.scopes, scope) ? {} : { sees: (project) => allowsIn(identity, scope, project) };
+}
+
+/** The project of a token that is limited to a single one: there is an index of its jobs. */
+export function onlyProject({ scopes, grants = [] }: Identity, scope: Scope): string | undefined {
+  const [project, ...others] = grants.flatMap(({ projects }) => projects);
+  const isOne = !allows(scopes, scope) && others.length === 0 && project?.endsWith('/*') === false;
+  return isOne ? project : undefined;
 }

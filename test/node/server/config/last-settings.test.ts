@@ -2,7 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { NodeConfig } from '../../../../node/server/config/config.ts';
-import { droppedProtections } from '../../../../node/server/config/last-settings.ts';
+import { droppedProtections } from '../../../../node/server/config/dropped-protections.ts';
 import { type ConfigRequest, loadNodeConfig } from '../../../../node/server/config/load-config.ts';
 import type { RawSettings, Settings } from '../../../../node/server/config/settings.ts';
 import { makeCertificate } from '../../../support/certificate.ts';

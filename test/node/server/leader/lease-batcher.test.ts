@@ -1,15 +1,15 @@
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { answerDispatch, type DispatchDependencies } from '../../../../node/server/answer-dispatch.ts';
+import { answerDispatch, type DispatchDependencies } from '../../../../node/server/answer-peers.ts';
 import { LeaseBatcher } from '../../../../node/server/leader/lease-batcher.ts';
 import { Leases } from '../../../../node/server/leader/leases.ts';
 import { LEADER_TIMES } from '../../../../node/server/leader/limits.ts';
 import { SessionLocator } from '../../../../node/server/leader/session-locator.ts';
+import { DISPATCH } from '../../../../node/server/p2p/dispatch-messages.ts';
 import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
 import { I1, TestReplica } from '../../../src/builders.ts';
 import { hostingReplica } from '../hosted/hosting-replica.ts';
-import { DISPATCH } from '../../../../node/server/p2p/dispatch-messages.ts';
 
 const RUNNERS = Array.from({ length: 50 }, (_, n) => ({ runner: `r${n}` as NodeId, incarnation: I1 }));
 const FIRST = { runner: 'r0' as NodeId, incarnation: I1 };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { TickWatch } from '../../../../node/server/replica/tick-clock.ts';
+import { TickWatch } from '../../../../node/server/replica/ticks.ts';
 
 const TICK_MS = 10;
 

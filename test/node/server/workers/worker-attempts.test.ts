@@ -1,13 +1,13 @@
 import { type Duplex, duplexPair } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { encodeFrame } from '../../../../node/runner/protocol/frames.ts';
-import { answerDispatch, type DispatchDependencies } from '../../../../node/server/answer-dispatch.ts';
-import { WorkerAttempts, type WorkerAttemptsDependencies } from '../../../../node/server/workers/worker-attempts.ts';
+import { answerDispatch, type DispatchDependencies } from '../../../../node/server/answer-peers.ts';
 import type { WorkerSession } from '../../../../node/server/workers/gateway.ts';
+import { WorkerAttempts, type WorkerAttemptsDependencies } from '../../../../node/server/workers/worker-attempts.ts';
+import { EXEC } from '../../../../node/worker/exec/exec-here.ts';
 import { processChannel } from '../../../../node/worker/exec/process-channel.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { jobId } from '../../../src/builders.ts';
-import { EXEC } from '../../../../node/worker/exec/exec-here.ts';
 
 const WORKER = 'w-1' as NodeId;
 const KEY = { job: jobId(1), attempt: 1 };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SharedLimit } from '../../../../../node/platform/shared-limit.ts';
-import { encodeLogEvents } from '../../../../../node/server/http/routes/logs.ts';
+import { encodeLogEvents } from '../../../../../node/server/http/routes/log-events.ts';
 import type { LogEvent } from '../../../../../src/api/views/views.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';

@@ -8,8 +8,7 @@ import { harmlessEvent } from '../../../../src/invocations/harmless-event.ts';
 import type { BuildResult, Invocation } from '../../../../src/invocations/invocation.ts';
 import { resultOfEvent } from '../../../../src/invocations/result-of-event.ts';
 import { concat } from '../../../blobs/bytes/blob-bytes.ts';
-import type { ServedBlobs } from '../routes/blobs.ts';
-import { throwGone } from '../routes/throw-gone.ts';
+import { type ServedBlobs, throwGone } from './blobs.ts';
 
 export interface ResultQuery {
   readonly kind?: readonly BuildResult['kind'][] | undefined;

@@ -1,13 +1,16 @@
 import { unreachable } from '../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../src/base/ids.ts';
 import type { NodeWarnings } from '../platform/node-warnings.ts';
+import type { LogReader } from '../runner/protocol/ports.ts';
+import type { InputWaits } from '../worker/files/input-waits.ts';
 import type { BlobClient } from './blobs/blob-client.ts';
 import type { SharedSettings } from './cluster/setting-comparison.ts';
-import { DISPATCH, type DispatchAnswer, type DispatchRequest } from './p2p/dispatch-messages.ts';
-import type { InputWaits } from '../worker/files/input-waits.ts';
 import type { StateComparison } from './cluster/state-comparison.ts';
 import type { LeaderDuties } from './leader/duties.ts';
+import { readGrowth } from './logs/log-mirror.ts';
 import type { KeyService } from './open-keys.ts';
+import { DISPATCH, type DispatchAnswer, type DispatchRequest } from './p2p/dispatch-messages.ts';
+import { encodeLogPiece, OPEN } from './p2p/open-messages.ts';
 import type { PoolChecks } from './pools/pool-checks.ts';
 import type { Replica } from './replica/replica.ts';
 import type { UpgradeService } from './service/cluster/upgrade-service.ts';
@@ -105,6 +108,40 @@ async function handleDispatch(
     case 'reportWrongState':
       comparison.reportHere(request.index, request.majority);
       return null;
+    default:
+      return unreachable(request);
+  }
+}
+
+/** Responds to a member that opens a stream: with a log, or with a snapshot for a follower. */
+export async function* answerOpen(
+  parts: { readonly replica: Replica; readonly reader: LogReader },
+  body: Uint8Array,
+  signal: AbortSignal,
+): AsyncIterable<Uint8Array> {
+  const request = OPEN.decode(body);
+  switch (request.kind) {
+    case 'snapshot':
+      yield* parts.replica.snapshotBytes();
+      return;
+    case 'log': {
+      const { job, attempt, stream, follow, from } = request;
+      let bytesLeft = request.maxBytes ?? Infinity;
+      for await (const piece of parts.reader.read({ job, attempt }, { stream, follow, tail: null, from }, signal)) {
+        yield encodeLogPiece(piece);
+        bytesLeft -= piece.data.length;
+        if (bytesLeft <= 0) return;
+      }
+      return;
+    }
+    case 'logTail': {
+      const { job, attempt, lines } = request;
+      yield OPEN.encodeAnswer('logTail', await parts.reader.tail({ job, attempt }, lines));
+      return;
+    }
+    case 'logGrowth':
+      yield* readGrowth(parts.reader, request.logs, request.maxBytes, signal);
+      return;
     default:
       return unreachable(request);
   }

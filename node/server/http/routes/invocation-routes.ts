@@ -14,10 +14,9 @@ import { harmlessEvent } from '../../../../src/invocations/harmless-event.ts';
 import type { Invocation } from '../../../../src/invocations/invocation.ts';
 import { findNamed } from '../../../../src/state/access/projects.ts';
 import type { Core } from '../../service/core.ts';
-import { resultsPage } from './results-page.ts';
-import type { ServedBlobs } from '../routes/blobs.ts';
 import { handle, type Headers, json, type Route } from '../requests/route.ts';
-import { throwGone } from '../routes/throw-gone.ts';
+import { type ServedBlobs, throwGone } from './blobs.ts';
+import { resultsPage } from './results-page.ts';
 
 interface BuildQuery {
   readonly project?: string | undefined;

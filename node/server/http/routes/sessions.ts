@@ -14,8 +14,8 @@ import type { CallerView } from '../../../../src/api/views/token-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { defaultProject } from '../../../../src/projects/project-names.ts';
 import type { Core } from '../../service/core.ts';
-import { readBearerToken, expectOwnOrigin } from '../requests/guard.ts';
-import { type Answer, handle, json, type Route } from '../requests/route.ts';
+import { expectOwnOrigin } from '../requests/guard.ts';
+import { type Answer, handle, json, readBearerToken, type Route } from '../requests/route.ts';
 import type { HttpLogger } from '../requests/serve.ts';
 import {
   forgetToken,

@@ -2,7 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { ConsoleFiles } from '../../../../../node/server/http/routes/console.ts';
+import { ConsoleFiles } from '../../../../../node/server/http/routes/console-files.ts';
 import { makeMutant } from '../../../../support/mutant.ts';
 
 const PARTS = [

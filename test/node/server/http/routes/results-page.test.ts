@@ -1,6 +1,6 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { describe, expect, it } from 'vitest';
-import { type ResultQuery, resultsPage } from '../../../../../node/server/http/builds/results-page.ts';
+import { type ResultQuery, resultsPage } from '../../../../../node/server/http/routes/results-page.ts';
 import { formatName } from '../../../../../src/content/cas/digest.ts';
 import { at, bytesOf } from '../../../../src/invocations/event-bytes.ts';
 import {

@@ -1,0 +1,98 @@
+import { hash } from 'node:crypto';
+import type { GroupId } from '../../../src/base/ids.ts';
+import type { Job } from '../../../src/jobs/job.ts';
+import { parseTraceparent, type SpanContext } from '../../../src/jobs/traceparent.ts';
+import type { Sampler } from './trace-settings.ts';
+
+export interface BuildName {
+  readonly project: string;
+  readonly name: string;
+}
+
+/** The span of a job itself. */
+export interface JobContext extends SpanContext {
+  readonly parentSpanId: string | null;
+}
+
+export type AttemptPart = 'waiting' | 'fetching inputs' | 'running' | 'storing outputs';
+
+/** The last hexadecimal digits of a trace id, which decide whether it is sampled. A number holds them exactly. */
+const SAMPLED_DIGITS = 13;
+
+/**
+ * Derives the ids of traces and spans from those of jobs, pipelines and builds, so that all members arrive at the same
+ * ones. Members of different versions must agree too: docs/adr/0101-traces.md.
+ */
+export class TraceIds {
+  readonly #sampler: Sampler;
+  readonly #isPipeline: (group: GroupId) => boolean;
+
+  constructor({ isPipeline }: { readonly isPipeline: (group: GroupId) => boolean }, sampler: Sampler) {
+    this.#isPipeline = isPipeline;
+    this.#sampler = sampler;
+  }
+
+  /** Each retry by a client has a span of its own in the same trace. */
+  ofJob(job: Job): JobContext {
+    const submitter = parseTraceparent(job.traceparent);
+    const parent = submitter ?? this.wholesOf(job)[0];
+    const traceId = parent?.traceId ?? this.#rootOf(`job ${job.id}`).traceId;
+    return {
+      traceId,
+      spanId: deriveSpanId(`job ${job.id} ${job.revivals ?? 0}`),
+      parentSpanId: parent?.spanId ?? null,
+      isSampled: submitter !== null && this.#sampler.followsParent ? submitter.isSampled : this.#samples(traceId),
+    };
+  }
+
+  /** The span in which the program of a job runs now; that of the job itself if it has no attempt. */
+  within(job: Job): SpanContext {
+    const context = this.ofJob(job);
+    return 'current' in job ? { ...context, spanId: partSpanId(job, job.current.attempt, 'running') } : context;
+  }
+
+  /** The spans of the pipeline and of the build that a job belongs to. */
+  wholesOf(job: Job): readonly SpanContext[] {
+    const pipeline = this.pipelineOf(job);
+    const build = buildName(job);
+    return [
+      ...(pipeline === null ? [] : [this.ofPipeline(pipeline)]),
+      ...(build === null ? [] : [this.ofBuild(build)]),
+    ];
+  }
+
+  pipelineOf({ plan: { group } }: Job): GroupId | null {
+    return group !== null && this.#isPipeline(group) ? group : null;
+  }
+
+  ofPipeline(id: GroupId): SpanContext {
+    return this.#rootOf(`pipeline ${id}`);
+  }
+
+  ofBuild({ project, name }: BuildName): SpanContext {
+    return this.#rootOf(`build ${project} ${name}`);
+  }
+
+  #rootOf(subject: string): SpanContext {
+    const digest = hash('sha256', subject);
+    const traceId = digest.slice(0, 32);
+    return { traceId, spanId: digest.slice(32, 48), isSampled: this.#samples(traceId) };
+  }
+
+  #samples(traceId: string): boolean {
+    return Number.parseInt(traceId.slice(-SAMPLED_DIGITS), 16) < this.#sampler.ratio * 16 ** SAMPLED_DIGITS;
+  }
+}
+
+export function buildName({ spec, plan }: Job): BuildName | null {
+  const name = spec.labels?.['invocation'];
+  return name === undefined ? null : { project: plan.project, name };
+}
+
+export function partSpanId({ id, revivals = 0 }: Job, attempt: number, part: AttemptPart): string {
+  return deriveSpanId(`job ${id} ${revivals} ${attempt} ${part}`);
+}
+
+function deriveSpanId(subject: string): string {
+  return hash('sha256', subject).slice(0, 16);
+}
