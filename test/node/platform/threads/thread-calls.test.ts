@@ -17,7 +17,7 @@ function connect<Methods extends object>(methods: Methods) {
 }
 
 async function readAll(source: AsyncIterable<Uint8Array>): Promise<number[]> {
-  return [...Buffer.concat(await Array.fromAsync(source))];
+  return (await Array.fromAsync(source)).flatMap((chunk) => Array.from(chunk));
 }
 
 /** Yields chunks of 256 KiB; after the last one the source waits until it is aborted. */

@@ -42,7 +42,7 @@ class FollowedFeed {
         this.looked.push(id);
         return this.stored.get(id) ?? null;
       },
-      blobs: { need: async (change) => this.#take(change) },
+      blobs: { need: (change) => this.#take(change) },
       logger: pino({ level: 'silent' }),
     });
   }
