@@ -3,9 +3,12 @@ import type { JobId, NodeId } from '../../src/base/ids.ts';
 import type { NodeWarnings } from '../platform/node-warnings.ts';
 import type { LogReader } from '../runner/protocol/ports.ts';
 import type { InputWaits } from '../worker/files/input-waits.ts';
+import { hasRootJobs } from '../worker/machine/machine.ts';
 import type { BlobClient } from './blobs/blob-client.ts';
-import type { SharedSettings } from './cluster/setting-comparison.ts';
+import { answerNonMember } from './cluster/joining.ts';
+import { type SharedSettings, sharedSettings } from './cluster/setting-comparison.ts';
 import type { StateComparison } from './cluster/state-comparison.ts';
+import type { Foundation } from './foundation.ts';
 import type { LeaderDuties } from './leader/duties.ts';
 import { readGrowth } from './logs/log-mirror.ts';
 import type { KeyService } from './open-keys.ts';
@@ -14,6 +17,7 @@ import { encodeLogPiece, OPEN } from './p2p/open-messages.ts';
 import type { PoolChecks } from './pools/pool-checks.ts';
 import type { Replica } from './replica/replica.ts';
 import type { UpgradeService } from './service/cluster/upgrade-service.ts';
+import type { Services } from './services.ts';
 import type { WorkerAttempts } from './workers/worker-attempts.ts';
 
 export interface DispatchDependencies {
@@ -31,6 +35,19 @@ export interface DispatchDependencies {
   readonly warnings: Pick<NodeWarnings, 'list'>;
 }
 
+/** Registers the handlers for all that other nodes may ask of this one, apart from consensus. */
+export function answerPeers({ replica, network, config, warnings, founding }: Foundation, services: Services): void {
+  const { membership, logs, execHere, workerAttempts, access: accessNotes } = services;
+  const answering = { ...services, replica, warnings, rootJobs: hasRootJobs(config), settings: sharedSettings(config) };
+  network.handle('dispatch', (from, body) => answerDispatch(answering, from, body));
+  network.handleOpen((_from, body, signal) => answerOpen({ replica, reader: logs.reader }, body, signal));
+  network.handleConnect((_from, body, stream) => {
+    if (!workerAttempts.answerExec(body, stream)) execHere.answer(body, stream);
+  });
+  const joining = { replica, network, members: () => membership.members(), accessNotes, keys: founding.keys };
+  network.onJoin((from, body) => answerNonMember(joining, from, body));
+}
+
 /** Handles a request of another member on the `dispatch` stream. */
 export async function answerDispatch(
   dependencies: DispatchDependencies,
@@ -42,23 +59,11 @@ export async function answerDispatch(
 }
 
 async function handleDispatch(
-  {
-    replica,
-    duties,
-    blobs,
-    waits,
-    workerAttempts,
-    upgrades,
-    keys,
-    comparison,
-    pools,
-    rootJobs,
-    settings,
-    warnings,
-  }: DispatchDependencies,
+  dependencies: DispatchDependencies,
   from: NodeId,
   request: DispatchRequest,
 ): Promise<DispatchAnswer> {
+  const { replica, duties, blobs, waits, workerAttempts, upgrades, keys, comparison, pools } = dependencies;
   switch (request.kind) {
     case 'renewLease': {
       const { runner, incarnation, jobs, lostAfterMs } = request;
@@ -76,9 +81,9 @@ async function handleDispatch(
         commitIndex: replica.consensus.commitIndex,
         appliedIndex: replica.applier.applied,
         date: Date.now(),
-        rootJobs,
-        settings,
-        warnings: warnings.list(),
+        rootJobs: dependencies.rootJobs,
+        settings: dependencies.settings,
+        warnings: dependencies.warnings.list(),
       };
     case 'tellWhereabouts':
       return await blobs.bulkAddresses();

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { PrivateKey } from '@libp2p/interface';
 import type { Logger } from 'pino';
 import type { Gauge, Registry } from 'prom-client';
+import type { NodeId } from '../../src/base/ids.ts';
 import { runnerLayout, runnerRoot } from '../platform/attempts/attempt-layout.ts';
 import { roomNow } from '../platform/fs/disk-room.ts';
 import { loadNodeKey } from '../platform/libp2p/identity.ts';
@@ -31,6 +32,8 @@ import { openStateStore } from './storage/state-store.ts';
 
 /** The dependencies that all parts of a running node share. */
 export interface Foundation {
+  readonly self: NodeId;
+  readonly replica: Replica;
   readonly config: NodeConfig;
   readonly logger: Logger;
   readonly warnings: NodeWarnings;
@@ -46,6 +49,7 @@ export interface Foundation {
   readonly reactions: Reactions;
 }
 
+/** Opens the data folder, finds or joins the cluster, and loads the replica without starting it. */
 export async function openFoundation(
   config: NodeConfig,
   logger: Logger,
@@ -59,15 +63,18 @@ export async function openFoundation(
   const folder = shutdown.adopt(await openDataFolder(config.dataDir), (opened) => opened.close());
   shutdown.defer(() => room.close());
   room.keepReserve();
+
   const founding = await findCluster(folder, config);
   // After `findCluster`, which completes an interrupted rejoin and so moves both marker files away.
   await expectNotRemoved(folder);
   await expectNotWrong(folder);
+
   const metrics = createRegistry();
   shutdown.defer(() => metrics.stop());
   const { registry } = metrics;
   const { certificateExpiry } = registerNodeMetrics(registry, { warnings, room: () => roomNow(config.dataDir) });
   await beginWithSettings({ config, folder, logger, warnings });
+
   const { clusterId } = founding;
   const clusterKey = () => founding.keys.networkKeys();
   const privateKey = await loadNodeKey(folder);
@@ -79,10 +86,38 @@ export async function openFoundation(
     (opened) => opened.close(),
   );
   const introduced = await introduce(folder, founding, { network, logger, signal });
+
   const reactions = new Reactions(onFatal);
   const clock = new ClusterClock(SYSTEM_RUNTIME);
   const observability = { logger, warnings, registry, certificateExpiry };
-  return { config, ...observability, folder, room, founding, clock, privateKey, network, introduced, reactions };
+  const cluster = { self: network.self, founding, clock, privateKey, network, introduced };
+  const base = { config, folder, room, reactions, ...observability, ...cluster };
+  return { ...base, replica: await openReplica(base, shutdown) };
+}
+
+async function openReplica(foundation: Omit<Foundation, 'replica'>, shutdown: AsyncDisposableStack): Promise<Replica> {
+  const { self, folder, room, network, config, clock, logger, registry, reactions, introduced } = foundation;
+  const log = await openLogStore(folder.parts.log, {
+    expected: folder.format.nodeId === null ? 'any' : 'existing',
+    ensureRoom: room.ensure,
+  });
+  await folder.bindNode(self);
+  const store = await openStateStore(folder.parts.state, log.loaded.snapshot?.index ?? 0, room.ensure);
+  const inbox = createSnapshotInbox(folder.parts.state, room.ensure);
+  const session = randomBytes(9).toString('base64url');
+  const replica = await Replica.open(
+    { self, session, log, store, inbox, network, logger, runtime: { ...SYSTEM_RUNTIME, date: () => clock.now() } },
+    {
+      timing: config.timing,
+      raft: raftOptions(config.timing),
+      initial: initialConfiguration(self, introduced),
+      limits: REPLICA_LIMITS,
+      times: REPLICA_TIMES,
+    },
+    reactions,
+  );
+  registerReplicaMetrics(registry, replica, log);
+  return shutdown.adopt(replica, (opened) => opened.close());
 }
 
 /**
@@ -106,30 +141,4 @@ export async function storeSettings({ config, folder }: Pick<Foundation, 'config
   // In this order, so that a crash never leaves weaker settings without their warnings.
   await store(PREVIOUS_SETTINGS_FILE, config.history.previous);
   await store(SETTINGS_FILE, config.history.next);
-}
-
-export async function openReplica(foundation: Foundation, shutdown: AsyncDisposableStack): Promise<Replica> {
-  const { folder, room, network, config, clock, logger, registry, reactions, introduced } = foundation;
-  const self = network.self;
-  const log = await openLogStore(folder.parts.log, {
-    expected: folder.format.nodeId === null ? 'any' : 'existing',
-    ensureRoom: room.ensure,
-  });
-  await folder.bindNode(self);
-  const store = await openStateStore(folder.parts.state, log.loaded.snapshot?.index ?? 0, room.ensure);
-  const inbox = createSnapshotInbox(folder.parts.state, room.ensure);
-  const session = randomBytes(9).toString('base64url');
-  const replica = await Replica.open(
-    { self, session, log, store, inbox, network, logger, runtime: { ...SYSTEM_RUNTIME, date: () => clock.now() } },
-    {
-      timing: config.timing,
-      raft: raftOptions(config.timing),
-      initial: initialConfiguration(self, introduced),
-      limits: REPLICA_LIMITS,
-      times: REPLICA_TIMES,
-    },
-    reactions,
-  );
-  registerReplicaMetrics(registry, replica, log);
-  return shutdown.adopt(replica, (opened) => opened.close());
 }

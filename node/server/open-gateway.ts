@@ -7,7 +7,6 @@ import { acceptWebSocket, endRequest } from './http/requests/web-socket.ts';
 import { findWorker } from './identity/worker-credentials.ts';
 import { issuingKeys } from './open-keys.ts';
 import { cacheNamesIn, imageNamesIn } from './replica-control.ts';
-import type { Replica } from './replica/replica.ts';
 import type { Services } from './services.ts';
 import { workerFileRoutes } from './worker-file-routes.ts';
 import { FileMacs } from './workers/file-rights.ts';
@@ -19,13 +18,12 @@ import { WorkerLogs } from './workers/worker-logs.ts';
 /** Makes this member ready for workers. The routes serve their sessions, files and images. */
 export function openGateway(
   foundation: Foundation,
-  replica: Replica,
   services: Services,
   shutdown: AsyncDisposableStack,
 ): { readonly gateway: Gateway; readonly routes: readonly Route[] } {
-  const { network, config, registry, logger, reactions } = foundation;
+  const { self, replica, config, registry, logger, reactions } = foundation;
   const { core, jobTokens, sealer, renewals, tracer, logs, workerAttempts } = services;
-  const member = { self: network.self, replica, registry, logger, now: Date.now };
+  const member = { self, replica, registry, logger, now: Date.now };
   const macs = new FileMacs(issuingKeys(foundation, replica));
   const gateway = new Gateway(
     {
@@ -45,15 +43,10 @@ export function openGateway(
   shutdown.defer(() => gateway.stop());
   workerAttempts.connectSessions(gateway);
   reactions.connectGateway(gateway);
-  return { gateway, routes: [sessionRoute(gateway), ...fileRoutes(foundation, replica, services, macs)] };
+  return { gateway, routes: [sessionRoute(gateway), ...fileRoutes(foundation, services, macs)] };
 }
 
-function fileRoutes(
-  { config, logger }: Foundation,
-  replica: Replica,
-  services: Services,
-  macs: FileMacs,
-): readonly Route[] {
+function fileRoutes({ replica, config, logger }: Foundation, services: Services, macs: FileMacs): readonly Route[] {
   const { core, blobs, mirror, jobs } = services;
   const files = new WorkerFiles(
     {

@@ -39,27 +39,26 @@ export function issuingKeys({ founding }: Pick<Foundation, 'founding'>, replica:
 /** Rotation of the cluster key. Its code is loaded when it is first needed. */
 export function openKeys(
   foundation: Foundation,
-  replica: Replica,
   parts: {
     readonly inquiry: MemberInquiry;
     readonly search: Pick<MemberSearch, 'forget'>;
-    readonly blobs: () => Pick<BlobClient, 'setKeys'>;
+    readonly blobs: Pick<BlobClient, 'setKeys'>;
   },
 ): KeyService {
-  const { founding, network, logger, warnings, clock, reactions } = foundation;
+  const { self, replica, founding, network, logger, warnings, clock, reactions } = foundation;
   const ring = founding.keys;
   let loaded: Promise<ReturnType<typeof createRotation>> | null = null;
   const load = () =>
     (loaded ??= import('./rotation/rotation.ts').then((module) =>
       module.createRotation({
-        self: network.self,
+        self,
         replica,
         network,
         inquiry: parts.inquiry,
         ring,
         keys: issuingKeys(foundation, replica),
         // The host of this thread reads the ring for each connection.
-        connectWithRing: () => parts.blobs().setKeys(ring.networkKeys()),
+        connectWithRing: () => parts.blobs.setKeys(ring.networkKeys()),
         dropStrangers() {
           parts.search.forget();
           network.dropStrangers();

@@ -15,7 +15,6 @@ import { LogArchiver, registerLogMetrics } from './logs/log-archiver.ts';
 import { LogMirror } from './logs/log-mirror.ts';
 import { PushedLogs } from './logs/pushed-logs.ts';
 import { isWhole, wholeLogs } from './logs/whole-logs.ts';
-import type { Replica } from './replica/replica.ts';
 import type { JobStore } from './service/jobs/job-store.ts';
 
 /**
@@ -34,11 +33,9 @@ export interface MemberLogs {
 
 /** Connects the parts that store logs. The caller starts and stops them. */
 export function openLogs(
-  { config: { dataDir }, network, registry, logger }: Foundation,
-  replica: Replica,
+  { self, replica, config: { dataDir }, network, registry, logger }: Foundation,
   { blobs, jobs }: { readonly blobs: LogArchives; readonly jobs: JobStore },
 ): MemberLogs {
-  const { self } = network;
   const shared = {
     self,
     replica,

@@ -16,7 +16,6 @@ import { machineRequest } from './pools/machine-request.ts';
 import { openDriver } from './pools/open-driver.ts';
 import { PoolChecks } from './pools/pool-checks.ts';
 import { PoolManagers } from './pools/pool-managers.ts';
-import type { Replica } from './replica/replica.ts';
 import { revealPoolSecret, type SecretSealer } from './secrets/sealer.ts';
 
 type Draft = Pick<Pool, 'name' | 'settings'>;
@@ -27,8 +26,8 @@ export interface Pools {
   manage(localUrl: string, shutdown: AsyncDisposableStack): void;
 }
 
-export function openPools(foundation: Foundation, replica: Replica, sealer: SecretSealer): Pools {
-  const { config, network, founding, logger, reactions, clock } = foundation;
+export function openPools(foundation: Foundation, sealer: SecretSealer): Pools {
+  const { self, replica, config, network, founding, logger, reactions, clock } = foundation;
   const tokens = new MachineTokens(issuingKeys(foundation, replica));
   const linkParts = {
     engines: config.engines,
@@ -44,7 +43,7 @@ export function openPools(foundation: Foundation, replica: Replica, sealer: Secr
     const urls = workerUrlsOf(replica.state, settings);
     return machineRequest(settings, { name, token: tokens.format(name), urls: urls.length > 0 ? urls : ownUrls });
   };
-  const parts = { self: network.self, replica, openLink, requestOf };
+  const parts = { self, replica, openLink, requestOf };
   return {
     checks: new PoolChecks({ ...parts, network }),
     manage(localUrl, shutdown) {

@@ -1,16 +1,16 @@
 import { join } from 'node:path';
 import type { Identity } from '../../src/access/auth.ts';
 import { isWorkerId } from '../../src/access/worker-credential.ts';
-import type { Readiness } from '../../src/api/views/views.ts';
-import type { JobId, NodeId } from '../../src/base/ids.ts';
-import type { Job } from '../../src/jobs/job.ts';
+import { Fault } from '../../src/base/errors.ts';
+import type { NodeId } from '../../src/base/ids.ts';
 import type { LoadOf } from '../../src/scheduling/measured-load.ts';
+import { LATEST_LEVEL } from '../../src/state/tables/cluster-level.ts';
 import { type Room, roomNow } from '../platform/fs/disk-room.ts';
 import { VERSION } from '../platform/version.ts';
-import { ExecHere, type ExecHereDependencies } from '../worker/exec/exec-here.ts';
+import type { RunnerHost } from '../worker/attempts/runner-host.ts';
+import { ExecHere } from '../worker/exec/exec-here.ts';
 import { InputWaits } from '../worker/files/input-waits.ts';
 import { hasRootJobs } from '../worker/machine/machine.ts';
-import type { BlobClient } from './blobs/blob-client.ts';
 import { CacheTrimmer } from './blobs/cache-trimmer.ts';
 import { MirroredImages } from './blobs/mirrored-images.ts';
 import { openBlobs } from './blobs/open-blobs.ts';
@@ -31,16 +31,17 @@ import { JobTokens } from './identity/job-tokens.ts';
 import { TokenExchanges } from './identity/token-exchanges.ts';
 import { TokenService } from './identity/token-service.ts';
 import { MachineTokens, WorkerCredentials } from './identity/worker-credentials.ts';
+import type { PipelineLayer } from './layer-port.ts';
 import { ClockComparison } from './leader/clock-comparison.ts';
-import { LeaderDuties, type LeaderDutiesDependencies } from './leader/duties.ts';
+import { LeaderDuties } from './leader/duties.ts';
 import { LeaseBatcher } from './leader/lease-batcher.ts';
 import { SessionLocator } from './leader/session-locator.ts';
-import { issuingKeys, type KeyService, openKeys } from './open-keys.ts';
-import { type MemberLogs, openLogs } from './open-logs.ts';
+import { issuingKeys, openKeys } from './open-keys.ts';
+import { openLogs } from './open-logs.ts';
 import { openPools, type Pools } from './open-pools.ts';
+import { nodeReadiness } from './readiness.ts';
 import type { WrongState } from './recovery/wrong-state.ts';
 import { QuorumContact } from './replica/quorum-contact.ts';
-import type { Replica } from './replica/replica.ts';
 import { SecretSealer } from './secrets/sealer.ts';
 import { AuditLog } from './service/access/audit-log.ts';
 import { JobTokenAccess } from './service/access/job-token-access.ts';
@@ -54,12 +55,7 @@ import { memberPicture } from './service/cluster/cluster-view.ts';
 import { HeapRoom } from './service/cluster/heap-room.ts';
 import { MEMBER_SERVICE_TIMES, MemberService } from './service/cluster/member-service.ts';
 import { QuorumWatch } from './service/cluster/quorum-watch.ts';
-import {
-  registerClusterMetrics,
-  registerPipelineMetrics,
-  registerPoolMetrics,
-  registerScheduleMetrics,
-} from './service/cluster/state-metrics.ts';
+import { registerStateMetrics } from './service/cluster/state-metrics.ts';
 import { StateService } from './service/cluster/state-service.ts';
 import { UpgradeService } from './service/cluster/upgrade-service.ts';
 import type { Core } from './service/core.ts';
@@ -79,170 +75,259 @@ import type { Tracer } from './traces/tracer.ts';
 import { WorkerAttempts } from './workers/worker-attempts.ts';
 
 /** The parts that serve the requests of clients, other members and jobs. */
-export interface Services {
-  readonly jobs: JobStore;
-  readonly jobTokens: JobTokens;
-  readonly tokens: TokenService;
-  readonly sealer: SecretSealer;
+export interface Services extends Components {
   readonly core: Core;
-  readonly blobs: BlobClient;
-  readonly mirror: MirroredImages;
-  readonly logs: MemberLogs;
-  readonly execHere: ExecHere;
-  readonly workerAttempts: WorkerAttempts;
+}
+
+/** What the services of the `Core` are built from. */
+interface Components extends Stores, Coordination, Credentials, Execution {
+  readonly observers: Observers;
   readonly membership: Membership;
-  readonly duties: LeaderDuties;
-  readonly renewals: LeaseBatcher;
-  readonly locator: SessionLocator;
-  readonly upgrades: UpgradeService;
-  readonly keys: KeyService;
-  readonly waits: InputWaits;
-  readonly comparison: StateComparison;
   readonly pools: Pools;
   /** Null: traces are off. */
   readonly tracer: Tracer | null;
-  /** Settles when this node finds that it was removed from the cluster. */
-  readonly removed: Promise<void>;
-  /** Settles when the state of this node differs from that of the majority. */
-  readonly wrong: Promise<WrongState>;
+}
+
+type Observers = ReturnType<typeof createObservers>;
+type Stores = Awaited<ReturnType<typeof openStores>>;
+type Coordination = ReturnType<typeof createCoordination>;
+type Credentials = ReturnType<typeof createCredentials>;
+type Execution = ReturnType<typeof createExecution>;
+
+/** The parts of a node that start after its services. Each is null until then. */
+export interface LateParts {
+  runner: RunnerHost | null;
+  pipelines: PipelineLayer | null;
+}
+
+interface Context extends Foundation {
+  readonly late: Readonly<LateParts>;
+  /** The entry file of the blob thread. */
+  readonly blobThread: URL;
 }
 
 /** Makes the parts of a node that need its replica, and connects them to what the replica applies. */
-export async function createServices(
-  foundation: Foundation,
-  replica: Replica,
-  shutdown: AsyncDisposableStack,
-  running: {
-    readonly blobThread: URL;
-    readonly readiness: () => Readiness;
-    readonly pipelines: Core['pipelines'];
-    readonly runnerLevel: () => number;
-    readonly supervisor: ExecHereDependencies['supervisor'];
-  },
-): Promise<Services> {
-  const { network, config, logger, folder, registry, reactions, founding, clock, warnings } = foundation;
-  const self = network.self;
-  const watch = new JobWatch();
-  const feed = new EventFeed(replica.applier.applied);
-  const jobs = new JobStore(replica);
-  const isMember = (id: NodeId): boolean => replica.state.nodes.has(id);
-  const capacity = new CapacityView({ network, self, isMember }, { dataDir: config.dataDir });
-  const membership = new Membership({ self, replica, network, logger }, foundation.introduced);
-  const search = new MemberSearch({ replica, network, logger }, (members): void => {
-    membership.setReportedMembers(members);
-    blobFeeds.blobMembers.refresh();
-  });
+export async function createServices(context: Context, shutdown: AsyncDisposableStack): Promise<Services> {
+  const { self, replica, network, logger, folder, reactions } = context;
+  const observers = createObservers(context);
+  const membership = new Membership({ self, replica, network, logger }, context.introduced);
+  const stores = await openStores(context, membership, shutdown);
+  const coordination = createCoordination(context, { ...stores, membership, observers });
+  const credentials = createCredentials(context);
+  const execution = createExecution(context, { ...stores, ...coordination, ...credentials });
+  const pools = openPools(context, credentials.sealer);
+  const tracer = await openTracer(context, shutdown);
+  const components = { observers, membership, ...stores, ...coordination, ...credentials, ...execution, pools, tracer };
+  const services = { ...components, core: createCore(context, components) };
+
+  registerStateMetrics(context.registry, () => replica.state);
+  reactions.connect({ ...components, ...observers, replica, logger, folder, pushedLogs: stores.logs.pushed });
+  startPeriodicWork(context, services, shutdown);
+  return services;
+}
+
+/** The parts that observe the changes of the state and the load of the members. */
+function createObservers({ self, replica, network, config: { dataDir }, registry, logger }: Context) {
+  const capacity = new CapacityView({ network, self, isMember: (id) => replica.state.nodes.has(id) }, { dataDir });
   const loadOf: LoadOf = (runner) => capacity.loadBeyondJobs(replica.state, runner);
-  const room = new HeapRoom(
-    () => capacity.heaps(),
-    () => replica.state.holdings.liveJobs,
-  );
-  const upgrades = new UpgradeService({ self, replica, network, folder, runnerLevel: running.runnerLevel });
-  const prepareLevel: LeaderDutiesDependencies['prepareLevel'] = (...request) => upgrades.prepare(...request);
-  const wrong = Promise.withResolvers<WrongState>();
-  const comparison = new StateComparison({ self, replica, network, logger }, wrong.resolve);
-  const waits = new InputWaits();
-  const inquiry = new MemberInquiry({ self, replica, network, reportHere: () => duties.memberReport(), waits });
-  const clocks = new ClockComparison({
-    self,
-    replica,
-    inquiry,
-    clock,
-    logger,
-    answered: (others) => compareSettings(warnings, sharedSettings(config), others),
-  });
-  const compareClocks = (): Promise<void> => clocks.compare();
-  const keys = openKeys(foundation, replica, { inquiry, search, blobs: (): BlobClient => blobs });
-  const leading = { self, replica, logger, registry, clock, compareClocks, loadOf, room, prepareLevel, comparison };
-  const duties: LeaderDuties = new LeaderDuties({ ...leading, keys }, config.timing);
-  const leasing = { self, replica, network, leases: duties.leases, logger };
-  const renewals = new LeaseBatcher(leasing);
-  const locator = new SessionLocator(leasing);
-  const metrics = new JobMetrics(registry, () => replica.state);
-  registerScheduleMetrics(registry, () => replica.state);
-  registerPipelineMetrics(registry, () => replica.state);
-  registerPoolMetrics(registry, () => replica.state);
-  registerClusterMetrics(registry, () => replica.state);
-  const issuing = issuingKeys(foundation, replica);
-  const jobTokens = new JobTokens(issuing);
-  const sealer = new SecretSealer(founding.keys);
-  const tokens = new TokenService({ replica, jobTokens }, (token, expiresAt) =>
-    formatJoinToken(founding, network, token, expiresAt),
-  );
-  const removed = Promise.withResolvers<void>();
-  const isLeaving = (id: NodeId): boolean => replica.state.nodes.get(id)?.desiredRole === 'leave';
-  const findJob = (id: JobId): Promise<Job | null> => jobs.find(id);
-  const stores = { parts: folder.parts, membership, isLeaving, replica, findJob, onFatal: reactions.fatal };
-  const { blobs, storage, ...blobFeeds } = await openBlobs(
-    { ...foundation, ...founding, ...stores, blobThread: running.blobThread },
+  return {
+    watch: new JobWatch(),
+    feed: new EventFeed(replica.applier.applied),
+    audit: new AuditLog(replica),
+    metrics: new JobMetrics(registry, () => replica.state),
+    capacity,
+    loadOf,
+    room: new HeapRoom(
+      () => capacity.heaps(),
+      () => replica.state.holdings.liveJobs,
+    ),
+    load: new LoadHistory({ replica, files: new LoadFiles(join(dataDir, 'load')), logger, now: Date.now }),
+  };
+}
+
+/** Where jobs, blobs, images and logs are kept. This starts the blob thread. */
+async function openStores(context: Context, membership: Membership, shutdown: AsyncDisposableStack) {
+  const { replica, config, folder, founding, reactions, warnings, logger } = context;
+  const jobs = new JobStore(replica);
+  const { blobs, storage, blobMembers, neededBlobs } = await openBlobs(
+    {
+      ...context,
+      ...founding,
+      parts: folder.parts,
+      membership,
+      isLeaving: (id) => replica.state.nodes.get(id)?.desiredRole === 'leave',
+      findJob: (id) => jobs.find(id),
+      onFatal: reactions.fatal,
+    },
     shutdown,
   );
   const mirror = new MirroredImages({ blobs, replica, warnings, logger }, config.mirrors);
-  const handOver = async (id: NodeId): Promise<number | null> =>
-    id === self ? (await blobs.handOver()).left : await inquiry.handOver(id);
-  const execHere = new ExecHere({ logger, supervisor: running.supervisor }, { mode: config.exec });
-  const workerAttempts = new WorkerAttempts({ self, network, locator });
-  const logs = openLogs(foundation, replica, { blobs, jobs });
-  const attemptWait: MemberInquiry['attemptWait'] = (runner, attempt) =>
-    isWorkerId(runner) ? workerAttempts.waitOf(runner, attempt) : inquiry.attemptWait(runner, attempt);
-  const access = new AccessNotes({ replica, logger });
-  const audit = new AuditLog(replica);
-  const ofJobs = {
+  const logs = openLogs(context, { blobs, jobs });
+  return { jobs, blobs, storage, blobMembers, neededBlobs, mirror, logs };
+}
+
+/** What members do together, and what one of them does as the leader. */
+function createCoordination(
+  context: Context,
+  { blobs, blobMembers, membership, observers }: Stores & { membership: Membership; observers: Observers },
+) {
+  const { self, replica, network, config, folder, clock, registry, warnings, logger, late } = context;
+  const member = { self, replica, network, logger };
+
+  // Finding and asking the other members.
+  const search = new MemberSearch(member, (members) => {
+    membership.setReportedMembers(members);
+    blobMembers.refresh();
+  });
+  const waits = new InputWaits();
+  const inquiry = new MemberInquiry({ ...member, reportHere: () => duties.memberReport(), waits });
+  const contact = new QuorumContact(replica, config.timing);
+  const clocks = new ClockComparison({
+    ...member,
+    inquiry,
+    clock,
+    answered: (others) => compareSettings(warnings, sharedSettings(config), others),
+  });
+
+  // Noticing that this node must stop.
+  const removed = Promise.withResolvers<void>();
+  const addresses = (): string[] => [...membership.members().values()].flat();
+  const removal = new RemovalWatch({ ...member, addresses, warnings }, removed.resolve);
+  const wrong = Promise.withResolvers<WrongState>();
+  const comparison = new StateComparison(member, wrong.resolve);
+
+  // The leader's duties, and the part that every member has in them.
+  const runnerLevel = (): number => (config.runner === null ? LATEST_LEVEL : (late.runner?.level ?? 0));
+  const upgrades = new UpgradeService({ ...member, folder, runnerLevel });
+  const keys = openKeys(context, { inquiry, search, blobs });
+  const { room, loadOf } = observers;
+  const compareClocks = (): Promise<void> => clocks.compare();
+  const prepareLevel: UpgradeService['prepare'] = (...request) => upgrades.prepare(...request);
+  const duties: LeaderDuties = new LeaderDuties(
+    { ...member, registry, clock, compareClocks, loadOf, room, prepareLevel, comparison, keys },
+    config.timing,
+  );
+
+  return {
+    search,
+    waits,
+    inquiry,
+    contact,
+    clocks,
+    removal,
+    comparison,
+    upgrades,
+    keys,
+    duties,
+    /** Settles when this node finds that it was removed from the cluster. */
+    removed: removed.promise,
+    /** Settles when the state of this node differs from that of the majority. */
+    wrong: wrong.promise,
+  };
+}
+
+function createCredentials(context: Context) {
+  const { replica, founding, network, logger } = context;
+  const jobTokens = new JobTokens(issuingKeys(context, replica));
+  const tokens = new TokenService({ replica, jobTokens }, (token, expiresAt) =>
+    formatJoinToken(founding, network, token, expiresAt),
+  );
+  return { jobTokens, tokens, sealer: new SecretSealer(founding.keys), access: new AccessNotes({ replica, logger }) };
+}
+
+/** How this node reaches attempts: on its own machine, on workers, and at hosted runners. */
+function createExecution(
+  { self, replica, network, config, logger, late }: Context,
+  { duties, jobs, blobs, logs, jobTokens, sealer }: Stores & Coordination & Credentials,
+) {
+  const execHere = new ExecHere({ logger, supervisor: () => late.runner?.supervisor ?? null }, { mode: config.exec });
+  const leasing = { self, replica, network, leases: duties.leases, logger };
+  const renewals = new LeaseBatcher(leasing);
+  const workerAttempts = new WorkerAttempts({ self, network, locator: new SessionLocator(leasing) });
+  const hosted = new HostedRunners({
+    self,
+    replica,
+    renewals,
     tokens: jobTokens,
     sealer,
     logs: logs.pushed,
     ends: logs.pushedEnds,
-    files: new HostedFiles({ trees: blobs, findJob }, config),
-  };
-  const hosted = new HostedRunners({ self, replica, renewals, ...ofJobs, logger, now: Date.now });
-  const members = new MemberService(
-    { self, replica, inquiry, handOver, removed: removed.promise },
-    MEMBER_SERVICE_TIMES,
-  );
-  const backups = new BackupService({ self, replica, version: VERSION });
-  const upgrade = (identity: Identity) => upgrades.upgrade(identity, duties.upgrader);
-  const administration = { members, backups, sealer, upgrade, keys, access, warnings };
-  const pools = openPools(foundation, replica, sealer);
-  const load = new LoadHistory({ replica, files: new LoadFiles(join(config.dataDir, 'load')), logger, now: Date.now });
-  const tracer = await openTracer(foundation, replica, shutdown);
-  const contact = new QuorumContact(replica, config.timing);
-  const core: Core = {
-    jobTokenAccess: new JobTokenAccess({ replica, jobs }),
-    projectAccess: new ProjectAccess({ replica, jobs }),
-    rates: new RequestRates(() => replica.state),
-    storage,
+    files: new HostedFiles({ trees: blobs, findJob: (id) => jobs.find(id) }, config),
+    logger,
+    now: Date.now,
+  });
+  return { execHere, renewals, workerAttempts, hosted };
+}
+
+async function openTracer(context: Context, shutdown: AsyncDisposableStack): Promise<Tracer | null> {
+  const { replica, config, founding, registry, warnings } = context;
+  if (config.traces === null) return null;
+  const { startTraces } = await import('./traces/start-traces.ts');
+  return startTraces({ replica, clusterId: founding.clusterId, registry, warnings }, config.traces, shutdown);
+}
+
+function createCore(context: Context, components: Components): Core {
+  const { self, replica, network, founding, logger, late } = context;
+  const { jobs, blobs, logs, inquiry, tokens, access, execHere, workerAttempts, tracer } = components;
+  const { watch, feed, audit, capacity, room, loadOf, load } = components.observers;
+  const now = Date.now;
+  const attemptWait: MemberInquiry['attemptWait'] = (runner, attempt) =>
+    isWorkerId(runner) ? workerAttempts.waitOf(runner, attempt) : inquiry.attemptWait(runner, attempt);
+  return {
     state: new StateService({ replica, capacity }),
     submitter: new Submitter({ replica, jobs, room, loadOf, tracer }),
     jobs: new JobService({ replica, jobs, watch, inquiry: { attemptWait } }),
     groups: new GroupService({ replica, watch }),
-    schedules: new ScheduleService({ replica, lines: new CronLines(), room, now: Date.now }),
+    schedules: new ScheduleService({ replica, lines: new CronLines(), room, now }),
+    pools: components.pools.checks,
+    load,
+    pipelines() {
+      if (late.pipelines === null) throw new Fault('noLeader', 'this node is still starting');
+      return late.pipelines.evaluation;
+    },
     logs: new LogService({ self, replica, jobs, watch, network, reader: logs.reader, blobs }),
     exec: new ExecService({ self, replica, jobs, network, here: execHere, workers: workerAttempts, access }),
-    pools: pools.checks,
-    load,
-    pipelines: running.pipelines,
     events: feed,
-    cluster: new ClusterService({ self, replica, network, inquiry, rootJobs: hasRootJobs(config), ...administration }),
+    storage: components.storage,
+    cluster: createClusterService(context, components),
+    hosted: components.hosted,
+
+    tokens,
+    workerCredentials: new WorkerCredentials(replica, new MachineTokens(issuingKeys(context, replica))),
+    tokenRecovery: new TokenRecovery({ self, replica, now }),
+    tokenExchanges: new TokenExchanges({ replica, catchUp: () => tokens.catchUp(), now, logger }, founding.keys),
+    identities: new JobIdentities({ replica, now, access }, founding.keys),
+    jobTokenAccess: new JobTokenAccess({ replica, jobs }),
+    projectAccess: new ProjectAccess({ replica, jobs }),
+    rates: new RequestRates(() => replica.state),
     audit,
     accessNotes: access,
-    tokens,
-    workerCredentials: new WorkerCredentials(replica, new MachineTokens(issuing)),
-    tokenRecovery: new TokenRecovery({ self, replica, now: Date.now }),
-    identities: new JobIdentities({ replica, now: Date.now, access }, founding.keys),
-    tokenExchanges: new TokenExchanges(
-      { replica, catchUp: () => tokens.catchUp(), now: Date.now, logger },
-      founding.keys,
-    ),
-    hosted,
-    sealer,
-    quorum: contact,
-    readiness: running.readiness,
+    sealer: components.sealer,
+
+    quorum: components.contact,
+    readiness: () => nodeReadiness(context, replica, late.runner),
     appliedIndex: () => replica.applier.applied,
   };
-  const { removal, quorum } = watchMembers(foundation, replica, { membership, duties }, removed.resolve);
-  const reporting = { tracer, hosted, pushedLogs: logs.pushed, feed, audit, watch, metrics, load, capacity, folder };
-  reactions.connect({ replica, logger, duties, membership, removal, blobs, ...reporting, ...blobFeeds });
-  const trimmer = trimCaches(foundation, replica, { core, blobs });
+}
+
+function createClusterService(
+  { self, replica, network, config, warnings }: Context,
+  { blobs, inquiry, removed, upgrades, duties, sealer, keys, access }: Components,
+): ClusterService {
+  const handOver = async (id: NodeId): Promise<number | null> =>
+    id === self ? (await blobs.handOver()).left : await inquiry.handOver(id);
+  const members = new MemberService({ self, replica, inquiry, handOver, removed }, MEMBER_SERVICE_TIMES);
+  const backups = new BackupService({ self, replica, version: VERSION });
+  const upgrade = (identity: Identity) => upgrades.upgrade(identity, duties.upgrader);
+  const administration = { members, backups, sealer, upgrade, keys, access, warnings };
+  return new ClusterService({ self, replica, network, inquiry, rootJobs: hasRootJobs(config), ...administration });
+}
+
+function startPeriodicWork(context: Context, services: Services, shutdown: AsyncDisposableStack): void {
+  const { logs, clocks, search, removal, contact, membership, duties, access } = services;
+  const { capacity, feed, audit, load } = services.observers;
+  const quorum = createQuorumWatch(context, duties);
+  const trimmer = createCacheTrimmer(context, services);
   const timed = [logs.pushed, capacity, clocks, search, logs.mirror, removal, quorum, contact, trimmer];
   for (const part of timed) part.start();
   shutdown.defer(() => {
@@ -250,69 +335,10 @@ export async function createServices(
   });
   shutdown.defer(() => access.stop());
   shutdown.adopt(load, () => load.stop()).start();
-  const settling = { removed: removed.promise, wrong: wrong.promise };
-  const others = {
-    tracer,
-    execHere,
-    logs,
-    membership,
-    duties,
-    renewals,
-    locator,
-    upgrades,
-    waits,
-    comparison,
-    pools,
-  };
-  return {
-    core,
-    jobs,
-    jobTokens,
-    tokens,
-    sealer,
-    blobs,
-    mirror,
-    workerAttempts,
-    keys,
-    ...others,
-    ...settling,
-  };
 }
 
-async function openTracer(
-  { config, founding, registry, warnings }: Foundation,
-  replica: Replica,
-  shutdown: AsyncDisposableStack,
-): Promise<Tracer | null> {
-  if (config.traces === null) return null;
-  const { startTraces } = await import('./traces/start-traces.ts');
-  return startTraces({ replica, clusterId: founding.clusterId, registry, warnings }, config.traces, shutdown);
-}
-
-function trimCaches(
-  { config, logger }: Foundation,
-  replica: Replica,
-  { core, blobs }: Pick<Services, 'core' | 'blobs'>,
-): CacheTrimmer {
-  const members = (): number => {
-    const { voters, learners } = replica.consensus.configuration;
-    return voters.length + learners.length;
-  };
-  const room = (): Room => roomNow(config.dataDir);
-  return new CacheTrimmer({ state: core.state, blobs, members, room, logger }, config.blobs);
-}
-
-/** Watches whether this node is still a member, and whether enough others are alive. */
-function watchMembers(
-  { network, logger, registry, warnings }: Foundation,
-  replica: Replica,
-  { membership, duties }: Pick<Services, 'membership' | 'duties'>,
-  onRemoved: () => void,
-) {
-  const { self } = network;
-  const addresses = (): string[] => [...membership.members().values()].flat();
-  const removal = new RemovalWatch({ self, replica, network, addresses, warnings, logger }, onRemoved);
-  const quorum = new QuorumWatch({
+function createQuorumWatch({ self, replica, network, logger, registry }: Context, duties: LeaderDuties): QuorumWatch {
+  return new QuorumWatch({
     logger,
     registry,
     members: () => memberPicture({ self, replica, connected: network.connected(), report: duties.memberReport() }),
@@ -322,5 +348,13 @@ function watchMembers(
       return replica.leader === null ? 'leaderless' : 'follows';
     },
   });
-  return { removal, quorum };
+}
+
+function createCacheTrimmer({ replica, config, logger }: Context, { core, blobs }: Services): CacheTrimmer {
+  const members = (): number => {
+    const { voters, learners } = replica.consensus.configuration;
+    return voters.length + learners.length;
+  };
+  const room = (): Room => roomNow(config.dataDir);
+  return new CacheTrimmer({ state: core.state, blobs, members, room, logger }, config.blobs);
 }

@@ -6,7 +6,6 @@ import { hasRootJobs } from '../worker/machine/machine.ts';
 import { openWorker, whyJobsCannotStay } from '../worker/open-worker.ts';
 import type { Foundation } from './foundation.ts';
 import { assignmentsOf, cacheNamesIn, imageNamesIn, leaseAtLeader, reportsTo } from './replica-control.ts';
-import type { Replica } from './replica/replica.ts';
 import { revealSecret } from './secrets/sealer.ts';
 import type { Services } from './services.ts';
 
@@ -27,12 +26,11 @@ export interface StartedRunner {
  */
 export async function startRunner(
   foundation: Foundation,
-  replica: Replica,
   services: Services,
   url: string,
   shutdown: AsyncDisposableStack,
 ): Promise<StartedRunner | null> {
-  const { config, logger, registry, reactions, warnings } = foundation;
+  const { replica, config, logger, registry, reactions, warnings } = foundation;
   await removeTemporaryImages(imagesFolder(config.dataDir)).catch((error: unknown) => {
     const detail = 'temporary files of images could not be removed, and may contain credentials for registries';
     warnings.set('credentialsLeft', `${detail}: ${String(error)}`);
@@ -46,7 +44,7 @@ export async function startRunner(
   const { blobs, waits, jobs } = services;
   const archiver = services.logs.ownArchiver;
   shutdown.adopt(archiver, () => archiver.stop()).start();
-  const control = memberControl(foundation, replica, services, url);
+  const control = memberControl(foundation, services, url);
   const keyFiles = [config.httpTls, config.grpcTls].flatMap((tls) => tls?.keyFile ?? []);
   const host = await openWorker(
     { control, blobs, waits, findJob: (id) => jobs.find(id), logger, registry, warnings },
@@ -65,10 +63,9 @@ export async function startRunner(
   };
 }
 
-function memberControl(foundation: Foundation, replica: Replica, services: Services, url: string): Control {
-  const { config, network, logger } = foundation;
+function memberControl(foundation: Foundation, services: Services, url: string): Control {
+  const { self, replica, config, network, logger } = foundation;
   const { core, duties, jobTokens, mirror, sealer, tracer } = services;
-  const { self } = network;
   const { ownEnds: ends, ownArchiver: archiver } = services.logs;
   return {
     self,

@@ -12,12 +12,7 @@ import { LinkMetrics } from '../../../node/server/p2p/peer-link.ts';
 import { registerReplicaMetrics } from '../../../node/server/replica/metrics.ts';
 import type { Replica } from '../../../node/server/replica/replica.ts';
 import { QuorumWatch } from '../../../node/server/service/cluster/quorum-watch.ts';
-import {
-  registerClusterMetrics,
-  registerPipelineMetrics,
-  registerPoolMetrics,
-  registerScheduleMetrics,
-} from '../../../node/server/service/cluster/state-metrics.ts';
+import { registerStateMetrics } from '../../../node/server/service/cluster/state-metrics.ts';
 import { JobMetrics } from '../../../node/server/service/jobs/job-metrics.ts';
 import type { LogStore } from '../../../node/server/storage/ports.ts';
 import { createSpanCounter } from '../../../node/server/traces/span-queue.ts';
@@ -65,10 +60,7 @@ export function registeredMetrics(): readonly Metric[] {
   registerReplicaMetrics(registry, {} as Replica, log as LogStore);
   registerBlobMetrics(registry, { figures: notCollected });
   registerLogMetrics(registry, []);
-  registerScheduleMetrics(registry, notCollected);
-  registerPipelineMetrics(registry, notCollected);
-  registerPoolMetrics(registry, notCollected);
-  registerClusterMetrics(registry, notCollected);
+  registerStateMetrics(registry, notCollected);
   registerNodeMetrics(registry, { warnings: { list: notCollected }, room: notCollected });
   createSupervisorMetrics(registry);
   createHttpMetrics(registry, {

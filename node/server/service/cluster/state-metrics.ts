@@ -9,7 +9,22 @@ import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import { collectedMetrics, oncePerScrape, type Sample } from '../../observability/collected-metrics.ts';
 
-export function registerClusterMetrics(registry: Registry, state: () => ClusterState): void {
+const POOL_LOADS = [
+  { name: 'quorate_pool_jobs', what: 'Jobs', field: 'jobs', perUnit: 1 },
+  { name: 'quorate_pool_requested_cpus', what: 'Processors of the jobs', field: 'cpuMilli', perUnit: 1000 },
+  { name: 'quorate_pool_requested_memory_bytes', what: 'Memory of the jobs', field: 'memoryBytes', perUnit: 1 },
+  { name: 'quorate_pool_requested_gpus', what: 'GPUs of the jobs', field: 'gpu', perUnit: 1 },
+] as const;
+
+/** Metrics that are computed from the replicated state at each scrape, so they are the same at every node. */
+export function registerStateMetrics(registry: Registry, state: () => ClusterState): void {
+  registerScheduleMetrics(registry, state);
+  registerPipelineMetrics(registry, state);
+  registerPoolMetrics(registry, state);
+  registerClusterMetrics(registry, state);
+}
+
+function registerClusterMetrics(registry: Registry, state: () => ClusterState): void {
   const { gauge } = collectedMetrics(registry);
   gauge('quorate_cluster_level', 'The level of the cluster.', () => levelOf(state()));
   gauge(
@@ -24,8 +39,7 @@ export function registerClusterMetrics(registry: Registry, state: () => ClusterS
   );
 }
 
-/** Metrics of schedules by the replicated state, which are the same at every node. */
-export function registerScheduleMetrics(registry: Registry, state: () => ClusterState): void {
+function registerScheduleMetrics(registry: Registry, state: () => ClusterState): void {
   const { gaugeBy } = collectedMetrics(registry);
   gaugeBy('state', 'quorate_schedules', 'Schedules, by state.', () => {
     const counts = { active: 0, paused: 0, over: 0 };
@@ -51,8 +65,7 @@ export function registerScheduleMetrics(registry: Registry, state: () => Cluster
   );
 }
 
-/** Metrics of pipelines by the replicated state, which are the same at every node. */
-export function registerPipelineMetrics(registry: Registry, state: () => ClusterState): void {
+function registerPipelineMetrics(registry: Registry, state: () => ClusterState): void {
   const { gauge, gaugeBy } = collectedMetrics(registry);
   gaugeBy('status', 'quorate_pipelines', 'Pipelines that the cluster keeps, by status.', () => {
     const byStatus = Map.groupBy(state().pipelines.values(), ({ status }) => status);
@@ -65,18 +78,10 @@ export function registerPipelineMetrics(registry: Registry, state: () => Cluster
   );
 }
 
-const LOADS = [
-  { name: 'quorate_pool_jobs', what: 'Jobs', field: 'jobs', perUnit: 1 },
-  { name: 'quorate_pool_requested_cpus', what: 'Processors of the jobs', field: 'cpuMilli', perUnit: 1000 },
-  { name: 'quorate_pool_requested_memory_bytes', what: 'Memory of the jobs', field: 'memoryBytes', perUnit: 1 },
-  { name: 'quorate_pool_requested_gpus', what: 'GPUs of the jobs', field: 'gpu', perUnit: 1 },
-] as const;
-
-/** All values are computed from the state at each scrape. */
-export function registerPoolMetrics(registry: Registry, state: () => ClusterState): void {
+function registerPoolMetrics(registry: Registry, state: () => ClusterState): void {
   const { gauges, counters } = collectedMetrics(registry);
   const currentLoads = oncePerScrape(() => loadOfPools(state()));
-  for (const { name, what, field, perUnit } of LOADS) {
+  for (const { name, what, field, perUnit } of POOL_LOADS) {
     gauges(name, ['pool', 'state'], `${what} that are queued for a pool, or running on its workers.`, () =>
       [...currentLoads()].flatMap(([pool, load]) =>
         Object.entries(load).map(([jobState, amounts]): Sample => [[pool, jobState], amounts[field] / perUnit]),

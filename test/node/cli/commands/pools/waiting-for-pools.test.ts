@@ -1,7 +1,7 @@
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { withManager } from '../../../../../node/cli/commands/pools/pools.ts';
-import { registerPoolMetrics } from '../../../../../node/server/service/cluster/state-metrics.ts';
+import { registerStateMetrics } from '../../../../../node/server/service/cluster/state-metrics.ts';
 import { toExplanationView } from '../../../../../src/api/views/explanation-view.ts';
 import { toPoolView } from '../../../../../src/api/views/pool-view.ts';
 import { describeExplanation } from '../../../../../src/api/wording/describe-explanation.ts';
@@ -133,7 +133,7 @@ it('reports the demand for managed pools, and for those that only have a token',
   const token = { id: 't', workers: { pool: 'own' } } as TokenRecord;
   state.tokens.set(token.id, token);
   const registry = new Registry();
-  registerPoolMetrics(registry, () => state);
+  registerStateMetrics(registry, () => state);
   expect((await registry.metrics()).split('\n')).toEqual(
     expect.arrayContaining([
       'quorate_pool_jobs{pool="a",state="queued"} 2',

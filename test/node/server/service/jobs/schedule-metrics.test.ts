@@ -1,12 +1,12 @@
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
-import { registerScheduleMetrics } from '../../../../../node/server/service/cluster/state-metrics.ts';
+import { registerStateMetrics } from '../../../../../node/server/service/cluster/state-metrics.ts';
 import { createSchedule, fireSchedule, planSchedule, START, TestReplica } from '../../../../src/builders.ts';
 
 it('existing schedules are counted by state, and their firings by outcome', async () => {
   const replica = TestReplica.founded();
   const registry = new Registry();
-  registerScheduleMetrics(registry, () => replica.state);
+  registerStateMetrics(registry, () => replica.state);
   replica.local(createSchedule('a'), createSchedule('b'), createSchedule('c', { mode: 'paused' }));
   replica.system(planSchedule(replica.schedule('a'), START + 1), planSchedule(replica.schedule('b'), null));
   replica.at += 10;
