@@ -3,9 +3,8 @@ import { useMemo, useState } from 'preact/hooks';
 import { formatCount, formatSpan } from '../ui/format.ts';
 import { Empty } from '../ui/page.tsx';
 import { State, type Tone, toneOf } from '../ui/state.tsx';
-import type { Bar } from './bar.ts';
+import { type Bar, endOf, timesOf } from './bar.ts';
 import { collapse, type GraphNode } from './collapse.ts';
-import { endOf, timesOf } from './critical-path.ts';
 import { layOut, NODE } from './graph-layout.ts';
 
 /** A node of several bars shows the state of one with the first of these tones, and leads to it. */

@@ -4,8 +4,7 @@ import { formatCount, formatSpan, inWords } from '../ui/format.ts';
 import { Empty } from '../ui/page.tsx';
 import { State, toneOf } from '../ui/state.tsx';
 import { useNow } from '../ui/time.tsx';
-import type { Bar } from './bar.ts';
-import { criticalPath, endOf, startOf, sumUp, timesOf } from './critical-path.ts';
+import { type Bar, criticalPath, endOf, startOf, sumUp, timesOf } from './bar.ts';
 import { ticksOf } from './time-axis.ts';
 
 /** As in style.css. */

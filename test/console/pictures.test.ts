@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Bar } from '../../console/pictures/bar.ts';
+import { type Bar, criticalPath, sumUp } from '../../console/pictures/bar.ts';
 import { collapse, MOST_NODES } from '../../console/pictures/collapse.ts';
-import { criticalPath, sumUp } from '../../console/pictures/critical-path.ts';
 import { layOut, NODE } from '../../console/pictures/graph-layout.ts';
 import { ticksOf } from '../../console/pictures/time-axis.ts';
 

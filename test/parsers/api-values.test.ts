@@ -1,9 +1,12 @@
 import { parseMirroredRegistry } from '../../node/blobs/api/registry-mirror.ts';
 import { checksumOf } from '../../node/layers/bazel/translation/checksum.ts';
-import { parseLogStream } from '../../node/layers/bazel/translation/log-stream.ts';
 import { specOfPlatform } from '../../node/layers/bazel/translation/platform.ts';
 import { requestHeaders } from '../../node/layers/bazel/translation/request-headers.ts';
-import { parseBlobResource, parseUploadResource } from '../../node/layers/bazel/translation/resource-name.ts';
+import {
+  parseBlobResource,
+  parseLogStream,
+  parseUploadResource,
+} from '../../node/layers/bazel/translation/resource-name.ts';
 import { CallStatus } from '../../node/layers/grpc/status.ts';
 import { RegistryError } from '../../node/layers/registry/registry-error.ts';
 import * as registry from '../../node/layers/registry/registry-path.ts';

@@ -14,7 +14,7 @@ import { globMatcher } from '../../node/pipelines/plan/path-patterns.ts';
 import { planPipeline } from '../../node/pipelines/plan/plan-pipeline.ts';
 import { parseDotenvReport } from '../../node/pipelines/run/job-outputs.ts';
 import { parseExpression, parsePattern } from '../../node/pipelines/variables/expression.ts';
-import { parseVariablesFile } from '../../node/pipelines/variables/variables-file.ts';
+import { parseVariablesFile } from '../../node/pipelines/variables/project-variables.ts';
 import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { Variables } from '../../src/gitlab/job/variables.ts';

@@ -17,8 +17,7 @@ import { Empty, Page, Tabs } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
 import { Artifacts } from './artifacts.tsx';
-import { Attempts } from './attempts.tsx';
-import { JobFacts } from './job-facts.tsx';
+import { Attempts, JobFacts } from './job-facts.tsx';
 
 const TRAIL = [['Jobs', pathTo(['jobs'])]] as const;
 

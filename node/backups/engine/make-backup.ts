@@ -1,9 +1,10 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { FORMAT, MANIFESTS, MISSING, STATES } from '../format/layout.ts';
-import { type Backup, encodeManifest, type Manifest, sealKeys } from '../format/manifest.ts';
+import { type Backup, encodeManifest, type Manifest } from '../format/manifest.ts';
 import { encodeIndex } from '../format/pack-index.ts';
 import { prepareRepository } from '../format/repository.ts';
+import { sealKeys } from '../format/sealed-keys.ts';
 import type { BackupClient } from './cluster-blobs.ts';
 import { type BackupDependencies, type CopiedContent, copyContent, type CopyOptions } from './copy-content.ts';
 import { takeState, type TakeOptions } from './take-state.ts';

@@ -21,12 +21,8 @@ import { deleteManifest, getManifest, putManifest } from './manifests.ts';
 import { serveMirrored } from './mirrored.ts';
 import { RegistryError, toErrorAnswer } from './registry-error.ts';
 import { parsePath, type RegistryPath } from './registry-path.ts';
-import {
-  BlobFinder,
-  type RegistryContext,
-  type RegistryDependencies,
-  type RegistryRequest,
-} from './registry-request.ts';
+import type { RegistryContext, RegistryDependencies, RegistryRequest } from './registry-request.ts';
+import { BlobFinder } from './repository.ts';
 import { appendToUpload, beginUpload, cancelUpload, finishUpload, uploadStatus } from './uploads.ts';
 
 /** HEAD is served as GET. */

@@ -1,9 +1,8 @@
 import { hash } from 'node:crypto';
 import { posix } from 'node:path';
 import { RE2JS } from 're2js';
-import type { ConfigRequest } from './config.ts';
+import type { ConfigRequest, Repository } from './config.ts';
 import { reject } from './problem.ts';
-import type { Repository } from './repository.ts';
 
 /** The project in which the local includes of a file are searched. */
 export interface Origin {

@@ -1,12 +1,11 @@
 import { decodeText } from '../../../src/base/decode-text.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import type { ConfigRequest, JsonMap } from './config.ts';
+import type { ConfigRequest, JsonMap, Repository } from './config.ts';
 import { type ConfigFile, fileIn, findIncluded, type Include, INCLUDE_KINDS, type Origin } from './find-included.ts';
 import { expandVariables, interpolate } from './interpolate.ts';
 import { normalizeKeywords } from './normalize.ts';
 import { parseYaml } from './parse-yaml.ts';
 import { awaitAll, fail, failOn, LimitExceeded, locate, type Position } from './problem.ts';
-import type { Repository } from './repository.ts';
 import { type GivenInputs, resolveInputs } from './resolve-inputs.ts';
 import {
   checkSize,

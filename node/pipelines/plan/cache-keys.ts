@@ -1,6 +1,6 @@
 import { createHash, hash } from 'node:crypto';
-import type { Repository } from '../config/repository.ts';
 import type { Variables } from '../../../src/gitlab/job/variables.ts';
+import type { Repository } from '../config/config.ts';
 import type { CacheKeyword } from './keywords.ts';
 import { globMatcher } from './path-patterns.ts';
 

@@ -1,8 +1,7 @@
 import type { Cache, Image, KeptFiles, Service } from '../../../src/gitlab/job/ci-job.ts';
-import type { ConfigRoot, Json, JsonMap } from '../config/config.ts';
-import type { Position, Problem } from '../config/problem.ts';
-import type { OtherSources, Repository } from '../config/repository.ts';
 import type { GivenVariables, JobVariables, Variable } from '../../../src/gitlab/job/variables.ts';
+import type { ConfigRoot, Json, JsonMap, OtherSources, Repository } from '../config/config.ts';
+import type { Position, Problem } from '../config/problem.ts';
 
 export interface PlanRequest {
   readonly root: ConfigRoot;

@@ -1,6 +1,5 @@
 import type { Variables } from '../../../src/gitlab/job/variables.ts';
-import type { Config, KeyPath } from '../config/config.ts';
-import type { Repository } from '../config/repository.ts';
+import type { Config, KeyPath, Repository } from '../config/config.ts';
 import { type Expression, parseExpression, UnknownValue } from '../variables/expression.ts';
 import { type Findings, placeOf } from './findings.ts';
 import { type FileCondition, fileConditionOf, type Rule } from './keywords.ts';

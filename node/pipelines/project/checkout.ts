@@ -5,7 +5,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { folderRepository } from '../../client/folder-repository.ts';
 import { askGit, git, parseRemote, type Remote } from '../../client/git.ts';
 import { UsageError } from '../../client/usage-error.ts';
-import type { Repository } from '../config/repository.ts';
+import type { Repository } from '../config/config.ts';
 import type { Contents } from './scratch.ts';
 import { Snapshot } from './snapshot.ts';
 

@@ -1,8 +1,8 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { askGit, git, gitPaths } from '../../client/git.ts';
+import type { Repository } from '../config/config.ts';
 import { reject } from '../config/problem.ts';
-import type { Repository } from '../config/repository.ts';
 
 export interface Revision {
   /** A version is a ref, `~latest`, or the beginning of a released version, as `1` or `1.2`. */

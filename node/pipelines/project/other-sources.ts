@@ -3,8 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { folderRepository } from '../../client/folder-repository.ts';
+import type { OtherSources, Repository } from '../config/config.ts';
 import { reject } from '../config/problem.ts';
-import type { OtherSources, Repository } from '../config/repository.ts';
 import { download } from './download.ts';
 import { fetchProject, openClone, type Revision } from './git-project.ts';
 

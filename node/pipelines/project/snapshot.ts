@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { errorMessage } from '../../../src/base/errors.ts';
 import type { ScannedEntry } from '../../blobs/trees/scan-folder.ts';
 import { askGit, git } from '../../client/git.ts';
-import type { Repository } from '../config/repository.ts';
+import type { Repository } from '../config/config.ts';
 import { type Contents, emptyRepository, plainGit, scanWritten, temporaryFolder } from './scratch.ts';
 
 /** The commit that a tree has in the place of a submodule. */

@@ -1,6 +1,6 @@
 import { placeOf } from '../../../src/gitlab/job/stored-values.ts';
 import type { Variable } from '../../../src/gitlab/job/variables.ts';
-import type { OtherSources, Repository } from '../config/repository.ts';
+import type { OtherSources, Repository } from '../config/config.ts';
 import type { PlanRequest } from '../plan/plan.ts';
 import type { RecordedSources, RunRecord } from './record.ts';
 

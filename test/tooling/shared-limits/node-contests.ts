@@ -10,7 +10,7 @@ import {
   byteStreamService,
   type LogStreams,
 } from '../../../node/layers/bazel/remote-execution/cas/byte-stream-service.ts';
-import type { CasStore } from '../../../node/layers/bazel/remote-execution/cas/store.ts';
+import type { CasStore } from '../../../node/layers/bazel/remote-execution/cas/cas-store.ts';
 import { httpRoutes as runnerRoutes } from '../../../node/layers/gitlab/runner-api/http-routes.ts';
 import type { Call } from '../../../node/layers/grpc/call.ts';
 import { httpRoutes } from '../../../node/layers/registry/http-routes.ts';

@@ -6,10 +6,10 @@ import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { durationOf } from '../../flags/options.ts';
-import { pageResult } from '../../terminal/list-result.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { printStream } from '../../terminal/print-stream.ts';
 import { EXIT } from '../../terminal/result.ts';
+import { pageResult } from '../../terminal/table.ts';
 import type { AUDIT } from './access-commands.ts';
 
 const DEFAULT_LIMIT = 50;

@@ -3,7 +3,7 @@ import { formatCount } from '../../../client/format.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { readJson } from '../../flags/read-spec.ts';
-import { pageResult } from '../../terminal/list-result.ts';
+import { pageResult } from '../../terminal/table.ts';
 import type { IDENTITY_PROVIDER, IDENTITY_TOKEN } from './access-commands.ts';
 
 export const identityProvider: Action<typeof IDENTITY_PROVIDER> = {

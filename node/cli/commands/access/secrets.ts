@@ -1,7 +1,7 @@
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { readValue } from '../../flags/read-value.ts';
-import { listResult } from '../../terminal/list-result.ts';
+import { listResult } from '../../terminal/table.ts';
 import type { SECRET } from './access-commands.ts';
 
 export const secret: Action<typeof SECRET> = {

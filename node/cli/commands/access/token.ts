@@ -16,8 +16,8 @@ import { addressesOf, connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { durationOf, omitUndefined } from '../../flags/options.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
-import { listResult } from '../../terminal/list-result.ts';
 import { EXIT, type Result } from '../../terminal/result.ts';
+import { listResult } from '../../terminal/table.ts';
 import type { AUTH, TOKEN } from './access-commands.ts';
 import { revokeToken } from './token-revoke.ts';
 

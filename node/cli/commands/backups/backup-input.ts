@@ -1,7 +1,8 @@
 import { stat } from 'node:fs/promises';
 import { errorCode, Fault, Rejection } from '../../../../src/base/errors.ts';
-import { type Backup, openKeys } from '../../../backups/format/manifest.ts';
+import type { Backup } from '../../../backups/format/manifest.ts';
 import type { BackupChoice } from '../../../backups/format/repository.ts';
+import { openKeys } from '../../../backups/format/sealed-keys.ts';
 import { readText } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { storageError } from '../../../platform/fs/storage-error.ts';

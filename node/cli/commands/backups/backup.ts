@@ -23,11 +23,11 @@ import { fileSource } from '../../../server/recovery/restore.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
-import { listResult } from '../../terminal/list-result.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { Progress } from '../../terminal/progress.ts';
 import { reportError } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
+import { listResult } from '../../terminal/table.ts';
 import type { BACKUP } from './backup-commands.ts';
 import { backupToFile, fileResult } from './backup-file.ts';
 import {

@@ -5,8 +5,7 @@ import type { FinalState, JobState } from '../../../../src/jobs/job.ts';
 import { formatCount, formatDuration, formatSize } from '../../../client/format.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { pageResult } from '../../terminal/list-result.ts';
-import { fields, table } from '../../terminal/table.ts';
+import { fields, pageResult, table } from '../../terminal/table.ts';
 import type { BUILDS } from './build-commands.ts';
 
 const LIST_HEADING = ['BUILD', 'STATE', 'STARTED', 'TOOK', 'ACTIONS', 'CACHED', 'USER', 'COMMAND'];

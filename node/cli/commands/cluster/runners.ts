@@ -11,9 +11,9 @@ import type { Action } from '../../flags/define-command.ts';
 import { durationOf } from '../../flags/options.ts';
 import { formatRunnerLabels } from '../../terminal/format-values.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { listResult } from '../../terminal/list-result.ts';
 import { printReport } from '../../terminal/report-error.ts';
 import { EXIT, type Result } from '../../terminal/result.ts';
+import { listResult } from '../../terminal/table.ts';
 import type { DRAIN, RUNNERS, UNDRAIN } from './cluster-commands.ts';
 
 const HEADING = ['ID', 'STATE', 'JOBS', 'CPU FREE', 'MEMORY FREE', 'LOAD', 'LABELS'];

@@ -10,12 +10,11 @@ import { labelsOf } from '../../flags/spec-from-flags.ts';
 import { printConsoleLink } from '../../terminal/console-link.ts';
 import { formatCounts } from '../../terminal/format-values.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { pageResult } from '../../terminal/list-result.ts';
 import { Progress } from '../../terminal/progress.ts';
 import { printReport } from '../../terminal/report-error.ts';
 import { reportWaits } from '../../terminal/report-waits.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
-import { fields } from '../../terminal/table.ts';
+import { fields, pageResult } from '../../terminal/table.ts';
 import type { GROUP } from './job-commands.ts';
 
 export const group: Action<typeof GROUP> = {

@@ -1,12 +1,13 @@
 import { isFinalView } from '../../../../src/api/views/views.ts';
 import type { Awaited } from '../../../../src/api/wording/wait-notices.ts';
 import { retryRequest } from '../../../client/retry-request.ts';
-import { followPipeline, hasPassed, unattendedWarnings } from '../../../pipelines/follow-pipeline.ts';
+import { followPipeline, hasPassed } from '../../../pipelines/follow-pipeline.ts';
 import { saveArtifacts } from '../../../pipelines/results/save-artifacts.ts';
 import type { ActivePipeline } from '../../../pipelines/run/job-starter.ts';
 import type { PipelineEvent, PipelineListener, PipelineOptions } from '../../../pipelines/run/pipeline-event.ts';
 import { allJobs, fullName, type PipelineState } from '../../../pipelines/run/pipeline-state.ts';
 import type { Controller } from '../../../pipelines/start-pipeline.ts';
+import { unattendedWarnings } from '../../../pipelines/unattended-warnings.ts';
 import { type Watched, watchPipeline } from '../../../pipelines/watch-pipeline.ts';
 import { printConsoleLink } from '../../terminal/console-link.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';

@@ -5,7 +5,7 @@ import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/options.ts';
 import { readValue } from '../../flags/read-value.ts';
-import { pageResult } from '../../terminal/list-result.ts';
+import { pageResult } from '../../terminal/table.ts';
 import type { GITLAB } from './pipeline-commands.ts';
 
 const HEADING = ['NAME', 'URL', 'PROJECT', 'JOBS', 'STATE', 'PROBLEM'];

@@ -10,7 +10,7 @@ import {
   parseVariablesFile,
   type VariablesFile,
   variablesOfSettings,
-} from '../../../pipelines/variables/variables-file.ts';
+} from '../../../pipelines/variables/project-variables.ts';
 import type { OptionsOf } from '../../flags/define-command.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import type { PIPELINE } from './pipeline-commands.ts';

@@ -15,10 +15,9 @@ import { waitsForRoom } from '../../../pipelines/run/pipeline-event.ts';
 import { allJobs, fullName, isPlayable, type JobState } from '../../../pipelines/run/pipeline-state.ts';
 import type { StoredRun } from '../../../pipelines/run/stored-run.ts';
 import type { Controller } from '../../../pipelines/start-pipeline.ts';
-import { pageResult } from '../../terminal/list-result.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { EXIT, type Result } from '../../terminal/result.ts';
-import { table } from '../../terminal/table.ts';
+import { pageResult, table } from '../../terminal/table.ts';
 
 const COMMIT_CHARACTERS = 8;
 /** What a folder without commits has. */

@@ -6,7 +6,7 @@ import { isClientError, UnreachableError } from '../../../../src/client/http/cli
 import { ALL_ENVIRONMENTS } from '../../../../src/pipelines/pipeline-settings.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { nullIfNeedsUpgrade } from '../../../pipelines/run/needs-upgrade.ts';
-import { variablesToStore } from '../../../pipelines/variables/variables-file.ts';
+import { variablesToStore } from '../../../pipelines/variables/project-variables.ts';
 import { connect } from '../../flags/connect.ts';
 import type { OptionsOf } from '../../flags/define-command.ts';
 import type { ActionContext, Result } from '../../terminal/result.ts';

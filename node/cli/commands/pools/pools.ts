@@ -9,10 +9,9 @@ import { nameOf, readText } from '../../../client/read-input.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { formatLabels } from '../../terminal/format-values.ts';
-import { listResult } from '../../terminal/list-result.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { Result } from '../../terminal/result.ts';
-import { fields, table } from '../../terminal/table.ts';
+import { fields, listResult, table } from '../../terminal/table.ts';
 import type { POOL } from './pool-commands.ts';
 
 const MANAGER_POLLS = { count: 10, pauseMs: 200 } as const;

@@ -9,9 +9,8 @@ import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { formatLimits, limitOf, limitsOf, sizeLimitOf } from '../../flags/limits.ts';
 import { omitUndefined } from '../../flags/options.ts';
 import { formatShare } from '../../terminal/format-values.ts';
-import { pageResult } from '../../terminal/list-result.ts';
 import type { Result } from '../../terminal/result.ts';
-import { fields } from '../../terminal/table.ts';
+import { fields, pageResult } from '../../terminal/table.ts';
 import type { PROJECT } from './scheduling-commands.ts';
 
 const HEADING = ['PROJECT', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE', 'STORED', 'LIMITS'];

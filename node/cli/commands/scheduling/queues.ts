@@ -7,9 +7,8 @@ import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { formatLimits, limitsOf } from '../../flags/limits.ts';
 import { omitUndefined } from '../../flags/options.ts';
 import { formatShare } from '../../terminal/format-values.ts';
-import { pageResult } from '../../terminal/list-result.ts';
 import type { Result } from '../../terminal/result.ts';
-import { fields } from '../../terminal/table.ts';
+import { fields, pageResult } from '../../terminal/table.ts';
 import type { QUEUES } from './scheduling-commands.ts';
 
 const HEADING = ['QUEUE', 'STATE', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE', 'STRATEGY', 'LIMITS'];

@@ -9,9 +9,8 @@ import { filesFromFlags, withFiles } from '../../flags/files-from-flags.ts';
 import { omitUndefined } from '../../flags/options.ts';
 import { readSpec } from '../../flags/read-spec.ts';
 import { specFromFlags } from '../../flags/spec-from-flags.ts';
-import { pageResult } from '../../terminal/list-result.ts';
 import type { Result } from '../../terminal/result.ts';
-import { fields, table } from '../../terminal/table.ts';
+import { fields, pageResult, table } from '../../terminal/table.ts';
 import type { SCHEDULE } from './scheduling-commands.ts';
 
 export const schedule: Action<typeof SCHEDULE> = {

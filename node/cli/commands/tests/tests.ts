@@ -15,11 +15,10 @@ import type { StoredHistory } from '../../../test-runs/history/stored-history.ts
 import { titleOf, VERDICT_WORDS, withPool } from '../../../test-runs/results/describe-case.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { pageResult, type TableLayout } from '../../terminal/list-result.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { printReport } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
-import { fields } from '../../terminal/table.ts';
+import { fields, pageResult, type TableLayout } from '../../terminal/table.ts';
 import { chooseCluster } from './choose-cluster.ts';
 import type { TESTS } from './test-commands.ts';
 

@@ -6,7 +6,7 @@ import type { BlobHost } from '../../../blobs/blob-host.ts';
 import { reportsAccount } from '../../../blobs/local/kept-shares.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import { GRPC_LIMITS } from '../../grpc/limits.ts';
-import { type CasStore, digestOfBytes } from '../remote-execution/cas/store.ts';
+import { type CasStore, digestOfBytes } from '../remote-execution/cas/cas-store.ts';
 
 export interface EventBlobsDependencies {
   readonly host: Pick<BlobHost, 'put'>;

@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { BlobHost } from '../../../blobs/blob-host.ts';
 import type { CoreCalls } from '../../grpc/core-calls.ts';
@@ -17,15 +18,13 @@ import {
 import { ByteStream } from '../protocol/gen/google/bytestream/bytestream_pb.js';
 import { Operations } from '../protocol/gen/google/longrunning/operations_pb.js';
 import { DIGEST_VALUES } from '../translation/digests.ts';
-import { parseLogStream } from '../translation/log-stream.ts';
-import { instanceOf } from '../translation/resource-name.ts';
+import { instanceOf, parseLogStream } from '../translation/resource-name.ts';
 import { actionCacheService } from './action-cache/action-cache-service.ts';
 import { ResultCache } from './action-cache/result-cache.ts';
 import { blobsService } from './cas/blobs-service.ts';
 import { byteStreamService, LogStreams } from './cas/byte-stream-service.ts';
 import { casStore } from './cas/cas-store.ts';
-import { CHUNK } from './cas/fast-cdc.ts';
-import { executionService, operationsService } from './execution/execution-service.ts';
+import { CHUNK } from './cas/split-and-splice.ts';
 import { Executions } from './execution/executions.ts';
 import { Holds } from './execution/holds.ts';
 import { jobOfOperation } from './execution/operation.ts';
@@ -140,6 +139,29 @@ export function capabilitiesService(): Handlers<typeof Capabilities.method> {
         lowApiVersion: { major: 2, minor: 0 },
         highApiVersion: { major: 2, minor: 11 },
       };
+    },
+  };
+}
+
+function executionService(executions: Executions): Handlers<typeof Execution.method> {
+  return {
+    execute: (request, call) => executions.execute(request, call),
+    waitExecution: ({ name }, call) => executions.wait(jobOfOperation(name), call),
+  };
+}
+
+/** Operations are jobs; jobs that are not actions are not found here. */
+function operationsService(executions: Executions, core: CoreCalls): Handlers<typeof Operations.method> {
+  return {
+    getOperation: async ({ name }) => await executions.get(jobOfOperation(name)),
+    async cancelOperation({ name }, { identity }) {
+      const id = jobOfOperation(name);
+      await executions.get(id);
+      await core.cancelJob(identity, id);
+      return {};
+    },
+    async listOperations() {
+      throw new Rejection('notSupported', 'list jobs with `quorate jobs`, or GET /v1/jobs');
     },
   };
 }

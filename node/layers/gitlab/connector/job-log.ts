@@ -7,6 +7,7 @@ import type { GitlabJob, LogStart } from '../../../../src/gitlab/connection.ts';
 import type { WorkContext } from '../../../server/layer-port.ts';
 import { throwIfRefused } from '../../../server/replica/state-access.ts';
 import { type JobCalls, JobGone } from './job-calls.ts';
+import { maskTokens } from './mask-tokens.ts';
 import type { GitlabTimes } from './times.ts';
 import { inBatches, LogLost, type Trace } from './trace.ts';
 
@@ -161,67 +162,4 @@ export async function readJobView(core: WorkContext['core'], id: JobId): Promise
   } catch (error) {
     throw error instanceof Rejection ? new JobGone(error.message) : error;
   }
-}
-
-/** GitLab's tokens begin with one of these. A server may name further ones. */
-const TOKEN_PREFIXES = [
-  ...['pat', 'oas', 'dt', 'rt', 'rtr', 'cbt', 'ptt', 'ft', 'imt', 'agent', 'soat', 'ffct', 'tok'].map(
-    (kind) => `gl${kind}-`,
-  ),
-  '_gitlab_session=',
-];
-const SECRET_PARAMETERS = [
-  'private_token',
-  'authenticity_token',
-  'rss_token',
-  'x-amz-signature',
-  'x-amz-credential',
-  'x-amz-security-token',
-].flatMap((name) => [`?${name}=`, `&${name}=`]);
-
-const TOKEN = String.raw`[\w.=-]+`;
-const PARAMETER = String.raw`[^&\x00-\x20]+`;
-const MASK = '[MASKED]';
-
-/**
- * Hides what gitlab-runner hides without knowing its value: words with the prefix of a token, and secrets in URLs. The
- * result does not depend on where the chunks end, so another node can continue a log at the same offset.
- */
-export async function* maskTokens(
-  chunks: AsyncIterable<Uint8Array>,
-  furtherPrefixes: readonly string[],
-): AsyncGenerator<Uint8Array, void> {
-  const prefixes = [...TOKEN_PREFIXES, ...furtherPrefixes.filter((prefix) => prefix !== '')];
-  const anyOf = (texts: readonly string[]): string => texts.map(RegExp.escape).join('|');
-  const secrets = new RegExp(`(${anyOf(prefixes)})${TOKEN}|(${anyOf(SECRET_PARAMETERS)})${PARAMETER}`, 'gi');
-  const markers = [...prefixes, ...SECRET_PARAMETERS].map((marker) => marker.toLowerCase());
-  let held = '';
-  /** Matches the rest of a secret with which the last chunk ended. */
-  let rest: RegExp | null = null;
-  for await (const chunk of chunks) {
-    let text: string = held + Buffer.from(chunk).toString('latin1');
-    if (rest !== null) text = text.replace(rest, '');
-    if (text === '') continue;
-    rest = null;
-    let shown = '';
-    let end = 0;
-    for (const { 0: whole, 1: prefix, 2: parameter, index } of text.matchAll(secrets)) {
-      shown += `${text.slice(end, index)}${prefix ?? parameter}${MASK}`;
-      end = index + whole.length;
-      if (end === text.length) rest = new RegExp(`^${prefix === undefined ? PARAMETER : TOKEN}`);
-    }
-    held = beginningOfMarker(text.slice(end), markers);
-    yield Buffer.from(shown + text.slice(end, text.length - held.length), 'latin1');
-  }
-  yield Buffer.from(held, 'latin1');
-}
-
-/** The longest end of the text with which a marker begins. */
-function beginningOfMarker(text: string, markers: readonly string[]): string {
-  const longest = Math.max(...markers.map(({ length }) => length));
-  for (let end = text.slice(-longest); end !== ''; end = end.slice(1)) {
-    const lower = end.toLowerCase();
-    if (markers.some((marker) => marker.startsWith(lower))) return end;
-  }
-  return '';
 }

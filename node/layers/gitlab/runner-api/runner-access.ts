@@ -5,12 +5,11 @@ import type { TokenId } from '../../../../src/base/ids.ts';
 import type { LiveJob } from '../../../../src/jobs/job.ts';
 import type { RunnerTerms } from '../../../../src/matching/hosted-runner.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
-import type { Core } from '../../../server/service/core.ts';
 import { jobOfToken, plainRunnerToken } from '../../../server/identity/token-service.ts';
+import type { Core } from '../../../server/service/core.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
-import type { LogFormat } from './translation/frames.ts';
+import { type LogFormat, splitReportToken } from './translation/frames.ts';
 import { numberOf } from './translation/job-response.ts';
-import { splitReportToken } from './translation/report-token.ts';
 
 export interface ReportedAttempt extends JobAttempt {
   readonly format: LogFormat;

@@ -1,7 +1,6 @@
-import type { Config, ConfigRequest, JsonMap } from '../../../../node/pipelines/config/config.ts';
+import type { Config, ConfigRequest, JsonMap, Repository } from '../../../../node/pipelines/config/config.ts';
 import { loadConfig } from '../../../../node/pipelines/config/load-config.ts';
 import { formatProblem, InvalidConfig } from '../../../../node/pipelines/config/problem.ts';
-import type { Repository } from '../../../../node/pipelines/config/repository.ts';
 
 type Files = Readonly<Record<string, string | Uint8Array>>;
 

@@ -1,10 +1,10 @@
 import { stringify } from 'yaml';
+import type { Repository } from '../../../../node/pipelines/config/config.ts';
 import { InvalidConfig } from '../../../../node/pipelines/config/problem.ts';
-import type { Repository } from '../../../../node/pipelines/config/repository.ts';
 import { planPipeline } from '../../../../node/pipelines/plan/plan-pipeline.ts';
 import type { PlannedJob, PlanRequest } from '../../../../node/pipelines/plan/plan.ts';
-import type { Variable } from '../../../../src/gitlab/job/variables.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import type { Variable } from '../../../../src/gitlab/job/variables.ts';
 import { variableList } from '../../../support/variable-lists.ts';
 
 export type Texts = Readonly<Record<string, string>>;

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { git } from '../../../../node/client/git.ts';
-import type { Repository } from '../../../../node/pipelines/config/repository.ts';
+import type { Repository } from '../../../../node/pipelines/config/config.ts';
 import { openOtherSources, type OtherSourcesOptions } from '../../../../node/pipelines/project/other-sources.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';

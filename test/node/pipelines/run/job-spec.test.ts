@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { scanFolder } from '../../../../node/blobs/trees/scan-folder.ts';
-import type { OtherSources } from '../../../../node/pipelines/config/repository.ts';
+import type { OtherSources } from '../../../../node/pipelines/config/config.ts';
 import { planPipeline } from '../../../../node/pipelines/plan/plan-pipeline.ts';
 import type { ScriptJob } from '../../../../node/pipelines/plan/plan.ts';
 import { scriptSpec } from '../../../../node/pipelines/run/job-spec.ts';

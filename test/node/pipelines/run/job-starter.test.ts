@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { OtherSources } from '../../../../node/pipelines/config/repository.ts';
+import type { OtherSources } from '../../../../node/pipelines/config/config.ts';
 import { planPipeline } from '../../../../node/pipelines/plan/plan-pipeline.ts';
 import { JobStarter } from '../../../../node/pipelines/run/job-starter.ts';
 import type { JobState, PipelineState } from '../../../../node/pipelines/run/pipeline-state.ts';

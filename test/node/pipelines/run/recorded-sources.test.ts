@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import type { OtherSources, Repository } from '../../../../node/pipelines/config/config.ts';
 import { reject } from '../../../../node/pipelines/config/problem.ts';
-import type { OtherSources, Repository } from '../../../../node/pipelines/config/repository.ts';
 import type { RecordedSources } from '../../../../node/pipelines/run/record.ts';
 import {
   NotRecorded,

@@ -6,7 +6,7 @@ import type {
   ActionResult,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { digestOf, functionOf } from '../../translation/digests.ts';
-import type { CasStore } from '../cas/store.ts';
+import type { CasStore } from '../cas/cas-store.ts';
 import { withContents } from './inline-contents.ts';
 import type { ResultCache } from './result-cache.ts';
 

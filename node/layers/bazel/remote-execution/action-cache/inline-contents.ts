@@ -1,12 +1,12 @@
 import { create } from '@bufbuild/protobuf';
 import type { DigestFunction } from '../../../../../src/content/cas/digest.ts';
-import { digestOf } from '../../translation/digests.ts';
+import { GRPC_LIMITS } from '../../../grpc/limits.ts';
 import {
   type ActionResult,
   ActionResultSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { GRPC_LIMITS } from '../../../grpc/limits.ts';
-import type { CasStore } from '../cas/store.ts';
+import { digestOf } from '../../translation/digests.ts';
+import type { CasStore } from '../cas/cas-store.ts';
 
 export interface WantedContents {
   readonly inlineStdout: boolean;

@@ -13,8 +13,8 @@ import {
   TreeSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { digestOf } from '../../translation/digests.ts';
+import { type CasStore, parseMessage } from '../cas/cas-store.ts';
 import { missingOf } from '../cas/missing-inputs.ts';
-import { type CasStore, parseMessage } from '../cas/store.ts';
 
 export interface ResultCacheDependencies {
   readonly store: CasStore;

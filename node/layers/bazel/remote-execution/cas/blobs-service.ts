@@ -20,9 +20,9 @@ import {
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { digestOf, functionOf, messageOf } from '../../translation/digests.ts';
 import type { Compression } from '../../translation/resource-name.ts';
+import { type CasStore, parseMessage } from './cas-store.ts';
 import { packed, unpacked } from './compression.ts';
 import { spliceBlob, splitBlob } from './split-and-splice.ts';
-import { type CasStore, parseMessage } from './store.ts';
 
 type Methods = typeof ContentAddressableStorage.method;
 

@@ -9,11 +9,16 @@ import { GRPC_LIMITS } from '../../../grpc/limits.ts';
 import type { Handlers } from '../../../grpc/service.ts';
 import { CallStatus, status } from '../../../grpc/status.ts';
 import type { ByteStream, WriteRequest } from '../../protocol/gen/google/bytestream/bytestream_pb.js';
-import { type LogStreamName, parseLogStream } from '../../translation/log-stream.ts';
-import { parseBlobResource, parseUploadResource, type UploadResource } from '../../translation/resource-name.ts';
+import {
+  type LogStreamName,
+  parseBlobResource,
+  parseLogStream,
+  parseUploadResource,
+  type UploadResource,
+} from '../../translation/resource-name.ts';
+import type { CasStore } from './cas-store.ts';
 import { packedStream, unpackedStream } from './compression.ts';
 import { offsetOf, receiveUpload } from './receive-upload.ts';
-import type { CasStore } from './store.ts';
 import { Uploads } from './uploads.ts';
 
 /**

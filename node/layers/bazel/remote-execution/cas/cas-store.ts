@@ -1,11 +1,56 @@
-import { type BlobName, type Digest, formatDigest, isEmptyBlob } from '../../../../../src/content/cas/digest.ts';
-import { Fault, Rejection } from '../../../../../src/base/errors.ts';
-import { type ByteRange, gather } from '../../../../blobs/bytes/blob-bytes.ts';
-import { BLOB_LIMITS } from '../../../../blobs/bytes/limits.ts';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { type DescMessage, fromBinary, type MessageShape } from '@bufbuild/protobuf';
+import { errorMessage, Fault, Rejection } from '../../../../../src/base/errors.ts';
+import {
+  type BlobName,
+  type Digest,
+  type DigestFunction,
+  formatDigest,
+  isEmptyBlob,
+} from '../../../../../src/content/cas/digest.ts';
+import type { HeldBlob } from '../../../../blobs/api/blob-store.ts';
 import type { BlobHost } from '../../../../blobs/blob-host.ts';
+import { type ByteRange, gather } from '../../../../blobs/bytes/blob-bytes.ts';
+import { digester } from '../../../../blobs/bytes/blob-hash.ts';
+import { BLOB_LIMITS } from '../../../../blobs/bytes/limits.ts';
 import { GRPC_LIMITS } from '../../../grpc/limits.ts';
-import { smallPuts } from './small-puts.ts';
-import { type CasStore, nameOf } from './store.ts';
+
+/** The blob store as the gRPC services use it. They run in the blob thread, so no bytes are copied between threads. */
+export interface CasStore {
+  /**
+   * The missing blobs, in order. Those that exist are kept for a while, because the client will not upload them again.
+   */
+  missing(digests: readonly Digest[]): Promise<readonly Digest[]>;
+  /**
+   * @param project whose share of the space it uses until it is complete, for a source that a client controls
+   * @throws Rejection `hashMismatch`, `tooLarge`, `storageFull`; Fault `diskFull`; the errors of the source
+   */
+  put(digest: Digest, source: AsyncIterable<Uint8Array>, project?: string): Promise<void>;
+  /** @throws Rejection `notFound`, also when the size differs; `invalidRequest` for a range beyond the end */
+  read(digest: Digest, range?: ByteRange): Promise<AsyncIterable<Uint8Array>>;
+  /** The whole blob, for small ones. @throws as `read`; Rejection `tooLarge` */
+  readWhole(digest: Digest): Promise<Uint8Array>;
+  /** The bytes of a folder of a tree; recently read ones are cached. @throws as `readWhole` */
+  readFolder(name: BlobName): Promise<Uint8Array>;
+}
+
+/** The name without the size, as the store uses it. */
+export function nameOf({ function: digestFunction, hash }: Digest): BlobName {
+  return { function: digestFunction, hash };
+}
+
+export async function digestOfBytes(bytes: Uint8Array, digestFunction: DigestFunction): Promise<Digest> {
+  return (await digester(digestFunction))(bytes);
+}
+
+/** Decodes a message that a client has stored as a blob. @throws Rejection `invalidRequest` when it is invalid */
+export function parseMessage<Schema extends DescMessage>(schema: Schema, bytes: Uint8Array): MessageShape<Schema> {
+  try {
+    return fromBinary(schema, bytes);
+  } catch (error) {
+    throw new Rejection('invalidRequest', `the blob is not a valid ${schema.name}: ${errorMessage(error)}`);
+  }
+}
 
 /** Clients keep their copies and are notified when a blob is missing, so `written` is sufficient. */
 const PUT = { keepUntil: null, acknowledge: 'written' } as const;
@@ -94,4 +139,35 @@ async function* exactly(digest: Digest, source: AsyncIterable<Uint8Array>): Asyn
       `received ${size > digest.size ? 'more' : 'fewer'} bytes than ${formatDigest(digest)} has`,
     );
   }
+}
+
+interface Batch {
+  readonly blobs: HeldBlob[];
+  readonly stored: Promise<unknown>;
+  bytes: number;
+}
+
+/**
+ * Stores the small blobs that arrive in one turn of the event loop together, whichever calls they come from. Batches do
+ * not wait for each other, so a member that is slow to accept one does not delay the next.
+ * @returns a function that accepts a verified blob and throws the error of its batch
+ */
+function smallPuts(putMany: (blobs: readonly HeldBlob[]) => Promise<unknown>): (blob: HeldBlob) => Promise<void> {
+  const { batchBlobs, batchBytes } = BLOB_LIMITS;
+  let open: Batch | null = null;
+  function begin(): Batch {
+    const blobs: HeldBlob[] = [];
+    const stored = nextTurn().then(() => {
+      if (open?.blobs === blobs) open = null;
+      return putMany(blobs);
+    });
+    return { blobs, stored, bytes: 0 };
+  }
+  return async (blob) => {
+    const { length } = blob.bytes;
+    if (open === null || open.blobs.length === batchBlobs || open.bytes + length > batchBytes) open = begin();
+    open.blobs.push(blob);
+    open.bytes += length;
+    await open.stored;
+  };
 }

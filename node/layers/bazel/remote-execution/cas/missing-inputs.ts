@@ -1,12 +1,12 @@
 import { create } from '@bufbuild/protobuf';
 import { anyPack } from '@bufbuild/protobuf/wkt';
+import { Rejection } from '../../../../../src/base/errors.ts';
 import { type Digest, formatDigest } from '../../../../../src/content/cas/digest.ts';
 import { decodeDirectory } from '../../../../../src/content/cas/directory.ts';
-import { Rejection } from '../../../../../src/base/errors.ts';
+import { GRPC_LIMITS } from '../../../grpc/limits.ts';
 import { PreconditionFailureSchema } from '../../protocol/gen/google/rpc/error_details_pb.js';
 import type { Status } from '../../protocol/gen/google/rpc/status_pb.js';
-import { GRPC_LIMITS } from '../../../grpc/limits.ts';
-import type { CasStore } from './store.ts';
+import type { CasStore } from './cas-store.ts';
 
 /** The blobs that an action needs and no member has. The client uploads them and retries. */
 export class MissingInputs extends Error {

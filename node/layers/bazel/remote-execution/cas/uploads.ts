@@ -1,9 +1,9 @@
 import { Condition } from '../../../../../src/async/wait.ts';
 import { TIMED_OUT, withTimeout } from '../../../../../src/async/with-timeout.ts';
+import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import { Shares } from '../../../../../src/base/shares.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
-import { Fault, Rejection } from '../../../../../src/base/errors.ts';
-import type { CasStore } from './store.ts';
+import type { CasStore } from './cas-store.ts';
 
 export interface UploadsOptions {
   /** An upload without new data for this long is aborted. */

@@ -21,8 +21,8 @@ import {
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { outputPathsOf } from '../../translation/action-spec.ts';
 import { messageOf } from '../../translation/digests.ts';
+import { type CasStore, digestOfBytes } from '../cas/cas-store.ts';
 import { missingOf, MissingInputs } from '../cas/missing-inputs.ts';
-import { type CasStore, digestOfBytes } from '../cas/store.ts';
 import { failedResponse } from './operation.ts';
 import { outputFilesOf } from './output-files.ts';
 import type { KnownAction } from './read-action.ts';

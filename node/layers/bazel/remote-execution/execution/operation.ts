@@ -2,12 +2,11 @@ import { randomUUID } from 'node:crypto';
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { anyPack } from '@bufbuild/protobuf/wkt';
 import type { JobView } from '../../../../../src/api/views/views.ts';
-import { type Digest, parseDigest } from '../../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { isJobId, type JobId } from '../../../../../src/base/ids.ts';
+import { type Digest, parseDigest } from '../../../../../src/content/cas/digest.ts';
 import { isFinalState, type JobState } from '../../../../../src/jobs/job.ts';
-import { ACTION_LABEL } from '../../translation/action-spec.ts';
-import { messageOf, valueOf } from '../../translation/digests.ts';
+import { status, statusOf } from '../../../grpc/status.ts';
 import {
   type ActionResult,
   type ExecuteOperationMetadata,
@@ -16,9 +15,10 @@ import {
   ExecuteResponseSchema,
   ExecutionStage_Value as Stage,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { formatLogStream } from '../../translation/log-stream.ts';
 import type { OperationSchema } from '../../protocol/gen/google/longrunning/operations_pb.js';
-import { status, statusOf } from '../../../grpc/status.ts';
+import { ACTION_LABEL } from '../../translation/action-spec.ts';
+import { messageOf, valueOf } from '../../translation/digests.ts';
+import { formatLogStream } from '../../translation/resource-name.ts';
 import { missingDetails, MissingInputs } from '../cas/missing-inputs.ts';
 
 type Operation = MessageInitShape<typeof OperationSchema>;

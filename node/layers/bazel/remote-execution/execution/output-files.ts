@@ -13,7 +13,7 @@ import type {
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { join } from '../../translation/action-spec.ts';
 import { messageOf } from '../../translation/digests.ts';
-import { type CasStore, digestOfBytes } from '../cas/store.ts';
+import { type CasStore, digestOfBytes } from '../cas/cas-store.ts';
 
 type Entry =
   | ({ readonly kind: 'file' } & FileNode)

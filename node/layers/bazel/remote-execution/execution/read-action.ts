@@ -9,8 +9,8 @@ import {
   CommandSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { digestOf } from '../../translation/digests.ts';
+import { type CasStore, parseMessage } from '../cas/cas-store.ts';
 import { readNeeded } from '../cas/missing-inputs.ts';
-import { type CasStore, parseMessage } from '../cas/store.ts';
 
 export interface KnownAction {
   readonly digest: Digest;

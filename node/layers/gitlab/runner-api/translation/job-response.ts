@@ -5,8 +5,7 @@ import { aliasesOf } from '../../../../../src/jobs/isolation.ts';
 import type { LiveJob } from '../../../../../src/jobs/job.ts';
 import { expandBraces } from '../../../../../src/jobs/path-pattern.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
-import type { LogFormat } from './frames.ts';
-import { reportToken } from './report-token.ts';
+import { type LogFormat, reportToken } from './frames.ts';
 import {
   canStart,
   commandOf,

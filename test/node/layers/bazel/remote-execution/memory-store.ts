@@ -1,6 +1,6 @@
-import { type Digest, formatDigest } from '../../../../../src/content/cas/digest.ts';
+import type { CasStore } from '../../../../../node/layers/bazel/remote-execution/cas/cas-store.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
-import type { CasStore } from '../../../../../node/layers/bazel/remote-execution/cas/store.ts';
+import { type Digest, formatDigest } from '../../../../../src/content/cas/digest.ts';
 import { digestOf } from '../../../../support/digest-of.ts';
 
 /** Blobs in memory, with a way to lose them. */

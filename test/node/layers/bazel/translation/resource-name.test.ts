@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { parseBlobResource, parseUploadResource } from '../../../../../node/layers/bazel/translation/resource-name.ts';
+import {
+  formatLogStream,
+  parseBlobResource,
+  parseLogStream,
+  parseUploadResource,
+} from '../../../../../node/layers/bazel/translation/resource-name.ts';
+import { jobId } from '../../../../src/builders.ts';
 
 const HASH = 'ab'.repeat(32);
 
@@ -45,3 +51,17 @@ describe('the name of an upload', () => {
     expect(() => parseUploadResource(name)).toThrow(expect.objectContaining({ code: 'invalidRequest' }));
   });
 });
+
+it('the name of a log stream contains the job, the attempt and the output', () => {
+  const name = { job: jobId(1), attempt: 12, stream: 'stderr' } as const;
+  expect(formatLogStream(name)).toBe(`operations/${jobId(1)}/logstreams/stderr-12`);
+  expect(parseLogStream(formatLogStream(name))).toEqual(name);
+});
+
+it.each([
+  'blobs/x/1',
+  'operations/x/logstreams/stdout-1',
+  `operations/${jobId(1)}/logstreams/stdout-0`,
+  `operations/${jobId(1)}/logstreams/stdin-1`,
+  `operations/${jobId(1)}/logstreams/stdout-1/x`,
+])('%j is not a log stream', (name) => expect(parseLogStream(name)).toBeNull());

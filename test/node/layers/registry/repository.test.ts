@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { BlobFinder } from '../../../../node/layers/registry/registry-request.ts';
+import { BlobFinder } from '../../../../node/layers/registry/repository.ts';
 import { repositoryOf } from '../../../../src/content/images/repository.ts';
 import { changeNames, TestReplica } from '../../../src/builders.ts';
 

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { chunksOf } from '../../../../../../node/layers/bazel/remote-execution/cas/fast-cdc.ts';
+import { chunksOf } from '../../../../../../node/layers/bazel/remote-execution/cas/split-and-splice.ts';
 
 const BYTES = Buffer.concat(Array.from({ length: 262_144 }, (_, at) => hash('sha256', String(at), 'buffer')));
 

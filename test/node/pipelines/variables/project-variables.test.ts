@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseVariablesFile } from '../../../../node/pipelines/variables/variables-file.ts';
+import { parseVariablesFile } from '../../../../node/pipelines/variables/project-variables.ts';
 
 it.each([
   '# comment\r\nexport A=1.10\r\nB = "x\r\ny" # why\r\n',

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
-import { maskTokens } from '../../../../../node/layers/gitlab/connector/job-log.ts';
+import { maskTokens } from '../../../../../node/layers/gitlab/connector/mask-tokens.ts';
 
 const LOG = 'ä glpat-aB_1.x- glrt- glrtr-x own-1\nhttps://a/?x=1&X-Amz-Signature=ab/c&y=2 glpa\n?private_token=zz';
 const MASKED =
