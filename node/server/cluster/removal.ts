@@ -11,39 +11,12 @@ import type { Replica } from '../replica/replica.ts';
 import type { DataFolder } from '../storage/data-folder.ts';
 import { requestStanding } from './joining.ts';
 
-const NOTE = 'removed.json';
+const REMOVED_FILE = 'removed.json';
 /**
  * How long the node keeps running after its removal, so that other members learn that the removal is committed and
  * pending requests are answered.
  */
 const LINGER_MS = 1_500;
-
-/** @throws Rejection `memberRemoved` when an earlier run found that this node was removed */
-export async function expectNotRemoved(folder: DataFolder): Promise<void> {
-  if ((await folder.readSecret(NOTE)) !== null) throw memberRemoved(folder.path);
-}
-
-/**
- * Stops a removed node, and leaves a file in the data folder so that the next start fails immediately. @throws
- * Rejection always
- */
-export async function leaveCluster(
-  { folder, logger }: { readonly folder: DataFolder; readonly logger: Logger },
-  stop: () => Promise<void>,
-): Promise<never> {
-  logger.error({ folder: folder.path }, 'this node was removed from the cluster: stopping it and its jobs');
-  await folder.writeSecret(NOTE, '{}\n');
-  await sleep(LINGER_MS);
-  await stop();
-  throw memberRemoved(folder.path);
-}
-
-function memberRemoved(path: string): Rejection {
-  return new Rejection(
-    'memberRemoved',
-    `this node was removed from its cluster, and the id in its data folder ${path} cannot be used again`,
-  );
-}
 
 export const REMOVAL_WATCH_TIMES = {
   reviewMs: 1_000,
@@ -155,4 +128,31 @@ export class RemovalWatch {
     this.#state = 'removed';
     this.#onRemoved();
   }
+}
+
+/**
+ * Stops a removed node, and leaves a file in the data folder so that the next start fails immediately.
+ * @throws Rejection always
+ */
+export async function leaveCluster(
+  { folder, logger }: { readonly folder: DataFolder; readonly logger: Logger },
+  stop: () => Promise<void>,
+): Promise<never> {
+  logger.error({ folder: folder.path }, 'this node was removed from the cluster: stopping it and its jobs');
+  await folder.writeSecret(REMOVED_FILE, '{}\n');
+  await sleep(LINGER_MS);
+  await stop();
+  throw memberRemoved(folder.path);
+}
+
+/** @throws Rejection `memberRemoved` when an earlier run found that this node was removed */
+export async function expectNotRemoved(folder: DataFolder): Promise<void> {
+  if ((await folder.readSecret(REMOVED_FILE)) !== null) throw memberRemoved(folder.path);
+}
+
+function memberRemoved(path: string): Rejection {
+  return new Rejection(
+    'memberRemoved',
+    `this node was removed from its cluster, and the id in its data folder ${path} cannot be used again`,
+  );
 }

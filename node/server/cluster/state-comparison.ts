@@ -11,6 +11,19 @@ import { quorumMargin } from './quorum-margin.ts';
 
 const REQUEST_MS = 2_000;
 
+export type TableDigests = StateDigest['tables'];
+
+/** `minority`: a majority of the voters agrees, and these members differ from it. `undecided`: no majority agrees. */
+export type Comparison =
+  | { readonly kind: 'equal' }
+  | { readonly kind: 'minority'; readonly members: readonly NodeId[]; readonly majority: TableDigests }
+  | {
+      readonly kind: 'undecided';
+      readonly tables: readonly string[];
+      /** Members with equal states. */
+      readonly groups: readonly (readonly NodeId[])[];
+    };
+
 export interface StateComparisonDependencies {
   readonly self: NodeId;
   readonly replica: Pick<Replica, 'applier' | 'digests'>;
@@ -74,19 +87,6 @@ export class StateComparison {
     }
   }
 }
-
-export type TableDigests = StateDigest['tables'];
-
-/** `minority`: a majority of the voters agrees, and these members differ from it. `undecided`: no majority agrees. */
-export type Comparison =
-  | { readonly kind: 'equal' }
-  | { readonly kind: 'minority'; readonly members: readonly NodeId[]; readonly majority: TableDigests }
-  | {
-      readonly kind: 'undecided';
-      readonly tables: readonly string[];
-      /** Members with equal states. */
-      readonly groups: readonly (readonly NodeId[])[];
-    };
 
 /** @param digests of the members that have one; others are not judged */
 export function compareDigests(configuration: Configuration, digests: ReadonlyMap<NodeId, TableDigests>): Comparison {

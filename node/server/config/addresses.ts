@@ -1,21 +1,35 @@
 import { createServer } from 'node:net';
-import { resolve } from 'node:path';
 import { type Address, interfaceAddresses, parseAddress } from '../../platform/net/address.ts';
 import { readNodeFile } from '../storage/node-files.ts';
 import type { NodeConfig } from './config.ts';
 import type { Settings } from './settings.ts';
 
-/** The addresses that the node had when it was last started on a data folder. */
-export type LastStart = { readonly [Name in ServiceName]: Address | null };
-
 type ServiceName = 'http' | 'p2p' | 'grpc';
 
-const NEVER: LastStart = { http: null, p2p: null, grpc: null };
+/** The addresses that the node had when it was last started on a data folder. */
+type LastStart = { readonly [Name in ServiceName]: Address | null };
+
+export const DEFAULT_ADDRESSES: Readonly<Record<ServiceName, Address>> = {
+  http: { host: '127.0.0.1', port: 8750 },
+  p2p: { host: '127.0.0.1', port: 8751 },
+  grpc: { host: '127.0.0.1', port: 8752 },
+};
+
+const BULK_PORT = 8753;
+
+export async function resolveAddresses(settings: Settings, dataDir: string): Promise<Pick<NodeConfig, ServiceName>> {
+  const last = await readLastStart(dataDir);
+  const resolve = async (name: ServiceName) => {
+    const wanted = settings[name] && withIpv4Fallback(settings[name]);
+    return await resolveAddress(wanted, last[name] && withIpv4Fallback(last[name]), DEFAULT_ADDRESSES[name]);
+  };
+  return { http: await resolve('http'), p2p: await resolve('p2p'), grpc: await resolve('grpc') };
+}
 
 /** @throws Fault `corrupt`, `diskFailed` */
 async function readLastStart(dataDir: string): Promise<LastStart> {
   const file = await readNodeFile(dataDir);
-  if (file === null) return NEVER;
+  if (file === null) return { http: null, p2p: null, grpc: null };
   return { http: parseAddress(file.http), p2p: parseAddress(file.p2p), grpc: parseAddress(file.grpc ?? '') };
 }
 
@@ -36,23 +50,6 @@ function isFree(address: Address): Promise<boolean> {
   server.once('error', () => resolve(false));
   server.listen({ host: address.host, port: address.port, exclusive: true }, () => server.close(() => resolve(true)));
   return promise;
-}
-
-export const DEFAULT_ADDRESSES: Readonly<Record<ServiceName, Address>> = {
-  http: { host: '127.0.0.1', port: 8750 },
-  p2p: { host: '127.0.0.1', port: 8751 },
-  grpc: { host: '127.0.0.1', port: 8752 },
-};
-
-const BULK_PORT = 8753;
-
-export async function resolveAddresses(settings: Settings, dataDir: string): Promise<Pick<NodeConfig, ServiceName>> {
-  const last = await readLastStart(dataDir);
-  const addressOf = async (name: ServiceName) => {
-    const wanted = settings[name] && withIpv4Fallback(settings[name]);
-    return await resolveAddress(wanted, last[name] && withIpv4Fallback(last[name]), DEFAULT_ADDRESSES[name]);
-  };
-  return { http: await addressOf('http'), p2p: await addressOf('p2p'), grpc: await addressOf('grpc') };
 }
 
 /** `::` means all addresses, also where IPv6 is disabled and the system may refuse to bind it. */

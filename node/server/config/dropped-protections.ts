@@ -36,6 +36,8 @@ const OF_JOBS = {
   },
 } satisfies Partial<Record<SettingName, Comparison>>;
 
+const KEY_OF: Partial<Record<SettingName, SettingName>> = { httpTlsCert: 'httpTlsKey', grpcTlsCert: 'grpcTlsKey' };
+
 /** One sentence for each setting that protected something before and no longer does, with its former value. */
 export function droppedProtections({ raw, settings: before }: Source, now: Settings): readonly string[] {
   const comparisons: Record<string, Comparison> = { ...OF_NODE, ...(now.runner !== false && OF_JOBS) };
@@ -47,8 +49,6 @@ export function droppedProtections({ raw, settings: before }: Source, now: Setti
     return `${weaker}: if that is not intended, start with your other settings and ${flags}`;
   });
 }
-
-const KEY_OF: Partial<Record<SettingName, SettingName>> = { httpTlsCert: 'httpTlsKey', grpcTlsCert: 'grpcTlsKey' };
 
 /** A setting as it is written on the command line. */
 function formatFlags(name: SettingName, { raw, settings }: Source): readonly string[] {

@@ -12,6 +12,15 @@ import { refuse, runnerOf } from './runner-settings.ts';
 import { FLAG_OF, type RawSettings, type Settings } from './settings.ts';
 import { checkEnvironment, checkFile, checkFlags, mergeSources } from './sources.ts';
 
+/** The election timeout must allow for one or two lost heartbeats. */
+const HEARTBEATS_PER_ELECTION = 3;
+
+/** The settings that name the files of a service. */
+const TLS_SETTINGS = {
+  http: { certificateFile: 'httpTlsCert', keyFile: 'httpTlsKey' },
+  grpc: { certificateFile: 'grpcTlsCert', keyFile: 'grpcTlsKey' },
+} as const;
+
 export interface ConfigRequest {
   readonly mode: NodeConfig['mode'];
   readonly flags: RawSettings;
@@ -106,9 +115,6 @@ function resolveTiming(settings: Settings): TimingConfig {
   };
 }
 
-/** The election timeout must allow for one or two lost heartbeats. */
-const HEARTBEATS_PER_ELECTION = 3;
-
 function checkTogether(config: NodeConfig): void {
   const { mode, http, p2p, grpc, timing } = config;
   if (config.bootstrap && config.join.length > 0) {
@@ -136,15 +142,9 @@ function checkTogether(config: NodeConfig): void {
   }
 }
 
-/** The settings that name the files of a service. */
-const SETTINGS_OF = {
-  http: { certificateFile: 'httpTlsCert', keyFile: 'httpTlsKey' },
-  grpc: { certificateFile: 'grpcTlsCert', keyFile: 'grpcTlsKey' },
-} as const;
-
 /** @throws Rejection `invalidRequest` if only one file is given, or if they are not a certificate and its key */
-async function readTls(settings: Settings, service: keyof typeof SETTINGS_OF): Promise<TlsConfig | null> {
-  const names = SETTINGS_OF[service];
+async function readTls(settings: Settings, service: keyof typeof TLS_SETTINGS): Promise<TlsConfig | null> {
+  const names = TLS_SETTINGS[service];
   const { [names.certificateFile]: certificateFile, [names.keyFile]: keyFile } = settings;
   if (certificateFile === undefined && keyFile === undefined) return null;
   if (certificateFile === undefined || keyFile === undefined) {

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { z } from 'zod';
 import { decodeText } from '../../../src/base/decode-text.ts';
-import { Rejection } from '../../../src/base/errors.ts';
+import { errorCode, Rejection } from '../../../src/base/errors.ts';
 import { parseJson } from '../../../src/base/parse-json.ts';
 import { plainValue } from '../../../src/base/plain-value.ts';
 import {
@@ -162,7 +162,7 @@ export async function readSmallFile(path: string, maxBytes: number, what: string
   try {
     bytes = await readFile(path);
   } catch (error) {
-    const why = error instanceof Error && 'code' in error && error.code === 'ENOENT' ? 'does not exist' : String(error);
+    const why = errorCode(error) === 'ENOENT' ? 'does not exist' : String(error);
     throw new Rejection('invalidRequest', `${what} ${path} ${why}`);
   }
   if (bytes.length > maxBytes) throw new Rejection('tooLarge', `${what} ${path} is larger than ${maxBytes} bytes`);

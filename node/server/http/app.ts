@@ -79,6 +79,22 @@ const HTTP_OPTIONS: ServerOptions = {
   keepAliveInitialDelay: TCP_KEEP_ALIVE_MS,
 };
 
+const PREFLIGHT_HEADERS = {
+  'access-control-allow-methods': 'GET, HEAD, POST, PUT, DELETE',
+  'access-control-allow-headers':
+    'authorization, content-type, idempotency-key, if-match, if-none-match, if-range, last-event-id, range, traceparent, tracestate',
+  /** Seconds. */
+  'access-control-max-age': '600',
+} as const;
+
+const EXPOSED_HEADERS = 'quorate-index, location, retry-after, content-range, etag';
+
+const CLOSED: Guard = {
+  check() {
+    throw new Rejection('forbidden', 'this node is not listening yet');
+  },
+};
+
 /** Connects the HTTP server with the routes. */
 export function createApp(dependencies: HttpDependencies, options: AppOptions): App {
   const { core, blobs, metrics: registry } = dependencies;
@@ -95,7 +111,7 @@ export function createApp(dependencies: HttpDependencies, options: AppOptions): 
     eventFollowers: () => followers.events.count,
   });
   const serving = new Serving({ core, metrics, logger, guard: () => guard, anonymous: options.anonymous });
-  const description: { text: OpenApi | null } = { text: null };
+  let description: OpenApi | null = null;
   const table = routeTable({
     core,
     blobs,
@@ -104,7 +120,7 @@ export function createApp(dependencies: HttpDependencies, options: AppOptions): 
     logger,
     followers,
     anonymous: options.anonymous,
-    openApi: () => (description.text ??= describeEndpoints(ENDPOINTS, options.version)),
+    openApi: () => (description ??= describeEndpoints(ENDPOINTS, options.version)),
   });
   const routes = [...table, ...(dependencies.layerRoutes ?? [])];
   const route = createRouter(routes, serving);
@@ -134,12 +150,6 @@ export function createApp(dependencies: HttpDependencies, options: AppOptions): 
     },
   };
 }
-
-const CLOSED: Guard = {
-  check() {
-    throw new Rejection('forbidden', 'this node is not listening yet');
-  },
-};
 
 function createHttp(secure: SecureConnections | null, route: RequestListener): Server {
   const answers = new WeakMap<Duplex, ServerResponse>();
@@ -185,18 +195,8 @@ function refuseBrokenHttp(
 /**
  * Lets pages of other origins read answers if the operator has named these origins (Fetch standard, 3.3). The guard
  * accepts their writes by the same list. Credentials are not allowed: the cookie of a login is only for the console.
+ * @returns `answered` for a preflight, which a browser sends before the request itself
  */
-const PREFLIGHT_HEADERS = {
-  'access-control-allow-methods': 'GET, HEAD, POST, PUT, DELETE',
-  'access-control-allow-headers':
-    'authorization, content-type, idempotency-key, if-match, if-none-match, if-range, last-event-id, range, traceparent, tracestate',
-  /** Seconds. */
-  'access-control-max-age': '600',
-} as const;
-
-const EXPOSED_HEADERS = 'quorate-index, location, retry-after, content-range, etag';
-
-/** @returns `answered` for a preflight, which a browser sends before the request itself */
 function shareWithOrigin(
   { method, headers }: IncomingMessage,
   response: ServerResponse,

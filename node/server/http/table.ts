@@ -9,9 +9,9 @@ import type { HttpMetrics } from './requests/http-metrics.ts';
 import type { Route } from './requests/route.ts';
 import type { HttpLogger } from './requests/serve.ts';
 import { auditRoutes } from './routes/audit.ts';
-import { backupContentRoutes, backupScheduleRoutes } from './routes/backups.ts';
+import { backupRoutes } from './routes/backups.ts';
 import { blobRoutes, type ServedBlobs } from './routes/blobs.ts';
-import { clusterRoutes, healthRoutes, loadRoutes, poolRoutes } from './routes/cluster.ts';
+import { clusterRoutes, healthRoutes } from './routes/cluster.ts';
 import { eventRoutes } from './routes/events.ts';
 import { execRoutes } from './routes/exec.ts';
 import { invocationRoutes } from './routes/invocation-routes.ts';
@@ -22,9 +22,8 @@ import { outputRoutes } from './routes/outputs.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
 import { type SessionDependencies, sessionRoutes } from './routes/sessions.ts';
 import { projectRoutes, stateRoute } from './routes/state-route.ts';
-import { StoredCases } from './routes/stored-cases.ts';
-import { testRunReadRoutes, testRunWriteRoutes } from './routes/test-runs.ts';
-import { identityTokenRoutes, tokenRoutes } from './routes/tokens.ts';
+import { testRunRoutes } from './routes/test-runs.ts';
+import { tokenRoutes } from './routes/tokens.ts';
 
 export interface TableDependencies extends SessionDependencies {
   readonly core: Core;
@@ -54,8 +53,7 @@ function methodAndPath({ method, path }: Endpoint): string {
 }
 
 function handledRoutes(dependencies: TableDependencies): readonly Route[] {
-  const { core, followers } = dependencies;
-  const cases = new StoredCases(dependencies.blobs);
+  const { core, blobs, followers } = dependencies;
   return [
     ...jobRoutes(core),
     ...batchRoutes(dependencies),
@@ -66,20 +64,15 @@ function handledRoutes(dependencies: TableDependencies): readonly Route[] {
     ...eventRoutes(core, followers.events),
     ...auditRoutes(core, followers.audit),
     ...scheduleRoutes(core),
-    ...poolRoutes(core),
-    ...loadRoutes(core),
     ...projectRoutes(core),
     ...clusterRoutes(core),
-    ...backupContentRoutes(core, dependencies.blobs),
-    ...backupScheduleRoutes(core),
+    ...backupRoutes(core, blobs),
     ...tokenRoutes(core),
     ...sessionRoutes(dependencies),
-    ...identityTokenRoutes(core),
-    ...invocationRoutes(core, dependencies.blobs),
-    ...testRunReadRoutes(core, cases),
-    ...testRunWriteRoutes(core, dependencies.blobs, cases),
-    ...outputRoutes(core, dependencies.blobs),
-    ...blobRoutes(dependencies.blobs),
+    ...invocationRoutes(core, blobs),
+    ...testRunRoutes(core, blobs),
+    ...outputRoutes(core, blobs),
+    ...blobRoutes(blobs),
     ...nameRoutes(dependencies),
     ...healthRoutes(dependencies),
   ];

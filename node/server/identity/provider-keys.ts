@@ -10,6 +10,13 @@ const REFRESH_MS = 10 * 60 * 1000;
 /** The shortest time between two fetches, also failed ones. Anyone can send tokens with unknown keys. */
 const PAUSE_MS = 10_000;
 
+/** The timeout of all requests together: a client waits for its token meanwhile. */
+const FETCH_TIMEOUT_MS = 5_000;
+
+const discovery = z.object({ issuer: z.string(), jwks_uri: z.string() });
+
+const keySet = z.object({ keys: z.array(z.looseObject({ kty: z.string() })) });
+
 interface Fetched {
   readonly find: JWTVerifyGetKey;
   readonly at: number;
@@ -54,7 +61,7 @@ export class ProviderKeys {
   }
 
   async #current(provider: IdentityProvider): Promise<Fetched> {
-    const { fetched } = this.#knownOf(provider);
+    const { fetched } = this.#knownKeys(provider);
     const age = fetched === null ? Infinity : this.#now() - fetched.at;
     if (fetched !== null && age < REFRESH_MS) return fetched;
     try {
@@ -67,7 +74,7 @@ export class ProviderKeys {
 
   /** Requests that come soon after each other share one fetch, and its error. */
   #fetch(provider: IdentityProvider): Promise<Fetched> {
-    const known = this.#knownOf(provider);
+    const known = this.#knownKeys(provider);
     const at = this.#now();
     if (known.last !== null && at - known.last.at < PAUSE_MS) return known.last.result;
     const result = this.#fetchKeys(provider).then((keys): Fetched => {
@@ -78,7 +85,7 @@ export class ProviderKeys {
     return result;
   }
 
-  #knownOf({ name, index }: IdentityProvider): KnownKeys {
+  #knownKeys({ name, index }: IdentityProvider): KnownKeys {
     const known = this.#known.get(name);
     if (known?.index === index) return known;
     const fresh = { index, fetched: null, last: null };
@@ -86,12 +93,6 @@ export class ProviderKeys {
     return fresh;
   }
 }
-
-/** The timeout of all requests together: a client waits for its token meanwhile. */
-const FETCH_TIMEOUT_MS = 5_000;
-
-const discovery = z.object({ issuer: z.string(), jwks_uri: z.string() });
-const keySet = z.object({ keys: z.array(z.looseObject({ kty: z.string() })) });
 
 /**
  * Fetches the keys of an identity provider by OpenID Connect Discovery. It may name an address on another host, which

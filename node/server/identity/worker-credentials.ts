@@ -13,6 +13,9 @@ import { throwIfRefused } from '../replica/state-access.ts';
 import { deriveKey, type IssuingKeys, keyAt, keysSince } from '../secrets/cluster-keys.ts';
 import { isSame, parseToken } from './token-service.ts';
 
+/** `qm_` MACHINE `_` MAC. */
+const MACHINE_TOKEN = /^qm_([a-z0-9-]{1,63})_([0-9a-f]{64})$/;
+
 /** A worker that has shown its own credential. It need not have a runner yet. */
 export interface WorkerIdentity {
   readonly id: NodeId;
@@ -20,23 +23,6 @@ export interface WorkerIdentity {
   readonly pool: string;
   /** Absent: all. */
   readonly projects?: readonly string[];
-}
-
-/**
- * The worker with this token, in a state that may be old; null if there is none. The credential ends in the entry that
- * removes the worker's runner, so a session must end at the event `runner` with the value null.
- */
-export function findWorker(
-  state: Pick<ClusterState, 'workerCredentials' | 'tokens' | 'machines' | 'pools'>,
-  bearer: string | null,
-): WorkerIdentity | null {
-  const shown = parseWorkerCredential(bearer ?? '');
-  const known = shown === null ? undefined : state.workerCredentials.get(shown.id);
-  // The time of this comparison can reveal only the hash, which is of no use without the token.
-  if (shown === null || known?.hash !== shown.hash) return null;
-  const terms = termsOf(state, known);
-  if (terms === undefined) return null;
-  return { id: shown.id, name: known.name, pool: terms.pool, ...(terms.projects && { projects: terms.projects }) };
 }
 
 interface NewWorker {
@@ -127,8 +113,22 @@ export class WorkerCredentials {
   }
 }
 
-/** `qm_` MACHINE `_` MAC. */
-const MACHINE_TOKEN = /^qm_([a-z0-9-]{1,63})_([0-9a-f]{64})$/;
+/**
+ * The worker with this token, in a state that may be old; null if there is none. The credential ends in the entry that
+ * removes the worker's runner, so a session must end at the event `runner` with the value null.
+ */
+export function findWorker(
+  state: Pick<ClusterState, 'workerCredentials' | 'tokens' | 'machines' | 'pools'>,
+  bearer: string | null,
+): WorkerIdentity | null {
+  const shown = parseWorkerCredential(bearer ?? '');
+  const known = shown === null ? undefined : state.workerCredentials.get(shown.id);
+  // The time of this comparison can reveal only the hash, which is of no use without the token.
+  if (shown === null || known?.hash !== shown.hash) return null;
+  const terms = termsOf(state, known);
+  if (terms === undefined) return null;
+  return { id: shown.id, name: known.name, pool: terms.pool, ...(terms.projects && { projects: terms.projects }) };
+}
 
 /**
  * The tokens with which the machines of pools register their workers. None is stored, so every member can repeat a

@@ -14,6 +14,12 @@ export interface DueTimerDependencies {
   readonly run: (stopped: AbortSignal) => Promise<void>;
 }
 
+export interface DeadlineTimerDependencies {
+  readonly replica: Pick<Replica, 'propose' | 'state'>;
+  readonly clock: Pick<ClusterClock, 'now'>;
+  readonly logger: Logger;
+}
+
 /** The state of one period of leadership. */
 interface Tenure {
   readonly ended: AbortController;
@@ -64,12 +70,6 @@ export class DueTimer {
     }
     this.review();
   }
-}
-
-export interface DeadlineTimerDependencies {
-  readonly replica: Pick<Replica, 'propose' | 'state'>;
-  readonly clock: Pick<ClusterClock, 'now'>;
-  readonly logger: Logger;
 }
 
 /** Proposes a `clock` command when the earliest deadline in the state is reached. */

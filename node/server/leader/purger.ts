@@ -7,7 +7,6 @@ import type { ChangeEvent } from '../../../src/state/apply.ts';
 import { purgedJob } from '../../../src/state/commands/purge.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
-import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { Applier } from '../replica/applier.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
@@ -33,6 +32,9 @@ export interface PurgerOptions {
  * many at once.
  */
 const TOLERANCE = 1 / 20;
+
+/** Jobs that are read together in the search for the surplus. */
+const JOBS_PER_READ = 256;
 
 /** The state of one period of leadership. Work that began in an earlier period is ignored. */
 interface Tenure {
@@ -169,25 +171,21 @@ function count(tenure: Tenure, change: 1 | -1): void {
   if (tenure.kept !== null) tenure.kept += change;
 }
 
-/** Jobs that are read together. */
-const JOBS_PER_READ = 256;
-
-interface Source {
-  readonly state: Pick<ClusterState, 'holdings'>;
-  readonly applier: Pick<Applier, 'read'>;
-}
-
 /**
  * One pass over the final jobs that finds those above the limit: of the projects that have most, the jobs whose retention
  * ends first.
  */
 class SurplusJobs {
-  readonly #applier: Source['applier'];
+  readonly #applier: Pick<Applier, 'read'>;
   readonly #surplus: Surplus;
   #after: KeptJob | null = null;
 
   /** Jobs that end during the count make it a little inexact. @param kept the number of final jobs */
-  static async count({ state, applier }: Source, kept: number, limit: number): Promise<SurplusJobs> {
+  static async count(
+    { state, applier }: PurgerDependencies['replica'],
+    kept: number,
+    limit: number,
+  ): Promise<SurplusJobs> {
     const shares = new Shares();
     for (const [project, jobs] of await applier.read((store) => store.countByProject())) {
       shares.add(project, Math.max(0, jobs - state.holdings.liveJobs.of(project)));
@@ -196,7 +194,7 @@ class SurplusJobs {
     return new SurplusJobs(applier, shares.surplus(limit));
   }
 
-  private constructor(applier: Source['applier'], surplus: Surplus) {
+  private constructor(applier: Pick<Applier, 'read'>, surplus: Surplus) {
     this.#applier = applier;
     this.#surplus = surplus;
   }

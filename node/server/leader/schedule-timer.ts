@@ -32,6 +32,20 @@ export interface ScheduleTimerOptions {
   readonly missedPerRound: number;
 }
 
+interface Round {
+  readonly now: Timestamp;
+  /** How many missed times of schedules may still be counted in this round. */
+  readonly budget: { left: number };
+  /** Lets the event loop run when this round has used up its time slice. */
+  readonly yieldToEventLoop: () => Promise<void>;
+}
+
+interface PassedTimes {
+  readonly latest: Timestamp;
+  readonly next: Timestamp | null;
+  readonly missed: Extract<Command, { kind: 'fireSchedule' }>['missed'];
+}
+
 const PAUSES_MS = { failed: LEADER_TIMES.retryPauseMs, noRoom: LEADER_TIMES.roomPauseMs } as const;
 
 /**
@@ -57,13 +71,13 @@ async function fireDue(
   stopped: AbortSignal,
 ): Promise<'done' | 'failed' | 'noRoom'> {
   const now = clock.now();
-  const moment = { now, budget: { left: missedPerRound }, yieldToEventLoop: yieldBySlice() };
+  const round = { now, budget: { left: missedPerRound }, yieldToEventLoop: yieldBySlice() };
   const commands: Command[] = [];
   for (const schedule of schedulesDue(replica.state, now, firingsPerRound)) {
     const name = nameAtLevel(replica.state, nameOfSchedule(schedule));
-    const command = await proposalFor({ ...schedule, ...name }, lines, moment);
+    const command = await proposalFor({ ...schedule, ...name }, lines, round);
     if (command !== null) commands.push(command);
-    await moment.yieldToEventLoop();
+    await round.yieldToEventLoop();
   }
   if (stopped.aborted || commands.length === 0) return 'done';
   try {
@@ -90,20 +104,8 @@ function yieldBySlice(): () => Promise<void> {
   };
 }
 
-/** How many missed times of schedules may still be counted in this round. */
-export interface CountingBudget {
-  left: number;
-}
-
-export interface Round {
-  readonly now: Timestamp;
-  readonly budget: CountingBudget;
-  /** Lets the event loop run when this round has used up its time slice. */
-  readonly yieldToEventLoop: () => Promise<void>;
-}
-
 /** Returns the command to propose for a schedule, or null when nothing is due. */
-async function proposalFor(schedule: Schedule & ScopedName, lines: CronLines, moment: Round): Promise<Command | null> {
+async function proposalFor(schedule: Schedule & ScopedName, lines: CronLines, round: Round): Promise<Command | null> {
   const { timing, cron, timeZone } = schedule;
   let line: CronLine;
   try {
@@ -116,8 +118,8 @@ async function proposalFor(schedule: Schedule & ScopedName, lines: CronLines, mo
     const { after } = timing;
     return { kind: 'planSchedule', ...nameAndRevision(schedule), after, next: line.next(after), problem: null };
   }
-  if (timing.state !== 'planned' || timing.at > moment.now) return null;
-  const { latest, next, missed } = await countPassedTimes(line, timing.at, moment);
+  if (timing.state !== 'planned' || timing.at > round.now) return null;
+  const { latest, next, missed } = await countPassedTimes(line, timing.at, round);
   const job = newId() as JobId;
   return { kind: 'fireSchedule', ...nameAndRevision(schedule), due: timing.at, latest, next, missed, job };
 }
@@ -135,12 +137,6 @@ function unreadable(schedule: Schedule & ScopedName, code: RejectionCode, messag
 
 function nameAndRevision({ name, project, revision }: Schedule & ScopedName) {
   return { name, ...(project !== undefined && { project }), revision };
-}
-
-interface PassedTimes {
-  readonly latest: Timestamp;
-  readonly next: Timestamp | null;
-  readonly missed: Extract<Command, { kind: 'fireSchedule' }>['missed'];
 }
 
 /**

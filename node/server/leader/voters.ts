@@ -23,6 +23,17 @@ interface Tenure {
   state: 'idle' | 'changing';
 }
 
+/** What the leader knows about the liveness of one other member. */
+interface Watched {
+  /** Whether it has responded within an election timeout. */
+  readonly isAlive: boolean;
+  readonly isCaughtUp: boolean;
+  /** When it was last alive, or when this leader began to watch it. */
+  readonly seenAt: number;
+  /** Whether it has ever responded to this leader. */
+  readonly seen: 'everSeen' | 'neverSeen';
+}
+
 /**
  * Changes the membership, one change at a time, until it matches the users' requests and the voter policy (dissertation
  * §4).
@@ -171,17 +182,6 @@ export class Voters {
       silentMs: (node) => this.#watch.silentMs(node, at),
     };
   }
-}
-
-/** What the leader knows about the liveness of one other member. */
-interface Watched {
-  /** Whether it has responded within an election timeout. */
-  readonly isAlive: boolean;
-  readonly isCaughtUp: boolean;
-  /** When it was last alive, or when this leader began to watch it. */
-  readonly seenAt: number;
-  /** Whether it has ever responded to this leader. */
-  readonly seen: 'everSeen' | 'neverSeen';
 }
 
 /** Measures how long each member has been silent. A new leader starts from zero. */

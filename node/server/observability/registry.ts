@@ -25,6 +25,12 @@ const LIBRARY_DELAYS: Readonly<Record<string, (delay: ELDHistogram) => number>> 
 /** The library names the sums of these gauges like counters. */
 const MISNAMED_TOTALS = ['nodejs_active_resources', 'nodejs_active_handles', 'nodejs_active_requests'];
 
+export interface NodeMetricsDependencies {
+  readonly warnings: Pick<NodeWarnings, 'list'>;
+  /** Of the data folder. @throws a system error */
+  readonly room: () => Room;
+}
+
 /** The node's metrics; each part declares its own in it. */
 export function createRegistry(): { readonly registry: Registry; stop(): void } {
   const registry = new Registry();
@@ -68,20 +74,7 @@ function replaceGauge(
   help = registry.getMetricsAsArray().find((metric) => metric.name === name)?.help ?? name,
 ): void {
   registry.removeSingleMetric(name);
-  new Gauge({
-    name,
-    help,
-    registers: [registry],
-    async collect() {
-      this.set(await read());
-    },
-  });
-}
-
-export interface NodeMetricsDependencies {
-  readonly warnings: Pick<NodeWarnings, 'list'>;
-  /** Of the data folder. @throws a system error */
-  readonly room: () => Room;
+  collectedMetrics(registry).gauge(name, help, read);
 }
 
 /** Metrics of this node's program and machine. */

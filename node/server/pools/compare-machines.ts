@@ -61,6 +61,11 @@ export interface Comparison {
 /** `failed` and `refused` pause the pool. `suspect`: a job may have broken the machine. `ended`: nothing has failed. */
 type Outcome = 'failed' | 'refused' | 'suspect' | 'ended';
 
+export interface Failure extends Pick<PoolProblem, 'kind' | 'message'> {
+  /** `list`: it is over when a list no longer shows it. `job`: a job may have caused it, so it must not delay others. */
+  readonly source: 'list' | 'job' | 'other';
+}
+
 export type Step =
   /** Repeat a request whose outcome is unknown. */
   | { readonly kind: 'start'; readonly name: string }
@@ -329,9 +334,4 @@ function record(change: MachineChange): Step {
 function withEngineMessage(reason: string, sources: readonly { readonly message?: string | undefined }[]): string {
   const message = sources.find((source) => source.message !== undefined)?.message;
   return message === undefined ? reason : `${reason}: ${message}`;
-}
-
-export interface Failure extends Pick<PoolProblem, 'kind' | 'message'> {
-  /** `list`: it is over when a list no longer shows it. `job`: a job may have caused it, so it must not delay others. */
-  readonly source: 'list' | 'job' | 'other';
 }

@@ -5,6 +5,16 @@ import type { PoolProblem } from '../../../src/pools/pool.ts';
 import type { WatchedMachine, Failure } from './compare-machines.ts';
 import { MANAGER_TIMES, PAUSES } from './limits.ts';
 
+export interface Evidence {
+  readonly now: Timestamp;
+  readonly machines: readonly WatchedMachine[];
+  readonly jobsPerMachine: number | undefined;
+  /** Machines end under their jobs, so one that lasts proves nothing. */
+  readonly needsJob: boolean;
+  /** When the engine was last asked for a list, if it answered. */
+  readonly listedAt: Timestamp | null;
+}
+
 /** Failures during a pause began before it, so ten machines that fail together count once. */
 export function afterFailure(
   problem: PoolProblem | null,
@@ -19,16 +29,6 @@ export function afterFailure(
       : { kind, message, since: problem?.since ?? now, failures: 0, retryAt: now };
   const retryAt = now + backoffMs(before, PAUSES[kind]);
   return { kind, message, since: problem?.since ?? now, failures: before + 1, retryAt };
-}
-
-export interface Evidence {
-  readonly now: Timestamp;
-  readonly machines: readonly WatchedMachine[];
-  readonly jobsPerMachine: number | undefined;
-  /** Machines end under their jobs, so one that lasts proves nothing. */
-  readonly needsJob: boolean;
-  /** When the engine was last asked for a list, if it answered. */
-  readonly listedAt: Timestamp | null;
 }
 
 /** Whether the pool has shown since its last failure that it works, or has had no reason to fail for a long time. */

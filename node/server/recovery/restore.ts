@@ -2,7 +2,7 @@ import type { Stats } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { newId } from '../../platform/new-id.ts';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { errorCode, Fault, Rejection } from '../../../src/base/errors.ts';
 import { FEATURES, FIRST_LEVEL } from '../../../src/base/features.ts';
 import type { ContentSource } from '../../../src/content/cas/lost-content.ts';
 import type { Succession } from '../../../src/state/content/detach-original.ts';
@@ -90,7 +90,7 @@ async function openBackup(file: string): Promise<FileHandle> {
   try {
     return await open(file);
   } catch (error) {
-    if (hasCode(error, 'ENOENT')) throw new Rejection('notFound', `there is no file ${file}`);
+    if (errorCode(error) === 'ENOENT') throw new Rejection('notFound', `there is no file ${file}`);
     throw storageError(error, `reading ${file}`);
   }
 }
@@ -139,7 +139,7 @@ async function putInPlace(building: string, dataDir: string): Promise<void> {
   try {
     await rename(building, dataDir);
   } catch (error) {
-    if (hasCode(error, 'EBUSY') || hasCode(error, 'EXDEV')) throw isMountPoint(dataDir);
+    if (errorCode(error) === 'EBUSY' || errorCode(error) === 'EXDEV') throw isMountPoint(dataDir);
     throw error;
   }
   await syncFolder(dirname(dataDir));
@@ -208,11 +208,7 @@ async function statIfThere(path: string): Promise<Stats | null> {
   try {
     return await stat(path);
   } catch (error) {
-    if (hasCode(error, 'ENOENT')) return null;
+    if (errorCode(error) === 'ENOENT') return null;
     throw error;
   }
-}
-
-function hasCode(error: unknown, code: string): boolean {
-  return error instanceof Error && 'code' in error && error.code === code;
 }

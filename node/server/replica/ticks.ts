@@ -4,6 +4,9 @@ import type { Runtime, Timer } from './runtime.ts';
 /** The timer is postponed when the next due tick is this many times as far away as it. */
 const POSTPONING_FACTOR = 1.5;
 
+/** Clocks of different nodes run at different speeds, and a voter's promise may begin just before one of its ticks. */
+const DRIFT_MARGIN = 0.07;
+
 export interface TickClockOptions {
   readonly tickMs: number;
   /** The timer is never set for more ticks than this. */
@@ -103,9 +106,6 @@ export class TickClock {
     });
   }
 }
-
-/** Clocks of different nodes run at different speeds, and a voter's promise may begin just before one of its ticks. */
-const DRIFT_MARGIN = 0.07;
 
 /**
  * Detects delays that ticks do not show. The core measures time only in ticks, and timers fire late: slightly each

@@ -19,6 +19,9 @@ import { SecretSealer } from '../secrets/sealer.ts';
 /** How often the leader looks for retired keys to forget, and for members that still have them. */
 const TIDY_MS = 60_000;
 
+/** What is decrypted before the event loop may run, and proposed together. */
+const RESEAL_BATCH = { texts: 128, length: 256 * 1024 } as const;
+
 export interface KeyRotatorDependencies {
   readonly replica: Pick<Replica, 'state' | 'propose' | 'consensus'>;
   readonly keys: IssuingKeys;
@@ -28,11 +31,6 @@ export interface KeyRotatorDependencies {
   readonly logger: Pick<Logger, 'info' | 'debug'>;
   /** The time of the log. */
   readonly now: () => number;
-}
-
-/** Every node that must have the new key, including one that is just joining. */
-export function keyHolders({ state, consensus }: Pick<Replica, 'state' | 'consensus'>): NodeId[] {
-  return [...new Set([...membersOf(consensus.configuration), ...state.nodes.keys()])];
 }
 
 /**
@@ -135,8 +133,10 @@ export class KeyRotator {
   }
 }
 
-/** What is decrypted before the event loop may run, and proposed together. */
-const RESEAL_BATCH = { texts: 128, length: 256 * 1024 } as const;
+/** Every node that must have the new key, including one that is just joining. */
+export function keyHolders({ state, consensus }: Pick<Replica, 'state' | 'consensus'>): NodeId[] {
+  return [...new Set([...membersOf(consensus.configuration), ...state.nodes.keys()])];
+}
 
 /** Encrypts with the current key everything in the state that another key of the ring can read. @throws as `propose` */
 async function resealAll(replica: Pick<Replica, 'state' | 'propose'>, keys: ClusterKeys): Promise<void> {

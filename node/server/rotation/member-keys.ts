@@ -46,21 +46,6 @@ export class MemberKeys {
   }
 }
 
-function withKey(keys: Keys, text: string): Keys {
-  const key = Buffer.from(text, 'base64url');
-  if (keys.otherKeys.some((other) => key.equals(other.key))) return keys;
-  return { ...keys, otherKeys: [...keys.otherKeys, { use: 'accepted', key }] };
-}
-
-function isSame(a: Keys, b: Keys): boolean {
-  const { length } = a.otherKeys;
-  return (
-    a.clusterKey === b.clusterKey &&
-    length === b.otherKeys.length &&
-    a.otherKeys.every((one, at) => one === b.otherKeys[at])
-  );
-}
-
 /**
  * The keys that a member must have in a phase of a rotation.
  * @param record from the newest state: an older one does not know the keys that came later
@@ -80,4 +65,19 @@ function desiredKeys(keys: Keys, { phase, keyId, retired }: KeysRecord): Keys {
 
 function retire(other: OtherKey): OtherKey {
   return other.use === 'accepted' ? { ...other, use: 'retired' } : other;
+}
+
+function withKey(keys: Keys, text: string): Keys {
+  const key = Buffer.from(text, 'base64url');
+  if (keys.otherKeys.some((other) => key.equals(other.key))) return keys;
+  return { ...keys, otherKeys: [...keys.otherKeys, { use: 'accepted', key }] };
+}
+
+function isSame(a: Keys, b: Keys): boolean {
+  const { length } = a.otherKeys;
+  return (
+    a.clusterKey === b.clusterKey &&
+    length === b.otherKeys.length &&
+    a.otherKeys.every((one, at) => one === b.otherKeys[at])
+  );
 }

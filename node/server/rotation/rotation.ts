@@ -18,6 +18,14 @@ import { MemberKeys, type MemberKeysDependencies } from './member-keys.ts';
 /** A member catches up and writes to its disk first. */
 const UPDATE_MS = 10_000;
 
+const POLL_MS = 50;
+
+interface RotationRequestDependencies {
+  readonly self: NodeId;
+  readonly replica: Pick<Replica, 'state' | 'barrier' | 'propose' | 'consensus'>;
+  readonly inquiry: Pick<MemberInquiry, 'positions'>;
+}
+
 export type RotationDependencies = MemberKeysDependencies &
   RotationRequestDependencies &
   Omit<KeyRotatorDependencies, 'ask'> & { readonly network: Pick<PeerNetwork, 'request'> };
@@ -31,14 +39,6 @@ export function createRotation(parts: RotationDependencies) {
   };
   const request = (principal: Principal) => requestRotation(parts, principal, LIMITS.keyRotationWaitMs);
   return { request, leader: new KeyRotator({ ...parts, ask }), member };
-}
-
-const POLL_MS = 50;
-
-interface RotationRequestDependencies {
-  readonly self: NodeId;
-  readonly replica: Pick<Replica, 'state' | 'barrier' | 'propose' | 'consensus'>;
-  readonly inquiry: Pick<MemberInquiry, 'positions'>;
 }
 
 /**

@@ -22,6 +22,14 @@ export interface ClusterKeys {
   readonly otherKeys?: readonly OtherKey[];
 }
 
+/** The keys of a member, and the state that says when each was replaced. */
+export interface IssuingKeys extends ClusterKeys {
+  readonly clusterId: string;
+  readonly state?: Pick<ClusterState, 'cluster' | 'jobs' | 'machines'>;
+}
+
+const cachedKeyId = perKey(keyIdOf);
+
 /** Names a key without revealing it. */
 export function keyIdOf(key: Uint8Array): string {
   return createHash('sha256').update('quorate key id 1').update(key).digest('hex').slice(0, ID_DIGITS);
@@ -36,14 +44,6 @@ export function perKey<T>(derive: (key: Uint8Array) => T): (key: Uint8Array) => 
   const known = new WeakMap<Uint8Array, T>();
   return (key) => known.getOrInsertComputed(key, derive);
 }
-
-/** The keys of a member, and the state that says when each was replaced. */
-export interface IssuingKeys extends ClusterKeys {
-  readonly clusterId: string;
-  readonly state?: Pick<ClusterState, 'cluster' | 'jobs' | 'machines'>;
-}
-
-const cachedKeyId = perKey(keyIdOf);
 
 /**
  * The key for what belongs to an attempt or a machine that began at this time. The log decides it, so that it is the

@@ -8,6 +8,11 @@ import { TextCipher, textKeysOf } from './text-cipher.ts';
 
 type NamedSecret = Pick<Secret, 'project' | 'name'>;
 
+export interface RevealDependencies {
+  readonly state: Pick<ClusterState, 'secrets'>;
+  readonly sealer: Pick<SecretSealer, 'open'>;
+}
+
 /** Encrypts the values of secrets for the log. */
 export class SecretSealer {
   readonly #keys: ClusterKeys;
@@ -41,16 +46,8 @@ export class SecretSealer {
   }
 }
 
-export interface RevealDependencies {
-  readonly state: Pick<ClusterState, 'secrets'>;
-  readonly sealer: Pick<SecretSealer, 'open'>;
-}
-
 /** For a job, which never gets a secret of pools, even if it has named that before it was set. */
-export function revealSecret(
-  dependencies: RevealDependencies,
-  secret: Pick<Secret, 'project' | 'name'>,
-): RevealedSecret {
+export function revealSecret(dependencies: RevealDependencies, secret: NamedSecret): RevealedSecret {
   return reveal(dependencies, secret, 'jobs');
 }
 
@@ -61,7 +58,7 @@ export function revealPoolSecret(dependencies: RevealDependencies, name: string)
 
 function reveal(
   { state, sealer }: RevealDependencies,
-  { project, name }: Pick<Secret, 'project' | 'name'>,
+  { project, name }: NamedSecret,
   user: 'jobs' | 'pools',
 ): RevealedSecret {
   const { sealed = null, forPools } = state.secrets.get(secretKey({ project, name })) ?? {};

@@ -32,11 +32,19 @@ export interface RowRange {
   readonly snapshot?: Snapshot;
 }
 
+export type Operation =
+  | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
+  | { readonly type: 'del'; readonly key: string };
+
 const WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
 const CACHE_BYTES = 32 * 1024 * 1024;
 const READ_ROWS = 256;
 const COUNT_ROWS = 2048;
 const READ_BYTES = 256 * 1024;
+
+const JOB_ID_LENGTH = 36;
+
+const appliedSchema = z.int().nonnegative();
 
 export async function openStateDatabase(folder: string): Promise<StateDatabase> {
   await trimToPrefix(folder);
@@ -47,8 +55,6 @@ export async function openStateDatabase(folder: string): Promise<StateDatabase> 
     cacheBytes: CACHE_BYTES,
   });
 }
-
-const appliedSchema = z.int().nonnegative();
 
 export const encodeApplied: (applied: Index) => Uint8Array = seal;
 
@@ -134,10 +140,6 @@ export async function countRows(database: StateDatabase, range: Pick<RowRange, '
   }
 }
 
-export type Operation =
-  | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
-  | { readonly type: 'del'; readonly key: string };
-
 /**
  * Returns the stored versions of jobs whose old index rows cannot be derived from these records. Only purged and
  * revived jobs leave such rows.
@@ -188,8 +190,6 @@ export function addOperations(
     for (const { key, value } of indexRowsOf(record.value)) operations.push({ type: 'put', key, value });
   }
 }
-
-const JOB_ID_LENGTH = 36;
 
 /**
  * Returns the records to write, without the log locations of jobs that are no longer kept. `apply` cannot detect those.

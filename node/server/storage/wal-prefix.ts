@@ -1,5 +1,6 @@
 import { open, readFile, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 
 /**
  * LevelDB recovers from a damaged write-ahead log by skipping damaged records, which can leave a later write without an
@@ -42,7 +43,7 @@ async function logNames(folder: string): Promise<readonly string[]> {
     const names = (await readdir(folder)).filter((name) => LOG_NAME.test(name));
     return names.sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return [];
+    if (errorCode(error) === 'ENOENT') return [];
     throw error;
   }
 }

@@ -3,6 +3,8 @@ import { LIMITS } from '../../base/limits.ts';
 import type { ExplanationView, WaitView } from '../views/views.ts';
 import { formatCount, formatShare, formatSize } from './format.ts';
 
+const JOBS_NAMED = 10;
+
 /** A summary, followed by lines of details with two spaces of indentation for each level. */
 export function describeExplanation(explanation: ExplanationView): readonly string[] {
   switch (explanation.state) {
@@ -205,8 +207,6 @@ export function unitOf(resource: string): { readonly name: string; readonly form
       return { name: resource, format: (milli) => String(milli / 1000) };
   }
 }
-
-const JOBS_NAMED = 10;
 
 /** Continues the word "waiting". */
 export function describeWait(wait: WaitView): string {

@@ -22,23 +22,27 @@ export interface ChunkLine {
   outcome: LineOutcome | null;
 }
 
+/** The outcome of a line with a name: `open` while it is undecided, else its job, or the code of its refusal. */
+export interface NamedLine {
+  state: 'open' | 'accepted' | 'refused';
+  /** Its job; for a line that was already submitted under the same key, the job of that submission. */
+  id: JobId;
+  refusedAs: string | null;
+}
+
+type Refusal = Extract<SubmitResult, { ok: false }>;
+
+/** A line that was refused because it depends on jobs that may not exist yet. */
+interface OpenLine {
+  readonly line: ChunkLine;
+  readonly refusal: Refusal;
+}
+
 export interface ChunkDependencies {
   readonly names: LineNames;
   readonly submit: (items: readonly SubmitItem[]) => Promise<readonly SubmitResult[]>;
   /** The problem to report for an error of `submit`. */
   readonly problemOf: (error: unknown) => Problem;
-}
-
-export function settleLine(line: ChunkLine, outcome: LineOutcome): void {
-  line.outcome = outcome;
-  if (line.name === null) return;
-  if (outcome.kind === 'accepted') {
-    line.name.state = 'accepted';
-    line.name.id = outcome.id;
-  } else {
-    line.name.state = 'refused';
-    line.name.refusedAs = outcome.error.code;
-  }
 }
 
 /**
@@ -68,14 +72,6 @@ export async function submitChunk(
     if (resolveOrRefuse(line, dependencies) !== null)
       settleLine(line, { kind: 'refused', error: refusalToProblem(refusal) });
   }
-}
-
-type Refusal = Extract<SubmitResult, { ok: false }>;
-
-/** A line that was refused because it depends on jobs that may not exist yet. */
-interface OpenLine {
-  readonly line: ChunkLine;
-  readonly refusal: Refusal;
 }
 
 async function submitOnce(lines: readonly ChunkLine[], dependencies: ChunkDependencies): Promise<readonly OpenLine[]> {
@@ -112,6 +108,18 @@ function resolveOrRefuse(line: ChunkLine, { names }: ChunkDependencies) {
   }
 }
 
+export function settleLine(line: ChunkLine, outcome: LineOutcome): void {
+  line.outcome = outcome;
+  if (line.name === null) return;
+  if (outcome.kind === 'accepted') {
+    line.name.state = 'accepted';
+    line.name.id = outcome.id;
+  } else {
+    line.name.state = 'refused';
+    line.name.refusedAs = outcome.error.code;
+  }
+}
+
 function settleByResult(line: ChunkLine, result: SubmitResult): readonly OpenLine[] {
   if (result.ok) {
     settleLine(line, { kind: 'accepted', id: result.id });
@@ -129,14 +137,6 @@ function refusalToProblem(refusal: Refusal): Problem {
   return problem(code, message, details);
 }
 
-/** The outcome of a line with a name: `open` while it is undecided, else its job, or the code of its refusal. */
-export interface NamedLine {
-  state: 'open' | 'accepted' | 'refused';
-  /** Its job; for a line that was already submitted under the same key, the job of that submission. */
-  id: JobId;
-  refusedAs: string | null;
-}
-
 /** The names of the lines of one batch, for later lines that depend on them. */
 export class LineNames {
   readonly #refs: SharedLimit;
@@ -152,7 +152,7 @@ export class LineNames {
   /** @throws Rejection `conflict` for a name that an earlier line has; `tooManyRequests` */
   add(name: string, id: JobId): NamedLine {
     if (this.#lines.has(name)) {
-      throw new Rejection('conflict', `ref: an earlier line of the batch has the ref ${quoted(name)}`, {
+      throw new Rejection('conflict', `ref: an earlier line of the batch has the ref ${JSON.stringify(name)}`, {
         field: 'ref',
       });
     }
@@ -194,17 +194,15 @@ export class LineNames {
 function unknownRef(name: string, at: number): Rejection {
   const field = `dependsOn[${at}].ref`;
   const why = 'a line can refer only to earlier lines';
-  return new Rejection('unknownRef', `${field}: no earlier line has the ref ${quoted(name)}; ${why}`, { field });
-}
-
-function dependencyRefused(name: string, at: number, { refusedAs }: NamedLine): Rejection {
-  const field = `dependsOn[${at}].ref`;
-  const what = `${field}: the line with the ref ${quoted(name)} was not accepted (${refusedAs ?? 'unknown'})`;
-  return new Rejection('dependencyRefused', `${what}, so this line is refused too; submit both again`, {
+  return new Rejection('unknownRef', `${field}: no earlier line has the ref ${JSON.stringify(name)}; ${why}`, {
     field,
   });
 }
 
-function quoted(name: string): string {
-  return JSON.stringify(name);
+function dependencyRefused(name: string, at: number, { refusedAs }: NamedLine): Rejection {
+  const field = `dependsOn[${at}].ref`;
+  const what = `${field}: the line with the ref ${JSON.stringify(name)} was not accepted (${refusedAs ?? 'unknown'})`;
+  return new Rejection('dependencyRefused', `${what}, so this line is refused too; submit both again`, {
+    field,
+  });
 }

@@ -5,6 +5,8 @@ import type { AnswerBody, Endpoint, EndpointInput, Method, Responses } from '../
 import type { Problem } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 
+const AUTHORIZATION_LENGTH = 4096;
+
 export interface RouteInput<Params, Query, Body> extends EndpointInput<Params, Query, Body> {
   readonly identity: Identity;
   readonly headers: IncomingHttpHeaders;
@@ -92,8 +94,6 @@ export function handle<
 export function json<Body>(body: Body): Answer<Body> {
   return { kind: 'json', status: 200, body };
 }
-
-const AUTHORIZATION_LENGTH = 4096;
 
 /** The token in an Authorization header; null when the client sent no credentials. @throws Rejection `unauthenticated` */
 export function readBearerToken(header: string | undefined): string | null {

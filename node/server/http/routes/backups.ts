@@ -1,4 +1,5 @@
 import { backupScheduleIn, exportBlobs, exportKeys, setBackupSchedule } from '../../../../src/api/endpoints/backups.ts';
+import { makeBackup } from '../../../../src/api/endpoints/cluster.ts';
 import { BACKUP_SECRETS_NAME, type BackupSecrets } from '../../../../src/backups/backups.ts';
 import { checkEndpoint, checkRegion, parseS3Address } from '../../../../src/backups/s3-address.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -6,9 +7,9 @@ import { parseName } from '../../../../src/content/cas/digest.ts';
 import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import { CronLines } from '../../cron/cron-line.ts';
 import type { Core } from '../../service/core.ts';
-import { handle, json, type Route } from '../requests/route.ts';
+import { type Answer, handle, json, type Route } from '../requests/route.ts';
 
-export function backupScheduleRoutes(core: Pick<Core, 'state' | 'sealer'>): readonly Route[] {
+export function backupRoutes(core: Core, blobs: Pick<BlobStore, 'exportAll'>): readonly Route[] {
   return [
     handle(setBackupSchedule, async ({ body: { passphrase, credentials, keep = null, ...settings }, identity }) => {
       new CronLines().expectToFire(settings.cron, settings.timeZone, Date.now());
@@ -24,7 +25,18 @@ export function backupScheduleRoutes(core: Pick<Core, 'state' | 'sealer'>): read
       } as const;
       return json(await core.state.propose(identity, command, backupScheduleIn));
     }),
+    handle(makeBackup, async ({ identity }) => download(await core.cluster.backup(identity))),
+    handle(exportBlobs, async ({ body }) => {
+      const wanted = body.blobs.map(({ name, size }) => ({ ...parseName(name), ...(size !== undefined && { size }) }));
+      return download(await blobs.exportAll(wanted));
+    }),
+    handle(exportKeys, async ({ identity }) => json({ keys: await core.cluster.exportKeys(identity) })),
   ];
+}
+
+function download(pieces: AsyncIterable<Uint8Array>): Answer<never> {
+  const headers = { 'content-type': 'application/octet-stream', 'content-disposition': 'attachment' };
+  return { kind: 'stream', status: 200, headers, pieces };
 }
 
 function checkTarget(target: string, credentials: BackupSecrets['credentials']): void {
@@ -33,16 +45,4 @@ function checkTarget(target: string, credentials: BackupSecrets['credentials']):
   if (isFolder) throw new Rejection('invalidRequest', 'credentials: a folder needs none', { field: 'credentials' });
   if (credentials.region !== undefined) checkRegion(credentials.region);
   if (credentials.endpoint !== undefined) checkEndpoint(credentials.endpoint);
-}
-
-/** What a complete backup needs besides the state. */
-export function backupContentRoutes(core: Core, blobs: Pick<BlobStore, 'exportAll'>): readonly Route[] {
-  return [
-    handle(exportBlobs, async ({ body }) => {
-      const wanted = body.blobs.map(({ name, size }) => ({ ...parseName(name), ...(size !== undefined && { size }) }));
-      const headers = { 'content-type': 'application/octet-stream', 'content-disposition': 'attachment' };
-      return { kind: 'stream', status: 200, headers, pieces: await blobs.exportAll(wanted) };
-    }),
-    handle(exportKeys, async ({ identity }) => json({ keys: await core.cluster.exportKeys(identity) })),
-  ];
 }

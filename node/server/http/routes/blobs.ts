@@ -19,6 +19,16 @@ import { type Answer, handle, type Headers, json, type Route, type RouteInput } 
 /** What the routes need of the blobs. */
 export type ServedBlobs = Pick<BlobStore, 'put' | 'putAll' | 'putPart' | 'open' | 'stat' | 'missing' | 'exportAll'>;
 
+export type Precondition = 'holds' | 'notModified' | 'failed';
+
+export type ByteRange =
+  | { readonly kind: 'whole' }
+  /** `end` is the last byte. */
+  | { readonly kind: 'part'; readonly start: number; readonly end: number }
+  | { readonly kind: 'unsatisfiable' };
+
+const WHOLE: ByteRange = { kind: 'whole' };
+
 export function blobRoutes(blobs: ServedBlobs): readonly Route[] {
   return [
     handle(putBlob, async ({ params, headers, raw, identity }) => {
@@ -93,6 +103,19 @@ export async function serveBlob(
   }
 }
 
+/**
+ * For blobs that once existed. @param what names the missing content. @throws Rejection `gone` instead of `notFound`
+ */
+export function throwGone(what: string): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof Rejection) || error.code !== 'notFound') throw error;
+    throw new Rejection(
+      'gone',
+      `${what} is gone: it was lost or evicted to free space, or the nodes that have it are unreachable`,
+    );
+  };
+}
+
 /** Whether the client has this file already. @throws HttpError `preconditionFailed` */
 function isUnmodified(headers: IncomingHttpHeaders, etag: string): boolean {
   const precondition = checkPreconditions(headers, etag);
@@ -100,6 +123,24 @@ function isUnmodified(headers: IncomingHttpHeaders, etag: string): boolean {
     throw new HttpError('preconditionFailed', `If-Match does not match; the ETag is ${etag}`, { etag });
   }
   return precondition === 'notModified';
+}
+
+/**
+ * `If-Match` and `If-None-Match` (RFC 9110 §13) of a request that reads a file. Files have a strong entity tag and no
+ * date of change, so the conditions with a date are ignored.
+ * @param etag with its quotes
+ */
+export function checkPreconditions(headers: IncomingHttpHeaders, etag: string): Precondition {
+  const { 'if-match': match, 'if-none-match': noneMatch } = headers;
+  if (match !== undefined && !matchesEtag(match, etag)) return 'failed';
+  // If-None-Match uses weak comparison: a compressing proxy marks the tag as weak.
+  if (noneMatch !== undefined && matchesEtag(noneMatch.replaceAll('W/"', '"'), etag)) return 'notModified';
+  return 'holds';
+}
+
+/** @param list tags separated by commas, or `*` for any file */
+function matchesEtag(list: string, etag: string): boolean {
+  return list.trim() === '*' || [...list.matchAll(/(?:W\/)?"[^"]*"/g)].some(([tag]) => tag === etag);
 }
 
 /**
@@ -130,21 +171,6 @@ function blobHeaders(name: BlobName): Headers & { readonly etag: string } {
   };
 }
 
-export type Precondition = 'holds' | 'notModified' | 'failed';
-
-/**
- * `If-Match` and `If-None-Match` (RFC 9110 §13) of a request that reads a file. Files have a strong entity tag and no
- * date of change, so the conditions with a date are ignored.
- * @param etag with its quotes
- */
-export function checkPreconditions(headers: IncomingHttpHeaders, etag: string): Precondition {
-  const { 'if-match': match, 'if-none-match': noneMatch } = headers;
-  if (match !== undefined && !matchesEtag(match, etag)) return 'failed';
-  // If-None-Match uses weak comparison: a compressing proxy marks the tag as weak.
-  if (noneMatch !== undefined && matchesEtag(noneMatch.replaceAll('W/"', '"'), etag)) return 'notModified';
-  return 'holds';
-}
-
 /**
  * The range to send. One that continues a download of another file, as `If-Range` shows, is ignored: the client then
  * gets the whole file instead of a part that does not fit.
@@ -152,19 +178,6 @@ export function checkPreconditions(headers: IncomingHttpHeaders, etag: string): 
 function requestedRange({ range, 'if-range': ifRange }: IncomingHttpHeaders, etag: string): string | undefined {
   return ifRange === undefined || ifRange === etag ? range : undefined;
 }
-
-/** @param list tags separated by commas, or `*` for any file */
-function matchesEtag(list: string, etag: string): boolean {
-  return list.trim() === '*' || [...list.matchAll(/(?:W\/)?"[^"]*"/g)].some(([tag]) => tag === etag);
-}
-
-export type ByteRange =
-  | { readonly kind: 'whole' }
-  /** `end` is the last byte. */
-  | { readonly kind: 'part'; readonly start: number; readonly end: number }
-  | { readonly kind: 'unsatisfiable' };
-
-const WHOLE: ByteRange = { kind: 'whole' };
 
 /** The Range header of RFC 9110 §14. Several ranges and other units are ignored, as it allows. */
 export function parseRange(header: string | undefined, size: number): ByteRange {
@@ -181,17 +194,4 @@ export function parseRange(header: string | undefined, size: number): ByteRange 
 function suffix(length: number, size: number): ByteRange {
   if (length === 0 || size === 0) return { kind: 'unsatisfiable' };
   return { kind: 'part', start: Math.max(0, size - length), end: size - 1 };
-}
-
-/**
- * For blobs that once existed. @param what names the missing content. @throws Rejection `gone` instead of `notFound`
- */
-export function throwGone(what: string): (error: unknown) => never {
-  return (error) => {
-    if (!(error instanceof Rejection) || error.code !== 'notFound') throw error;
-    throw new Rejection(
-      'gone',
-      `${what} is gone: it was lost or evicted to free space, or the nodes that have it are unreachable`,
-    );
-  };
 }

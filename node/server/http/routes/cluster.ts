@@ -2,7 +2,6 @@ import type { Registry } from 'prom-client';
 import {
   addMember,
   getCluster,
-  makeBackup,
   removeMember,
   rotateClusterKey,
   setVoterPolicy,
@@ -16,12 +15,14 @@ import type { ChangeMode } from '../../service/cluster/member-service.ts';
 import type { Core } from '../../service/core.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 
+export interface HealthDependencies {
+  readonly core: Core;
+  readonly registry: Registry;
+  readonly openApi: () => { readonly openapi: string };
+}
+
 export function clusterRoutes(core: Core): readonly Route[] {
   return [
-    handle(makeBackup, async ({ identity }) => {
-      const headers = { 'content-type': 'application/octet-stream', 'content-disposition': 'attachment' };
-      return { kind: 'stream', status: 200, headers, pieces: await core.cluster.backup(identity) };
-    }),
     handle(getCluster, async ({ query }) => json(await core.cluster.view(query.consistency))),
     handle(addMember, async ({ body, identity }) => {
       if ('id' in body) return json(await core.cluster.setRole(identity, body.id, body.role, changeMode(body.force)));
@@ -48,6 +49,8 @@ export function clusterRoutes(core: Core): readonly Route[] {
       await core.state.propose(identity, command, () => undefined);
       return json(await core.cluster.view('linearizable'));
     }),
+    handle(getLoadHistory, async ({ identity, query }) => json(await core.load.read(identity, query))),
+    handle(checkPool, async ({ params, body }) => json(await core.pools.check(params.name, body))),
   ];
 }
 
@@ -55,12 +58,7 @@ function changeMode(forced: boolean): ChangeMode {
   return forced ? 'force' : 'safely';
 }
 
-export interface HealthDependencies {
-  readonly core: Core;
-  readonly registry: Registry;
-  readonly openApi: () => { readonly openapi: string };
-}
-
+/** What monitoring systems and other tools ask of one node. */
 export function healthRoutes({ core, registry, openApi }: HealthDependencies): readonly Route[] {
   return [
     handle(checkHealth, async () => ({
@@ -84,12 +82,4 @@ export function healthRoutes({ core, registry, openApi }: HealthDependencies): r
     })),
     handle(getOpenApi, async () => json(openApi())),
   ];
-}
-
-export function loadRoutes(core: Pick<Core, 'load'>): readonly Route[] {
-  return [handle(getLoadHistory, async ({ identity, query }) => json(await core.load.read(identity, query)))];
-}
-
-export function poolRoutes(core: Core): readonly Route[] {
-  return [handle(checkPool, async ({ params, body }) => json(await core.pools.check(params.name, body)))];
 }

@@ -49,14 +49,9 @@ export function jobRoutes(core: Core): readonly Route[] {
       return json({ platforms: platforms.map(toPlatformView) });
     }),
     handle(getJob, async ({ params, query }) => json(await core.jobs.get(params.id, query.consistency))),
-    handle(waitForJob, async ({ params, query, signal }) => {
-      const abort = signal();
-      const job = await core.jobs.wait(params.id, query.timeout, abort).catch((error: unknown) => {
-        abort.throwIfAborted();
-        throw error;
-      });
-      return json(job);
-    }),
+    handle(waitForJob, ({ params, query, signal }) =>
+      answerWait(signal(), (abort) => core.jobs.wait(params.id, query.timeout, abort)),
+    ),
     handle(explainJob, async ({ params, query }) => json(await core.jobs.explain(params.id, query.consistency))),
     handle(cancelJob, async ({ params, query, identity }) =>
       json(await core.jobs.cancel(identity, params.id, query.mode)),
@@ -66,6 +61,33 @@ export function jobRoutes(core: Core): readonly Route[] {
       await core.jobs.delete(identity, params.id);
       return { kind: 'empty', status: 204 };
     }),
+  ];
+}
+
+export function groupRoutes(core: Core): readonly Route[] {
+  return [
+    handle(
+      submitToGroup,
+      async ({ params, body, ...request }) => await submitOne(core, inGroup(body, params.id), request),
+    ),
+    handle(waitForGroup, ({ params, query, signal }) =>
+      answerWait(signal(), (abort) => core.groups.wait(params.id, query.timeout, abort)),
+    ),
+  ];
+}
+
+/** The endpoints of pipelines that need the plan, which only the pipeline thread reads. */
+export function pipelineRoutes(core: Core): readonly Route[] {
+  return [
+    handle(listPipelineJobs, async ({ identity, params, query, signal }) =>
+      json(await core.pipelines().listJobs(identity, params.id, query, signal())),
+    ),
+    handle(playPipeline, async ({ identity, params, body: { job, variables = {} }, signal }) =>
+      json(await core.pipelines().decide(identity, params.id, { kind: 'play', job, variables }, signal())),
+    ),
+    handle(retryPipeline, async ({ identity, params, body: { jobs = null }, signal }) =>
+      json(await core.pipelines().decide(identity, params.id, { kind: 'retry', jobs }, signal())),
+    ),
   ];
 }
 
@@ -111,15 +133,17 @@ async function readKept(core: Core, id: JobId): Promise<JobView> {
   }
 }
 
-/** Jobs show their environment, so a job with access to its project lists its children unless it names other jobs. */
-function withinOwn({ principal: { job }, access }: Identity, filter: JobFilter): JobFilter {
-  return job === undefined || access === undefined || ownPart(filter) !== null ? filter : { ...filter, parent: job.id };
-}
-
-/** The part of the filter that limits the list to what one job may own. */
-function ownPart({ parent, group }: JobFilter): Named | null {
-  if (parent !== undefined) return { kind: 'job', id: parent };
-  return group === undefined ? null : { kind: 'jobsOfGroup', id: group };
+/** If the request was aborted, the reason for that replaces the error with which the wait ended. */
+async function answerWait<View>(
+  signal: AbortSignal,
+  wait: (signal: AbortSignal) => Promise<View>,
+): Promise<Answer<View>> {
+  try {
+    return json(await wait(signal));
+  } catch (error) {
+    signal.throwIfAborted();
+    throw error;
+  }
 }
 
 async function listFor(
@@ -135,21 +159,15 @@ async function listFor(
   return await core.jobs.list({ ...wanted, ...projectFilter(identity, 'jobs:read') }, consistency);
 }
 
-export function groupRoutes(core: Core): readonly Route[] {
-  return [
-    handle(
-      submitToGroup,
-      async ({ params, body, ...request }) => await submitOne(core, inGroup(body, params.id), request),
-    ),
-    handle(waitForGroup, async ({ params, query, signal }) => {
-      const abort = signal();
-      const group = await core.groups.wait(params.id, query.timeout, abort).catch((error: unknown) => {
-        abort.throwIfAborted();
-        throw error;
-      });
-      return json(group);
-    }),
-  ];
+/** Jobs show their environment, so a job with access to its project lists its children unless it names other jobs. */
+function withinOwn({ principal: { job }, access }: Identity, filter: JobFilter): JobFilter {
+  return job === undefined || access === undefined || ownPart(filter) !== null ? filter : { ...filter, parent: job.id };
+}
+
+/** The part of the filter that limits the list to what one job may own. */
+function ownPart({ parent, group }: JobFilter): Named | null {
+  if (parent !== undefined) return { kind: 'job', id: parent };
+  return group === undefined ? null : { kind: 'jobsOfGroup', id: group };
 }
 
 /** @throws Rejection `invalidRequest` for a spec that names another group */
@@ -158,19 +176,4 @@ function inGroup(spec: JobSpec, group: GroupId): JobSpec {
     throw new Rejection('invalidRequest', 'group: differs from the group in the path', { field: 'group' });
   }
   return { ...spec, group };
-}
-
-/** The endpoints of pipelines that need the plan, which only the pipeline thread reads. */
-export function pipelineRoutes(core: Core): readonly Route[] {
-  return [
-    handle(listPipelineJobs, async ({ identity, params, query, signal }) =>
-      json(await core.pipelines().listJobs(identity, params.id, query, signal())),
-    ),
-    handle(playPipeline, async ({ identity, params, body: { job, variables = {} }, signal }) =>
-      json(await core.pipelines().decide(identity, params.id, { kind: 'play', job, variables }, signal())),
-    ),
-    handle(retryPipeline, async ({ identity, params, body: { jobs = null }, signal }) =>
-      json(await core.pipelines().decide(identity, params.id, { kind: 'retry', jobs }, signal())),
-    ),
-  ];
 }

@@ -10,6 +10,10 @@ const HEARTBEAT = ': alive\n\n';
 
 const END = 'event: end\ndata: {}\n\n';
 
+const NO_BYTES = new Uint8Array(0);
+
+type Stream = LogEvent['stream'];
+
 /** `text` shows what is not UTF-8 with replacement characters; `base64` has every byte. */
 export type LogEncoding = 'text' | 'base64';
 
@@ -39,10 +43,6 @@ export async function* encodeLogEvents(
   signal.throwIfAborted();
   yield encoder.finish() + END;
 }
-
-type Stream = LogEvent['stream'];
-
-const NO_BYTES = new Uint8Array(0);
 
 /** A character may be split between two events of a stream; it is sent with the second one. */
 class TextEvents {

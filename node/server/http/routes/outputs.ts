@@ -17,16 +17,19 @@ import { serveBlob, type ServedBlobs, throwGone } from './blobs.ts';
 /** Folders and entries that are read before the event loop may serve other requests. */
 const STEPS_PER_TURN = 1000;
 
+/** Every file of an archive gets this time: a tree has no times, and equal trees must give equal archives. */
+const MADE_AT = new Date(0);
+
+interface OutputBlobs extends Pick<ServedBlobs, 'open'> {
+  readonly folders: TreeFolders;
+}
+
 /** The outputs of jobs, listed from their trees and read as blobs, at any node. */
 export function outputRoutes(core: Core, blobs: ServedBlobs): readonly Route[] {
   const open: OutputBlobs['open'] = (name, range) => blobs.open(name, range).catch(throwGone('an output of the job'));
   // Clients read many files of the same folder one by one, and decoding a folder takes long: so folders are cached.
   const left: OutputBlobs = { open, folders: new TreeFolders((name) => readDirectory({ open }, name)) };
   return [listRoute(core, left), readRoute(core, left)];
-}
-
-interface OutputBlobs extends Pick<ServedBlobs, 'open'> {
-  readonly folders: TreeFolders;
 }
 
 function listRoute(core: Core, blobs: OutputBlobs): Route {
@@ -126,9 +129,6 @@ function toItem(entry: TreeEntry): OutputItem {
   const item = { path, kind, size: digest.size, hash: digest.hash, executable };
   return mode === null ? item : { ...item, mode: mode.toString(8) };
 }
-
-/** Every file gets this time: a tree has no times, and equal trees must give equal archives. */
-const MADE_AT = new Date(0);
 
 /**
  * A tree as an archive (POSIX.1-2001 pax), written while it is read. @param open returns the bytes of a file

@@ -41,19 +41,6 @@ export function stateRoute(core: Pick<Core, 'state' | 'sealer'>, endpoint: Endpo
   };
 }
 
-function commandAnswer(
-  endpoint: Endpoint,
-  input: Parameters<NonNullable<Endpoint['answer']>>[1],
-  state: ClusterState,
-  moment: StateMoment,
-): Answer {
-  if (endpoint.answer === undefined) return { kind: 'empty', status: 204 };
-  const body = endpoint.answer(state, input, moment);
-  const isNew = 201 in endpoint.responses && moment.result.existed !== true;
-  const headers = endpoint.location === undefined ? {} : { headers: { location: endpoint.location(body) } };
-  return { kind: 'json', status: isNew ? 201 : 200, body, ...headers };
-}
-
 /** Adds the size of the inputs to what the endpoints of projects answer from the state, which does not know it. */
 export function projectRoutes(core: Pick<Core, 'state' | 'sealer' | 'storage'>): readonly Route[] {
   return ENDPOINTS.filter(({ path }) => path.startsWith('/v1/projects')).map((endpoint): Route => {
@@ -75,4 +62,17 @@ export function projectRoutes(core: Pick<Core, 'state' | 'sealer' | 'storage'>):
       },
     };
   });
+}
+
+function commandAnswer(
+  endpoint: Endpoint,
+  input: Parameters<NonNullable<Endpoint['answer']>>[1],
+  state: ClusterState,
+  moment: StateMoment,
+): Answer {
+  if (endpoint.answer === undefined) return { kind: 'empty', status: 204 };
+  const body = endpoint.answer(state, input, moment);
+  const isNew = 201 in endpoint.responses && moment.result.existed !== true;
+  const headers = endpoint.location === undefined ? {} : { headers: { location: endpoint.location(body) } };
+  return { kind: 'json', status: isNew ? 201 : 200, body, ...headers };
 }

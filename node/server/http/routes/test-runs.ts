@@ -27,7 +27,7 @@ import type { Core } from '../../service/core.ts';
 import { handle, type Headers, json, type Route } from '../requests/route.ts';
 import { serveBlob, type ServedBlobs } from './blobs.ts';
 import { expectContent } from './names.ts';
-import type { StoredCases } from './stored-cases.ts';
+import { StoredCases } from './stored-cases.ts';
 
 /**
  * Without `allow-same-origin`, a page has an origin of its own: its scripts can use neither the cookies nor the storage
@@ -43,17 +43,22 @@ const PAGE_POLICY = [
   "frame-ancestors 'self'",
 ].join('; ');
 
+export function testRunRoutes(core: Core, blobs: ServedBlobs): readonly Route[] {
+  const stored = new StoredCases(blobs);
+  return [...readRoutes(core, stored), ...writeRoutes(core, blobs, stored)];
+}
+
 /** The cases, files and history of test runs. */
-export function testRunReadRoutes({ state }: Pick<Core, 'state'>, stored: StoredCases): readonly Route[] {
-  const rootOf = (identity: Identity, id: string, consistency: Consistency): Promise<string | undefined> =>
+function readRoutes({ state }: Pick<Core, 'state'>, stored: StoredCases): readonly Route[] {
+  const findResults = (identity: Identity, id: string, consistency: Consistency): Promise<string | undefined> =>
     state.read(consistency, (now) => findTestRun(now, id, readableBy(identity)).results?.digest);
   return [
     handle(listTestCases, async ({ params, query, identity }) => {
-      const root = await rootOf(identity, params.id, query.consistency);
+      const root = await findResults(identity, params.id, query.consistency);
       return json(root === undefined ? { items: [], nextCursor: null } : await stored.page(root, query));
     }),
     handle(readTestRunFile, async ({ params: { id, '*': path }, query, identity, ...request }) => {
-      const root = await rootOf(identity, id, query.consistency);
+      const root = await findResults(identity, id, query.consistency);
       const names = path.split('/');
       const folder = root === undefined ? null : await stored.folder(root, [RESULTS_TREE.files, ...names.slice(0, -1)]);
       const file = folder?.files.find(({ name }) => name === names.at(-1));
@@ -78,7 +83,7 @@ export function testRunReadRoutes({ state }: Pick<Core, 'state'>, stored: Stored
   ];
 }
 
-export function readableBy(identity: Identity): Sees {
+function readableBy(identity: Identity): Sees {
   return (project) => allowsIn(identity, 'jobs:read', project);
 }
 
@@ -93,19 +98,19 @@ function headersFor(path: string): Headers {
 }
 
 /** Recording and cancelling test runs. */
-export function testRunWriteRoutes(core: Core, blobs: ServedBlobs, stored: StoredCases): readonly Route[] {
-  async function resultsOf(digest: string): Promise<StoredResults> {
+function writeRoutes(core: Core, blobs: ServedBlobs, stored: StoredCases): readonly Route[] {
+  async function checkResults(digest: string): Promise<StoredResults> {
     const bytes = await expectContent(blobs, { digest, content: 'tree', parts: [] });
     const { files } = await stored.folder(digest, [RESULTS_TREE.files]);
     return { digest, bytes, reports: files.slice(0, LIMITS.testRunReports).map(({ name }) => name) };
   }
-  async function progressOf(identity: Identity, project: string, body: ProgressBody): Promise<Progress> {
+  async function toProgress(identity: Identity, project: string, body: ProgressBody): Promise<Progress> {
     const { result = null, group = null, counts, openTests = null, results, problem = null } = body;
     if (results !== undefined) expectScope(identity, 'blobs:write', project);
-    const kept = results === undefined ? null : await resultsOf(results);
+    const kept = results === undefined ? null : await checkResults(results);
     return { result, group, counts, openTests, results: kept, problem };
   }
-  async function projectOf(identity: Identity, id: string): Promise<string> {
+  async function writableProject(identity: Identity, id: string): Promise<string> {
     const sees = (project: string): boolean => isVisibleTo(identity, project);
     const { project } = await core.state.read('linearizable', (state) => findTestRun(state, id, sees));
     expectScope(identity, 'jobs:write', project);
@@ -130,7 +135,7 @@ export function testRunWriteRoutes(core: Core, blobs: ServedBlobs, stored: Store
         ...links,
         ...(durationMs !== undefined && { durationMs }),
       };
-      const progress = body.progress === undefined ? null : await progressOf(identity, project, body.progress);
+      const progress = body.progress === undefined ? null : await toProgress(identity, project, body.progress);
       const proposal = { kind: 'createTestRun', id: newId(), origin, progress } as const;
       return await core.state.propose(identity, proposal, (state, { result, sees }) => {
         const run = toTestRunView(findTestRun(state, testRunWithKey(state, origin)?.id ?? proposal.id, sees));
@@ -139,11 +144,11 @@ export function testRunWriteRoutes(core: Core, blobs: ServedBlobs, stored: Store
       });
     }),
     handle(updateTestRun, async ({ params: { id }, query: { sequence }, body, identity }) => {
-      const progress = await progressOf(identity, await projectOf(identity, id), body);
+      const progress = await toProgress(identity, await writableProject(identity, id), body);
       return await change(identity, { kind: 'updateTestRun', id, sequence, progress });
     }),
     handle(cancelTestRun, async ({ params: { id }, identity }) => {
-      await projectOf(identity, id);
+      await writableProject(identity, id);
       return await change(identity, { kind: 'cancelTestRun', id });
     }),
   ];

@@ -81,6 +81,13 @@ export function tokenRoutes(core: Core): readonly Route[] {
     handle(createJoinToken, async ({ body: { uses, ttl }, identity }) => {
       return { kind: 'json', status: 201, body: await core.tokens.createJoinToken(identity, { uses, ttlMs: ttl }) };
     }),
+    // The route is public, so it must not cause requests to other members.
+    handle(listLogins, async () => json(await core.state.read('stale', loginProviders))),
+    handle(createIdentityToken, async ({ body, identity }) =>
+      json(await core.identities.issue(identity, body.audience)),
+    ),
+    handle(getOpenIdConfiguration, async () => json(core.identities.configuration())),
+    handle(getIdentityKeys, async () => json(core.identities.keys)),
   ];
 }
 
@@ -104,17 +111,6 @@ function expectNarrowing(identity: Identity, scopes: readonly Scope[]): void {
   if (wider !== undefined) {
     throw new Rejection('forbidden', `a token without the scope ${wider} cannot grant it`, { field: 'scopes' });
   }
-}
-
-export function identityTokenRoutes(core: Core): readonly Route[] {
-  const { identities } = core;
-  return [
-    // The route is public, so it must not cause requests to other members.
-    handle(listLogins, async () => json(await core.state.read('stale', loginProviders))),
-    handle(createIdentityToken, async ({ body, identity }) => json(await identities.issue(identity, body.audience))),
-    handle(getOpenIdConfiguration, async () => json(identities.configuration())),
-    handle(getIdentityKeys, async () => json(identities.keys)),
-  ];
 }
 
 function loginProviders({ identityProviders }: ClusterState): AnswerBody<(typeof listLogins)['responses']> {

@@ -65,6 +65,25 @@ interface Numbers {
   readonly through: number;
 }
 
+const isEntry = shape({
+  principal: isString,
+  token: orNull(isString) as Check<AuditEntry['token']>,
+  address: orNull(isString),
+  action: isString,
+  kind: isString,
+  objects: listOf(AUDIT_OBJECTS_MAX, isString),
+  through: orNull(isString),
+  count: isCount,
+  project: orNull(isString),
+  refused: orNull(isString),
+  chain: oneOf(...AUDIT_CHAINS),
+  number: isCount,
+  at: isTime,
+  index: isCount,
+  previous: isString,
+  hash: isString,
+} satisfies ChecksOf<AuditEntry>);
+
 /** Reads the audit log from the database of this node. */
 export class AuditLog {
   readonly #replica: Pick<Replica, 'state' | 'barrier' | 'applier'>;
@@ -227,25 +246,6 @@ async function* merge(
     heads[first.at] = (await chains[first.at]?.next()) ?? { done: true, value: undefined };
   }
 }
-
-const isEntry = shape({
-  principal: isString,
-  token: orNull(isString) as Check<AuditEntry['token']>,
-  address: orNull(isString),
-  action: isString,
-  kind: isString,
-  objects: listOf(AUDIT_OBJECTS_MAX, isString),
-  through: orNull(isString),
-  count: isCount,
-  project: orNull(isString),
-  refused: orNull(isString),
-  chain: oneOf(...AUDIT_CHAINS),
-  number: isCount,
-  at: isTime,
-  index: isCount,
-  previous: isString,
-  hash: isString,
-} satisfies ChecksOf<AuditEntry>);
 
 /**
  * A record may have been altered in the database so that it cannot be shown, or names another place. Then its hash is

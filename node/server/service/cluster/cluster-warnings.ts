@@ -31,6 +31,15 @@ export interface MemberPicture {
   pausedRunners(): readonly { readonly id: NodeId; readonly reason: string }[];
 }
 
+interface IsolationOffer {
+  readonly pool: string | undefined;
+  /** Undefined: all. */
+  readonly projects: readonly string[] | undefined;
+}
+
+/** Smaller differences between clocks are not reported. */
+export const CLOCK_WRONG_FROM_MS = 5_000;
+
 /** All workers of a pool may have the same fault. */
 const PAUSED_NAMED = 10;
 
@@ -127,12 +136,6 @@ function roomWarnings({ isHeldByParents }: MemberPicture): WarningView[] {
   return [{ code: 'heldByParents', detail, member: null }];
 }
 
-interface IsolationOffer {
-  readonly pool: string | undefined;
-  /** Undefined: all. */
-  readonly projects: readonly string[] | undefined;
-}
-
 /**
  * Warns if the jobs of a team's token need an isolation that no runner or pool offers to them. It names no tokens or
  * projects, because the right to read the cluster's status does not include them.
@@ -176,9 +179,6 @@ function serves({ pool, projects }: IsolationOffer, grant: Grant): boolean {
   if (projects === undefined) return true;
   return grant.projects.some((one) => isAmong(projects, one)) || projects.some((one) => isAmong(grant.projects, one));
 }
-
-/** Smaller differences are not reported. */
-export const CLOCK_WRONG_FROM_MS = 5_000;
 
 /**
  * Warns of clocks that differ from those of most members, and of a time in the log that is ahead of the clocks.

@@ -17,6 +17,9 @@ import { throwIfRefused } from '../../replica/state-access.ts';
 import type { JobStore, ListQuery } from './job-store.ts';
 import type { JobWatch } from './job-watch.ts';
 
+/** How often a command is proposed again because other jobs were purged while its job was read. */
+const PURGE_CONFLICTS = 10;
+
 /** A job as returned to callers that wait for its changes. */
 export interface FollowedJob extends JobView {
   /** Its last attempt wrote nothing. Absent: it did, or that is unknown. */
@@ -125,14 +128,61 @@ export class JobService {
     return toJobView(await this.#jobs.get(id));
   }
 
-  /** Gives another attempt to a job that is final and did not succeed. */
-  async retry(identity: Identity, id: JobId): Promise<JobView> {
-    await retryJob({ replica: this.#replica, jobs: this.#jobs }, identity.principal, id);
+  /**
+   * Gives another attempt to a job that is final and did not succeed. The command names how the dependencies of the job
+   * ended, and is proposed again if one of them ends in the same moment.
+   * @throws Rejection `notFound`, `wrongState`
+   */
+  async retry({ principal }: Identity, id: JobId): Promise<JobView> {
+    await this.#proposeAbout(principal, id, 'retried', async (record, readAt) => {
+      const level = levelOf(this.#replica.state);
+      const outcomes = levelHas(level, 'retryWithDependencies') && { outcomes: await this.#outcomesFor(record) };
+      return { kind: 'retry', job: id, record, ...outcomes, ...(levelHas(level, 'jobDeletion') && { readAt }) };
+    });
     return toJobView(await this.#jobs.get(id));
   }
 
-  async delete(identity: Identity, id: JobId): Promise<void> {
-    await deleteJob({ replica: this.#replica, jobs: this.#jobs }, identity.principal, id);
+  /** @throws Rejection `notFound`, `wrongState`, `needsUpgrade` */
+  async delete({ principal }: Identity, id: JobId): Promise<void> {
+    await this.#proposeAbout(principal, id, 'deleted', (record, readAt) => ({
+      kind: 'deleteJob',
+      purged: purgedJob(record, record),
+      readAt,
+    }));
+  }
+
+  /**
+   * Apply cannot read final jobs, so a command carries what was read here. It is refused as `conflict` if that is
+   * outdated.
+   */
+  async #proposeAbout(
+    by: Principal,
+    id: JobId,
+    participle: 'retried' | 'deleted',
+    toCommand: (record: FinalJob, readAt: number) => Command | Promise<Command>,
+  ): Promise<void> {
+    await this.#replica.barrier();
+    for (let conflicts = 0; ; conflicts += 1) {
+      const readAt = this.#replica.applier.applied;
+      const record = await this.#jobs.get(id);
+      if (!isFinal(record))
+        throw new Rejection('wrongState', `the job is ${record.state}: only a final job can be ${participle}`);
+      const results = await this.#replica.propose(by, [await toCommand(record, readAt)]);
+      const isConflict = results.some((result) => !result.ok && result.code === 'conflict');
+      if (isConflict && conflicts < record.plan.dependsOn.length + PURGE_CONFLICTS) continue;
+      return throwIfRefused(results);
+    }
+  }
+
+  async #outcomesFor({ plan }: FinalJob): Promise<readonly DependencyOutcome[]> {
+    const outcomes: DependencyOutcome[] = [];
+    for (const { job: id } of plan.dependsOn) {
+      if (this.#replica.state.jobs.has(id)) continue;
+      const job = await this.#jobs.find(id);
+      if (job === null) outcomes.push({ job: id, state: null });
+      else if (isFinal(job)) outcomes.push({ job: id, state: job.state });
+    }
+    return outcomes;
   }
 
   async #settle(consistency: Consistency): Promise<void> {
@@ -143,69 +193,4 @@ export class JobService {
 function toFollowedJob(job: Job): FollowedJob {
   const isSilent = isFinal(job) && job.past.at(-1)?.silent === true;
   return { ...toJobView(job), ...(isSilent && { isSilent }), ...(job.shared && { isShared: true }) };
-}
-
-export interface FinalJobDependencies {
-  readonly replica: Replica;
-  readonly jobs: JobStore;
-}
-
-/** How often a command is proposed again because other jobs were purged while its job was read. */
-const PURGE_CONFLICTS = 10;
-
-/**
- * Gives a final job another attempt. The command names how the dependencies of the job ended, and is proposed again if
- * one of them ends in the same moment.
- * @throws Rejection `notFound`, `wrongState`
- */
-function retryJob(parts: FinalJobDependencies, by: Principal, id: JobId): Promise<void> {
-  return proposeAbout(parts, by, id, 'retried', async (record, readAt) => {
-    const level = levelOf(parts.replica.state);
-    const outcomes = levelHas(level, 'retryWithDependencies') && { outcomes: await outcomesFor(record, parts) };
-    return { kind: 'retry', job: id, record, ...outcomes, ...(levelHas(level, 'jobDeletion') && { readAt }) };
-  });
-}
-
-/** @throws Rejection `notFound`, `wrongState`, `needsUpgrade` */
-function deleteJob(parts: FinalJobDependencies, by: Principal, id: JobId): Promise<void> {
-  return proposeAbout(parts, by, id, 'deleted', (record, readAt) => ({
-    kind: 'deleteJob',
-    purged: purgedJob(record, record),
-    readAt,
-  }));
-}
-
-/** Apply cannot read final jobs, so a command carries what was read here. It is refused as `conflict` if that is outdated. */
-async function proposeAbout(
-  { replica, jobs }: FinalJobDependencies,
-  by: Principal,
-  id: JobId,
-  participle: 'retried' | 'deleted',
-  commandOf: (record: FinalJob, readAt: number) => Command | Promise<Command>,
-): Promise<void> {
-  await replica.barrier();
-  for (let conflicts = 0; ; conflicts += 1) {
-    const readAt = replica.applier.applied;
-    const record = await jobs.get(id);
-    if (!isFinal(record))
-      throw new Rejection('wrongState', `the job is ${record.state}: only a final job can be ${participle}`);
-    const results = await replica.propose(by, [await commandOf(record, readAt)]);
-    const isConflict = results.some((result) => !result.ok && result.code === 'conflict');
-    if (isConflict && conflicts < record.plan.dependsOn.length + PURGE_CONFLICTS) continue;
-    return throwIfRefused(results);
-  }
-}
-
-async function outcomesFor(
-  { plan }: FinalJob,
-  { replica, jobs }: FinalJobDependencies,
-): Promise<readonly DependencyOutcome[]> {
-  const outcomes: DependencyOutcome[] = [];
-  for (const { job: id } of plan.dependsOn) {
-    if (replica.state.jobs.has(id)) continue;
-    const job = await jobs.find(id);
-    if (job === null) outcomes.push({ job: id, state: null });
-    else if (isFinal(job)) outcomes.push({ job: id, state: job.state });
-  }
-  return outcomes;
 }

@@ -3,7 +3,10 @@ import { join } from 'node:path';
 import { z } from 'zod';
 
 export const MINUTE_MS = 60_000;
-export const DAY_MS = 24 * 60 * MINUTE_MS;
+const HOUR_MS = 60 * MINUTE_MS;
+export const DAY_MS = 24 * HOUR_MS;
+
+const FILE_NAME = /^(\d+)\.jsonl$/;
 
 /** The first three are sums over the samples; the others are numbers of jobs. */
 export const FIGURES = ['running', 'queued', 'cpuMilli', 'finished', 'failed'] as const;
@@ -25,17 +28,6 @@ const loadMinute = z.object({
   pools: z.array(z.tuple([z.string(), amount])),
 });
 export type LoadMinute = z.output<typeof loadMinute>;
-
-export function noFigures(): number[] {
-  return FIGURES.map(() => 0);
-}
-
-export function addFigures(sum: number[], more: readonly number[]): void {
-  for (let at = 0; at < FIGURES.length; at += 1) sum[at] = (sum[at] ?? 0) + (more[at] ?? 0);
-}
-
-const HOUR_MS = 60 * MINUTE_MS;
-const FILE_NAME = /^(\d+)\.jsonl$/;
 
 /** One file for each hour. They are not synced: what a crash loses or damages is a gap. */
 export class LoadFiles {
@@ -73,6 +65,14 @@ export class LoadFiles {
     }
     return kept;
   }
+}
+
+export function noFigures(): number[] {
+  return FIGURES.map(() => 0);
+}
+
+export function addFigures(sum: number[], more: readonly number[]): void {
+  for (let at = 0; at < FIGURES.length; at += 1) sum[at] = (sum[at] ?? 0) + (more[at] ?? 0);
 }
 
 function parseMinute(line: string): LoadMinute | null {
