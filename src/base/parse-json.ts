@@ -19,6 +19,15 @@ export function parseJson(text: string): unknown {
   }
 }
 
+/** For text that may be damaged, where the caller checks the value anyway. Null if it is not JSON. */
+export function parseJsonOrNull(text: string): unknown {
+  try {
+    return JSON.parse(text) as unknown;
+  } catch {
+    return null;
+  }
+}
+
 /**
  * Finds where a text stops being JSON: the index of the first character that is not allowed there, or the length when
  * the text ends too early; null when it is JSON. JSON.parse reports a position for some mistakes only, so this runs

@@ -32,7 +32,7 @@ import { parseWorkerCredential } from '../../src/access/worker-credential.ts';
 import { parsePosition } from '../../src/api/views/to-event-view.ts';
 import { parseS3Address } from '../../src/backups/s3-address.ts';
 import { decodeText } from '../../src/base/decode-text.ts';
-import { parseJson } from '../../src/base/parse-json.ts';
+import { parseJson, parseJsonOrNull } from '../../src/base/parse-json.ts';
 import { expandSizeUnit, parseDuration, parseSize } from '../../src/base/units.ts';
 import { ProtocolError } from '../../src/client/http/client-error.ts';
 import { splitAddresses } from '../../src/client/http/find-cluster.ts';
@@ -40,7 +40,6 @@ import { readEvents } from '../../src/client/streams/event-stream.ts';
 import { parseDigest, parseFileName, parseName } from '../../src/content/cas/digest.ts';
 import { clusterImage, fullName } from '../../src/content/images/image-name.ts';
 import { parseManifest } from '../../src/content/images/manifest.ts';
-import { pathPattern } from '../../src/jobs/path-pattern.ts';
 import { parseTraceparent } from '../../src/jobs/traceparent.ts';
 import { parseConstraint } from '../../src/resources/constraint.ts';
 import { devices } from '../../src/resources/resource-settings.ts';
@@ -65,6 +64,7 @@ function splitAll(input: Buffer): void {
 
 describeParsers([
   { name: 'JSON', samples: ['{"a": [1, -2.5e3, true, null, {"b": "c\\n\\u00e9"}]}'], parse: text(parseJson) },
+  { name: 'JSON or null', samples: ['{"a": [1, null]}'], parse: text(parseJsonOrNull) },
   {
     name: 'encoded text',
     samples: ['é\n', Buffer.from('\uFEFFé\n', 'utf16le')],

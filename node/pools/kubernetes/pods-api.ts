@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import { EngineError } from '../driver.ts';
 import { EngineHttp } from '../engine-http.ts';
 import type { Access, AccessSource } from './access.ts';
@@ -74,12 +75,4 @@ function classifyFailure(status: number, message: string): EngineError['kind'] {
   if (status === 403 && message.includes('exceeded quota')) return 'shortage';
   // Concurrent requests can conflict while they update the usage of a quota.
   return status >= 500 || [408, 409, 429].includes(status) ? 'unreachable' : 'refused';
-}
-
-function parseJsonOrNull(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }

@@ -1,6 +1,7 @@
 import type { Logger } from 'pino';
 import { z } from 'zod';
 import { Rejection } from '../../../src/base/errors.ts';
+import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import type { DataFolder } from '../storage/data-folder.ts';
 
 const NOTE = 'wrong-state.json';
@@ -23,7 +24,7 @@ export async function expectNotWrong(folder: DataFolder): Promise<void> {
 /** How the state in the folder differs from that of the majority, as an earlier run found; null: it is not known to. */
 export async function readWrongState(folder: DataFolder): Promise<WrongState | 'unknown' | null> {
   const note = await folder.readSecret(NOTE);
-  return note === null ? null : parse(note);
+  return note === null ? null : (wrongState.safeParse(parseJsonOrNull(note)).data ?? 'unknown');
 }
 
 /**
@@ -39,14 +40,6 @@ export async function stopWithWrongState(
   await folder.writeSecret(NOTE, `${JSON.stringify(wrong)}\n`);
   await stop();
   throw stateDiffers(folder.path, wrong);
-}
-
-function parse(note: string): WrongState | 'unknown' {
-  try {
-    return wrongState.parse(JSON.parse(note));
-  } catch {
-    return 'unknown';
-  }
 }
 
 /** Completes `the state … `. */

@@ -3,6 +3,7 @@ import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import { type FolderLock, lockFolder } from '../../platform/fs/lock-folder.ts';
 import { readIfPresent, removeTemporaryFiles, syncFolder, writeDurably } from '../../platform/fs/durable-file.ts';
@@ -127,7 +128,7 @@ export async function readStoredFormat(path: string): Promise<FolderFormat | nul
   const file = join(path, FORMAT_FILE);
   const text = await readIfPresent(file);
   if (text === null) return null;
-  const json = parseJson(text.toString());
+  const json = parseJsonOrNull(text.toString());
   const known = versionSchema.safeParse(json);
   if (known.success && known.data.version > FORMAT_VERSION) {
     const newer = `has format ${known.data.version}; this program supports up to ${FORMAT_VERSION}`;
@@ -136,14 +137,6 @@ export async function readStoredFormat(path: string): Promise<FolderFormat | nul
   const format = formatSchema.safeParse(json);
   if (!format.success) throw new Fault('corrupt', `${file} cannot be read: ${format.error.message}`);
   return format.data;
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }
 
 function writeFormat(path: string, format: FolderFormat): Promise<void> {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { jsonErrorPosition } from '../../../src/base/parse-json.ts';
+import { jsonErrorPosition, parseJsonOrNull } from '../../../src/base/parse-json.ts';
 
 describe('the position of a syntax error in JSON', () => {
   it.each([
@@ -58,3 +58,7 @@ function isJson(text: string): boolean {
     return false;
   }
 }
+
+it('parseJsonOrNull returns the value, or null for a damaged text', () => {
+  expect(['{"a":1}', '0', '', '{"a":'].map(parseJsonOrNull)).toEqual([{ a: 1 }, 0, null, null]);
+});

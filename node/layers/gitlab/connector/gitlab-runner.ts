@@ -7,6 +7,7 @@ import { backoffMs } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import { shorten } from '../../../../src/base/shorten.ts';
 import {
   type GitlabConnection,
@@ -244,7 +245,7 @@ export class GitlabRunner {
       throw new GitlabUnavailable('it refuses the token of the runner', this.#times.retryMaxMs);
     if (answer.status !== 201) throw new GitlabUnavailable(`it answers with ${answer.status}`);
     const content = answer.body.toString('utf8');
-    const handle = jobHandle.safeParse(parseJson(content));
+    const handle = jobHandle.safeParse(parseJsonOrNull(content));
     if (!handle.success) throw new GitlabUnavailable('its answer describes no job');
     const { id } = handle.data;
     // GitLab sends a job again that it thinks was lost.
@@ -299,13 +300,5 @@ export class GitlabRunner {
     const text = problem === null ? null : shorten(problem);
     if (text === known) return;
     await this.#context.replica.propose(SYSTEM, [{ kind: 'noteGitlabProblem', name, problem: text }]);
-  }
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
   }
 }

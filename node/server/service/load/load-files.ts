@@ -1,6 +1,7 @@
 import { appendFile, mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 
 export const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -41,7 +42,7 @@ export class LoadFiles {
     const minutes: LoadMinute[] = [];
     for (const name of await this.#removeOld(now)) {
       const lines = (await readFile(join(this.#folder, name), 'utf8')).split('\n');
-      minutes.push(...lines.flatMap((line) => parseMinute(line) ?? []));
+      minutes.push(...lines.flatMap((line) => loadMinute.safeParse(parseJsonOrNull(line)).data ?? []));
     }
     return minutes;
   }
@@ -73,12 +74,4 @@ export function noFigures(): number[] {
 
 export function addFigures(sum: number[], more: readonly number[]): void {
   for (let at = 0; at < FIGURES.length; at += 1) sum[at] = (sum[at] ?? 0) + (more[at] ?? 0);
-}
-
-function parseMinute(line: string): LoadMinute | null {
-  try {
-    return line === '' ? null : loadMinute.parse(JSON.parse(line));
-  } catch {
-    return null;
-  }
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
 import { listedLines } from '../common/step-files.ts';
@@ -46,9 +47,5 @@ export function detectNox({ command, folder }: FrameworkRequest): Framework | nu
 }
 
 function sessionsIn(json: string): readonly string[] {
-  try {
-    return Sessions.parse(JSON.parse(json)).map(({ session }) => session);
-  } catch {
-    return [];
-  }
+  return Sessions.safeParse(parseJsonOrNull(json)).data?.map(({ session }) => session) ?? [];
 }

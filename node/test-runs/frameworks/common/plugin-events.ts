@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { z } from 'zod';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import { clipOutput } from '../../results/describe-case.ts';
 import type { FrameworkRequest, StepResult } from './framework.ts';
@@ -104,9 +105,6 @@ async function* eventsIn(folder: string): AsyncGenerator<Event, void> {
 }
 
 function parseEvent(line: string): Event {
-  try {
-    return Event.parse(JSON.parse(line));
-  } catch {
-    return { event: 'problem', text: 'the results file is truncated or damaged' };
-  }
+  const event = Event.safeParse(parseJsonOrNull(line)).data;
+  return event ?? { event: 'problem', text: 'the results file is truncated or damaged' };
 }

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { z } from 'zod';
+import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import { clipOutput } from '../../results/describe-case.ts';
 import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
@@ -87,7 +88,7 @@ export async function readGradleEvents(batch: readonly Test[], result: StepResul
   const progress: Progress = { results: new Map(), last: undefined, complete: new Set(), printed: '', errors: [] };
   const byTask = Map.groupBy(batch, ({ group }) => group);
   for await (const line of linesOf(result, 'events')) {
-    const event = eventOf(line);
+    const event = EVENT.safeParse(parseJsonOrNull(line)).data ?? null;
     if (event === null) return { results: new Map(), problem: 'the Gradle event file is damaged' };
     apply(progress, event, byTask.get(event.task) ?? []);
   }
@@ -104,14 +105,6 @@ export async function readGradleEvents(batch: readonly Test[], result: StepResul
     ...(exitCode === null && last && { unfinished: { test: last.id } }),
     ...(errors.length > 0 && { error: errors.join('\n') }),
   };
-}
-
-function eventOf(line: string): Event | null {
-  try {
-    return EVENT.parse(JSON.parse(line));
-  } catch {
-    return null;
-  }
 }
 
 function apply(progress: Progress, event: Event, tests: readonly Test[]): void {

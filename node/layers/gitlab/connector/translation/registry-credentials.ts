@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import type { ReceivedJob } from './received-job.ts';
 
 const dockerConfig = z.object({
@@ -29,7 +30,7 @@ export function credentialsOf({ credentials, variables }: ReceivedJob): Registry
   );
   const written = variables.findLast(({ key }) => key === 'DOCKER_AUTH_CONFIG')?.value ?? '';
   if (written === '') return { logins, warnings: [] };
-  const config = configIn(written);
+  const config = dockerConfig.safeParse(parseJsonOrNull(written)).data ?? null;
   if (config === null) return { logins, warnings: ["DOCKER_AUTH_CONFIG is ignored: it is not Docker's config.json"] };
   for (const [url, { auth, username, password }] of Object.entries(config.auths)) {
     if (auth) logins.set(hostOf(url), Buffer.from(auth, 'base64').toString());
@@ -51,12 +52,4 @@ function hostOf(url: string): string {
     .replace(/^https?:\/\//, '')
     .split('/');
   return host.endsWith(`.${DOCKER_HUB}`) ? DOCKER_HUB : host;
-}
-
-function configIn(text: string): z.output<typeof dockerConfig> | null {
-  try {
-    return dockerConfig.parse(JSON.parse(text));
-  } catch {
-    return null;
-  }
 }
