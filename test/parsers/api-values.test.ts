@@ -17,7 +17,6 @@ import { parseAddress } from '../../node/platform/net/address.ts';
 import { resolverInside } from '../../node/runner/isolation/network/resolver.ts';
 import { subordinateIdsOf } from '../../node/runner/isolation/users/user-namespace.ts';
 import { splitLabels } from '../../node/server/config/sources.ts';
-import { CronLines } from '../../node/server/cron/cron-line.ts';
 import { splitBatch } from '../../node/server/http/batch/batch-splitter.ts';
 import { readIdempotencyKey } from '../../node/server/http/requests/idempotency-key.ts';
 import { HttpError } from '../../node/server/http/requests/problem.ts';
@@ -26,6 +25,7 @@ import { checkPreconditions, parseRange } from '../../node/server/http/routes/bl
 import { JobTokens } from '../../node/server/identity/job-tokens.ts';
 import { formatToken, makeToken, parseToken } from '../../node/server/identity/token-service.ts';
 import { issuerOf } from '../../node/server/identity/verify-identity.ts';
+import { CronLines } from '../../node/server/leader/cron-line.ts';
 import { rejectedInJson, rejectedInProtobuf, retryDelayMs } from '../../node/server/traces/otlp-messages.ts';
 import { AUDIT_CHAINS, parseAuditPosition } from '../../src/access/audit/entry.ts';
 import { parseWorkerCredential } from '../../src/access/worker-credential.ts';

@@ -8,8 +8,8 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import { activeBackupSchedule } from '../../../src/state/cluster/backups.ts';
 import type { Reused } from '../../backups/engine/reused-packs.ts';
 import { newId } from '../../platform/new-id.ts';
-import { CronLines } from '../../server/cron/cron-line.ts';
 import type { BackupContext, BackupLayer } from '../../server/layer-port.ts';
+import { CronLines } from '../../server/leader/cron-line.ts';
 import { throwIfRefused } from '../../server/replica/state-access.ts';
 
 /** After a failed backup, unless the next one is due earlier. */

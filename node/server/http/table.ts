@@ -14,7 +14,7 @@ import { blobRoutes, type ServedBlobs } from './routes/blobs.ts';
 import { clusterRoutes, healthRoutes } from './routes/cluster.ts';
 import { eventRoutes } from './routes/events.ts';
 import { execRoutes } from './routes/exec.ts';
-import { invocationRoutes } from './routes/invocation-routes.ts';
+import { invocationRoutes } from './routes/invocations.ts';
 import { groupRoutes, jobRoutes, pipelineRoutes } from './routes/jobs.ts';
 import { logRoutes } from './routes/logs.ts';
 import { nameRoutes } from './routes/names.ts';

@@ -5,7 +5,7 @@ import { checkEndpoint, checkRegion, parseS3Address } from '../../../../src/back
 import { Rejection } from '../../../../src/base/errors.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
 import type { BlobStore } from '../../../blobs/api/blob-store.ts';
-import { CronLines } from '../../cron/cron-line.ts';
+import { CronLines } from '../../leader/cron-line.ts';
 import type { Core } from '../../service/core.ts';
 import { type Answer, handle, json, type Route } from '../requests/route.ts';
 

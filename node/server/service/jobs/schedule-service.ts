@@ -17,7 +17,7 @@ import { countUnfinished } from '../../../../src/state/commands/schedules.ts';
 import type { Command, CommandResult, Idempotency } from '../../../../src/state/proposal.ts';
 import { type FullName, type NameAtLevel, nameAtLevel } from '../../../../src/state/tables/project-table.ts';
 import { newId } from '../../../platform/new-id.ts';
-import type { CronLines } from '../../cron/cron-line.ts';
+import type { CronLines } from '../../leader/cron-line.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { throwIfRefused } from '../../replica/state-access.ts';
 import type { HeapRoom } from '../cluster/heap-room.ts';

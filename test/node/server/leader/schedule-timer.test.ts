@@ -1,14 +1,14 @@
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { CronLines } from '../../../../node/server/leader/cron-line.ts';
 import type { DueTimer } from '../../../../node/server/leader/due-timer.ts';
-import type { Timestamp } from '../../../../src/base/time.ts';
-import { CronLines } from '../../../../node/server/cron/cron-line.ts';
-import { createScheduleTimer } from '../../../../node/server/leader/schedule-timer.ts';
 import { LEADER_LIMITS } from '../../../../node/server/leader/limits.ts';
+import { createScheduleTimer } from '../../../../node/server/leader/schedule-timer.ts';
+import { SYSTEM, type Principal } from '../../../../src/access/auth.ts';
 import { Fault } from '../../../../src/base/errors.ts';
+import type { Timestamp } from '../../../../src/base/time.ts';
 import type { ScheduleSettings } from '../../../../src/schedules/schedule.ts';
 import type { Command, CommandResult } from '../../../../src/state/proposal.ts';
-import { SYSTEM, type Principal } from '../../../../src/access/auth.ts';
 import { createSchedule, START, TestReplica } from '../../../src/builders.ts';
 
 const SECOND = 1000;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { CronLines } from '../../../../../node/server/cron/cron-line.ts';
+import { CronLines } from '../../../../../node/server/leader/cron-line.ts';
 import { ScheduleService } from '../../../../../node/server/service/jobs/schedule-service.ts';
+import type { Principal } from '../../../../../src/access/auth.ts';
 import { Fault, type Rejection } from '../../../../../src/base/errors.ts';
 import type { ScheduleSettings } from '../../../../../src/schedules/schedule.ts';
 import type { Command } from '../../../../../src/state/proposal.ts';
-import type { Principal } from '../../../../../src/access/auth.ts';
 import { LOCAL, planSchedule, START, TestReplica } from '../../../../src/builders.ts';
 
 const WHO = { principal: LOCAL, scopes: ['admin'] } as const;

@@ -1,7 +1,7 @@
 import { Cron } from 'croner';
-import type { Timestamp } from '../../../src/base/time.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import { createLru } from '../../platform/lru.ts';
 
 /**

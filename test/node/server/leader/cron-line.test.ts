@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CronLines } from '../../../../node/server/cron/cron-line.ts';
+import { CronLines } from '../../../../node/server/leader/cron-line.ts';
 import type { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 
