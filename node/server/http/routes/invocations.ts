@@ -27,9 +27,24 @@ interface BuildQuery {
   readonly consistency: Consistency;
 }
 
+export interface ResultQuery {
+  readonly kind?: readonly BuildResult['kind'][] | undefined;
+  readonly state?: readonly BuildResult['state'][] | undefined;
+  readonly search?: string | undefined;
+  readonly limit: number;
+  /** The number of bytes to skip. It stays valid when blobs are merged. */
+  readonly cursor?: string | undefined;
+}
+
+/** A page begins no further blob after it has examined this much. */
+const BYTES_PER_PAGE = 4 * 1024 * 1024;
+
+/** How much is examined before other work has its turn: this thread also runs consensus. */
+const BYTES_PER_TURN = 32 * 1024;
+
+const UNREADABLE: BuildResult = { kind: 'target', label: '', state: 'incomplete', text: 'an event cannot be read' };
+
 const EVENT_HEADERS: Headers = { 'content-type': 'application/octet-stream' };
-/** How much is filtered before other work has its turn: this thread also runs consensus. */
-const FILTERED_BYTES_IN_TURN = 32 * 1024;
 
 /** Builds, as reported by the tools that run them. */
 export function invocationRoutes(core: Core, blobs: Pick<ServedBlobs, 'open'>): readonly Route[] {
@@ -78,7 +93,7 @@ async function* harmlessEvents(stored: AsyncIterable<Uint8Array>): AsyncGenerato
   for await (const event of eventsIn(stored)) {
     writer.bytes(harmless(event) ?? new Uint8Array());
     bytesInTurn += event.length + 1;
-    if (bytesInTurn < FILTERED_BYTES_IN_TURN) continue;
+    if (bytesInTurn < BYTES_PER_TURN) continue;
     yield writer.finish();
     [writer, bytesInTurn] = [new BinaryWriter(), 0];
     await nextTurn();
@@ -98,22 +113,6 @@ async function* eventsIn(stored: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
     }
   }
 }
-
-export interface ResultQuery {
-  readonly kind?: readonly BuildResult['kind'][] | undefined;
-  readonly state?: readonly BuildResult['state'][] | undefined;
-  readonly search?: string | undefined;
-  readonly limit: number;
-  /** The number of bytes to skip. It stays valid when blobs are merged. */
-  readonly cursor?: string | undefined;
-}
-
-/** A page begins no further blob after it has examined this much. */
-const BYTES_PER_PAGE = 4 * 1024 * 1024;
-/** How much is examined before other work has its turn: this thread also runs consensus. */
-const BYTES_PER_TURN = 32 * 1024;
-
-const UNREADABLE: BuildResult = { kind: 'target', label: '', state: 'incomplete', text: 'an event cannot be read' };
 
 /** One page of the results in the stored events of a build. */
 export async function resultsPage(
