@@ -4,8 +4,8 @@ import { errorCode, errorMessage, Rejection } from '../../../src/base/errors.ts'
 import type { NodeId } from '../../../src/base/ids.ts';
 import { CLUSTER_KEY_BYTES } from '../../platform/libp2p/cluster-key.ts';
 import { decodeNodeKey, nodeIdOf } from '../../platform/libp2p/identity.ts';
-import { readKeys } from '../../server/keys/key-ring.ts';
 import { readRejoining } from '../../server/recovery/rejoin.ts';
+import { readKeys } from '../../server/secrets/key-ring.ts';
 import { type DataFolder, type FolderFormat, readStoredFormat } from '../../server/storage/data-folder.ts';
 import { readSecret } from '../../server/storage/node-files.ts';
 import { readStoredWorker } from '../../worker/remote/worker-folder.ts';

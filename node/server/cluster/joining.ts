@@ -14,12 +14,12 @@ import { count, members, nodeId, text, tokenId } from '../../platform/messages/d
 import { answerCodec, requestCodec } from '../../platform/messages/member-protocol.ts';
 import type { AccessNotes } from '../identity/access-notes.ts';
 import { hashSecret } from '../identity/token-service.ts';
-import { formatOtherKeys, otherKeysSchema } from '../keys/key-ring.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import { checkSuccession } from '../recovery/succession.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
 import type { ClusterKeys, OtherKey } from '../secrets/cluster-keys.ts';
+import { formatOtherKeys, otherKeysSchema } from '../secrets/key-ring.ts';
 import type { KnownMembers } from './membership.ts';
 
 const CHANGE_RETRIES = 49;

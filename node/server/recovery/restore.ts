@@ -1,21 +1,21 @@
 import type { Stats } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { newId } from '../../platform/new-id.ts';
 import { errorCode, Fault, Rejection } from '../../../src/base/errors.ts';
 import { FEATURES, FIRST_LEVEL } from '../../../src/base/features.ts';
 import type { ContentSource } from '../../../src/content/cas/lost-content.ts';
 import type { Succession } from '../../../src/state/content/detach-original.ts';
+import { syncFolder } from '../../platform/fs/durable-file.ts';
+import { storageError } from '../../platform/fs/storage-error.ts';
 import { createClusterKey } from '../../platform/libp2p/cluster-key.ts';
 import { loadNodeKey, nodeIdOf } from '../../platform/libp2p/identity.ts';
+import { newId } from '../../platform/new-id.ts';
+import { addRestoredKeys } from '../secrets/key-ring.ts';
 import { type BackupHead, type BackupReader, readBackup } from '../storage/backup-codec.ts';
 import { type DataFolder, openDataFolder, RESTORING } from '../storage/data-folder.ts';
-import { syncFolder } from '../../platform/fs/durable-file.ts';
 import { openLogStore } from '../storage/log-store.ts';
 import type { StateStore } from '../storage/ports.ts';
 import { createSnapshotInbox } from '../storage/snapshot-inbox.ts';
-import { storageError } from '../../platform/fs/storage-error.ts';
-import { addRestoredKeys } from '../keys/key-ring.ts';
 import { type NewCluster, onlyVoter, forkCluster } from './cluster-fork.ts';
 import { type Settled, settleState } from './settle-state.ts';
 

@@ -4,10 +4,10 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { keysOf } from '../../../src/state/cluster/keys.ts';
 import type { KeysRecord } from '../../../src/state/tables/records.ts';
-import type { KeyRing, Keys } from '../keys/key-ring.ts';
 import type { KeyRequest } from '../p2p/dispatch-messages.ts';
 import type { Replica } from '../replica/replica.ts';
 import { keyIdOf, type OtherKey } from '../secrets/cluster-keys.ts';
+import type { KeyRing, Keys } from '../secrets/key-ring.ts';
 
 export interface MemberKeysDependencies {
   readonly replica: Pick<Replica, 'state' | 'barrier' | 'consensus'>;

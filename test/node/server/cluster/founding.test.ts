@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { createCluster, type Founding } from '../../../../node/server/cluster/founding.ts';
-import { KeyRing } from '../../../../node/server/keys/key-ring.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
+import { KeyRing } from '../../../../node/server/secrets/key-ring.ts';
 import type { DataFolder } from '../../../../node/server/storage/data-folder.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import type { Command } from '../../../../src/state/proposal.ts';

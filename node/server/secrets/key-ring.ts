@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { CLUSTER_KEY_BYTES, type NetworkKeys } from '../../platform/libp2p/cluster-key.ts';
-import type { ClusterKeys, OtherKey } from '../secrets/cluster-keys.ts';
-import { TEXT_KEYS_BYTES } from '../secrets/text-cipher.ts';
 import type { DataFolder } from '../storage/data-folder.ts';
+import type { ClusterKeys, OtherKey } from './cluster-keys.ts';
+import { TEXT_KEYS_BYTES } from './text-cipher.ts';
 
 const CLUSTER_KEY = 'cluster.key';
 const OTHER_KEYS = 'other-keys.json';
