@@ -128,7 +128,8 @@ describe('a request', () => {
   });
 
   it('stops its upload when the host refuses it or stops reading', async () => {
-    const { url } = await listen(({ url: path }, answer) => path === '/' && answer.writeHead(413).end('no'));
+    const refusal = 'HTTP/1.1 413 No\r\ncontent-length: 2\r\n\r\nno';
+    const { url } = await listen(({ url: path, socket }) => path === '/' && socket.write(refusal));
     let closed = 0;
     async function* endless(): AsyncGenerator<Uint8Array> {
       try {
@@ -144,12 +145,14 @@ describe('a request', () => {
     await expect.poll(() => closed).toBe(2);
   });
 
-  it('does not take an aborted answer without a length for complete', async () => {
-    const { url } = await listen(({ socket }) => socket.write('HTTP/1.0 200 OK\r\n\r\nbegun'));
+  it.each(['connection: close', 'content-length: 5'])('fails if its answer with %s is aborted', async (header) => {
+    const { url } = await listen(({ socket }) => socket.write(`HTTP/1.1 200 OK\r\n${header}\r\n\r\nbegun`));
     const abort = new AbortController();
-    const reading = (await clientWith().send(url, { signal: abort.signal })).bytes(100);
+    const answer = await clientWith().send(url, { signal: abort.signal });
+    await new Promise(setImmediate);
     abort.abort();
-    await expect(reading).rejects.toMatchObject({ code: 'peerUnreachable' });
+    await new Promise(setImmediate);
+    await expect(answer.bytes(100)).rejects.toMatchObject({ code: 'peerUnreachable' });
   });
 
   it('counts only the time in which its reader waits as a stall', async () => {
