@@ -1,5 +1,5 @@
 import { allows, type Scope } from '../../src/access/auth.ts';
-import { allowsIn, allowsSomewhere, type Rights } from '../../src/access/grants.ts';
+import { allowsIn, allowsSomewhere } from '../../src/access/grants.ts';
 import type { CallerView } from '../../src/api/views/token-view.ts';
 import { client } from './client.ts';
 
@@ -8,7 +8,6 @@ let user: CallerView = { id: null, name: '', scopes: [], grants: [], defaultProj
 /** Called before the first page is shown. */
 export function setUser(caller: CallerView): void {
   user = caller;
-  setRights(caller);
 }
 
 /** Its `id` is that of its token; null where the cluster needs no login. */
@@ -28,18 +27,11 @@ export async function knownProjects(signal?: AbortSignal): Promise<readonly stri
   return [...new Set([user.defaultProject, ...[...named, ...used.map(({ name }) => name)].toSorted()])];
 }
 
-let rights: Rights = { scopes: [] };
-
-/** Called before the first page is shown. */
-function setRights(ofLogin: Rights): void {
-  rights = ofLogin;
-}
-
 /** Whether the user has a scope in a project, or without one in the whole cluster. Pages ask for nothing else. */
 export function can(scope: Scope, project?: string): boolean {
-  return project === undefined ? allows(rights.scopes, scope) : allowsIn(rights, scope, project);
+  return project === undefined ? allows(user.scopes, scope) : allowsIn(user, scope, project);
 }
 
 export function canSomewhere(scope: Scope): boolean {
-  return allowsSomewhere(rights, scope);
+  return allowsSomewhere(user, scope);
 }

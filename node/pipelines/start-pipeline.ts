@@ -41,7 +41,7 @@ interface Uploaded {
   readonly record: RunRecord;
   readonly digest: string;
   readonly project: string;
-  readonly packed: Packed;
+  readonly concealed: Packed;
 }
 
 /**
@@ -82,18 +82,18 @@ async function upload(
   { plan, played, settings, detached }: RunRequest,
   options: PipelineOptions,
 ): Promise<Uploaded> {
-  const uploaded = await uploadSources(client, source, { plan, at: FOLDERS.project }, options);
+  const uploaded = await uploadSources(client, source, plan, options);
   const { submodules, variants, content, recorded } = uploaded;
   const [sources, ...otherRoots] = new Set(variants.map(({ root }) => root));
   assert(sources !== undefined, 'a plan has a job');
-  const packed = packPrivate(source.variables.files);
+  const concealed = packPrivate(source.variables.files);
   const record: RunRecord = {
     plan,
     played,
     settings,
     detached,
-    variables: { ...source.request.variables, project: [...packed.variables, ...source.variables.secrets] },
-    secrets: [...packed.secrets.keys()],
+    variables: { ...source.request.variables, project: [...concealed.variables, ...source.variables.secrets] },
+    secrets: [...concealed.secrets.keys()],
     changes: plan.jobs.some(({ kind }) => kind === 'trigger') ? await source.request.changes(null) : null,
     recorded,
     sources,
@@ -106,17 +106,17 @@ async function upload(
     keep(client, settings.template.project, record.sources, 'tree'),
   ]);
   for (const root of otherRoots) await keep(client, project, root, 'tree');
-  return { record, digest, project, packed };
+  return { record, digest, project, concealed };
 }
 
 async function create(
   client: QuorateClient,
   source: Project,
-  { record, digest, project, packed }: Uploaded,
+  { record, digest, project, concealed }: Uploaded,
   job: string | undefined,
 ): Promise<Created> {
   const { name, origin } = describe(source, record.plan);
-  const secrets = packed.secrets.size === 0 ? undefined : Object.fromEntries(packed.secrets);
+  const secrets = concealed.secrets.size === 0 ? undefined : Object.fromEntries(concealed.secrets);
   const created = await client.pipelines
     .create({ project, name, origin, record: digest, ...subjectOf(record), job, secrets })
     .catch(nullIfNeedsUpgrade);
@@ -125,7 +125,7 @@ async function create(
     return { run: new StoredRun(client, group, record), controller: 'cluster' };
   }
   try {
-    await storeSecrets(client, project, packed);
+    await storeSecrets(client, project, concealed);
     // The group is created last, so that a pipeline is never incomplete.
     const labels = { [LABELS.record]: digest, [LABELS.origin]: origin };
     const group = await client.groups.create({ project, name, labels });
@@ -163,12 +163,11 @@ function shortHash(value: unknown): string {
 /**
  * Uploads the project's folder in each form that a job of the pipeline or of its children requests.
  * It also returns what these children read from elsewhere.
- * @param at the path of the project in the inputs of a job
  */
 async function uploadSources(
   client: QuorateClient,
   source: Project,
-  { plan, at }: Pick<PipelineRecord, 'plan'> & { readonly at: string },
+  plan: Plan,
   { signal, onEvent }: PipelineOptions,
 ): Promise<Pick<JobTrees, 'submodules' | 'variants' | 'content'> & { readonly recorded: RecordedSources }> {
   await using cleanup = new AsyncDisposableStack();
@@ -176,7 +175,7 @@ async function uploadSources(
   const request = { ...source.request, ...sources };
   const ofChildren: Problem[] = [];
   const jobs = await Array.fromAsync(variablesOfJobs(request, { plan, variables: request.variables }, [], ofChildren));
-  const trees = await buildJobTrees(cleanup, source, { jobs, at });
+  const trees = await buildJobTrees(cleanup, source, { jobs, at: FOLDERS.project });
   for (const message of new Set([...ofChildren.map(formatProblem), ...trees.warnings]))
     onEvent({ kind: 'warning', message });
   await sendMissing(client, trees, { signal });

@@ -69,7 +69,7 @@ function sortKey(machine: RunnerSummary): string {
   return `${machineName(machine)} ${machine.id}`;
 }
 
-/** Above this number, the cells are small. */
+/** With more machines, the cells of the map are small. */
 const LARGE_CELLS = 150;
 const MARKS: Readonly<Record<Condition, string>> = {
   busy: '',

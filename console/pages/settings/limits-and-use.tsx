@@ -6,7 +6,7 @@ import { formatCount } from '../../ui/format.ts';
 import { Meter } from '../../ui/page.tsx';
 import { defined, type Given, numberOf, type Setting } from './setting.ts';
 
-/** The limits of queues and projects, in forms and in requests. */
+// The limits of queues and projects in forms and in requests, and how much of them is used.
 
 const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
 

@@ -1,5 +1,11 @@
 import type { CommandContext } from './command-context.ts';
 
+/**
+ * The exit codes of the program; `run` returns that of its job instead. `none`: something that may be absent, such as a
+ * cache, was not found.
+ */
+export const EXIT = { done: 0, failed: 1, usage: 2, unreachable: 3, refused: 4, none: 5 } as const;
+
 export type OutputFormat = 'text' | 'json';
 
 /** Something that a command prints, in both formats. A part that is absent prints nothing. */
@@ -44,9 +50,3 @@ export function actionContext(context: CommandContext, format: OutputFormat): Ac
     print: format === 'json' ? printJson : printText,
   };
 }
-
-/**
- * The exit codes of the program; `run` returns that of its job instead. `none`: something that may be absent, such as a
- * cache, was not found.
- */
-export const EXIT = { done: 0, failed: 1, usage: 2, unreachable: 3, refused: 4, none: 5 } as const;

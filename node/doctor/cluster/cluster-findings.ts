@@ -135,7 +135,7 @@ function engineFlag({ kind, engine = kind }: PoolView['settings']['driver']): st
   return `--engines '{"${engine}": {"kind": "${kind}"${needsSettings ? ', SETTINGS' : ''}}}'`;
 }
 
-/** A weekly schedule stays below it. */
+/** An older backup causes a warning. A weekly schedule stays below this age. */
 const OLD_MS = 8 * 24 * 60 * 60 * 1000;
 
 export function backupFinding(backups: BackupsView | undefined, now: number): Finding {

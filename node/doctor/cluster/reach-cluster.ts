@@ -11,7 +11,7 @@ import { ANSWER_MS, peerAddressOf, tryConnect } from '../report/reach.ts';
 import { START_MEMBER } from '../report/warning-repairs.ts';
 import { checkUrl, type UrlOptions } from './check-url.ts';
 
-/** Each may take `ANSWER_MS`. */
+/** The check of each member may take `ANSWER_MS`. */
 const MEMBERS_AT_ONCE = 32;
 
 export interface ClusterAccess extends UrlOptions {

@@ -172,7 +172,7 @@ async function offersOfRunner(
 }
 
 const SYNCS = 21;
-/** A slow disk gets fewer. */
+/** The time for all measured syncs, so a slow disk gets fewer. */
 const SYNCS_MS = 2_000;
 /** Every write to the cluster waits for a sync. */
 const SLOW_MS = 25;

@@ -72,7 +72,7 @@ export function blobsNotIn(
   return wanted;
 }
 
-/** An entry uses about 300 bytes. */
+/** An entry of the `BlobFinder` uses about 300 bytes. */
 const MAX_ENTRIES = 100_000;
 
 /**

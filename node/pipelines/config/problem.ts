@@ -22,6 +22,13 @@ export class InvalidConfig extends Error {
   }
 }
 
+/** Ends the search for more problems, because that would do the work that the limit prevents. */
+export class LimitExceeded extends InvalidConfig {
+  constructor(at: Position, message: string) {
+    super([{ ...at, message }]);
+  }
+}
+
 /** As compilers write it, so that editors can jump there. */
 export function formatProblem({ file, line, column, message }: Problem): string {
   return `${file}:${line}:${column}: ${message}`;
@@ -83,12 +90,5 @@ export async function locate<Result>(at: Position, work: () => Promise<Result>):
   } catch (error) {
     if (error instanceof Rejection) fail(at, error.message);
     throw error;
-  }
-}
-
-/** Ends the search for more problems, because that would do the work that the limit prevents. */
-export class LimitExceeded extends InvalidConfig {
-  constructor(at: Position, message: string) {
-    super([{ ...at, message }]);
   }
 }

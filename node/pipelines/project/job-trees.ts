@@ -31,6 +31,19 @@ export interface JobTrees extends Checkouts, Pick<FolderTree, 'files' | 'directo
 }
 
 type Source = Pick<Project, 'checkout' | 'event' | 'privateFiles'>;
+
+/** Paths are relative to the project. */
+type Submodule = {
+  readonly path: string;
+  /** The path of the submodule of the project that contains it, or its own path. */
+  readonly outermost: string;
+  /** It or one that contains it has `update = none`, so a runner leaves its folder empty. */
+  readonly isSkipped: boolean;
+} & (
+  | { readonly checkout: Checkout; readonly gitFolder: string }
+  | { readonly checkout: null; readonly problem: string }
+);
+
 type Available = Extract<Submodule, { readonly gitFolder: string }>;
 
 /**
@@ -159,26 +172,12 @@ class Parts {
   }
 }
 
-/** Paths are relative to the project. */
-type Submodule = {
-  readonly path: string;
-  /** The path of the submodule of the project that contains it, or its own path. */
-  readonly outermost: string;
-  /** It or one that contains it has `update = none`, so a runner leaves its folder empty. */
-  readonly isSkipped: boolean;
-} & (
-  | { readonly checkout: Checkout; readonly gitFolder: string }
-  | { readonly checkout: null; readonly problem: string }
-);
-
-type Parent = Extract<Submodule, { readonly gitFolder: string }>;
-
 /** All submodules of a project, each before those that it contains. Nothing is fetched from their servers. */
 function findSubmodules(cleanup: AsyncDisposableStack, checkout: Checkout): Promise<readonly Submodule[]> {
   return findIn(cleanup, { checkout, path: '', outermost: '', isSkipped: false, gitFolder: '.git' });
 }
 
-async function findIn(cleanup: AsyncDisposableStack, parent: Parent): Promise<readonly Submodule[]> {
+async function findIn(cleanup: AsyncDisposableStack, parent: Available): Promise<readonly Submodule[]> {
   const snapshot = await parent.checkout.snapshot();
   const links = (await snapshot?.gitlinks()) ?? [];
   if (snapshot === null || links.length === 0) return [];

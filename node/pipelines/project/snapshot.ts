@@ -115,7 +115,7 @@ export class Snapshot implements Repository {
     await borrowObjects(join(repository, '.git/objects'), this.#location.objects);
     await plainGit(repository, [`--work-tree=${files}`, 'read-tree', '--reset', '-u', this.tree]);
     const written = await scanWritten(files);
-    const found = await withLfsFiles(written, { source: this.#location.folder, repository });
+    const found = await withLfsFiles(written, this.#location.folder, repository);
     return {
       entries: found.entries.filter(({ kind }) => kind !== 'other'),
       warnings: [
@@ -158,19 +158,16 @@ async function borrowObjects(objects: string, lender: string): Promise<void> {
   await writeFile(join(objects, 'info/alternates'), `${lender}\n`);
 }
 
-interface Repositories {
-  /** The user's, which has the contents. */
-  readonly source: string;
-  /** The one whose index has the files. */
-  readonly repository: string;
-}
-
 /** The limit in the specification of Git LFS. */
 const POINTER_BYTES = 1024;
 const POINTER = /^version \S+\n(?:.+\n)*?oid sha256:([\da-f]{64})\nsize (\d+)\n/;
 
-/** Replaces the pointers of Git LFS by their contents, as `git lfs pull` does on a runner. */
-async function withLfsFiles(entries: readonly ScannedEntry[], { source, repository }: Repositories): Promise<Contents> {
+/**
+ * Replaces the pointers of Git LFS by their contents, as `git lfs pull` does on a runner.
+ * @param source the user's repository, which has the contents
+ * @param repository the one whose index has the files
+ */
+async function withLfsFiles(entries: readonly ScannedEntry[], source: string, repository: string): Promise<Contents> {
   const listed = await plainGit(repository, ['ls-files', '-z', ':(attr:filter=lfs)']);
   if (listed.length === 0) return { entries, warnings: [] };
   const paths = new Set(listed.toString().split('\0'));

@@ -24,8 +24,7 @@ export interface PipelineOptions {
   readonly onEvent: PipelineListener;
 }
 
-// The `problem` of a pipeline is a text. The leader writes it, and a watching command reacts to these two kinds.
-
+/** The leader writes the message of a `problem`, and a watching command recognises two kinds by these words. */
 const NO_ROOM = 'it waits until its project has room: ';
 const NEEDS_USER = ': the child pipeline needs ';
 

@@ -12,9 +12,6 @@ import { download, putBlob } from '../../client/stored-content.ts';
 import type { Checkouts } from '../plan/job-checkout.ts';
 import type { Plan } from '../plan/plan.ts';
 
-/** By the JSON of a `Question`. Files are in base64. A question that was refused has no answer. */
-export type RecordedSources = Readonly<Record<string, unknown>>;
-
 /** What the cluster stores of a pipeline besides its group and its jobs: docs/adr/0056-pipelines.md. */
 
 const VERSION = 1;
@@ -63,6 +60,9 @@ export interface RunRecord extends PipelineRecord {
   readonly detached?: true | undefined;
   readonly settings: JobSettings;
 }
+
+/** By the JSON of a `Question`. Files are in base64. A question that was refused has no answer. */
+export type RecordedSources = Readonly<Record<string, unknown>>;
 
 export interface JobSettings {
   readonly template: Pick<

@@ -45,8 +45,8 @@ export function variableOfSecret(name: string): Variable {
 }
 
 /** Reverses `packPrivate` for the variables that are known, so that rules can compare their values. */
-export function unpackPrivate(packed: readonly Variable[], known: readonly Variable[]): readonly Variable[] {
-  return packed.map((variable) => {
+export function unpackPrivate(concealed: readonly Variable[], known: readonly Variable[]): readonly Variable[] {
+  return concealed.map((variable) => {
     if (!variable.private || placeOf(variable).lines === null) return variable;
     const { key, scope } = variable;
     return known.findLast((one) => one.private && one.key === key && one.scope === scope) ?? variable;

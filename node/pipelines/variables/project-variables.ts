@@ -9,7 +9,7 @@ import { ALL_ENVIRONMENTS } from '../../../src/pipelines/pipeline-settings.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { yamlDocument } from '../../client/yaml-document.ts';
 
-/** Files with the variables of a project. Messages never quote them, because they contain secrets. */
+// The variables of a project, from files or stored settings. Messages never quote the files, which contain secrets.
 
 export interface ProjectVariable extends Variable {
   /** Only pipelines of protected refs get it. */

@@ -112,33 +112,6 @@ async function chooseProvider(client: QuorateClient, options: LoginOptions): Pro
   return provider;
 }
 
-export const logout: Action<typeof LOGOUT> = async (context, _, options) => {
-  const urls = addressesOf(context, options);
-  const logins = loginsAt(context.env, urls);
-  for (const stored of logins) {
-    const problem = await revoke(stored);
-    if (problem === null) continue;
-    await context.print({ note: `quorate: warning: the token is valid until ${stored.expiresAt}: ${plain(problem)}` });
-  }
-  const loggedOut = logins.length > 0;
-  if (loggedOut) await deleteLogins(context.env, urls);
-  return { value: { loggedOut }, text: loggedOut ? 'logged out' : 'you were not logged in' };
-};
-
-/** @returns why the token is still valid */
-async function revoke({ urls, token }: Login): Promise<string | null> {
-  // Logging out must not wait for an unreachable cluster.
-  const timeouts = { unreachableMs: 0, busyMs: LOGOUT_MS, answerTimeoutMs: LOGOUT_MS };
-  const client = new QuorateClient({ urls, token, onWarning: () => undefined, ...timeouts });
-  try {
-    await client.call('DELETE /v1/tokens/self', { repeat: 'always' });
-    return null;
-  } catch (error) {
-    const isRevoked = error instanceof ApiError && error.status === 401;
-    return isRevoked ? null : errorMessage(error);
-  }
-}
-
 /**
  * Lets the user log in at the provider. The device flow is the default, because it also works over SSH.
  * @returns the identity token. @throws Rejection; Fault `providerUnreachable`
@@ -174,4 +147,31 @@ function openBrowser({ env, stderr }: ActionContext, url: string): void {
   spawn(program, [url], { env, stdio: 'ignore', detached: true })
     .on('error', () => undefined)
     .unref();
+}
+
+export const logout: Action<typeof LOGOUT> = async (context, _, options) => {
+  const urls = addressesOf(context, options);
+  const logins = loginsAt(context.env, urls);
+  for (const stored of logins) {
+    const problem = await revoke(stored);
+    if (problem === null) continue;
+    await context.print({ note: `quorate: warning: the token is valid until ${stored.expiresAt}: ${plain(problem)}` });
+  }
+  const loggedOut = logins.length > 0;
+  if (loggedOut) await deleteLogins(context.env, urls);
+  return { value: { loggedOut }, text: loggedOut ? 'logged out' : 'you were not logged in' };
+};
+
+/** @returns why the token is still valid */
+async function revoke({ urls, token }: Login): Promise<string | null> {
+  // Logging out must not wait for an unreachable cluster.
+  const timeouts = { unreachableMs: 0, busyMs: LOGOUT_MS, answerTimeoutMs: LOGOUT_MS };
+  const client = new QuorateClient({ urls, token, onWarning: () => undefined, ...timeouts });
+  try {
+    await client.call('DELETE /v1/tokens/self', { repeat: 'always' });
+    return null;
+  } catch (error) {
+    const isRevoked = error instanceof ApiError && error.status === 401;
+    return isRevoked ? null : errorMessage(error);
+  }
 }

@@ -57,29 +57,26 @@ export const token: Action<typeof TOKEN> = {
   recover: async (context, _, options) => (await import('./token-recover.ts')).recoverToken(context, options),
 };
 
-const SCOPE_ALIASES: Readonly<Record<string, Scope>> = { read: 'jobs:read', submit: 'jobs:write' };
+const LOOPBACK = /^(\w+:\/\/)?(localhost|127\.[\d.]+|\[::1\])([:/]|$)/;
 
-export const auth: Action<typeof AUTH> = {
-  async 'can-i'(context, { action }, { project: given, ...options }) {
-    const [scope = action as Scope] = Object.hasOwn(SCOPE_ALIASES, action)
-      ? [SCOPE_ALIASES[action]]
-      : scopesOf([action]);
-    const { project, allowed } = await checkScope(connect(context, options), scope, given);
-    const where = project === undefined ? 'in the whole cluster' : `in project ${project}`;
-    return {
-      value: { scope, project: project ?? null, allowed },
-      text: allowed ? 'yes' : `no: this needs the scope ${scope} ${where}`,
-      exitCode: allowed ? EXIT.done : EXIT.failed,
-    };
-  },
-};
-
-/** Without a project, a token for one project is checked there, because its requests go there. */
-async function checkScope(client: QuorateClient, scope: Scope, project: string | undefined) {
-  const { allowed, defaultProject } = await client.call('GET /v1/tokens/can-i', { query: { scope, project } });
-  if (allowed || project !== undefined || defaultProject === undefined || !isProjectScope(scope))
-    return { project, allowed };
-  return { project: defaultProject, allowed: await client.tokens.can(scope, { project: defaultProject }) };
+/** `token create --worker`. The note has the token only on a terminal, because the standard error of scripts is logged. */
+async function createPoolToken(context: CommandContext, options: CreateOptions): Promise<Result> {
+  const { name, ttl, uses, project: projects, pool: [pool, ...more] = [] } = options;
+  if (pool === undefined || more.length > 0) throw new UsageError('a worker is in exactly one pool', 'use --pool once');
+  const workers = { pool, ...omitUndefined({ projects, uses }) };
+  const created = await connect(context, options).tokens.create({ name, workers, ...omitUndefined({ ttl }) });
+  const urls = addressesOf(context, options).map(shownAddress);
+  const start = `quorate worker --url ${urls.join(',')} --token`;
+  const note = [
+    `on a new machine:  ${start} ${context.stdout.isTerminal ? created.token : 'TOKEN'}`,
+    ...(urls.every((url) => LOOPBACK.test(url))
+      ? ['another machine needs an address of the API that it can reach']
+      : []),
+    ...(projects === undefined
+      ? ['its workers receive the jobs and secrets of all projects; --project limits them']
+      : []),
+  ];
+  return { value: { ...created, command: `${start} ${created.token}` }, text: created.token, note: note.join('\n') };
 }
 
 /** A tag without a value becomes a label with the value `yes`. */
@@ -171,32 +168,32 @@ function describeGrant({ projects, scopes, ...limits }: NonNullable<TokenView['g
   return `in ${projects.join(', ')}: ${scopes.join(' ')}${limited.join('')}`;
 }
 
-const LOOPBACK = /^(\w+:\/\/)?(localhost|127\.[\d.]+|\[::1\])([:/]|$)/;
-
-/** `token create --worker`. The note has the token only on a terminal, because the standard error of scripts is logged. */
-async function createPoolToken(
-  context: CommandContext,
-  options: OptionsOf<typeof TOKEN.subcommands.create>,
-): Promise<Result> {
-  const { name, ttl, uses, project: projects, pool: [pool, ...more] = [] } = options;
-  if (pool === undefined || more.length > 0) throw new UsageError('a worker is in exactly one pool', 'use --pool once');
-  const workers = { pool, ...omitUndefined({ projects, uses }) };
-  const created = await connect(context, options).tokens.create({ name, workers, ...omitUndefined({ ttl }) });
-  const urls = addressesOf(context, options).map(shownAddress);
-  const start = `quorate worker --url ${urls.join(',')} --token`;
-  const note = [
-    `on a new machine:  ${start} ${context.stdout.isTerminal ? created.token : 'TOKEN'}`,
-    ...(urls.every((url) => LOOPBACK.test(url))
-      ? ['another machine needs an address of the API that it can reach']
-      : []),
-    ...(projects === undefined
-      ? ['its workers receive the jobs and secrets of all projects; --project limits them']
-      : []),
-  ];
-  return { value: { ...created, command: `${start} ${created.token}` }, text: created.token, note: note.join('\n') };
-}
-
 function describeWorkerTerms({ pool, projects, uses, used, present }: NonNullable<TokenView['workers']>): string {
   const left = uses === undefined ? '' : `, ${formatCount(uses - used, 'use')} left`;
   return `workers of pool ${pool} for ${projects?.join(', ') ?? 'all projects'} (${present} now${left})`;
+}
+
+const SCOPE_ALIASES: Readonly<Record<string, Scope>> = { read: 'jobs:read', submit: 'jobs:write' };
+
+export const auth: Action<typeof AUTH> = {
+  async 'can-i'(context, { action }, { project: given, ...options }) {
+    const [scope = action as Scope] = Object.hasOwn(SCOPE_ALIASES, action)
+      ? [SCOPE_ALIASES[action]]
+      : scopesOf([action]);
+    const { project, allowed } = await checkScope(connect(context, options), scope, given);
+    const where = project === undefined ? 'in the whole cluster' : `in project ${project}`;
+    return {
+      value: { scope, project: project ?? null, allowed },
+      text: allowed ? 'yes' : `no: this needs the scope ${scope} ${where}`,
+      exitCode: allowed ? EXIT.done : EXIT.failed,
+    };
+  },
+};
+
+/** Without a project, a token for one project is checked there, because its requests go there. */
+async function checkScope(client: QuorateClient, scope: Scope, project: string | undefined) {
+  const { allowed, defaultProject } = await client.call('GET /v1/tokens/can-i', { query: { scope, project } });
+  if (allowed || project !== undefined || defaultProject === undefined || !isProjectScope(scope))
+    return { project, allowed };
+  return { project: defaultProject, allowed: await client.tokens.can(scope, { project: defaultProject }) };
 }

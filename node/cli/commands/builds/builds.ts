@@ -112,18 +112,15 @@ async function timelineOf(
   jobs: AsyncIterable<JobView>,
   { startedAt, now, limit }: { readonly startedAt: number; readonly now: number; readonly limit: number },
 ): Promise<Timeline> {
-  const runners = new Set<string>();
   const entries: TimelineEntry[] = [];
   let count = 0;
-  let ranMs = 0;
   for await (const job of jobs) {
     count += 1;
     const entry = entryOf(job, startedAt, now);
-    if (entry === null) continue;
-    runners.add(entry.runner);
-    ranMs += entry.ranMs;
-    entries.push(entry);
+    if (entry !== null) entries.push(entry);
   }
+  const runners = new Set(entries.map(({ runner }) => runner));
+  const ranMs = entries.reduce((sum, entry) => sum + entry.ranMs, 0);
   const longest = entries.toSorted((a, b) => totalMs(b) - totalMs(a)).slice(0, limit);
   return { jobs: count, runners: runners.size, ranMs, longest: longest.toSorted((a, b) => a.atMs - b.atMs) };
 }

@@ -74,7 +74,7 @@ async function followLogsOfGroup(context: ActionContext, client: QuorateClient, 
   let lineIsOpen = false;
   const work = async (signal: AbortSignal): Promise<number> => {
     using _ = reportWaits(context, client, awaitedGroup(client, group));
-    await followGroup(client, group, signal, async (job) => {
+    const follow = async (job: StartedJob): Promise<void> => {
       const beforeChunk = async (data: Uint8Array): Promise<void> => {
         const heading = last === job.id ? '' : `${lineIsOpen ? '\n' : ''}${headingOf(job)}`;
         last = job.id;
@@ -87,7 +87,8 @@ async function followLogsOfGroup(context: ActionContext, client: QuorateClient, 
         if (signal.aborted || !(error instanceof ApiError)) throw error;
         code = await reportError(stderr, error, { format: context.format, command: 'logs' });
       }
-    });
+    };
+    await Readable.from(startedJobs(client, group, signal)).forEach(follow, { concurrency: FOLLOWED_AT_ONCE, signal });
     return code;
   };
   return untilInterrupted(
@@ -167,19 +168,8 @@ interface StartedJob {
   readonly name: string | null;
 }
 
-/** The other jobs are followed when one of these has ended. Their output is kept, so nothing is lost. */
+/** Further jobs of a group are followed when one of these has ended. Their output is kept, so nothing is lost. */
 const FOLLOWED_AT_ONCE = 32;
-
-/** Follows each job of a group from its start. Ends when the group is finished and `follow` has returned for all. */
-async function followGroup(
-  client: QuorateClient,
-  group: string,
-  signal: AbortSignal,
-  follow: (job: StartedJob) => Promise<void>,
-): Promise<void> {
-  const jobs = Readable.from(startedJobs(client, group, signal));
-  await jobs.forEach(follow, { concurrency: FOLLOWED_AT_ONCE, signal });
-}
 
 /** Each job of the group once, in the order in which they start, until the group is finished. */
 async function* startedJobs(

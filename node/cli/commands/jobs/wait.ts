@@ -82,7 +82,7 @@ export function interruptedWait(unfinished: readonly string[], exitCode: number)
 /** The number of concurrent long polls. */
 const POLLS = 16;
 
-export interface WaitForAllOptions {
+interface WaitForAllOptions {
   readonly signal: AbortSignal;
   /** When to give up, on the clock of `performance.now`; by default never. */
   readonly endsAt?: number;

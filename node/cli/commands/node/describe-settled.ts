@@ -1,6 +1,6 @@
-import { formatCount } from '../../../../src/api/wording/format.ts';
 import { quote } from '../../../../src/base/quote.ts';
 import { CACHE_SPACE, IMAGE_SPACE } from '../../../../src/content/content-name.ts';
+import { formatCount } from '../../../client/format.ts';
 import type { Settled } from '../../../server/recovery/settle-state.ts';
 
 /** Paragraphs about what a restore lacks and what waits for the operator. None if there is nothing to say. */

@@ -145,8 +145,6 @@ Exit codes: 0 planned end, 1 failure of this machine, 2 invalid usage, 3 no memb
   quorate token create --worker --pool linux          prints the command for a new machine`,
 });
 
-/** These commands change the data folder of a stopped node. */
-
 export const RECOVER = defineCommand({
   name: 'recover',
   description: 'create a new cluster from a remaining node, after the permanent loss of a majority of the voters',

@@ -25,7 +25,17 @@ import type { TESTS } from './test-commands.ts';
 const DEFAULT_CASES = 100;
 const NEED_ATTENTION = ['failed', 'notRun', 'flaky', 'quarantined'] as const;
 
-const recordedRuns: Pick<Action<typeof TESTS>, 'runs' | 'show' | 'cancel'> = {
+type QueryOptions = OptionsOf<typeof TESTS.subcommands.flaky>;
+
+interface ChosenHistory extends SuiteIdentity {
+  readonly stored: StoredHistory;
+  /** For messages: `team/app (branch main) in the cluster`. */
+  readonly description: string;
+}
+
+const DEFAULT_ROWS = 20;
+
+export const tests: Action<typeof TESTS> = {
   async runs(context, _, options) {
     const { project, suite, branch, job, pipeline, limit } = options;
     const page = await connect(context, options).testRuns.list({ project, suite, branch, job, pipeline, limit });
@@ -53,74 +63,6 @@ const recordedRuns: Pick<Action<typeof TESTS>, 'runs' | 'show' | 'cancel'> = {
     const run = await connect(context, options).testRuns.cancel(id);
     return { value: run, text: `${run.id} ${run.state}` };
   },
-};
-
-async function casesOf(
-  { testRuns }: QuorateClient,
-  id: string,
-  { all, search, limit = DEFAULT_CASES }: OptionsOf<typeof TESTS.subcommands.show>,
-): Promise<{ readonly cases: readonly TestCaseView[]; readonly hasMore: boolean }> {
-  const verdict = all || search !== undefined ? undefined : NEED_ATTENTION;
-  const cases: TestCaseView[] = [];
-  let cursor: string | undefined;
-  do {
-    const size = Math.min(limit - cases.length, LIMITS.listMax);
-    const page = await testRuns.cases(id, { verdict, search, cursor, limit: size });
-    cases.push(...page.items);
-    cursor = page.nextCursor ?? undefined;
-  } while (cursor !== undefined && cases.length < limit);
-  return { cases, hasMore: cursor !== undefined };
-}
-
-function describe(run: TestRunView): string {
-  return fields([
-    ['test run', run.id],
-    ['state', run.cancelledBy === null ? run.state : `${run.state}, cancelled by ${run.cancelledBy}`],
-    ['problem', run.problem],
-    ['cases', countsOf(run)],
-    ['open tests', run.openTests ? String(run.openTests) : null],
-    ['project', run.project],
-    ['suite', run.suite],
-    ['branch', run.branch],
-    ['command', run.command],
-    ['job', run.job],
-    ['pipeline', run.pipeline],
-    ['workers', run.group && `quorate jobs --group ${run.group}`],
-    ['started', run.startedAt],
-    ['took', durationOf(run)],
-    ['reports', run.reports.join(', ') || null],
-  ]);
-}
-
-/** With the output of its first failure. */
-function linesOf(one: TestCaseView): readonly string[] {
-  const failure = one.attempts.find(({ status }) => status === 'failed');
-  const title = `${VERDICT_WORDS[one.verdict]}: ${plain(titleOf(one))}`;
-  const details = (failure?.output ?? failure?.message ?? '').trimEnd();
-  return details === '' ? [title] : ['', title, ...details.split('\n').map((line) => `    ${plain(line)}`)];
-}
-
-function countsOf({ counts }: TestRunView): string {
-  const found = VERDICTS.filter((verdict) => counts[verdict] > 0);
-  return found.map((verdict) => `${counts[verdict]} ${VERDICT_WORDS[verdict]}`).join(', ') || 'none';
-}
-
-function durationOf({ durationMs, startedAt }: TestRunView): string {
-  return formatDuration(durationMs ?? Math.max(0, Date.now() - Date.parse(startedAt)));
-}
-
-type QueryOptions = OptionsOf<typeof TESTS.subcommands.flaky>;
-
-interface ChosenHistory extends SuiteIdentity {
-  readonly stored: StoredHistory;
-  /** For messages: `team/app (branch main) in the cluster`. */
-  readonly description: string;
-}
-
-const DEFAULT_ROWS = 20;
-
-export const tests: Action<typeof TESTS> = {
-  ...recordedRuns,
   flaky: (context, _, options) =>
     withHistory(context, options, (history) =>
       tableOf(flakyTests(history), options, {
@@ -174,6 +116,60 @@ export const tests: Action<typeof TESTS> = {
     };
   },
 };
+
+async function casesOf(
+  { testRuns }: QuorateClient,
+  id: string,
+  { all, search, limit = DEFAULT_CASES }: OptionsOf<typeof TESTS.subcommands.show>,
+): Promise<{ readonly cases: readonly TestCaseView[]; readonly hasMore: boolean }> {
+  const verdict = all || search !== undefined ? undefined : NEED_ATTENTION;
+  const cases: TestCaseView[] = [];
+  let cursor: string | undefined;
+  do {
+    const size = Math.min(limit - cases.length, LIMITS.listMax);
+    const page = await testRuns.cases(id, { verdict, search, cursor, limit: size });
+    cases.push(...page.items);
+    cursor = page.nextCursor ?? undefined;
+  } while (cursor !== undefined && cases.length < limit);
+  return { cases, hasMore: cursor !== undefined };
+}
+
+function describe(run: TestRunView): string {
+  return fields([
+    ['test run', run.id],
+    ['state', run.cancelledBy === null ? run.state : `${run.state}, cancelled by ${run.cancelledBy}`],
+    ['problem', run.problem],
+    ['cases', countsOf(run)],
+    ['open tests', run.openTests ? String(run.openTests) : null],
+    ['project', run.project],
+    ['suite', run.suite],
+    ['branch', run.branch],
+    ['command', run.command],
+    ['job', run.job],
+    ['pipeline', run.pipeline],
+    ['workers', run.group && `quorate jobs --group ${run.group}`],
+    ['started', run.startedAt],
+    ['took', durationOf(run)],
+    ['reports', run.reports.join(', ') || null],
+  ]);
+}
+
+/** The verdict and title of a case, with the output of its first failure. */
+function linesOf(one: TestCaseView): readonly string[] {
+  const failure = one.attempts.find(({ status }) => status === 'failed');
+  const title = `${VERDICT_WORDS[one.verdict]}: ${plain(titleOf(one))}`;
+  const details = (failure?.output ?? failure?.message ?? '').trimEnd();
+  return details === '' ? [title] : ['', title, ...details.split('\n').map((line) => `    ${plain(line)}`)];
+}
+
+function countsOf({ counts }: TestRunView): string {
+  const found = VERDICTS.filter((verdict) => counts[verdict] > 0);
+  return found.map((verdict) => `${counts[verdict]} ${VERDICT_WORDS[verdict]}`).join(', ') || 'none';
+}
+
+function durationOf({ durationMs, startedAt }: TestRunView): string {
+  return formatDuration(durationMs ?? Math.max(0, Date.now() - Date.parse(startedAt)));
+}
 
 /** The history that `quorate test` uses with the same flags. */
 async function chooseHistory(context: ActionContext, options: QueryOptions): Promise<ChosenHistory> {

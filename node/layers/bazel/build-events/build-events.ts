@@ -35,16 +35,16 @@ import { EventBlobs } from './event-blobs.ts';
 import { factsOfEvent } from './facts-of-event.ts';
 import { inBatches } from './in-batches.ts';
 
-export interface BuildEventServiceDependencies {
+interface BuildEventsDependencies {
   readonly host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'missing' | 'folders'>;
-  readonly core: CoreCalls;
+  readonly core: Pick<CoreCalls, 'invocation' | 'noteInvocation'>;
+  /** The names of variables of the client that are kept. */
   readonly clientEnv: readonly string[];
 }
 
 /** Google's PublishBuildEvent service, which Bazel uses with --bes_backend. */
-export function buildEventService({ host, core, clientEnv }: BuildEventServiceDependencies): ServiceRegistration {
-  const blobs = new EventBlobs({ host, store: casStore(host), now: Date.now });
-  const events = new BuildEvents({ core, blobs, clientEnv });
+export function buildEventService(dependencies: BuildEventsDependencies): ServiceRegistration {
+  const events = new BuildEvents(dependencies);
   return registration({
     service: PublishBuildEvent,
     scopes: { publishLifecycleEvent: 'jobs:write', publishBuildToolEventStream: 'jobs:write' },
@@ -57,13 +57,6 @@ export function buildEventService({ host, core, clientEnv }: BuildEventServiceDe
       publishBuildToolEventStream: (requests, call) => events.receive(requests, call),
     },
   });
-}
-
-export interface BuildEventsDependencies {
-  readonly core: Pick<CoreCalls, 'invocation' | 'noteInvocation'>;
-  readonly blobs: Pick<EventBlobs, 'add'>;
-  /** The names of variables of the client that are kept. */
-  readonly clientEnv: readonly string[];
 }
 
 type Acknowledgement = MessageInitShape<typeof PublishBuildToolEventStreamResponseSchema>;
@@ -85,10 +78,13 @@ const namedProject = z.object({ project_id: shortText });
  */
 class BuildEvents {
   readonly #parts: BuildEventsDependencies;
+  readonly #blobs: EventBlobs;
   readonly #harmless: (event: Uint8Array) => Uint8Array | null;
 
   constructor(dependencies: BuildEventsDependencies) {
     this.#parts = dependencies;
+    const { host } = dependencies;
+    this.#blobs = new EventBlobs({ host, store: casStore(host), now: Date.now });
     this.#harmless = harmlessEvent(dependencies.clientEnv);
   }
 
@@ -133,7 +129,7 @@ class BuildEvents {
 
   async #keep(source: Source, events: readonly OrderedBuildEvent[], { metadata }: Call): Promise<void> {
     await this.#note(source, async (known) => {
-      const { last, packs } = eventsOf(known);
+      const { last, packs: blobs } = eventsOf(known);
       const fresh = events.filter(({ sequenceNumber }) => Number(sequenceNumber) > last);
       if (fresh.length === 0) return null;
       expectNoGap(fresh, last);
@@ -143,7 +139,7 @@ class BuildEvents {
       const facts: InvocationFacts = Object.assign({}, ...payloads.map(factsOfEvent));
       const bytes = delimited(payloads);
       return {
-        events: { last: last + fresh.length, packs: await this.#parts.blobs.add(packs, bytes, source.project) },
+        events: { last: last + fresh.length, packs: await this.#blobs.add(blobs, bytes, source.project) },
         facts,
       };
     });
@@ -174,8 +170,8 @@ class BuildEvents {
 
 function eventsOf(known: InvocationView | null): KeptEvents {
   if (known === null) return NO_EVENTS;
-  const packs = known.events.blobs.map(({ hash, size }): EventBlob => ({ blob: `sha256:${hash}`, bytes: size }));
-  return { last: known.events.count, packs };
+  const blobs = known.events.blobs.map(({ hash, size }): EventBlob => ({ blob: `sha256:${hash}`, bytes: size }));
+  return { last: known.events.count, packs: blobs };
 }
 
 function expectEvent(event: OrderedBuildEvent | undefined): OrderedBuildEvent {

@@ -16,8 +16,10 @@ import { functionOf, messageOf, valueOf } from '../translation/digests.ts';
 import { requestHeaders } from '../translation/request-headers.ts';
 import { WebFiles } from './web-files.ts';
 
+type Host = Pick<BlobHost, 'missing' | 'stat' | 'results' | 'uploads'>;
+
 export interface FetchDependencies {
-  readonly host: Pick<BlobHost, 'missing' | 'stat' | 'results' | 'uploads'>;
+  readonly host: Host;
   /** Empty to disable fetching. */
   readonly hosts: readonly string[];
 }
@@ -78,14 +80,12 @@ function timeoutMs(timeout: Duration | undefined): number {
   return wanted === 0 ? GRPC_LIMITS.fetchMs : Math.min(Math.max(wanted, 0), GRPC_LIMITS.fetchMs);
 }
 
-export interface WantedFile {
+interface WantedFile {
   readonly instance: string;
   readonly checksum: Checksum;
   /** The function by which the client will read the blob. */
   readonly by: DigestFunction;
 }
-
-type Host = Pick<BlobHost, 'missing' | 'stat' | 'results' | 'uploads'>;
 
 /**
  * Stores downloaded files as blobs, and finds them by their checksums. If a checksum is not the name of the blob, the
@@ -100,7 +100,7 @@ class FetchedFiles {
 
   /** Null if it must be downloaded. A blob that is found counts as used, because the client reads it next. */
   async find(wanted: WantedFile): Promise<Digest | null> {
-    const digest = await this.#digestOf(wanted);
+    const digest = await this.#findDigest(wanted);
     if (digest === null) return null;
     const missing = await this.#host.missing([digest], 'written');
     return (missing as readonly Digest[]).length === 0 ? digest : null;
@@ -135,7 +135,7 @@ class FetchedFiles {
     }
   }
 
-  async #digestOf(wanted: WantedFile): Promise<Digest | null> {
+  async #findDigest(wanted: WantedFile): Promise<Digest | null> {
     if (wanted.checksum.function !== wanted.by) {
       const bytes = await (await this.#host.results()).get(downloadKey(wanted));
       return bytes === null ? null : parseDigest(Buffer.from(bytes).toString());

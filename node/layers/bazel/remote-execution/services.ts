@@ -90,7 +90,10 @@ export function remoteExecutionServices({
       service: Execution,
       scopes: { execute: 'jobs:write', waitExecution: 'jobs:write' },
       projects: { execute: 'instanceName', waitExecution: subjectOfOperation },
-      handlers: executionService(executions),
+      handlers: {
+        execute: (request, call) => executions.execute(request, call),
+        waitExecution: ({ name }, call) => executions.wait(jobOfOperation(name), call),
+      },
     }),
     registration({
       service: Operations,
@@ -140,13 +143,6 @@ export function capabilitiesService(): Handlers<typeof Capabilities.method> {
         highApiVersion: { major: 2, minor: 11 },
       };
     },
-  };
-}
-
-function executionService(executions: Executions): Handlers<typeof Execution.method> {
-  return {
-    execute: (request, call) => executions.execute(request, call),
-    waitExecution: ({ name }, call) => executions.wait(jobOfOperation(name), call),
   };
 }
 

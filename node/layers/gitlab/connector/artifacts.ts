@@ -93,9 +93,10 @@ async function readFile(blobs: Blobs, digest: Digest): Promise<Readable> {
   return Readable.from((await blobs.open(digest)).stream, { objectMode: false });
 }
 
-// Version 0.2 selected the files of an artifact at the leader. Its jobs may still run when the cluster is upgraded.
-
-/** Patterns relative to the project, in which the project itself is the empty one. */
+/**
+ * Version 0.2 selected the files of an artifact at the leader, and its jobs may still run when the cluster is upgraded.
+ * The patterns are relative to the project, and the empty one stands for the project itself.
+ */
 interface EarlierSelection {
   readonly paths: readonly string[];
   readonly exclude: readonly string[];

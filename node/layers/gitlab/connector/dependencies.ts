@@ -15,7 +15,7 @@ import { reserveOf } from '../../../blobs/bytes/space.ts';
 import { roomNow } from '../../../platform/fs/disk-room.ts';
 import type { HttpClient } from '../../../platform/http/http-client.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
-import { openZip, type ZipEntry, type ZipReader } from '../zip.ts';
+import { openZip, type ZipEntry } from '../zip.ts';
 import { GitlabUnavailable, gitlabUrl, httpClientFor, unavailableAfter } from './gitlab-client.ts';
 import type { Dependency, ReceivedJob } from './translation/received-job.ts';
 
@@ -95,7 +95,11 @@ function throwTrouble(cause: unknown): never {
 /** Reads each file twice, because the store needs its hash first. */
 async function unpack(file: string, budget: DownloadBudget, { blobs }: DownloadOptions): Promise<readonly TreeEntry[]> {
   using zip = await openZip(file);
-  const found = await entriesOf(zip, budget);
+  // The whole archive is checked against the budget before any file is stored.
+  const found = await Array.fromAsync(zip.entries, (entry) => {
+    budget.unpack(entry.size);
+    return entry;
+  });
   const store = async (entry: ZipEntry): Promise<TreeEntry> => {
     const path = `${FOLDERS.dependencies}/${entry.path}`;
     if (entry.kind === 'directory') return { kind: 'directory', path };
@@ -107,14 +111,6 @@ async function unpack(file: string, budget: DownloadBudget, { blobs }: DownloadO
     return { kind: 'file', path, digest, executable: (entry.permissions & 0o100) !== 0, mode: null };
   };
   return await Readable.from(found).map(store, { concurrency: FILES_AT_ONCE }).toArray();
-}
-
-/** Checks the whole archive against the budget before any file is stored. */
-async function entriesOf(zip: ZipReader, budget: DownloadBudget): Promise<readonly ZipEntry[]> {
-  return await Array.fromAsync(zip.entries, (entry) => {
-    budget.unpack(entry.size);
-    return entry;
-  });
 }
 
 /** Bytes between two checks of the free disk space, which other writers use too. */
@@ -130,8 +126,8 @@ export function hasRoom(folder: string): boolean {
 class DownloadBudget {
   readonly #maxBytes: number;
   readonly #hasRoom: () => boolean;
-  #packed = 0;
-  #unpacked = 0;
+  #archiveBytes = 0;
+  #fileBytes = 0;
 
   constructor(maxBytes: number, hasRoomNow: () => boolean) {
     this.#maxBytes = maxBytes;
@@ -142,8 +138,8 @@ class DownloadBudget {
   async *archive(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
     let unchecked = STEP_BYTES;
     for await (const bytes of source) {
-      this.#packed += bytes.length;
-      this.#expect(this.#packed);
+      this.#archiveBytes += bytes.length;
+      this.#expect(this.#archiveBytes);
       unchecked += bytes.length;
       if (unchecked >= STEP_BYTES) {
         if (!this.#hasRoom()) throw new GitlabUnavailable('the disk of this node has no room for the artifacts');
@@ -155,8 +151,8 @@ class DownloadBudget {
 
   /** @param bytes of another file in an archive @throws Rejection */
   unpack(bytes: number): void {
-    this.#unpacked += bytes;
-    this.#expect(this.#unpacked);
+    this.#fileBytes += bytes;
+    this.#expect(this.#fileBytes);
   }
 
   #expect(bytes: number): void {

@@ -132,7 +132,7 @@ function tooLarge(value: number): Rejection {
   });
 }
 
-/** Three paths. */
+/** `FOLDERS_FILE` contains three paths. */
 const FOLDERS_FILE_BYTES = 16 * 1024;
 
 /**

@@ -148,7 +148,7 @@ function compressionOf(compressor: Compressor): Compression {
   throw new Rejection('notSupported', `the compression ${Compressor[compressor]} is not supported`);
 }
 
-export interface SizedDirectory {
+interface SizedDirectory {
   readonly directory: Directory;
   /** The size of the encoded message in bytes. */
   readonly size: number;

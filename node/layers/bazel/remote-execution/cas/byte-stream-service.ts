@@ -130,7 +130,7 @@ function outOfRange(detail: string): CallStatus {
   return new CallStatus(status.OUT_OF_RANGE, detail);
 }
 
-export interface StreamRange {
+interface StreamRange {
   readonly start: number;
   /** Null to read until the attempt has ended. */
   readonly length: number | null;

@@ -34,24 +34,6 @@ export interface CasStore {
   readFolder(name: BlobName): Promise<Uint8Array>;
 }
 
-/** The name without the size, as the store uses it. */
-export function nameOf({ function: digestFunction, hash }: Digest): BlobName {
-  return { function: digestFunction, hash };
-}
-
-export async function digestOfBytes(bytes: Uint8Array, digestFunction: DigestFunction): Promise<Digest> {
-  return (await digester(digestFunction))(bytes);
-}
-
-/** Decodes a message that a client has stored as a blob. @throws Rejection `invalidRequest` when it is invalid */
-export function parseMessage<Schema extends DescMessage>(schema: Schema, bytes: Uint8Array): MessageShape<Schema> {
-  try {
-    return fromBinary(schema, bytes);
-  } catch (error) {
-    throw new Rejection('invalidRequest', `the blob is not a valid ${schema.name}: ${errorMessage(error)}`);
-  }
-}
-
 /** Clients keep their copies and are notified when a blob is missing, so `written` is sufficient. */
 const PUT = { keepUntil: null, acknowledge: 'written' } as const;
 
@@ -170,4 +152,22 @@ function smallPuts(putMany: (blobs: readonly HeldBlob[]) => Promise<unknown>): (
     open.bytes += length;
     await open.stored;
   };
+}
+
+/** The name without the size, as the store uses it. */
+export function nameOf({ function: digestFunction, hash }: Digest): BlobName {
+  return { function: digestFunction, hash };
+}
+
+export async function digestOfBytes(bytes: Uint8Array, digestFunction: DigestFunction): Promise<Digest> {
+  return (await digester(digestFunction))(bytes);
+}
+
+/** Decodes a message that a client has stored as a blob. @throws Rejection `invalidRequest` when it is invalid */
+export function parseMessage<Schema extends DescMessage>(schema: Schema, bytes: Uint8Array): MessageShape<Schema> {
+  try {
+    return fromBinary(schema, bytes);
+  } catch (error) {
+    throw new Rejection('invalidRequest', `the blob is not a valid ${schema.name}: ${errorMessage(error)}`);
+  }
 }

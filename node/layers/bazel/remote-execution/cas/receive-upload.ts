@@ -37,7 +37,7 @@ async function receiveCompressed(
   compression: Compression,
 ): Promise<number | 'stored'> {
   const call = { start: 0, sent: 0, isFinished: false };
-  const packed = async function* (): AsyncGenerator<Uint8Array, void> {
+  const compressed = async function* (): AsyncGenerator<Uint8Array, void> {
     let isFirst = true;
     for await (const { writeOffset, data, finishWrite } of messages) {
       const offset = offsetOf(writeOffset, 'write_offset');
@@ -52,9 +52,9 @@ async function receiveCompressed(
     // The rest of a compressed block would be reported as invalid data.
     throw interrupted(upload);
   };
-  const unpacked = async function* (): AsyncGenerator<Uint8Array, void> {
+  const decompressed = async function* (): AsyncGenerator<Uint8Array, void> {
     try {
-      yield* unpackedStream(packed(), compression);
+      yield* unpackedStream(compressed(), compression);
     } catch (error) {
       // The data is complete and wrong, so the upload cannot continue.
       if (call.isFinished) upload.abort(error);
@@ -62,7 +62,7 @@ async function receiveCompressed(
     }
   };
   let received = 0;
-  for await (const bytes of unpacked()) {
+  for await (const bytes of decompressed()) {
     if ((await upload.push(call.start + received, bytes)) === 'stored') return 'stored';
     received += bytes.length;
   }
