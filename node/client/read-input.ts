@@ -4,6 +4,7 @@ import { isUtf8 } from 'node:buffer';
 import { decodeText, findInvalidUtf8, refuseInvalidUtf8 } from '../../src/base/decode-text.ts';
 import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS, type LimitName } from '../../src/base/limits.ts';
+import { readAtMost } from '../platform/streams/byte-reader.ts';
 
 /** The bytes of a file, or of standard input for `-`. @throws the system's error when the file cannot be opened */
 export async function openInput(file: string, stdin: Readable): Promise<Readable> {
@@ -30,18 +31,9 @@ export async function readExactText(file: string, stdin: Readable, limit: LimitN
 }
 
 async function readWhole(file: string, stdin: Readable, limit: LimitName): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of await openInput(file, stdin)) {
-    const piece = chunk as Buffer;
-    bytes += piece.length;
-    if (bytes > LIMITS[limit]) {
-      const details = { limit: { name: limit, value: LIMITS[limit] } };
-      throw new Rejection('tooLarge', `${nameOf(file)} is larger than ${LIMITS[limit]} bytes`, details);
-    }
-    chunks.push(piece);
-  }
-  return Buffer.concat(chunks);
+  const details = { limit: { name: limit, value: LIMITS[limit] } };
+  const tooLarge = () => new Rejection('tooLarge', `${nameOf(file)} is larger than ${LIMITS[limit]} bytes`, details);
+  return await readAtMost(await openInput(file, stdin), LIMITS[limit], tooLarge);
 }
 
 export function nameOf(file: string): string {

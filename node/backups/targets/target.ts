@@ -1,4 +1,5 @@
 import { Fault } from '../../../src/base/errors.ts';
+import { readAtMost } from '../../platform/streams/byte-reader.ts';
 
 /** Objects by key, in a folder or a bucket. A key is a path of names with letters, digits, `.`, `_` and `-`. */
 export interface Target {
@@ -51,12 +52,6 @@ export function checkKey(key: string): string {
 export async function readObject(target: Target, key: string, maxBytes: number): Promise<Buffer | null> {
   const content = await target.get(key);
   if (content === null) return null;
-  const chunks: Uint8Array[] = [];
-  let size = 0;
-  for await (const chunk of content) {
-    size += chunk.length;
-    if (size > maxBytes) throw new Fault('corrupt', `${key} in ${target.name} has more than ${maxBytes} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
+  const tooLarge = () => new Fault('corrupt', `${key} in ${target.name} has more than ${maxBytes} bytes`);
+  return await readAtMost(content, maxBytes, tooLarge);
 }

@@ -1,6 +1,7 @@
 import { errorMessage, Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { HttpClient } from '../../platform/http/http-client.ts';
+import { readAtMost } from '../../platform/streams/byte-reader.ts';
 import { reject } from '../config/problem.ts';
 
 interface DownloadOptions {
@@ -37,19 +38,8 @@ async function follow(url: URL, { check, env, signal }: DownloadOptions): Promis
       check(next);
     },
   });
-  if (answer.status === 200) return readBody(answer.body(Infinity));
+  const tooLarge = () => new Error(`it has more than ${LIMITS.pipelineFileBytes} bytes (pipelineFileBytes)`);
+  if (answer.status === 200) return readAtMost(answer.body(Infinity), LIMITS.pipelineFileBytes, tooLarge);
   answer.discard();
   throw new Error(`HTTP status ${answer.status}`);
-}
-
-async function readBody(response: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of response) {
-    bytes += chunk.length;
-    if (bytes > LIMITS.pipelineFileBytes)
-      throw new Error(`it has more than ${LIMITS.pipelineFileBytes} bytes (pipelineFileBytes)`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
 }

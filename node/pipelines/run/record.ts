@@ -9,6 +9,7 @@ import { parseName } from '../../../src/content/cas/digest.ts';
 import type { GivenVariables } from '../../../src/gitlab/job/variables.ts';
 import { CHILD_LABEL, GROUP_LABELS } from '../../../src/pipelines/pipeline.ts';
 import { download, putBlob } from '../../client/stored-content.ts';
+import { readAtMost } from '../../platform/streams/byte-reader.ts';
 import type { Checkouts } from '../plan/job-checkout.ts';
 import type { Plan } from '../plan/plan.ts';
 
@@ -79,7 +80,7 @@ export interface JobSettings {
 /** @returns its digest */
 export async function storeRecord(client: QuorateClient, project: string | undefined, record: object): Promise<string> {
   const bytes = Buffer.from(JSON.stringify({ version: VERSION, ...record }));
-  expectSize(bytes.length);
+  if (bytes.length > LIMITS.pipelineRecordBytes) throw tooLarge();
   const digest = await putBlob(client, bytes);
   await keep(client, project, digest, 'blob');
   return digest;
@@ -98,13 +99,8 @@ export async function keep(
 /** @throws Rejection `gone`, `wrongVersion` or `tooLarge` */
 export async function readRecord<Stored extends object>(client: QuorateClient, digest: string): Promise<Stored> {
   const { hash } = parseName(digest);
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of download(hash, (offset) => client.blobs.get(hash, { offset }).catch(throwGone))) {
-    expectSize((bytes += chunk.length));
-    chunks.push(chunk);
-  }
-  const text = Buffer.concat(chunks).toString();
+  const chunks = download(hash, (offset) => client.blobs.get(hash, { offset }).catch(throwGone));
+  const text = (await readAtMost(chunks, LIMITS.pipelineRecordBytes, tooLarge)).toString();
   const record = JSON.parse(text) as Stored & { readonly version: number };
   if (record.version === VERSION) return record;
   throw new Rejection('wrongVersion', 'the pipeline was started by a newer version of quorate');
@@ -117,7 +113,6 @@ function throwGone(error: unknown): never {
 }
 
 /** Parsing cannot be interrupted, so the limit on the memory of a node's thread would come too late. */
-function expectSize(bytes: number): void {
-  if (bytes <= LIMITS.pipelineRecordBytes) return;
-  throw new Rejection('tooLarge', `the plan has more than ${LIMITS.pipelineRecordBytes} bytes (pipelineRecordBytes)`);
+function tooLarge(): Rejection {
+  return new Rejection('tooLarge', `the plan has more than ${LIMITS.pipelineRecordBytes} bytes (pipelineRecordBytes)`);
 }

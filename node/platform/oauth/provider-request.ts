@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { failureOf } from '../../../src/client/http/network-failure.ts';
+import { readAtMost } from '../streams/byte-reader.ts';
 
 /** Entra's descriptions have several sentences, and end with the ids that its support asks for. */
 const REASON_LENGTH = 1000;
@@ -118,16 +119,11 @@ async function send(request: ProviderRequest<unknown>): Promise<{ status: number
     headers: { accept: 'application/json', 'user-agent': 'quorate', ...type, ...headers },
     signal: AbortSignal.timeout(LIMITS.loginRequestMs),
   });
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of response.body ?? []) {
-    chunks.push(chunk);
-    bytes += chunk.length;
-    if (bytes > LIMITS.loginResponseBytes) throw new Error(`its response exceeds ${LIMITS.loginResponseBytes} bytes`);
-  }
+  const tooLarge = () => new Error(`its response exceeds ${LIMITS.loginResponseBytes} bytes`);
+  const bytes = await readAtMost(response.body ?? [], LIMITS.loginResponseBytes, tooLarge);
   try {
     // The content type is ignored: older versions of Dex send JSON as text/plain.
-    return { status: response.status, body: JSON.parse(Buffer.concat(chunks).toString('utf8')) };
+    return { status: response.status, body: JSON.parse(bytes.toString('utf8')) };
   } catch {
     return { status: response.status, body: null };
   }

@@ -48,3 +48,22 @@ export class ByteReader {
     await this.#chunks.return?.();
   }
 }
+
+/**
+ * Reads a whole stream into memory.
+ * @throws the result of `tooLarge` as soon as more than `maxBytes` have arrived, after closing the stream
+ */
+export async function readAtMost(
+  source: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  maxBytes: number,
+  tooLarge: () => Error,
+): Promise<Buffer> {
+  const chunks: Uint8Array[] = [];
+  let size = 0;
+  for await (const chunk of source) {
+    size += chunk.length;
+    if (size > maxBytes) throw tooLarge();
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}

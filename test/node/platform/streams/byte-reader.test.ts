@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ByteReader } from '../../../../node/platform/streams/byte-reader.ts';
+import { ByteReader, readAtMost } from '../../../../node/platform/streams/byte-reader.ts';
 import { cutBytes } from '../../../support/cut-bytes.ts';
 
 const content = fc.uint8Array({ maxLength: 200, size: 'max' }).map((bytes) => Buffer.from(bytes));
@@ -49,4 +49,22 @@ test('reads no further than needed, and closes the stream when the rest is aband
   await reader.readExactly(3);
   for await (const _ of reader.rest()) break;
   expect(events).toEqual(['chunk', 'chunk', 'closed']);
+});
+
+describe('readAtMost', () => {
+  const tooLarge = () => new Error('too large');
+
+  it('returns a stream that reaches the limit', async () => {
+    expect(await readAtMost([Buffer.from('ab'), Buffer.from('c')], 3, tooLarge)).toEqual(Buffer.from('abc'));
+  });
+
+  it('closes a stream at the first byte beyond the limit', async () => {
+    let sent = 0;
+    const source = (async function* () {
+      while ((sent += 1) < 10) yield Buffer.from('a');
+    })();
+    await expect(readAtMost(source, 3, tooLarge)).rejects.toThrow('too large');
+    expect((await source.next()).done).toBe(true);
+    expect(sent).toBe(4);
+  });
 });
