@@ -4,7 +4,7 @@ import { acceptHandover } from './api/failover.ts';
 import { finishSingleSignOn, isBackFromProvider } from './api/login.ts';
 import { onKeyChange } from './api/session-key.ts';
 import { setUser } from './api/user.ts';
-import { followLinks, segmentsOf } from './routing/location.ts';
+import { followLinks, pathSegments } from './routing/location.ts';
 import { App } from './shell/app.tsx';
 import { LoginPage, WaitingPage } from './shell/login.tsx';
 import { AREAS } from './shell/pages.ts';
@@ -31,7 +31,7 @@ async function start(): Promise<void> {
 
 /** Loads the code of the page while the login is checked. A failure is reported when the page is shown. */
 function preloadPage(): void {
-  const [path = '', id] = segmentsOf(new URL(location.href)) ?? [];
+  const [path = '', id] = pathSegments(new URL(location.href)) ?? [];
   const area = AREAS.find((one) => one.path === path);
   (id === undefined ? area?.list : area?.detail)?.().catch(() => {});
 }

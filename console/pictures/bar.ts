@@ -21,12 +21,12 @@ export interface Bar {
 }
 
 /** Infinity if it has not begun. */
-export function startOf({ spans }: Bar): number {
+export function barStart({ spans }: Bar): number {
   return (spans.find(({ kind }) => kind === 'running') ?? spans[0])?.from ?? Infinity;
 }
 
 /** Infinity if it continues, and -Infinity if it has not begun. */
-export function endOf({ spans }: Bar): number {
+export function barEnd({ spans }: Bar): number {
   const last = spans.at(-1);
   return last === undefined ? -Infinity : (last.to ?? Infinity);
 }
@@ -36,7 +36,7 @@ export function criticalPath(bars: readonly Bar[]): readonly Bar[] {
   const path = new Set<Bar>();
   let byId: ReadonlyMap<string, Bar> | undefined;
   let bar = lastToEnd(bars);
-  while (bar !== undefined && endOf(bar) > -Infinity && !path.has(bar)) {
+  while (bar !== undefined && barEnd(bar) > -Infinity && !path.has(bar)) {
     path.add(bar);
     bar = lastToEnd(
       (bar.needs ?? []).flatMap((id) => (byId ??= new Map(bars.map((one) => [one.id, one]))).get(id) ?? []),
@@ -47,14 +47,14 @@ export function criticalPath(bars: readonly Bar[]): readonly Bar[] {
 
 function lastToEnd(bars: readonly Bar[]): Bar | undefined {
   let last = bars[0];
-  for (const bar of bars) if (last === undefined || endOf(bar) > endOf(last)) last = bar;
+  for (const bar of bars) if (last === undefined || barEnd(bar) > barEnd(last)) last = bar;
   return last;
 }
 
 export type Times = Readonly<Record<'waiting' | 'running', number>>;
 
 /** How long a bar waited and ran before `until`, in milliseconds. */
-export function timesOf({ spans }: Bar, until: number): Times {
+export function barTimes({ spans }: Bar, until: number): Times {
   const times = { waiting: 0, running: 0 };
   for (const { kind, from, to } of spans) times[kind] += Math.max(0, Math.min(to ?? until, until) - from);
   return times;
@@ -73,7 +73,7 @@ export function sumUp(path: readonly Bar[], now: number): PathTimes {
   for (const [at, bar] of path.entries()) {
     const end = bar.spans.at(-1)?.to ?? now;
     const next = path[at + 1]?.spans[0]?.from ?? end;
-    const { waiting, running } = timesOf(bar, next);
+    const { waiting, running } = barTimes(bar, next);
     sum.waiting += waiting;
     sum.running += running;
     sum.between += Math.max(0, next - end);

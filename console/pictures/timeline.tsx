@@ -4,7 +4,7 @@ import { formatCount, formatSpan, inWords } from '../ui/format.ts';
 import { Empty } from '../ui/page.tsx';
 import { State, toneOf } from '../ui/state.tsx';
 import { useNow } from '../ui/time.tsx';
-import { type Bar, criticalPath, endOf, startOf, sumUp, timesOf } from './bar.ts';
+import { type Bar, criticalPath, barEnd, barStart, sumUp, barTimes } from './bar.ts';
 import { ticksOf } from './time-axis.ts';
 
 /** As in style.css. */
@@ -69,14 +69,14 @@ function arrange(bars: readonly Bar[]): Arrangement {
   // What has not run yet comes last.
   const starts = bars.map((bar) => ({
     bar,
-    start: bar.spans.some(({ kind }) => kind === 'running') ? startOf(bar) : Infinity,
+    start: bar.spans.some(({ kind }) => kind === 'running') ? barStart(bar) : Infinity,
   }));
   return {
     rows: starts.toSorted((a, b) => a.start - b.start || 0).map(({ bar }) => bar),
     path,
     critical: new Set(path),
     from: bars.reduce((first, { spans }) => Math.min(first, spans[0]?.from ?? first), Infinity),
-    to: bars.reduce((last, bar) => Math.max(last, endOf(bar)), -Infinity),
+    to: bars.reduce((last, bar) => Math.max(last, barEnd(bar)), -Infinity),
   };
 }
 
@@ -167,7 +167,7 @@ function KeptCells(props: CellsProps): VNode {
 }
 
 function Cells({ bar, axis, stepMs }: CellsProps): VNode {
-  const { waiting, running } = timesOf(bar, bar.spans.at(-1)?.to ?? axis.now);
+  const { waiting, running } = barTimes(bar, bar.spans.at(-1)?.to ?? axis.now);
   const attempts = bar.spans.filter(({ kind }) => kind === 'running').length;
   return (
     <>

@@ -42,7 +42,7 @@ export function useLocation(): URL {
 }
 
 /** The decoded parts of the path after `/ui/`; null if it is malformed. */
-export function segmentsOf({ pathname }: URL): readonly string[] | null {
+export function pathSegments({ pathname }: URL): readonly string[] | null {
   try {
     return pathname.slice(ROOT.length).split('/').filter(Boolean).map(decodeURIComponent);
   } catch {

@@ -25,14 +25,14 @@ const COLUMNS: readonly Column<JobView>[] = [
     kind: 'main',
     cell: (job) => (
       <div class="job-cell">
-        <a href={pathTo(['jobs', job.id])}>{titleOf(job)}</a>
-        <small class="optional">{noteOf(job)}</small>
+        <a href={pathTo(['jobs', job.id])}>{jobTitle(job)}</a>
+        <small class="optional">{jobNote(job)}</small>
       </div>
     ),
   },
   { title: 'Project', isOptional: true, cell: ({ project }) => project },
   { title: 'Queue', isOptional: true, cell: ({ queue }) => queue },
-  { title: 'Machine', isOptional: true, cell: ({ attempts }) => <MachineOf attempt={attempts.at(-1)} /> },
+  { title: 'Machine', isOptional: true, cell: ({ attempts }) => <MachineLink attempt={attempts.at(-1)} /> },
   {
     title: 'Duration',
     kind: 'number',
@@ -64,7 +64,7 @@ export function JobList({ filter, label, empty }: Omit<JobTableProps, 'jobs'> & 
   );
 }
 
-export function MachineOf({ attempt }: { readonly attempt: AttemptView | undefined }): VNode | null {
+export function MachineLink({ attempt }: { readonly attempt: AttemptView | undefined }): VNode | null {
   if (attempt === undefined) return null;
   const { runner } = attempt;
   const name = <span title={runner}>{shortId(runner)}</span>;
@@ -75,7 +75,7 @@ export function RunTime({ attempt }: { readonly attempt: AttemptView | undefined
   return attempt?.startedAt ? <Span from={attempt.startedAt} to={attempt.endedAt} /> : null;
 }
 
-function noteOf({ state, exitCode, signal, attempts }: JobView): string {
+function jobNote({ state, exitCode, signal, attempts }: JobView): string {
   const end = state === 'failed' ? (signal ?? (exitCode === null ? '' : `exit code ${exitCode}`)) : '';
   return [end, attempts.length > 1 ? `attempt ${attempts.length}` : ''].filter(Boolean).join(', ');
 }
@@ -83,13 +83,13 @@ function noteOf({ state, exitCode, signal, attempts }: JobView): string {
 const TITLE_LENGTH = 120;
 
 /** Its name, or else the beginning of what it runs. */
-export function titleOf({ spec: { name, command, image } }: JobView): string {
-  const title = name ?? scriptOf(command) ?? formatCommand(command.slice(0, TITLE_LENGTH));
+export function jobTitle({ spec: { name, command, image } }: JobView): string {
+  const title = name ?? shellScript(command) ?? formatCommand(command.slice(0, TITLE_LENGTH));
   if (title.trim() === '') return (typeof image === 'string' ? image : image?.name) ?? 'job';
   return title.length > TITLE_LENGTH ? `${title.slice(0, TITLE_LENGTH)}…` : title;
 }
 
 /** The script of a command that only runs one in a shell. */
-export function scriptOf([program = '', flag, script, ...rest]: readonly string[]): string | undefined {
+export function shellScript([program = '', flag, script, ...rest]: readonly string[]): string | undefined {
   return /(^|\/)(ba)?sh$/.test(program) && flag === '-c' && rest.length === 0 ? script : undefined;
 }

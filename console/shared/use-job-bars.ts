@@ -110,7 +110,14 @@ class FollowedJobs {
       0,
       ...ends.map((end) => (end === null ? Infinity : end === undefined ? 0 : Date.parse(end))),
     );
-    const bar = { id, label: title, href: pathTo(['jobs', id]), state, needs: dependsOn, spans: spansOf(job, readyAt) };
+    const bar = {
+      id,
+      label: title,
+      href: pathTo(['jobs', id]),
+      state,
+      needs: dependsOn,
+      spans: jobSpans(job, readyAt),
+    };
     if (readyAt < Infinity) this.#bars.set(job, bar);
     return bar;
   }
@@ -134,7 +141,7 @@ export function afterEvent(
 }
 
 /** @param readyAt when its dependencies ended; Infinity while one has not */
-export function spansOf(job: JobTimesView, readyAt = 0): readonly BarSpan[] {
+export function jobSpans(job: JobTimesView, readyAt = 0): readonly BarSpan[] {
   const { submittedAt, finalAt, attempts } = job;
   const spans: BarSpan[] = [];
   let from = Math.max(Date.parse(submittedAt), readyAt);

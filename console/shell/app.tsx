@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import { useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { SessionView } from '../../src/api/endpoints/sessions.ts';
 import { can, canSomewhere } from '../api/user.ts';
-import { segmentsOf, useLocation } from '../routing/location.ts';
+import { pathSegments, useLocation } from '../routing/location.ts';
 import { Empty, Page } from '../ui/page.tsx';
 import { Problem } from '../ui/problem.tsx';
 import { JumpDialog, KeysDialog } from './dialogs.tsx';
@@ -13,7 +13,7 @@ import { Sidebar } from './sidebar.tsx';
 
 export function App({ session }: { readonly session: SessionView }): VNode {
   const url = useLocation();
-  const [path = '', id = '', ...rest] = segmentsOf(url) ?? ['?'];
+  const [path = '', id = '', ...rest] = pathSegments(url) ?? ['?'];
   const areas = AREAS.filter(({ scope, isOfCluster }) => (isOfCluster ? can(scope) : canSomewhere(scope)));
   const area = areas.find((one) => one.path === path);
   const load = rest.length > 0 ? undefined : id === '' ? area?.list : area?.detail;

@@ -27,7 +27,7 @@ export function ConnectionNotice({ session }: { readonly session: SessionView })
   }, []);
   return (
     <div class="shell-notice" role="status">
-      {noticeOf(connection, () => setConnection({ state: 'connected', news: null }))}
+      {renderConnection(connection, () => setConnection({ state: 'connected', news: null }))}
     </div>
   );
 }
@@ -57,7 +57,7 @@ function watcherFor(first: SessionView, show: (next: Connection) => void): (chec
   };
 }
 
-function noticeOf(connection: Connection, dismiss: () => void): VNode | null {
+function renderConnection(connection: Connection, dismiss: () => void): VNode | null {
   switch (connection.state) {
     case 'connected':
       return connection.news === null ? null : (

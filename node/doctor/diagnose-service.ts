@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { errorMessage } from '../../src/base/errors.ts';
 import type { Diagnosis } from './diagnose.ts';
-import { type InstalledService, settingOf, systemctl, type UnitSetting } from './installed-service.ts';
+import { type InstalledService, unitSetting, systemctl, type UnitSetting } from './installed-service.ts';
 import { checkClock } from './machine/clock.ts';
 import { type Finding, ok, orSkipped, problem, repair, type Repair, warning, word } from './report/finding.ts';
 
@@ -28,7 +28,7 @@ export async function diagnoseService(
   signal: AbortSignal,
 ): Promise<Findings> {
   const { name, command } = service;
-  const input = /^file:(.*)/.exec(settingOf(service, 'StandardInput'))?.[1];
+  const input = /^file:(.*)/.exec(unitSetting(service, 'StandardInput'))?.[1];
   if (input !== undefined && !existsSync(input)) {
     const create = `(umask 077; quorate token create --worker --pool POOL >${word(input)})`;
     const remedy = repair('create it, with an admin token', create);
@@ -79,7 +79,7 @@ async function runInCopy(service: InstalledService, env: Variables, signal: Abor
 
 /** @param folder for its variables and its output @throws Error if the service starts another program than Quorate */
 export function doctorUnit(service: InstalledService, folder: string): string {
-  const start = settingOf(service, 'ExecStart');
+  const start = unitSetting(service, 'ExecStart');
   const doctor = start.replace(new RegExp(`(?<=quorate)\\s+${service.command}(?!\\S)`), ' doctor$& --json');
   if (doctor === start) throw new Error(`its ExecStart is not \`quorate ${service.command}\``);
   const settings: readonly UnitSetting[] = [
@@ -133,7 +133,7 @@ function trialRepair(finding: Extract<Finding, { repair: Repair }>, service: Ins
   const { name } = service;
   const { commands } = finding.repair;
   const needsOtherRights = commands.some((command) => START.exec(command)?.[1] || command.includes('--job-user'));
-  if (finding.check === 'image' && /^(?:yes|true|on|1)$/.test(settingOf(service, 'NoNewPrivileges'))) {
+  if (finding.check === 'image' && /^(?:yes|true|on|1)$/.test(unitSetting(service, 'NoNewPrivileges'))) {
     const first = commands.some((command) => START.test(command)) ? [] : rewrite(finding.repair, service).commands;
     const dropIn = `install -D -m 644 -t /etc/systemd/system/${name}.service.d /usr/libexec/quorate/images.conf`;
     const how = 'if you need images, allow them, which also lets plain jobs start setuid programs';
@@ -152,7 +152,7 @@ function rewrite({ how, commands, alternatives }: Repair, service: InstalledServ
 
 function commandsFor(command: string, service: InstalledService): readonly string[] {
   const { name } = service;
-  const user = settingOf(service, 'User') || 'root';
+  const user = unitSetting(service, 'User') || 'root';
   if (OFFLINE.test(command)) return [`runuser -u ${user} -- ${command}`];
   if (command.startsWith('quorate restore ')) return [command, `chown -R ${user}: FOLDER`];
   if (command.startsWith('usermod --add-subuids') && service.command === 'worker') {
@@ -163,7 +163,7 @@ function commandsFor(command: string, service: InstalledService): readonly strin
   if (started !== service.command) return [command];
   const restart = `systemctl restart ${name}`;
   if (others === undefined) return [restart];
-  const file = settingOf(service, 'EnvironmentFile').replace(/^-/, '');
+  const file = unitSetting(service, 'EnvironmentFile').replace(/^-/, '');
   if (file === '' || flags.includes('--data')) {
     const folder = flags.includes('--data') ? ', and ReadWritePaths=FOLDER' : '';
     return [`systemctl edit --full ${name}  # in ExecStart:${flags}${folder}`, restart];

@@ -51,17 +51,17 @@ export function serviceSettings(text: string): readonly UnitSetting[] {
 }
 
 /** The value that applies; empty if there is none. */
-export function settingOf({ settings }: InstalledService, name: string): string {
+export function unitSetting({ settings }: InstalledService, name: string): string {
   return settings.findLast(([other]) => other === name)?.[1] ?? '';
 }
 
 /** Null if its command does not name one. */
-export function dataDirOf(service: InstalledService): string | null {
-  return /\s--data[=\s]+(\/\S+)/.exec(settingOf(service, 'ExecStart'))?.[1] ?? null;
+export function serviceDataDir(service: InstalledService): string | null {
+  return /\s--data[=\s]+(\/\S+)/.exec(unitSetting(service, 'ExecStart'))?.[1] ?? null;
 }
 
 /** Its variables, as far as they are needed to find secrets: escapes are not resolved. */
-export function variablesOf({ settings }: InstalledService): Record<string, string | undefined> {
+export function serviceVariables({ settings }: InstalledService): Record<string, string | undefined> {
   const lines = settings.flatMap(([name, value]) => {
     if (name === 'Environment')
       return [...value.matchAll(/"([^"]*)"|(?:[^\s"]|"[^"]*")+/g)].map(([all, inner]) => inner ?? all);
@@ -95,7 +95,7 @@ export async function chooseServices(
   if (hasFlags || ['QUORATE_CONFIG', ...SETTING_NAMES.map(variableOf)].some((name) => env[name])) return [];
   const commands = command === 'up' ? (['up', 'worker'] as const) : [command];
   const installed = (await Promise.all(commands.map((one) => find(one)))).filter((service) => service !== null);
-  if (data !== undefined) return installed.filter((service) => dataDirOf(service) === resolve(data));
+  if (data !== undefined) return installed.filter((service) => serviceDataDir(service) === resolve(data));
   const used = installed.filter(({ state }) => state !== 'unused');
   if (used.length > 0) return used;
   const isForTerminal = command === 'up' ? existsSync(defaultDataDir(env)) : Boolean(env['QUORATE_URL']);

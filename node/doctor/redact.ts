@@ -73,26 +73,26 @@ export async function knownSecrets({ env, dataDir, settings, given }: SecretSour
   );
   const passwords = Object.values(env).flatMap((value = '') => PASSWORD.exec(value)?.[1] ?? []);
   const { engines, devices } = settings;
-  const files = dataDir === null ? [] : await secretsIn(dataDir);
+  const files = dataDir === null ? [] : await secretsInFolder(dataDir);
   return [
     ...given,
     ...variables,
     ...passwords,
     ...files,
-    ...secretsOf([typeof engines === 'string' ? parseJson(engines) : engines, devices]),
+    ...secretsInSetting([typeof engines === 'string' ? parseJson(engines) : engines, devices]),
   ];
 }
 
-async function secretsIn(dataDir: string): Promise<readonly string[]> {
+async function secretsInFolder(dataDir: string): Promise<readonly string[]> {
   const names = (await readdir(dataDir).catch(() => [])).filter((name) => SECRET_FILE.test(name));
   const texts = await Promise.all(names.map((name) => readFile(join(dataDir, name), 'utf8').catch(() => '')));
   return texts.flatMap((text) => text.match(PART) ?? []);
 }
 
 /** Variables, and values under a name that suggests a secret, also in `NAME=VALUE`. */
-function secretsOf(value: unknown, name = ''): readonly string[] {
+function secretsInSetting(value: unknown, name = ''): readonly string[] {
   if (typeof value === 'object' && value !== null) {
-    return Object.entries(value).flatMap(([inner, part]) => secretsOf(part, `${name}.${inner}`));
+    return Object.entries(value).flatMap(([inner, part]) => secretsInSetting(part, `${name}.${inner}`));
   }
   if (typeof value !== 'string') return [];
   if (isSecret(name)) return [value];

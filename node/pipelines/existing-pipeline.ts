@@ -13,12 +13,12 @@ import { allJobs, locateJobs } from './run/pipeline-state.ts';
 import { LABELS } from './run/record.ts';
 import { stopPipeline } from './run/stop-pipeline.ts';
 import { StoredRun } from './run/stored-run.ts';
-import { type Controller, originOf, subjectOf } from './start-pipeline.ts';
+import { type Controller, workingCopyId, pipelineSubject } from './start-pipeline.ts';
 import type { Variable } from '../../src/gitlab/job/variables.ts';
 
 /** The id of the last pipeline that was started in the working copy of this folder. Null: the cluster lists none. */
 export async function findLastPipeline(client: QuorateClient, directory: string): Promise<string | null> {
-  const origin = originOf(await findProject(directory));
+  const origin = workingCopyId(await findProject(directory));
   const { items } = await client.groups.list({ limit: LIMITS.listMax });
   return items.find(({ labels }) => labels[LABELS.origin]?.startsWith(origin))?.id ?? null;
 }
@@ -54,7 +54,7 @@ export async function activatePipeline(
  * @returns `command` if the cluster cannot do that
  */
 export async function handOver(run: StoredRun): Promise<Controller> {
-  const adopt = { ...subjectOf(run.record), secrets: [...run.record.secrets] };
+  const adopt = { ...pipelineSubject(run.record), secrets: [...run.record.secrets] };
   const resumed = await run.client.pipelines
     .resume(run.group.id, { adopt, reopen: hasNewWork(run) })
     .catch(nullIfNeedsUpgrade);

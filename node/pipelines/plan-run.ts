@@ -1,6 +1,6 @@
 import { LIMITS } from '../../src/base/limits.ts';
 import { UsageError } from '../client/usage-error.ts';
-import { distinctProblems, type Problem, problemsOf } from './config/problem.ts';
+import { distinctProblems, type Problem, configProblems } from './config/problem.ts';
 import { checkPipeline, planPipeline } from './plan/plan-pipeline.ts';
 import type { Planned, PlannedJob, PlanRequest } from './plan/plan.ts';
 import type { Project } from './project/open-project.ts';
@@ -93,7 +93,7 @@ export async function checkProject({ request }: Project): Promise<CheckResult> {
   try {
     if (findings.errors.length === 0) findings.warnings.push(...(await planPipeline(request)).warnings);
   } catch (error) {
-    findings.errors.push(...problemsOf(error));
+    findings.errors.push(...configProblems(error));
   }
   return { jobs, errors: distinctProblems(findings.errors), warnings: distinctProblems(findings.warnings) };
 }
@@ -111,7 +111,7 @@ async function checkWithChildren(request: PlanRequest, findings: Findings, depth
     }
     return jobs;
   } catch (error) {
-    findings.errors.push(...problemsOf(error));
+    findings.errors.push(...configProblems(error));
     return 0;
   }
 }

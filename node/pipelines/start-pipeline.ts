@@ -22,7 +22,7 @@ import { recordSources } from './run/recorded-sources.ts';
 import { stopPipeline } from './run/stop-pipeline.ts';
 import { StoredRun } from './run/stored-run.ts';
 import { cancelSuperseded } from './run/supersede.ts';
-import { deleteSecrets, type Packed, packPrivate, storeSecrets } from './variables/private-variables.ts';
+import { deleteSecrets, type Concealed, concealPrivate, storeSecrets } from './variables/private-variables.ts';
 
 export type RunRequest = Pick<RunRecord, 'plan' | 'played' | 'settings' | 'detached'> & {
   /** The running job that will wait for the pipeline. */
@@ -41,7 +41,7 @@ interface Uploaded {
   readonly record: RunRecord;
   readonly digest: string;
   readonly project: string;
-  readonly concealed: Packed;
+  readonly concealed: Concealed;
 }
 
 /**
@@ -66,7 +66,7 @@ export async function startPipeline(
 }
 
 /** What a pipeline runs for. */
-export function subjectOf({ variables }: RunRecord): Pick<PipelineRequest, 'commit' | 'ref' | 'source'> {
+export function pipelineSubject({ variables }: RunRecord): Pick<PipelineRequest, 'commit' | 'ref' | 'source'> {
   const valueOf = (name: string): string | undefined =>
     shorten(variables.predefined.findLast(({ key }) => key === name)?.value ?? '') || undefined;
   return {
@@ -86,7 +86,7 @@ async function upload(
   const { submodules, variants, content, recorded } = uploaded;
   const [sources, ...otherRoots] = new Set(variants.map(({ root }) => root));
   assert(sources !== undefined, 'a plan has a job');
-  const concealed = packPrivate(source.variables.files);
+  const concealed = concealPrivate(source.variables.files);
   const record: RunRecord = {
     plan,
     played,
@@ -118,7 +118,7 @@ async function create(
   const { name, origin } = describe(source, record.plan);
   const secrets = concealed.secrets.size === 0 ? undefined : Object.fromEntries(concealed.secrets);
   const created = await client.pipelines
-    .create({ project, name, origin, record: digest, ...subjectOf(record), job, secrets })
+    .create({ project, name, origin, record: digest, ...pipelineSubject(record), job, secrets })
     .catch(nullIfNeedsUpgrade);
   if (created !== null) {
     const group = await retryRequest(() => client.groups.get(created.id));
@@ -147,12 +147,12 @@ function describe(source: Project, plan: Plan): { readonly name: string; readonl
   return {
     name: shorten(plan.name || `${path} ${ref}`),
     // Jobs in sandboxes clone different repositories to the same path.
-    origin: `${originOf(source.checkout.folder)}/${shortHash([path, ref, event, file])}`,
+    origin: `${workingCopyId(source.checkout.folder)}/${shortHash([path, ref, event, file])}`,
   };
 }
 
 /** Identifies a working copy. The label `LABELS.origin` begins with it. */
-export function originOf(folder: string): string {
+export function workingCopyId(folder: string): string {
   return shortHash([hostname(), folder]);
 }
 

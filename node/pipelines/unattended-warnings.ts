@@ -23,7 +23,7 @@ export async function unattendedWarnings(run: StoredRun): Promise<readonly strin
   };
   const reasons: string[] = [];
   for (const { pipeline, job } of triggers)
-    reasons.push(...(await reasonsOf(pipeline, job.planned, job.path, sources)));
+    reasons.push(...(await reasonsToWait(pipeline, job.planned, job.path, sources)));
   return reasons.map((reason) => `${reason}, so it will wait for: quorate pipeline resume ${run.group.id}`);
 }
 
@@ -33,7 +33,7 @@ function isAhead({ planned, child, status, view }: JobState): boolean {
   return view === null || !isGenerated(planned.target);
 }
 
-async function reasonsOf(
+async function reasonsToWait(
   { variables: given }: PipelineRecord,
   job: PlannedJob,
   path: readonly string[],
@@ -48,7 +48,7 @@ async function reasonsOf(
   try {
     const { plan, variables } = await planChild({ job, path, given, dotenv: [] }, sources);
     const inner = await Array.fromAsync(plan.jobs, (one) =>
-      reasonsOf({ plan, variables }, one, [...path, one.name], sources),
+      reasonsToWait({ plan, variables }, one, [...path, one.name], sources),
     );
     return inner.flat();
   } catch (error) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { needsOf } from '../../console/pages/pipelines/plan.ts';
-import { afterEvent, spansOf } from '../../console/shared/use-job-bars.ts';
+import { afterEvent, jobSpans } from '../../console/shared/use-job-bars.ts';
 import type { JobTimesView } from '../../src/api/views/job-times-view.ts';
 import type { PipelineJobView } from '../../src/api/views/pipeline-view.ts';
 import type { JobState } from '../../src/jobs/job.ts';
@@ -30,7 +30,7 @@ describe('the spans of a job', () => {
       ['running', 2, 20],
       ['succeeded', 2, 30],
     );
-    expect(spansOf(job)).toEqual([
+    expect(jobSpans(job)).toEqual([
       { kind: 'waiting', from: 10, to: 12 },
       { kind: 'running', from: 12, to: 15, state: 'failed' },
       { kind: 'waiting', from: 15, to: 20 },
@@ -39,12 +39,12 @@ describe('the spans of a job', () => {
   });
 
   it('begin when its dependencies have ended', () => {
-    expect(spansOf(NEW, Infinity)).toEqual([]);
-    expect(spansOf(NEW, 14)).toEqual([{ kind: 'waiting', from: 14, to: null }]);
+    expect(jobSpans(NEW, Infinity)).toEqual([]);
+    expect(jobSpans(NEW, 14)).toEqual([{ kind: 'waiting', from: 14, to: null }]);
   });
 
   it('end when it is cancelled in the queue', () => {
-    expect(spansOf(after(['cancelled', 0, 13]))).toEqual([{ kind: 'waiting', from: 10, to: 13 }]);
+    expect(jobSpans(after(['cancelled', 0, 13]))).toEqual([{ kind: 'waiting', from: 10, to: 13 }]);
   });
 });
 

@@ -5,7 +5,7 @@ import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
-import { MachineOf, RunTime } from '../../shared/job-table.tsx';
+import { MachineLink, RunTime } from '../../shared/job-table.tsx';
 import { countOf, formatBytes, formatSpan, shortId } from '../../ui/format.ts';
 import { Facts } from '../../ui/page.tsx';
 import { State } from '../../ui/state.tsx';
@@ -69,7 +69,7 @@ function NamedMachine({ attempt }: { readonly attempt: AttemptView }): VNode {
     can('runners:read') ? (await client.call('GET /v1/runners', { query: { id }, signal })).items[0] : undefined,
   );
   const name = value?.worker?.name ?? value?.hosted?.name;
-  return name === undefined ? <MachineOf attempt={attempt} /> : <a href={pathTo(['machines', id])}>{name}</a>;
+  return name === undefined ? <MachineLink attempt={attempt} /> : <a href={pathTo(['machines', id])}>{name}</a>;
 }
 
 function requestsOf({ spec: { resources = {} } }: JobView): string {
@@ -104,7 +104,7 @@ export function Attempts({ job: { id, attempts } }: { readonly job: JobView }): 
     },
     { title: 'State', cell: ({ state }) => <State state={state} /> },
     { title: 'Reason', kind: 'main', cell: (attempt) => <span class="job-reason">{reasonOf(attempt)}</span> },
-    { title: 'Machine', cell: (attempt) => <MachineOf attempt={attempt} /> },
+    { title: 'Machine', cell: (attempt) => <MachineLink attempt={attempt} /> },
     { title: 'Started', cell: ({ startedAt }) => startedAt && <Ago time={startedAt} /> },
     { title: 'Duration', kind: 'number', cell: (attempt) => <RunTime attempt={attempt} /> },
     {

@@ -8,7 +8,7 @@ import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { LogView } from '../../logs/log-view.tsx';
 import { navigate, pathTo, useLocation } from '../../routing/location.ts';
-import { scriptOf, titleOf } from '../../shared/job-table.tsx';
+import { shellScript, jobTitle } from '../../shared/job-table.tsx';
 import { RunAgain } from '../../shared/submit-job.tsx';
 import { WhyWaiting } from '../../shared/why-waiting.tsx';
 import { Action } from '../../ui/action.tsx';
@@ -43,7 +43,7 @@ export function JobPage({ id }: { readonly id: string }): VNode {
   }
   return (
     <Page
-      title={job === undefined ? 'Job' : titleOf(job)}
+      title={job === undefined ? 'Job' : jobTitle(job)}
       trail={TRAIL}
       status={job && <State state={job.state} />}
       actions={job && <JobActions job={job} />}
@@ -97,7 +97,7 @@ function Definition({ job: { id, spec } }: { readonly job: JobView }): VNode {
   const { command } = spec;
   return (
     <>
-      {command.length > 0 && <pre>{scriptOf(command) ?? formatCommand(command)}</pre>}
+      {command.length > 0 && <pre>{shellScript(command) ?? formatCommand(command)}</pre>}
       <pre>{JSON.stringify(spec, null, 2)}</pre>
       <Command text={commandLine(['status', id, '--json'])} />
     </>

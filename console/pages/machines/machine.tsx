@@ -25,7 +25,7 @@ export function MachinePage({ id }: { readonly id: string }): VNode {
     { on: (event) => event.subject === id || (event.kind === 'job' && event.job?.runner === id), everyMs: REFRESH_MS },
   );
   const runner = query.value;
-  const condition = runner && conditionOf(runner);
+  const condition = runner && machineCondition(runner);
   return (
     <Page
       title={
@@ -52,7 +52,7 @@ export function MachinePage({ id }: { readonly id: string }): VNode {
   );
 }
 
-function conditionOf({ state, paused, stopped, running }: RunnerView): Condition {
+function machineCondition({ state, paused, stopped, running }: RunnerView): Condition {
   if (state === 'lost') return 'lost';
   if (paused !== undefined) return 'paused';
   if (stopped !== undefined) return 'stopped';
@@ -109,7 +109,7 @@ function Machine(runner: RunnerView): VNode {
       />
       {hosted?.resources !== 'uncounted' && (
         <Section title="Resources that jobs have requested">
-          <Facts facts={metersOf(runner)} />
+          <Facts facts={resourceMeters(runner)} />
         </Section>
       )}
       {can('jobs:read') && (
@@ -130,7 +130,7 @@ function Machine(runner: RunnerView): VNode {
   );
 }
 
-function metersOf({ total, free }: RunnerView): Readonly<Record<string, VNode | false>> {
+function resourceMeters({ total, free }: RunnerView): Readonly<Record<string, VNode | false>> {
   const meter = (all: number, left: number, format = formatCount): VNode | false =>
     all > 0 && <Meter used={all - left} total={all} text={`${format(all - left)} of ${format(all)}`} />;
   return {
@@ -145,7 +145,7 @@ function metersOf({ total, free }: RunnerView): Readonly<Record<string, VNode | 
 }
 
 /** Each job takes one request. */
-const PAGE = 20;
+const PAGE_JOBS = 20;
 
 /** @param ids of the jobs that it had at the last look, whose events may name no runner any more */
 function MachineJobs({ runner, ids }: { readonly runner: string; readonly ids: readonly string[] }): VNode {
@@ -157,10 +157,10 @@ function MachineJobs({ runner, ids }: { readonly runner: string; readonly ids: r
       const rest = items[0]?.running.filter((id) => id > after) ?? [];
       const jobs = await Promise.all(
         rest
-          .slice(0, PAGE)
+          .slice(0, PAGE_JOBS)
           .map((id) => client.call('GET /v1/jobs/:id', { params: { id }, query: { consistency: 'stale' }, signal })),
       );
-      return { jobs, next: rest.length > PAGE ? rest[PAGE - 1] : null };
+      return { jobs, next: rest.length > PAGE_JOBS ? rest[PAGE_JOBS - 1] : null };
     },
     { on: (event) => event.kind === 'job' && (event.job?.runner === runner || ids.includes(event.subject)) },
   );

@@ -93,14 +93,14 @@ function MachineMap({ machines }: { readonly machines: readonly RunnerSummary[] 
         {pools.map(([pool, ofPool]) => (
           <div key={pool} class="section">
             <p>
-              <span class="strong">{pool || 'Without a pool'}</span> <small>{describe(ofPool)}</small>
+              <span class="strong">{pool || 'Without a pool'}</span> <small>{describeLoad(ofPool)}</small>
             </p>
-            <div class="machine-cells" role="img" aria-label={countsOf(ofPool)}>
+            <div class="machine-cells" role="img" aria-label={describeConditions(ofPool)}>
               {ofPool.map((one) => (
                 <span
                   key={one.id}
-                  class={`machine-cell ${toneOf(one.condition)}`}
-                  style={{ backgroundSize: `100% ${percentOf(one)}%` }}
+                  class={`machine-cell ${cellTone(one.condition)}`}
+                  style={{ backgroundSize: `100% ${filledPercent(one)}%` }}
                   data-id={one.id}
                   data-mark={MARKS[one.condition]}
                   title={`${machineName(one)}: ${one.condition}, ${countOf(one.jobs, 'job')}, ${formatCount(one.cpuUsed)} of ${countOf(one.cpu, 'CPU')}`}
@@ -114,7 +114,7 @@ function MachineMap({ machines }: { readonly machines: readonly RunnerSummary[] 
         {(Object.keys(MARKS) as Condition[]).map((condition) => (
           <span class="row">
             <span
-              class={`machine-cell ${toneOf(condition)}`}
+              class={`machine-cell ${cellTone(condition)}`}
               style={{ backgroundSize: condition === 'busy' ? '100% 60%' : '0' }}
               data-mark={MARKS[condition]}
             />
@@ -126,21 +126,21 @@ function MachineMap({ machines }: { readonly machines: readonly RunnerSummary[] 
   );
 }
 
-function toneOf(condition: Condition): string {
+function cellTone(condition: Condition): string {
   return condition === 'idle' ? 'off' : CONDITION_TONES[condition];
 }
 
 /** Any job fills enough to be seen. */
-function percentOf({ jobs, cpu, cpuUsed }: RunnerSummary): number {
+function filledPercent({ jobs, cpu, cpuUsed }: RunnerSummary): number {
   return jobs === 0 ? 0 : Math.max(15, cpu > 0 ? Math.round((100 * cpuUsed) / cpu) : 100);
 }
 
-function describe(machines: readonly RunnerSummary[]): string {
+function describeLoad(machines: readonly RunnerSummary[]): string {
   const sum = (field: 'cpu' | 'cpuUsed'): number => machines.reduce((total, one) => total + one[field], 0);
   return `${countOf(machines.length, 'machine')}, ${formatCount(sum('cpuUsed'))} of ${countOf(sum('cpu'), 'CPU')} in use`;
 }
 
-function countsOf(machines: readonly RunnerSummary[]): string {
+function describeConditions(machines: readonly RunnerSummary[]): string {
   const groups = Map.groupBy(machines, ({ condition }) => condition);
   return Array.from(groups, ([condition, { length }]) => `${length} ${condition}`).join(', ');
 }

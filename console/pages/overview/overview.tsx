@@ -177,7 +177,7 @@ function LoadCharts(): VNode {
     <LoadHistory period="hour">
       {(history) => (
         <div class="charts">
-          {Object.entries(chartsOf(history)).map(
+          {Object.entries(seriesByChart(history)).map(
             ([title, series]) =>
               series.length > 0 && (
                 <Chart key={title} title={title} start={history.start} stepMs={history.stepMs} series={series} />
@@ -189,7 +189,7 @@ function LoadCharts(): VNode {
   );
 }
 
-function chartsOf(history: LoadHistoryView): Readonly<Record<string, readonly Series[]>> {
+function seriesByChart(history: LoadHistoryView): Readonly<Record<string, readonly Series[]>> {
   const { stepMs, running, queued, finished, failed, cpu, cpuTotal, pools } = history;
   return {
     Jobs: [
@@ -205,12 +205,12 @@ function chartsOf(history: LoadHistoryView): Readonly<Record<string, readonly Se
       ...(cpuTotal === null ? [] : [{ name: 'total', tone: 'off', values: cpuTotal } as const]),
     ],
     [pools.length > POOL_TONES.length ? 'Machines of the largest pools' : 'Machines of pools']: pools
-      .toSorted((a, b) => highestOf(b.machines) - highestOf(a.machines))
+      .toSorted((a, b) => highestValue(b.machines) - highestValue(a.machines))
       .slice(0, POOL_TONES.length)
       .map(({ name, machines }, at) => ({ name, tone: POOL_TONES[at] ?? 'off', values: machines })),
   };
 }
 
-function highestOf(values: Series['values']): number {
+function highestValue(values: Series['values']): number {
   return Math.max(...values.map((value) => value ?? 0));
 }

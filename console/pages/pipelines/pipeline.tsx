@@ -183,9 +183,9 @@ function ownSpans({ startedAt, finishedAt, status }: PipelineJobView): readonly 
   return [{ kind: 'running', from: Date.parse(startedAt), to: finishedAt === null ? null : Date.parse(finishedAt) }];
 }
 
-const MOST_RUNS = 100;
+const MOST_TEST_RUNS = 100;
 
-const COLUMNS: readonly Column<TestRunView>[] = [
+const TEST_RUN_COLUMNS: readonly Column<TestRunView>[] = [
   { title: 'State', cell: ({ state }) => <State state={state} /> },
   { title: 'Suite', kind: 'main', cell: ({ id, suite }) => <a href={pathTo(['tests', id])}>{suite}</a> },
   {
@@ -199,15 +199,15 @@ const COLUMNS: readonly Column<TestRunView>[] = [
 function PipelineTests({ id }: { readonly id: string }): VNode | null {
   const { value, error } = useQuery(
     [id],
-    (signal) => client.testRuns.list({ pipeline: id, limit: MOST_RUNS }, { signal }),
+    (signal) => client.testRuns.list({ pipeline: id, limit: MOST_TEST_RUNS }, { signal }),
     {
       on: (event) => event.kind === 'testRun' && event.testRun?.pipeline === id,
     },
   );
   if (value === undefined || value.items.length === 0) return error === null ? null : <Problem error={error} />;
   return (
-    <Section title={value.nextCursor === null ? 'Test runs' : `The newest ${MOST_RUNS} test runs`}>
-      <Table label="Test runs" rows={value.items} keyOf={(run) => run.id} columns={COLUMNS} />
+    <Section title={value.nextCursor === null ? 'Test runs' : `The newest ${MOST_TEST_RUNS} test runs`}>
+      <Table label="Test runs" rows={value.items} keyOf={(run) => run.id} columns={TEST_RUN_COLUMNS} />
     </Section>
   );
 }

@@ -11,30 +11,31 @@ export function PoolState({ pool: { state, problem, mismatch } }: { readonly poo
   );
 }
 
-export function sizeOf({ machines }: PoolView): number {
+export function countMachines({ machines }: PoolView): number {
   return Object.values(machines).reduce((sum, count) => sum + count, 0);
 }
 
-export function machineOf({ settings: { machine } }: PoolView): string {
+export function describeMachine({ settings: { machine } }: PoolView): string {
   const { cpu, memory, gpu = 0 } = machine;
   const gpus = gpu === 0 ? [] : [countOf(gpu, 'GPU')];
   return [countOf(cpu, 'CPU'), typeof memory === 'string' ? memory : formatBytes(memory), ...gpus].join(', ');
 }
 
 /** Why the pool grows, shrinks or waits. */
-export function activityOf(pool: PoolView): string {
+export function describeActivity(pool: PoolView): string {
   const { state, manager, problem, mismatch, settings, machines } = pool;
   const { min = 0, max, driver, idleTime } = settings;
   const [coming, going] = [machines.requested + machines.starting, machines.draining + machines.stopping];
   if (state === 'deleting')
-    return `Being deleted: it waits for ${countOf(sizeOf(pool), 'machine')} to finish and stop.`;
+    return `Being deleted: it waits for ${countOf(countMachines(pool), 'machine')} to finish and stop.`;
   if (state === 'paused') return 'Paused: it starts no machines until it is resumed.';
   if (problem?.failures === 0) return `Has a problem: ${problem.message}`;
   if (problem !== null) return `Waits after ${countOf(problem.failures, 'failure')}: ${problem.message}`;
   if (manager === null) return `Waits for a manager: a live member needs the engine ${driver.engine ?? driver.kind}.`;
   if (mismatch !== null) return `Its machines do not suit waiting jobs: ${mismatch}`;
   if (coming > 0) {
-    const why = sizeOf(pool) <= min ? `to reach its minimum of ${min}` : 'for waiting jobs, or as spare capacity';
+    const why =
+      countMachines(pool) <= min ? `to reach its minimum of ${min}` : 'for waiting jobs, or as spare capacity';
     return `Grows by ${countOf(coming, 'machine')} ${why}.`;
   }
   if (going > 0) return `Shrinks by ${countOf(going, 'machine')}: idle, or due to be replaced.`;

@@ -13,7 +13,7 @@ import { State } from '../../ui/state.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
 import { Ago } from '../../ui/time.tsx';
 import { PoolActions } from './pool-actions.tsx';
-import { activityOf, machineOf, PoolState, sizeOf } from './pool-state.tsx';
+import { describeActivity, describeMachine, PoolState, countMachines } from './pool-state.tsx';
 
 const PAGE = 50;
 /** Teams get no events about pools. */
@@ -69,7 +69,7 @@ function Summary({ pool }: { readonly pool: PoolView }): VNode {
   return (
     <>
       <div class={`notice ${(problem ?? mismatch) === null ? (state === 'active' ? 'off' : 'warn') : 'bad'}`}>
-        <p>{activityOf(pool)}</p>
+        <p>{describeActivity(pool)}</p>
         {problem && (
           <p>
             {state !== 'active' && `Its last problem: ${problem.message}. `}
@@ -79,9 +79,9 @@ function Summary({ pool }: { readonly pool: PoolView }): VNode {
       </div>
       <Facts
         facts={{
-          Machines: formatCount(sizeOf(pool)),
+          Machines: formatCount(countMachines(pool)),
           Limits: `${min} to ${formatCount(max)}, ${spare} spare`,
-          'Each machine': machineOf(pool),
+          'Each machine': describeMachine(pool),
           Engine: driver.engine ?? driver.kind,
           Projects: projects?.join(', ') ?? 'all',
           Labels:

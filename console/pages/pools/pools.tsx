@@ -9,7 +9,7 @@ import { Empty, Meter, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
 import { SetPool } from './pool-actions.tsx';
-import { activityOf, machineOf, PoolState, sizeOf } from './pool-state.tsx';
+import { describeActivity, describeMachine, PoolState, countMachines } from './pool-state.tsx';
 
 const PAGE = 50;
 const REFRESH_MS = 5000;
@@ -49,9 +49,9 @@ export function PoolsPage(): VNode {
                   title: 'Machines',
                   cell: (pool) => (
                     <Meter
-                      used={sizeOf(pool)}
+                      used={countMachines(pool)}
                       total={pool.settings.max}
-                      text={`${formatCount(sizeOf(pool))} of ${formatCount(pool.settings.max)}`}
+                      text={`${formatCount(countMachines(pool))} of ${formatCount(pool.settings.max)}`}
                     />
                   ),
                 },
@@ -59,9 +59,9 @@ export function PoolsPage(): VNode {
                   title: 'Activity',
                   kind: 'main',
                   isOptional: true,
-                  cell: (pool) => <span title={activityOf(pool)}>{activityOf(pool)}</span>,
+                  cell: (pool) => <span title={describeActivity(pool)}>{describeActivity(pool)}</span>,
                 },
-                { title: 'Each machine', isOptional: true, cell: machineOf },
+                { title: 'Each machine', isOptional: true, cell: describeMachine },
                 {
                   title: 'Machine hours',
                   kind: 'number',

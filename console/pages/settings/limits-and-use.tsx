@@ -22,17 +22,17 @@ export function limitSettings(prefix: string, { running, cpu, memory }: QueueLim
 
 export function limitsIn(prefix: string, given: Given): QueueLimitsRequest {
   return defined({
-    running: numberLimitOf(given[`${prefix}max-running`]),
-    cpu: numberLimitOf(given[`${prefix}max-cpu`]),
-    memory: sizeLimitOf(given[`${prefix}max-memory`]),
+    running: readNumberLimit(given[`${prefix}max-running`]),
+    cpu: readNumberLimit(given[`${prefix}max-cpu`]),
+    memory: readSizeLimit(given[`${prefix}max-memory`]),
   });
 }
 
-export function numberLimitOf(text: string | undefined): number | null | undefined {
+export function readNumberLimit(text: string | undefined): number | null | undefined {
   return text === 'none' ? null : numberOf(text);
 }
 
-export function sizeLimitOf(text: string | undefined): string | null | undefined {
+export function readSizeLimit(text: string | undefined): string | null | undefined {
   if (text === undefined) return undefined;
   return text === 'none' ? null : expandSizeUnit(text);
 }

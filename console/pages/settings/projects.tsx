@@ -18,8 +18,8 @@ import {
   limitSettings,
   limitsIn,
   NO_LIMITS,
-  numberLimitOf,
-  sizeLimitOf,
+  readNumberLimit,
+  readSizeLimit,
   Use,
 } from './limits-and-use.tsx';
 import { POLL, usePageQuery } from './paging.ts';
@@ -145,10 +145,10 @@ function settingsOf({ weight, limits }: Pick<ProjectView, 'weight' | 'limits'>):
 async function save(name: string, given: Given): Promise<void> {
   const limits = defined({
     ...limitsIn('', given),
-    queued: numberLimitOf(given['max-queued']),
-    storage: sizeLimitOf(given['max-storage']),
-    logs: sizeLimitOf(given['max-logs']),
-    requests: numberLimitOf(given['max-requests']),
+    queued: readNumberLimit(given['max-queued']),
+    storage: readSizeLimit(given['max-storage']),
+    logs: readSizeLimit(given['max-logs']),
+    requests: readNumberLimit(given['max-requests']),
   });
   await client.projects.set(name, defined({ weight: numberOf(given['weight']), limits }));
 }

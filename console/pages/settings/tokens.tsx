@@ -27,7 +27,8 @@ export function TokensPage(): VNode {
   const own = currentUser().id;
   // The row of a rotated token disappears, and its dialog with it.
   const [rotated, setRotated] = useState<readonly CreatedToken[]>([]);
-  const matches = (token: TokenView): boolean => `${sortKey(token)} ${rightsOf(token)}`.toLowerCase().includes(search);
+  const matches = (token: TokenView): boolean =>
+    `${sortKey(token)} ${describeRights(token)}`.toLowerCase().includes(search);
   return (
     <Page title="Tokens" actions={<CreateTokens />}>
       {rotated.map((created) => (
@@ -56,9 +57,13 @@ export function TokensPage(): VNode {
                       </>
                     ),
                   },
-                  { title: 'Rights', kind: 'main', cell: (token) => <span class="wrapped">{rightsOf(token)}</span> },
+                  {
+                    title: 'Rights',
+                    kind: 'main',
+                    cell: (token) => <span class="wrapped">{describeRights(token)}</span>,
+                  },
                   { title: 'ID', isOptional: true, cell: ({ id }) => <code>{id}</code> },
-                  { title: 'Expires', cell: expiryOf },
+                  { title: 'Expires', cell: expiryCell },
                   {
                     title: 'Actions',
                     kind: 'actions',
@@ -136,12 +141,12 @@ function sortKey({ name, id }: TokenView): string {
   return `${name} ${id}`;
 }
 
-function expiryOf({ expiresAt }: TokenView): VNode {
+function expiryCell({ expiresAt }: TokenView): VNode {
   if (expiresAt === null) return <span class="muted">never</span>;
   return Date.parse(expiresAt) <= Date.now() ? <State state="expired" /> : <Ago time={expiresAt} />;
 }
 
-function rightsOf({ scopes, grants = [], runners, workers }: TokenView): string {
+function describeRights({ scopes, grants = [], runners, workers }: TokenView): string {
   if (runners !== undefined) return 'gitlab-runner';
   if (workers !== undefined) {
     const left = workers.uses === undefined ? '' : `, ${countOf(workers.uses - workers.used, 'use')} left`;
@@ -149,13 +154,13 @@ function rightsOf({ scopes, grants = [], runners, workers }: TokenView): string 
   }
   const inProjects = grants.map(({ projects, scopes: granted, ...limits }) => {
     const limited = Object.entries(limits).map(([name, limit]) => `${name}: ${[limit].flat().join(', ')}`);
-    return `${roleOf(granted, ROLES)} in ${projects.join(', ')}${limited.length === 0 ? '' : ` (${limited.join('; ')})`}`;
+    return `${describeScopes(granted, ROLES)} in ${projects.join(', ')}${limited.length === 0 ? '' : ` (${limited.join('; ')})`}`;
   });
-  return [...(scopes.length === 0 ? [] : [roleOf(scopes, CLUSTER_ROLES)]), ...inProjects].join('; ');
+  return [...(scopes.length === 0 ? [] : [describeScopes(scopes, CLUSTER_ROLES)]), ...inProjects].join('; ');
 }
 
 /** The role that has exactly these scopes, or else the scopes. */
-function roleOf(scopes: readonly string[], roles: Readonly<Record<string, readonly string[]>>): string {
+function describeScopes(scopes: readonly string[], roles: Readonly<Record<string, readonly string[]>>): string {
   const text = scopes.toSorted().join(' ');
   return Object.entries(roles).find(([, own]) => own.toSorted().join(' ') === text)?.[0] ?? text;
 }

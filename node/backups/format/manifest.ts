@@ -34,12 +34,12 @@ export interface Backup extends Manifest {
 
 export function encodeManifest(manifest: Manifest): { readonly id: string; readonly bytes: Uint8Array } {
   const bytes = Buffer.from(`${JSON.stringify(manifest)}\n`);
-  return { id: `${manifest.madeAt.replaceAll(/[-:.]/g, '')}-${digitsOf(bytes)}`, bytes };
+  return { id: `${manifest.madeAt.replaceAll(/[-:.]/g, '')}-${checksumDigits(bytes)}`, bytes };
 }
 
 /** @throws Fault `corrupt`, Rejection `wrongVersion` */
 export function decodeManifest(id: string, bytes: Uint8Array): Backup {
-  if (!id.endsWith(`-${digitsOf(bytes)}`))
+  if (!id.endsWith(`-${checksumDigits(bytes)}`))
     throw new Fault('corrupt', `the manifest of the backup ${id} has a wrong checksum`);
   return { ...readVersioned(manifestSchema, bytes, `the manifest of the backup ${id}`), id };
 }
@@ -58,7 +58,7 @@ export function readVersioned<Value>(schema: z.ZodType<Value>, bytes: Uint8Array
 }
 
 /** The keys of all objects that the backup needs besides its manifest. */
-export function objectsOf({ state, packs, missing }: Manifest): readonly string[] {
+export function neededObjects({ state, packs, missing }: Manifest): readonly string[] {
   return [
     `${STATES}${state.sha256}`,
     ...packs.flatMap(({ id }) => [`${INDEXES}${id}`, `${PACKS}${id}`]),
@@ -66,6 +66,6 @@ export function objectsOf({ state, packs, missing }: Manifest): readonly string[
   ];
 }
 
-function digitsOf(bytes: Uint8Array): string {
+function checksumDigits(bytes: Uint8Array): string {
   return hash('sha256', bytes).slice(0, ID_DIGITS);
 }

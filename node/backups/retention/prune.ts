@@ -1,6 +1,6 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { DATA_PREFIXES } from '../format/layout.ts';
-import { objectsOf } from '../format/manifest.ts';
+import { neededObjects } from '../format/manifest.ts';
 import {
   clustersOf,
   damaged,
@@ -70,7 +70,7 @@ async function chooseOld(target: Target, ids: readonly string[], { keep, cluster
 }
 
 async function expectObjects(target: Target, id: string): Promise<void> {
-  const absent = new Set(objectsOf(await readManifest(target, id)));
+  const absent = new Set(neededObjects(await readManifest(target, id)));
   for (const prefix of DATA_PREFIXES) for await (const { key } of target.list(prefix)) absent.delete(key);
   const [key] = absent;
   if (key !== undefined) throw damaged(target, key, `is missing from the last backup, ${id}, so nothing was deleted`);

@@ -1,7 +1,7 @@
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { DATA_PREFIXES, INDEXES, MANIFESTS, OBJECT_ID, PACKS, RETIRED } from '../format/layout.ts';
-import { type Backup, BACKUP_ID, objectsOf } from '../format/manifest.ts';
+import { type Backup, BACKUP_ID, neededObjects } from '../format/manifest.ts';
 import { listBackupIds, readManifest, retirePack } from '../format/repository.ts';
 import type { StoredObject, Target } from '../targets/target.ts';
 import { Lock, type LockTimes } from './lock.ts';
@@ -115,7 +115,8 @@ async function unusedBy(target: Target, ids: Iterable<string>): Promise<StoredOb
   const needed = new Set<string>();
   for (const id of ids) {
     const backup = await readManifest(target, id);
-    for (const key of [...objectsOf(backup), ...backup.packs.map((pack) => `${RETIRED}${pack.id}`)]) needed.add(key);
+    for (const key of [...neededObjects(backup), ...backup.packs.map((pack) => `${RETIRED}${pack.id}`)])
+      needed.add(key);
   }
   const unused: StoredObject[] = [];
   for (const prefix of DATA_PREFIXES)

@@ -10,7 +10,10 @@ import type { ConnectionOptions } from './options.ts';
 import { UsageError } from '../../client/usage-error.ts';
 
 /** The addresses of nodes that a command uses. */
-export function addressesOf({ env }: Pick<CommandContext, 'env'>, { url = [] }: ConnectionOptions): readonly string[] {
+export function nodeAddresses(
+  { env }: Pick<CommandContext, 'env'>,
+  { url = [] }: ConnectionOptions,
+): readonly string[] {
   const given = splitAddresses(url.join(','));
   return given.length === 0 ? findCluster({ process: { env } }).urls : given;
 }
@@ -21,7 +24,7 @@ export function connect(
   options: ConnectionOptions,
   waiting: Pick<ClientOptions, 'unreachableMs'> = {},
 ): QuorateClient {
-  const urls = addressesOf({ env }, options);
+  const urls = nodeAddresses({ env }, options);
   const onWarning = (message: string): void => {
     // With --json, standard error contains nothing but an error in JSON. A failure is found when the stream is flushed.
     if (options.json !== true) stderr.line(`quorate: warning: ${message}`).catch(() => undefined);

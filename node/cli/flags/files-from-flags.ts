@@ -4,7 +4,7 @@ import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
 import type { FileOptions } from './options.ts';
-import { jobIdOf } from './resolve-id.ts';
+import { resolveJobId } from './resolve-id.ts';
 
 type Files = Pick<JobSpec, 'inputs' | 'outputs' | 'caches' | 'dependsOn'>;
 
@@ -62,6 +62,6 @@ function cacheOf(text: string): { key: string; path: string } {
 /** `ID` or `ID:PATH`. */
 async function outputSourceOf(client: QuorateClient, text: string): Promise<{ job: JobId; at?: string }> {
   const at = text.indexOf(':');
-  const job = (await jobIdOf(client, at === -1 ? text : text.slice(0, at))) as JobId;
+  const job = (await resolveJobId(client, at === -1 ? text : text.slice(0, at))) as JobId;
   return at === -1 ? { job } : { job, at: text.slice(at + 1) };
 }

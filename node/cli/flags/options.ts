@@ -125,7 +125,7 @@ function retryCount(text: string): number | 'never' {
 }
 
 /** In milliseconds. @throws UsageError */
-export function durationOf(flag: string, text: string): number {
+export function readDurationFlag(flag: string, text: string): number {
   try {
     return parseDuration(text);
   } catch {

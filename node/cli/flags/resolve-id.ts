@@ -51,17 +51,17 @@ type Kind = keyof typeof KINDS;
  * @throws UsageError `ambiguous` if several jobs match
  * @throws ApiError `notFound` if none does
  */
-export async function jobIdOf(client: QuorateClient, text: string): Promise<string> {
+export async function resolveJobId(client: QuorateClient, text: string): Promise<string> {
   return isJobId(text) ? text : choose('job', text, await search(text, jobSearch(client))).id;
 }
 
 /** The same for a group. @throws ApiError `unknownGroup` if no group matches */
-export async function groupIdOf(client: QuorateClient, text: string): Promise<string> {
+export async function resolveGroupId(client: QuorateClient, text: string): Promise<string> {
   return isGroupId(text) ? text : choose('group', text, await search(text, groupSearch(client))).id;
 }
 
 /** The same for a pipeline, job, group, test run or build. Pipelines are found as groups. */
-export async function treeNodeOf(client: QuorateClient, text: string): Promise<TreeNode> {
+export async function resolveTreeNode(client: QuorateClient, text: string): Promise<TreeNode> {
   const { jobTree, testRuns, invocations } = client;
   const exact = await jobTree.find(text);
   if (exact !== null) return exact;
@@ -133,9 +133,9 @@ export async function withIds<
   const { job, parent, group } = query;
   return {
     ...query,
-    ...(job === undefined ? {} : { job: await jobIdOf(client, job) }),
-    ...(parent === undefined ? {} : { parent: await jobIdOf(client, parent) }),
-    ...(group === undefined ? {} : { group: await groupIdOf(client, group) }),
+    ...(job === undefined ? {} : { job: await resolveJobId(client, job) }),
+    ...(parent === undefined ? {} : { parent: await resolveJobId(client, parent) }),
+    ...(group === undefined ? {} : { group: await resolveGroupId(client, group) }),
   };
 }
 

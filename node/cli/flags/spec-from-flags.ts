@@ -7,7 +7,7 @@ import { UsageError } from '../../client/usage-error.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
 import { omitUndefined, type SpecOptions } from './options.ts';
 import { expectUtf8Variable } from './raw-arguments.ts';
-import { groupIdOf, jobIdOf } from './resolve-id.ts';
+import { resolveGroupId, resolveJobId } from './resolve-id.ts';
 
 /** Returns the part of a spec that the flags describe. The node validates it. */
 export async function specFromFlags(
@@ -50,7 +50,7 @@ export async function specFromFlags(
     limits: Object.keys(limits).length === 0 ? undefined : limits,
     retry: typeof retry === 'number' ? { max: retry } : retry,
     dependsOn: options.after && (await dependenciesOf(client, options.after)),
-    group: options.group === undefined ? undefined : ((await groupIdOf(client, options.group)) as GroupId),
+    group: options.group === undefined ? undefined : ((await resolveGroupId(client, options.group)) as GroupId),
     resourceGroup: options.resourceGroup,
     infeasible: options.refuseInfeasible === true ? 'refuse' : undefined,
   });
@@ -64,7 +64,7 @@ async function dependenciesOf(
   const found: NonNullable<JobSpec['dependsOn']> = [];
   for (const text of texts) {
     const [job = '', ...rest] = text.split(':');
-    const dependency = { job: (await jobIdOf(client, job)) as JobId };
+    const dependency = { job: (await resolveJobId(client, job)) as JobId };
     found.push(rest.length === 0 ? dependency : { ...dependency, on: rest.join(':') as 'finished' });
   }
   return found;

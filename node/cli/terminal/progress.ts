@@ -93,7 +93,7 @@ export class Progress implements Disposable {
     const columns = Math.max(1, (this.#stderr.columns ?? 80) - 1);
     const text = this.#describe();
     const width = Math.min(BAR_WIDTH.max, columns - widthOf(text) - '[] '.length);
-    const bar = this.#total === null || width < BAR_WIDTH.min ? '' : `[${barOf(this.#done / this.#total, width)}] `;
+    const bar = this.#total === null || width < BAR_WIDTH.min ? '' : `[${drawBar(this.#done / this.#total, width)}] `;
     this.#isShown = true;
     void this.#stderr.write(CLEAR + cut(bar + text, columns)).catch(() => undefined);
   }
@@ -127,7 +127,7 @@ export class Progress implements Disposable {
 }
 
 /** @param part NaN if the total is zero, which counts as complete */
-function barOf(part: number, width: number): string {
+function drawBar(part: number, width: number): string {
   const full = Math.round(Math.min(1, Number.isNaN(part) ? 1 : part) * width);
   return '#'.repeat(full) + '-'.repeat(width - full);
 }

@@ -25,7 +25,7 @@ export function clusterFindings({ view, runners, pools }: ClusterFacts, viewer: 
   // To such a node the others seem to be lost, and the repairs for that would split the cluster.
   if (refused !== undefined) {
     const others = CLUSTER_CHECKS.slice(1).map((check) => skipped(check, 'the state of this node may be outdated'));
-    return [findingOf(withMember(refused)), ...others];
+    return [toFinding(withMember(refused)), ...others];
   }
   return [
     ...warningFindings(view),
@@ -49,14 +49,14 @@ function withMember(one: NodeWarningView): NodeWarningView {
   return { ...one, detail: `${one.member}: ${one.detail}` };
 }
 
-function findingOf(one: Parameters<typeof treatmentOf>[0]): Finding {
+function toFinding(one: Parameters<typeof treatmentOf>[0]): Finding {
   return { check: 'cluster', detail: one.detail, ...treatmentOf(one) };
 }
 
 function warningFindings(view: ClusterView): readonly Finding[] {
   const { warnings, advice = [], nodeWarnings = [], members, leader, faultTolerance } = view;
   const ofNodes = nodeWarnings.map(withMember);
-  const found = [...warnings, ...ofNodes, ...advice].map(findingOf);
+  const found = [...warnings, ...ofNodes, ...advice].map(toFinding);
   for (const { id } of members.filter(({ role, health }) => role !== 'voter' && health === 'unreachable')) {
     found.push(warning('cluster', `the learner ${id} is unreachable`, forMember(START_OR_REMOVE, id)));
   }
@@ -136,7 +136,7 @@ function engineFlag({ kind, engine = kind }: PoolView['settings']['driver']): st
 }
 
 /** An older backup causes a warning. A weekly schedule stays below this age. */
-const OLD_MS = 8 * 24 * 60 * 60 * 1000;
+const OLD_BACKUP_MS = 8 * 24 * 60 * 60 * 1000;
 
 export function backupFinding(backups: BackupsView | undefined, now: number): Finding {
   if (backups === undefined) return skipped('backup', 'the cluster records backups only from level 3 on');
@@ -166,7 +166,7 @@ export function backupFinding(backups: BackupsView | undefined, now: number): Fi
     return warning('backup', 'no backup of this cluster is recorded', schedule === null ? setSchedule : first);
   }
   const last = `the last backup was made ${ago(lastSuccess.at)}, to ${lastSuccess.target}`;
-  if (now - Date.parse(lastSuccess.at) > OLD_MS) return warning('backup', last, setSchedule);
+  if (now - Date.parse(lastSuccess.at) > OLD_BACKUP_MS) return warning('backup', last, setSchedule);
   if (lastSuccess.scope === 'state' && schedule === null) {
     return warning('backup', `${last}, and has no images, caches, logs or outputs`, setSchedule);
   }

@@ -171,11 +171,11 @@ async function offersOfRunner(
   }
 }
 
-const SYNCS = 21;
+const MEASURED_SYNCS = 21;
 /** The time for all measured syncs, so a slow disk gets fewer. */
 const SYNCS_MS = 2_000;
 /** Every write to the cluster waits for a sync. */
-const SLOW_MS = 25;
+const SLOW_SYNC_MS = 25;
 
 export function spaceFinding(folder: string, room: Room): Finding {
   const free = `${formatSize(room.free)} of ${formatSize(room.total)} are free`;
@@ -198,7 +198,7 @@ async function measureSync(folder: string): Promise<number> {
     const start = performance.now();
     await file.datasync();
     times.push(performance.now() - start);
-  } while (times.length < SYNCS && performance.now() < deadline);
+  } while (times.length < MEASURED_SYNCS && performance.now() < deadline);
   return times.toSorted((a, b) => a - b)[times.length >> 1] ?? 0;
 }
 
@@ -215,7 +215,7 @@ export function syncFinding(ms: number, electionMs: number): Finding {
       ),
     );
   }
-  if (ms <= SLOW_MS) return ok('sync', took);
+  if (ms <= SLOW_SYNC_MS) return ok('sync', took);
   return warning(
     'sync',
     `${took}, and every submission waits for one`,

@@ -76,7 +76,7 @@ async function tryToken(
 ): Promise<readonly Finding[]> {
   const expiry = new Date(token.expiresAt).toISOString();
   if (token.expiresAt <= now) return [problem('join', `the join token expired at ${expiry}`, renewal)];
-  const addresses = addressesOf(token, join);
+  const addresses = joinAddresses(token, join);
   const members = addresses.map(peerAddressOf);
   const failures = await Promise.all(members.map(tryConnect));
   const reached = members.filter((_, at) => failures[at] === null);
@@ -124,7 +124,7 @@ async function tryStoredKey(token: JoinToken, { dataDir, join }: Settings): Prom
   const { clusterKey: key } = await readKeys(secretFilesOf(dataDir));
   if (Buffer.compare(key, token.key) === 0) return [];
   const tryKey = (one: Uint8Array) =>
-    askMembers({ ...token, key: one }, (network) => requestStanding(network, addressesOf(token, join))).catch(
+    askMembers({ ...token, key: one }, (network) => requestStanding(network, joinAddresses(token, join))).catch(
       () => null,
     );
   if ((await tryKey(key)) !== 'keyRefused' || (await tryKey(token.key)) !== 'answered') return [];
@@ -132,7 +132,7 @@ async function tryStoredKey(token: JoinToken, { dataDir, join }: Settings): Prom
   return [problem('join', detail, rejoinRepair(dataDir))];
 }
 
-function addressesOf(token: JoinToken, join: Settings['join']): readonly string[] {
+function joinAddresses(token: JoinToken, join: Settings['join']): readonly string[] {
   return [...token.addresses, ...join.filter((item) => !item.startsWith(JOIN_TOKEN_PREFIX))];
 }
 

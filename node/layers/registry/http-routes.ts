@@ -49,11 +49,11 @@ export function httpRoutes(dependencies: RegistryDependencies): readonly Route[]
   return [
     handle(ping, async () => ({ kind: 'json', status: 200, body: {} as never, headers: VERSION_HEADER })),
     handle(catalog, async (request) => (await listRepositories(context, request.query)) as Answer<never>),
-    ...verbs.map((method) => routeOf(method, context)),
+    ...verbs.map((method) => methodRoute(method, context)),
   ].map((route) => ({ ...route, protocol: registryProtocol }));
 }
 
-function routeOf(method: Verb, context: RegistryContext): Route {
+function methodRoute(method: Verb, context: RegistryContext): Route {
   const body = { kind: 'stream', types: null, content: null } as const;
   const served = endpoint({
     method,
@@ -137,16 +137,19 @@ function wrongMethod(allow: string): RegistryError {
 const VERSION_HEADER = { 'docker-distribution-api-version': 'registry/2.0' } as const;
 
 const LOGIN_HINT = 'log in with any user name, and a token of the cluster as the password';
-const MAX_LENGTH = 4096;
+const AUTHORIZATION_MAX_LENGTH = 4096;
 
 /** The errors of the OCI distribution specification, and the user names and passwords of its clients. */
 const registryProtocol: RouteProtocol = {
   tokenOf(authorization) {
-    const basic = /^Basic +([A-Za-z0-9+/_-]+=*)$/i.exec(authorization?.slice(0, MAX_LENGTH + 1) ?? '')?.[1];
+    const basic = /^Basic +([A-Za-z0-9+/_-]+=*)$/i.exec(
+      authorization?.slice(0, AUTHORIZATION_MAX_LENGTH + 1) ?? '',
+    )?.[1];
     if (basic === undefined) return readBearerToken(authorization);
     const credentials = Buffer.from(basic, 'base64').toString('utf8');
     const password = credentials.slice(credentials.indexOf(':') + 1);
-    if (authorization !== undefined && authorization.length <= MAX_LENGTH && password !== '') return password;
+    if (authorization !== undefined && authorization.length <= AUTHORIZATION_MAX_LENGTH && password !== '')
+      return password;
     throw new Rejection('unauthenticated', LOGIN_HINT);
   },
   errorAnswer(error, problem) {

@@ -6,7 +6,7 @@ import type { Repository } from '../../../src/content/images/repository.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { Answer, Headers } from '../../server/http/requests/route.ts';
 import { RegistryError } from './registry-error.ts';
-import { type RegistryContext, type RegistryQuery, type RegistryRequest, valueOf } from './registry-request.ts';
+import { type RegistryContext, type RegistryQuery, type RegistryRequest, queryValue } from './registry-request.ts';
 import { manifestsOf, repositoriesOf, tagsOf } from './repository.ts';
 
 /** Many clients do not continue a list, so a page is long. */
@@ -24,13 +24,13 @@ export async function listTags(
     }
     return tags;
   });
-  const { items: tags, headers } = pageOf(all, query, `/v2/${repository.name}/tags/list`);
+  const { items: tags, headers } = selectPage(all, query, `/v2/${repository.name}/tags/list`);
   return { kind: 'json', status: 200, body: { name: repository.name, tags }, headers };
 }
 
 /** Lists the names of all repositories. It is not in the specification, but many clients know it from Docker. */
 export async function listRepositories({ core }: RegistryContext, query: RegistryQuery): Promise<Answer> {
-  const { items: repositories, headers } = pageOf(
+  const { items: repositories, headers } = selectPage(
     await core.state.read('linearizable', repositoriesOf),
     query,
     '/v2/_catalog',
@@ -39,20 +39,20 @@ export async function listRepositories({ core }: RegistryContext, query: Registr
 }
 
 /** Those after `last`, at most `n`, with the header that names the next page. */
-function pageOf(
+function selectPage(
   all: ReadonlySet<string>,
   query: RegistryQuery,
   path: string,
 ): { readonly items: readonly string[]; readonly headers: Headers } {
-  const limit = Math.min(countOf(valueOf(query, 'n')), ITEMS_PER_PAGE);
-  const last = valueOf(query, 'last');
+  const limit = Math.min(readPageSize(queryValue(query, 'n')), ITEMS_PER_PAGE);
+  const last = queryValue(query, 'last');
   const following = [...all].filter((item) => last === null || item > last).toSorted();
   const items = following.slice(0, limit);
   const next = items.length < following.length ? items.at(-1) : undefined;
   return { items, headers: next === undefined ? {} : nextPage(path, { n: String(limit), last: next }) };
 }
 
-function countOf(text: string | null): number {
+function readPageSize(text: string | null): number {
   if (text === null) return ITEMS_PER_PAGE;
   if (/^\d+$/.test(text)) return Number(text);
   throw new RegistryError('UNSUPPORTED', 'n must be a number');
@@ -73,10 +73,10 @@ export async function listReferrers(
   digest: string,
   { query }: RegistryRequest,
 ): Promise<Answer> {
-  const type = valueOf(query, 'artifactType');
-  const last = valueOf(query, 'last') ?? '';
+  const type = queryValue(query, 'artifactType');
+  const last = queryValue(query, 'last') ?? '';
   const found = await context.core.state.read('linearizable', (state) =>
-    referrersOf(state, repository, digest).filter(
+    findReferrers(state, repository, digest).filter(
       (one) => one.digest > last && (type === null || one.attributes['artifactType'] === type),
     ),
   );
@@ -86,7 +86,7 @@ export async function listReferrers(
   for (const [at, one] of found.entries()) {
     const read = await readWhole(context, one.digest);
     if (read !== null) {
-      manifests.push(descriptorOf(one, read));
+      manifests.push(toDescriptor(one, read));
       bytes += read.length;
     }
     if (at + 1 === found.length || (at + 1 < REFERRERS_PER_PAGE && bytes < REFERRER_BYTES_PER_PAGE)) continue;
@@ -103,14 +103,14 @@ export async function listReferrers(
   return { kind: 'json', status: 200, body: { schemaVersion: 2, mediaType: INDEX_TYPE, manifests }, headers };
 }
 
-function referrersOf(state: ClusterState, repository: Repository, subject: string): readonly ContentName[] {
+function findReferrers(state: ClusterState, repository: Repository, subject: string): readonly ContentName[] {
   return manifestsOf(state, repository)
     .filter(({ attributes }) => attributes['subject'] === subject)
     .toArray()
     .toSorted((a, b) => (a.digest < b.digest ? -1 : 1));
 }
 
-function descriptorOf({ digest, attributes }: ContentName, bytes: Uint8Array): unknown {
+function toDescriptor({ digest, attributes }: ContentName, bytes: Uint8Array): unknown {
   const { mediaType = '', artifactType } = attributes;
   const { annotations } = parseManifest(bytes);
   return {

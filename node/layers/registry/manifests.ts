@@ -15,7 +15,7 @@ import { contentAnswer, findByDigest } from './content.ts';
 import { type ManifestSummary, summarizeManifest } from './manifest.ts';
 import { RegistryError } from './registry-error.ts';
 import { parseTag } from './registry-path.ts';
-import { type RegistryContext, type RegistryRequest, valuesOf } from './registry-request.ts';
+import { type RegistryContext, type RegistryRequest, queryValues } from './registry-request.ts';
 import { blobsNotIn, findManifest, type ManifestAttributes, uploadName } from './repository.ts';
 
 /** Clients rely on 4 MiB, and do not read larger ones. */
@@ -57,7 +57,7 @@ export async function putManifest(
   if (isDigest(reference) && reference !== digest) {
     throw new RegistryError('DIGEST_INVALID', `the manifest has the digest ${digest}`);
   }
-  const given = valuesOf(request.query, 'tag');
+  const given = queryValues(request.query, 'tag');
   const tags = (isDigest(reference) ? given : [reference, ...given]).map(parseTag);
   if (tags.length > TAGS_AT_ONCE) {
     throw new RegistryError('UNSUPPORTED', `one request may set at most ${TAGS_AT_ONCE} tags`, { status: 414 });

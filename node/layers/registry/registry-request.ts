@@ -24,12 +24,12 @@ export type RegistryRequest = Pick<
 >;
 
 /** All values of a parameter. */
-export function valuesOf(query: RegistryQuery, name: string): readonly string[] {
+export function queryValues(query: RegistryQuery, name: string): readonly string[] {
   const value = query[name] ?? [];
   return typeof value === 'string' ? [value] : value;
 }
 
 /** The first value of a parameter; null when there is none. */
-export function valueOf(query: RegistryQuery, name: string): string | null {
-  return valuesOf(query, name)[0] ?? null;
+export function queryValue(query: RegistryQuery, name: string): string | null {
+  return queryValues(query, name)[0] ?? null;
 }

@@ -73,7 +73,7 @@ export function blobsNotIn(
 }
 
 /** An entry of the `BlobFinder` uses about 300 bytes. */
-const MAX_ENTRIES = 100_000;
+const REMEMBERED_BLOBS = 100_000;
 
 /**
  * Finds out whether a repository has a blob. Searching the manifests of a repository with tens of thousands of images
@@ -82,7 +82,7 @@ const MAX_ENTRIES = 100_000;
  */
 export class BlobFinder {
   /** Names of manifests by repository and blob. */
-  readonly #manifests = createLru<string, string>(MAX_ENTRIES);
+  readonly #manifests = createLru<string, string>(REMEMBERED_BLOBS);
 
   has(state: ClusterState, repository: Repository, digest: string): boolean {
     const key = nameKey(uploadName(repository, digest));

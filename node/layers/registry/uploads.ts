@@ -8,7 +8,7 @@ import type { Answer, Headers } from '../../server/http/requests/route.ts';
 import { nameBlob } from './blobs.ts';
 import { RegistryError } from './registry-error.ts';
 import { parseFunction, parseOwnDigest } from './registry-path.ts';
-import { type RegistryContext, type RegistryRequest, valueOf } from './registry-request.ts';
+import { type RegistryContext, type RegistryRequest, queryValue } from './registry-request.ts';
 
 /** Takes a blob from another repository, or from this request, or begins an upload. */
 export async function beginUpload(
@@ -17,7 +17,7 @@ export async function beginUpload(
   request: RegistryRequest,
 ): Promise<Answer> {
   const { blobs } = context;
-  const mounted = valueOf(request.query, 'mount');
+  const mounted = queryValue(request.query, 'mount');
   if (mounted !== null) {
     const digest = parseOwnDigest(mounted);
     const name = parseName(digest);
@@ -26,13 +26,13 @@ export async function beginUpload(
     const found = isMissing ? null : await blobs.stat(name);
     if (found !== null) return await nameBlob(context, repository, { digest, bytes: found.size }, request);
   }
-  const given = valueOf(request.query, 'digest');
+  const given = queryValue(request.query, 'digest');
   if (given !== null && mounted === null) {
     const digest = parseOwnDigest(given);
     const { size } = await blobs.put(parseName(digest), readChunks(request.raw), putRequest(request));
     return await nameBlob(context, repository, { digest, bytes: size }, request);
   }
-  parseFunction(valueOf(request.query, 'digest-algorithm') ?? 'sha256');
+  parseFunction(queryValue(request.query, 'digest-algorithm') ?? 'sha256');
   const id = await blobs.uploads.begin(holderOf(request.identity));
   return { kind: 'empty', status: 202, headers: progress(repository, id, 0) };
 }
@@ -64,7 +64,7 @@ export async function finishUpload(
   id: string,
   request: RegistryRequest,
 ): Promise<Answer> {
-  const digest = parseOwnDigest(valueOf(request.query, 'digest') ?? '');
+  const digest = parseOwnDigest(queryValue(request.query, 'digest') ?? '');
   if (hasBody(request.raw)) await append(context, repository, id, request);
   const { size } = await ofUpload(() => context.blobs.uploads.finish(id, parseName(digest)));
   return await nameBlob(context, repository, { digest, bytes: size }, request);

@@ -35,7 +35,7 @@ export function formatProblem({ file, line, column, message }: Problem): string 
 }
 
 /** @throws any error that is not about the configuration */
-export function problemsOf(error: unknown): readonly Problem[] {
+export function configProblems(error: unknown): readonly Problem[] {
   if (error instanceof InvalidConfig) return error.problems;
   throw error;
 }

@@ -27,7 +27,7 @@ import {
 import { validate } from './validate.ts';
 
 const NO_FILES: Repository = { paths: async () => [], read: async () => null };
-const HEADER = {
+const HEADER_SCHEMA = {
   additionalProperties: false,
   properties: {
     spec: {
@@ -136,7 +136,7 @@ class FileLoader {
   }
 
   async #applyHeader(header: Tree, body: Tree, { file, inputs }: Inclusion): Promise<Tree> {
-    failOn(validate(HEADER, header, 'header'));
+    failOn(validate(HEADER_SCHEMA, header, 'header'));
     const spec = childOf(header, 'spec');
     const shared = await this.#mapIncludes(spec, file.origin, (one) => this.#parse(one.file, one.inputs.at));
     const declared = joinInputs([...shared.map(([first]) => first), spec]);
@@ -173,7 +173,7 @@ function rejectCycle(inclusion: Inclusion, parents: readonly Inclusion[]): void 
 }
 
 /** The published schema does not allow for variables in locations, and it lacks the includes of child pipelines. */
-const SCHEMA = {
+const INCLUDE_SCHEMA = {
   type: ['string', 'object'],
   additionalProperties: false,
   properties: {
@@ -198,7 +198,7 @@ function readInclude(written: Tree, variables: ReadonlyMap<string, string>): Inc
     stringOf(written) === undefined
       ? normalizeKeywords(written)
       : mapTree([[/^https?:\/\//.test(expand(written)) ? 'remote' : 'local', written]], written.at);
-  failOn(validate(SCHEMA, entry, 'include'));
+  failOn(validate(INCLUDE_SCHEMA, entry, 'include'));
   const [kind, ...more] = INCLUDE_KINDS.filter((key) => childOf(entry, key) !== undefined);
   if (kind === undefined || more.length > 0)
     fail(entry.at, `each include must use exactly one of: ${INCLUDE_KINDS.join(', ')}`);

@@ -49,7 +49,8 @@ export function readDefinitions(config: Config, findings: Findings): Definitions
   const instances = new Map<string, Instance>();
   const groups = new Map<string, readonly string[]>();
   for (const [name, definition] of jobs) {
-    const variants = findings.attempt([name, 'parallel'], () => variantsOf(name, definition.keywords.parallel)) ?? [];
+    const variants =
+      findings.attempt([name, 'parallel'], () => expandParallel(name, definition.keywords.parallel)) ?? [];
     // Of instances with the same name, GitLab keeps the last one.
     for (const variant of variants) instances.set(variant.name, { ...variant, definition });
     groups.set(name, [...new Set(variants.map((variant) => variant.name))]);
@@ -92,7 +93,7 @@ interface Variant {
 const MAX_MATRIX_JOBS = 200;
 
 /** @throws Rejection for an invalid matrix */
-export function variantsOf(name: string, parallel: JobKeywords['parallel']): readonly Variant[] {
+export function expandParallel(name: string, parallel: JobKeywords['parallel']): readonly Variant[] {
   if (parallel === undefined) return [{ name, node: null, matrix: [] }];
   if (typeof parallel === 'number') {
     return Array.from({ length: parallel }, (_, index) => ({
@@ -101,7 +102,7 @@ export function variantsOf(name: string, parallel: JobKeywords['parallel']): rea
       matrix: [],
     }));
   }
-  return combinationsOf(parallel.matrix).map((matrix, index, all) => ({
+  return expandMatrix(parallel.matrix).map((matrix, index, all) => ({
     name: `${name}: [${matrix.map(({ value }) => value).join(', ')}]`,
     node: { index: index + 1, total: all.length },
     matrix,
@@ -119,8 +120,8 @@ export function interpolateMatrix(text: string, { matrix }: Variant): string {
   });
 }
 
-function combinationsOf(matrix: Matrix): readonly (readonly Variable[])[] {
-  const entries = matrix.map((entry) => Object.entries(entry).map(([key, values]) => axisOf(key, listOf(values))));
+function expandMatrix(matrix: Matrix): readonly (readonly Variable[])[] {
+  const entries = matrix.map((entry) => Object.entries(entry).map(([key, values]) => matrixAxis(key, listOf(values))));
   const sizes = entries.map((axes) => axes.reduce((size, axis) => size * axis.length, 1));
   if (sizes.reduce((sum, size) => sum + size, 0) > MAX_MATRIX_JOBS) {
     throw new Rejection('tooLarge', `matrix generates too many jobs (maximum is ${MAX_MATRIX_JOBS})`);
@@ -130,7 +131,7 @@ function combinationsOf(matrix: Matrix): readonly (readonly Variable[])[] {
   );
 }
 
-function axisOf(key: string, values: readonly string[]): readonly Variable[] {
+function matrixAxis(key: string, values: readonly string[]): readonly Variable[] {
   if (values.length === 0) {
     throw new Rejection('invalidRequest', `matrix variable ${key} has no values`);
   }

@@ -1,7 +1,7 @@
 import { findCycle } from '../../../src/base/find-cycle.ts';
 import { isObject } from '../../../src/base/checks.ts';
 import type { KeyPath } from '../config/config.ts';
-import { type Definition, type Definitions, type Instance, interpolateMatrix, variantsOf } from './definitions.ts';
+import { type Definition, type Definitions, type Instance, interpolateMatrix, expandParallel } from './definitions.ts';
 import type { Findings } from './findings.ts';
 import { type JobKeywords, listOf, needsOf, triggerOf } from './keywords.ts';
 
@@ -28,7 +28,7 @@ export function resolveNeeds(
     if (job === undefined || pipeline !== undefined || project !== undefined) return [];
     const path = [...owner, 'needs', index];
     const names = context.findings.attempt(path, () =>
-      variantsOf(job, parallel).flatMap(({ name }) => instancesOf(context, interpolateMatrix(name, instance))),
+      expandParallel(job, parallel).flatMap(({ name }) => instancesOf(context, interpolateMatrix(name, instance))),
     );
     return (names ?? []).map((name) => ({ name, artifacts, optional, path }));
   });

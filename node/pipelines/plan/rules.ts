@@ -38,7 +38,7 @@ export async function decideByRules(
     const place = placeOf(config, rulePath);
     try {
       const unmet = await conditions.unmetClause(rule, variables);
-      if (unmet === null) return decisionOf(rule, rulePath, place);
+      if (unmet === null) return decideByMatch(rule, rulePath, place);
       misses.push(`${place} (${quoteClause(rule, unmet)})`);
     } catch (error) {
       findings.caught(rulePath, error);
@@ -66,7 +66,7 @@ export async function allowsInclude(
   return false;
 }
 
-function decisionOf(rule: Rule, path: KeyPath, place: string): Decision {
+function decideByMatch(rule: Rule, path: KeyPath, place: string): Decision {
   const clauses = CLAUSES.filter((clause) => clause in rule).map((clause) => quoteClause(rule, clause));
   const reason = `the rule at ${place} matches (${clauses.join('; ') || 'no condition'})`;
   if (rule.when === 'never') return { kind: 'excluded', reason: `${reason} and has when: never` };

@@ -58,7 +58,7 @@ export async function buildJobTrees(
 ): Promise<JobTrees> {
   const found = await findSubmodules(cleanup, source.checkout);
   const available = found.filter((one) => one.checkout !== null);
-  const submodules = found.filter(({ isSkipped }) => !isSkipped).map(infoOf);
+  const submodules = found.filter(({ isSkipped }) => !isSkipped).map(toSubmoduleInfo);
   const parts = new Parts(cleanup, source, at);
   const own = await parts.filesOfProject();
   const inner = new Map<string, readonly TreeEntry[]>();
@@ -66,7 +66,7 @@ export async function buildJobTrees(
   const digestOf = await digester('sha256');
   const variants: CheckoutVariant[] = [];
   const directories: FolderTree['directories'][] = [];
-  for (const { paths, ...depths } of requestsOf(jobs, submodules)) {
+  for (const { paths, ...depths } of requestedVariants(jobs, submodules)) {
     const history = await parts.history(depths, available);
     const tree = buildTree([...own, ...paths.flatMap((path) => inner.get(path) ?? []), ...history], digestOf);
     variants.push({ ...depths, submodules: paths, root: formatName(tree.root) });
@@ -82,13 +82,16 @@ export async function buildJobTrees(
   };
 }
 
-function infoOf(submodule: Submodule): SubmoduleInfo {
+function toSubmoduleInfo(submodule: Submodule): SubmoduleInfo {
   const { path, outermost } = submodule;
   return { path, outermost, problem: submodule.checkout === null ? submodule.problem : null };
 }
 
 /** Each strategy is included, because dotenv reports and generated pipelines may set it later. */
-function requestsOf(jobs: readonly Lookup[], all: readonly SubmoduleInfo[]): readonly (Depths & { paths: string[] })[] {
+function requestedVariants(
+  jobs: readonly Lookup[],
+  all: readonly SubmoduleInfo[],
+): readonly (Depths & { paths: string[] })[] {
   const strategies = SUBMODULE_STRATEGIES.map(
     (strategy): Lookup =>
       (key) =>
@@ -102,7 +105,7 @@ function requestsOf(jobs: readonly Lookup[], all: readonly SubmoduleInfo[]): rea
 }
 
 /** The refs that GitLab lets a runner fetch for an event. */
-function refsOf(
+function fetchedRefs(
   { CI_PIPELINE_ID: id, CI_COMMIT_TAG: tag, CI_COMMIT_BRANCH: branch, ...event }: Values,
   depth: number,
 ): readonly string[] {
@@ -149,7 +152,7 @@ class Parts {
   /** It has all submodules, so that `git submodule update` in a script needs no server. */
   async history({ depth, submoduleDepth }: Depths, submodules: readonly Available[]): Promise<readonly TreeEntry[]> {
     const { checkout, event } = this.#source;
-    const all = [await this.#gitFolder('.git', checkout, { depth, refs: refsOf(event, depth) })];
+    const all = [await this.#gitFolder('.git', checkout, { depth, refs: fetchedRefs(event, depth) })];
     for (const one of submodules) {
       const workTree = posix.relative(`/${one.gitFolder}`, `/${one.path}`);
       all.push(await this.#gitFolder(one.gitFolder, one.checkout, { depth: submoduleDepth, refs: [], workTree }));
@@ -174,10 +177,10 @@ class Parts {
 
 /** All submodules of a project, each before those that it contains. Nothing is fetched from their servers. */
 function findSubmodules(cleanup: AsyncDisposableStack, checkout: Checkout): Promise<readonly Submodule[]> {
-  return findIn(cleanup, { checkout, path: '', outermost: '', isSkipped: false, gitFolder: '.git' });
+  return findSubmodulesIn(cleanup, { checkout, path: '', outermost: '', isSkipped: false, gitFolder: '.git' });
 }
 
-async function findIn(cleanup: AsyncDisposableStack, parent: Available): Promise<readonly Submodule[]> {
+async function findSubmodulesIn(cleanup: AsyncDisposableStack, parent: Available): Promise<readonly Submodule[]> {
   const snapshot = await parent.checkout.snapshot();
   const links = (await snapshot?.gitlinks()) ?? [];
   if (snapshot === null || links.length === 0) return [];
@@ -185,7 +188,7 @@ async function findIn(cleanup: AsyncDisposableStack, parent: Available): Promise
   const found: Submodule[] = [];
   for (const link of links) {
     const path = posix.join(parent.path, link.path);
-    const name = nameOf(settings, link.path);
+    const name = submoduleName(settings, link.path);
     const isSkipped = parent.isSkipped || settings.get(`submodule.${name}.update`) === 'none';
     const common = { path, outermost: parent.outermost || path, isSkipped };
     const checkout = name === null ? null : cleanup.use(await openSubmodule(parent.checkout, name, link));
@@ -197,14 +200,14 @@ async function findIn(cleanup: AsyncDisposableStack, parent: Available): Promise
       found.push({ ...common, checkout, problem });
     } else {
       const submodule = { ...common, checkout, gitFolder: `${parent.gitFolder}/modules/${name}` };
-      found.push(submodule, ...(await findIn(cleanup, submodule)));
+      found.push(submodule, ...(await findSubmodulesIn(cleanup, submodule)));
     }
   }
   return found;
 }
 
 /** Like git, it ignores a name that would lead out of `.git/modules`. */
-function nameOf(settings: ReadonlyMap<string, string>, path: string): string | null {
+function submoduleName(settings: ReadonlyMap<string, string>, path: string): string | null {
   for (const [key, value] of settings) {
     const [, name] = /^submodule\.(.+)\.path$/.exec(key) ?? [];
     if (name !== undefined && value === path && !name.split('/').includes('..')) return posix.normalize(name);

@@ -159,8 +159,8 @@ async function borrowObjects(objects: string, lender: string): Promise<void> {
 }
 
 /** The limit in the specification of Git LFS. */
-const POINTER_BYTES = 1024;
-const POINTER = /^version \S+\n(?:.+\n)*?oid sha256:([\da-f]{64})\nsize (\d+)\n/;
+const LFS_POINTER_BYTES = 1024;
+const LFS_POINTER = /^version \S+\n(?:.+\n)*?oid sha256:([\da-f]{64})\nsize (\d+)\n/;
 
 /**
  * Replaces the pointers of Git LFS by their contents, as `git lfs pull` does on a runner.
@@ -171,11 +171,11 @@ async function withLfsFiles(entries: readonly ScannedEntry[], source: string, re
   const listed = await plainGit(repository, ['ls-files', '-z', ':(attr:filter=lfs)']);
   if (listed.length === 0) return { entries, warnings: [] };
   const paths = new Set(listed.toString().split('\0'));
-  const store = await storeOf(source);
+  const store = await findLfsStore(source);
   const missing: string[] = [];
   const replaced = entries.map((entry) => {
-    if (entry.kind !== 'file' || entry.size >= POINTER_BYTES || !paths.has(entry.path)) return entry;
-    const [, id, size] = POINTER.exec(readFileSync(entry.source, 'utf8')) ?? [];
+    if (entry.kind !== 'file' || entry.size >= LFS_POINTER_BYTES || !paths.has(entry.path)) return entry;
+    const [, id, size] = LFS_POINTER.exec(readFileSync(entry.source, 'utf8')) ?? [];
     if (id === undefined) return entry;
     const file = join(store, 'objects', id.slice(0, 2), id.slice(2, 4), id);
     if (statSync(file, { throwIfNoEntry: false })?.size === Number(size)) {
@@ -189,7 +189,7 @@ async function withLfsFiles(entries: readonly ScannedEntry[], source: string, re
   return { entries: replaced, warnings: missing.length > 0 ? [warning] : [] };
 }
 
-async function storeOf(folder: string): Promise<string> {
+async function findLfsStore(folder: string): Promise<string> {
   const [common, storage] = await Promise.all([
     askGit(folder, ['rev-parse', '--git-common-dir']),
     askGit(folder, ['config', 'lfs.storage']),

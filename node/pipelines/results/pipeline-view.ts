@@ -92,19 +92,21 @@ export type Coverage = ReadonlyMap<JobState, number | null>;
 
 /** Reads the logs of the finished jobs that have a `coverage` pattern. */
 export async function readCoverage(client: QuorateClient, state: PipelineState): Promise<Coverage> {
-  return new Map(await Array.fromAsync(allJobs(state), async (job) => [job, await coverageOf(client, job)] as const));
+  return new Map(
+    await Array.fromAsync(allJobs(state), async (job) => [job, await readJobCoverage(client, job)] as const),
+  );
 }
 
 export function viewOfRun(state: PipelineState, coverage: Coverage): PipelineView {
   const { plan } = state;
   const plannedView = plannedViews(state);
-  const jobs = state.jobs.map((job) => ({ ...plannedView(job.planned, job.status), ...resultOf(job, coverage) }));
+  const jobs = state.jobs.map((job) => ({ ...plannedView(job.planned, job.status), ...resultFields(job, coverage) }));
   const submitted = new Map(state.jobs.filter(({ view }) => view !== null).map((job) => [job.planned, job]));
   const starts = startOrder(plan, (job) => submitted.get(job) ?? null);
   return { ...(plan.name !== null && { name: plan.name }), jobs, starts, ends: state.status };
 }
 
-function resultOf(job: JobState, coverage: Coverage): Partial<PipelineJobView> {
+function resultFields(job: JobState, coverage: Coverage): Partial<PipelineJobView> {
   const { planned, view, child, status, optional } = job;
   if (view === null) return {};
   const { id, exitCode, attempts } = view;
@@ -121,7 +123,7 @@ function resultOf(job: JobState, coverage: Coverage): Partial<PipelineJobView> {
 }
 
 /** The first number in the last match of its `coverage` pattern. Null also if the log is gone. */
-async function coverageOf(client: QuorateClient, { planned, view }: JobState): Promise<number | null> {
+async function readJobCoverage(client: QuorateClient, { planned, view }: JobState): Promise<number | null> {
   if (planned.kind !== 'script' || planned.coverage === null || view === null || !isFinalView(view)) return null;
   const pattern = RE2JS.compile(planned.coverage);
   let found: string | undefined;

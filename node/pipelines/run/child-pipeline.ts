@@ -3,7 +3,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { ConfigRoot } from '../config/config.ts';
 import { planPipeline } from '../plan/plan-pipeline.ts';
 import type { Plan, Planned, PlanRequest, TriggerJob } from '../plan/plan.ts';
-import { unpackPrivate } from '../variables/private-variables.ts';
+import { revealPrivate } from '../variables/private-variables.ts';
 import { Variables, type GivenVariables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { numberOf, type Start } from './job-spec.ts';
 
@@ -29,7 +29,7 @@ export async function planChild(
   }
   const variables = variablesOfChild(trigger);
   const root = { kind: 'trigger', include: target.include, position: target.position, readArtifact } as const;
-  const withValues = { ...variables, project: unpackPrivate(variables.project, known) };
+  const withValues = { ...variables, project: revealPrivate(variables.project, known) };
   const { plan, ...planned } = await planPipeline({ ...sources, root, inputs: {}, variables: withValues });
   if (plan === null) throw new Rejection('invalidRequest', `the child pipeline would be empty: ${planned.reason}`);
   return { ...planned, plan, variables };

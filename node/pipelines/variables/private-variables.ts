@@ -12,13 +12,13 @@ import type { Variable } from '../../../src/gitlab/job/variables.ts';
 const HEADING = 'private variables of a pipeline';
 const OWN_SECRET = /^PIPELINE_[0-9a-f]{16}$/;
 
-export interface Packed {
+export interface Concealed {
   readonly variables: readonly Variable[];
   readonly secrets: ReadonlyMap<string, string>;
 }
 
 /** @throws Rejection `tooLarge` */
-export function packPrivate(given: readonly Variable[]): Packed {
+export function concealPrivate(given: readonly Variable[]): Concealed {
   const secrets = new Map<string, string>();
   const lastOfScope = new Map<string | undefined, string>();
   const variables = given.map((variable): Variable => {
@@ -44,8 +44,8 @@ export function variableOfSecret(name: string): Variable {
   return { key: name, value: name, private: true, stored: true };
 }
 
-/** Reverses `packPrivate` for the variables that are known, so that rules can compare their values. */
-export function unpackPrivate(concealed: readonly Variable[], known: readonly Variable[]): readonly Variable[] {
+/** Reverses `concealPrivate` for the variables that are known, so that rules can compare their values. */
+export function revealPrivate(concealed: readonly Variable[], known: readonly Variable[]): readonly Variable[] {
   return concealed.map((variable) => {
     if (!variable.private || placeOf(variable).lines === null) return variable;
     const { key, scope } = variable;
@@ -54,7 +54,7 @@ export function unpackPrivate(concealed: readonly Variable[], known: readonly Va
 }
 
 /** Also deletes the secrets of abandoned pipelines that have expired. */
-export async function storeSecrets(client: QuorateClient, project: string, { secrets }: Packed): Promise<void> {
+export async function storeSecrets(client: QuorateClient, project: string, { secrets }: Concealed): Promise<void> {
   if (secrets.size === 0) return;
   const all = await client.secrets.list({ project }).catch(ignoreDenied);
   const expired = (all ?? []).filter(({ createdAt }) => Date.now() - Date.parse(createdAt) > LIMITS.pipelineTtlMs);

@@ -3,7 +3,7 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { digester } from '../../../node/blobs/bytes/blob-hash.ts';
-import { messageOf } from '../../../node/layers/bazel/translation/digests.ts';
+import { toDigestMessage } from '../../../node/layers/bazel/translation/digests.ts';
 import {
   ActionCache,
   ActionSchema,
@@ -21,7 +21,7 @@ import { bytesOf, digestOf as sha256Of, responseIn, sh } from './client.ts';
 
 const digestFunction = DigestFunction.BLAKE3;
 const hashed = await digester('blake3');
-const digestOf = (bytes: Uint8Array) => messageOf(hashed(bytes));
+const digestOf = (bytes: Uint8Array) => toDigestMessage(hashed(bytes));
 
 const cluster = useCluster({ size: 1, flags: ['--cpu', '2'] });
 let client: GrpcClient;

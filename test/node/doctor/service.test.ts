@@ -7,7 +7,7 @@ import {
   type DoctorCall,
   type InstalledService,
   serviceSettings,
-  variablesOf,
+  serviceVariables,
 } from '../../../node/doctor/installed-service.ts';
 import { type CheckName, problem, repair } from '../../../node/doctor/report/finding.ts';
 import { lineOf } from '../../support/doctor.ts';
@@ -55,7 +55,7 @@ it('a worker gets other subordinate ids than a member, and no repair that is mea
 });
 
 it('the variables of a unit are known, so that a bundle can mask them', () => {
-  const found = variablesOf(service('up', '[Service]\nEnvironment="A_KEY=one two" B_KEY="three four" C=5'));
+  const found = serviceVariables(service('up', '[Service]\nEnvironment="A_KEY=one two" B_KEY="three four" C=5'));
   expect(found).toMatchObject({ A_KEY: 'one two', B_KEY: 'three four', C: '5' });
 });
 

@@ -3,7 +3,7 @@ import { defineCommand } from '../../flags/define-command.ts';
 import { defineFlags } from '../../flags/define-flags.ts';
 import { atLeastOne, JSON_FLAG, wholeNumber } from '../../flags/options.ts';
 
-const CREATE_FLAGS = defineFlags({
+const TOKEN_CREATE_FLAGS = defineFlags({
   '--name <NAME>': { help: 'display name', default: 'cli' },
   '--scope <SCOPE>': { help: 'grant this scope, e.g. jobs:write', repeatable: true },
   '--project <NAME>': {
@@ -79,7 +79,7 @@ export const TOKEN = defineCommand({
   name: 'token',
   description: 'create, list, rotate and revoke tokens',
   subcommands: {
-    create: { description: 'create a token and print it; it cannot be shown again', flags: CREATE_FLAGS },
+    create: { description: 'create a token and print it; it cannot be shown again', flags: TOKEN_CREATE_FLAGS },
     list: { description: 'list the tokens; their secrets are not stored' },
     rotate: {
       description: 'replace a token and print the new one; its schedules, connections and runners continue',
@@ -117,7 +117,7 @@ export const AUTH = defineCommand({
   },
 });
 
-const provider = { '<NAME>': 'name of the provider, e.g. gitlab' };
+const PROVIDER_OPERANDS = { '<NAME>': 'name of the provider, e.g. gitlab' };
 
 export const LOGIN = defineCommand({
   name: 'login',
@@ -145,7 +145,7 @@ export const IDENTITY_PROVIDER = defineCommand({
   subcommands: {
     set: {
       description: 'accept the tokens of a provider, or replace its settings',
-      operands: { ...provider, '<FILE>': 'settings and rules in JSON; read from standard input if FILE is -' },
+      operands: { ...PROVIDER_OPERANDS, '<FILE>': 'settings and rules in JSON; read from standard input if FILE is -' },
       epilog: `
   {
     "issuer": "https://gitlab.example",
@@ -156,7 +156,7 @@ export const IDENTITY_PROVIDER = defineCommand({
   }`,
     },
     list: { description: 'list the providers and their rules' },
-    remove: { description: 'remove a provider and revoke the tokens issued through it', operands: provider },
+    remove: { description: 'remove a provider and revoke the tokens issued through it', operands: PROVIDER_OPERANDS },
   },
 });
 
@@ -166,8 +166,8 @@ export const IDENTITY_TOKEN = defineCommand({
   flags: { '--audience <NAME>': { help: 'system that the token is for, e.g. vault', required: true } },
 });
 
-const operands = { '<NAME>': 'name of the environment variable' };
-const flags = { '--project <NAME>': 'project whose jobs may use the secret (default: that of your token)' };
+const SECRET_OPERANDS = { '<NAME>': 'name of the environment variable' };
+const SECRET_FLAGS = { '--project <NAME>': 'project whose jobs may use the secret (default: that of your token)' };
 
 export const SECRET = defineCommand({
   name: 'secret',
@@ -175,8 +175,8 @@ export const SECRET = defineCommand({
   subcommands: {
     set: {
       description: 'set a secret; prompts for the value, or reads it from standard input',
-      operands,
-      flags,
+      operands: SECRET_OPERANDS,
+      flags: SECRET_FLAGS,
       epilog: `
   quorate secret set NPM_TOKEN < token.txt
   quorate run --secret NPM_TOKEN -- npm publish`,
@@ -185,7 +185,11 @@ export const SECRET = defineCommand({
       description: 'list the names of secrets; only jobs can read the values',
       flags: { '--project <NAME>': 'filter by project' },
     },
-    remove: { description: 'remove a secret; jobs that need it and have not started will fail', operands, flags },
+    remove: {
+      description: 'remove a secret; jobs that need it and have not started will fail',
+      operands: SECRET_OPERANDS,
+      flags: SECRET_FLAGS,
+    },
   },
 });
 

@@ -5,7 +5,7 @@ import { auditPages, verifyAudit } from '../../../../src/client/resources/verify
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { durationOf } from '../../flags/options.ts';
+import { readDurationFlag } from '../../flags/options.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { printStream } from '../../terminal/print-stream.ts';
 import { EXIT } from '../../terminal/result.ts';
@@ -93,7 +93,7 @@ function objectOf({
 /** A time, or a duration before now. @throws UsageError */
 function timeOf(flag: string, text: string | undefined, now: number): string | undefined {
   if (text === undefined) return undefined;
-  const at = /^\d{4}-/.test(text) ? Date.parse(text) : now - durationOf(flag, text);
+  const at = /^\d{4}-/.test(text) ? Date.parse(text) : now - readDurationFlag(flag, text);
   if (!Number.isFinite(at)) throw new UsageError(`${flag} must be a time such as 2030-01-31T08:00:00Z, or a duration`);
   return new Date(at).toISOString();
 }

@@ -76,7 +76,7 @@ async function authorize(
   return await nextRedirect();
 }
 
-const HEADERS = { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store', connection: 'close' };
+const PAGE_HEADERS = { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store', connection: 'close' };
 
 interface RedirectOptions {
   /** Without a port, a free one is used. */
@@ -111,7 +111,7 @@ class RedirectListener {
     server.on('request', ({ url = '' }, response) => {
       const fields = Object.fromEntries(URL.parse(url, origin)?.searchParams ?? []);
       if (fields['state'] !== state || this.#held !== null) {
-        response.writeHead(400, HEADERS).end('quorate login is not waiting for this request.\n');
+        response.writeHead(400, PAGE_HEADERS).end('quorate login is not waiting for this request.\n');
         return;
       }
       this.#held = response;
@@ -137,7 +137,7 @@ class RedirectListener {
 
   /** Sends the browser to another address, from which it comes back again. */
   forward(location: string): void {
-    this.#held?.writeHead(303, { ...HEADERS, location }).end();
+    this.#held?.writeHead(303, { ...PAGE_HEADERS, location }).end();
     this.#held = null;
     this.#redirect = Promise.withResolvers();
   }
@@ -147,7 +147,7 @@ class RedirectListener {
     clearTimeout(this.#timer);
     const response = this.#held;
     if (response !== null && !response.destroyed) {
-      response.writeHead(200, HEADERS).end('Close this page. The terminal shows the result of quorate login.\n');
+      response.writeHead(200, PAGE_HEADERS).end('Close this page. The terminal shows the result of quorate login.\n');
       await once(response, 'close');
     }
     this.#server.close().closeAllConnections();

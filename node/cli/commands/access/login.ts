@@ -14,7 +14,7 @@ import { readText } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { OAuthClient, type Prompt } from '../../../platform/oauth/oauth-client.ts';
 import { requestProvider } from '../../../platform/oauth/provider-request.ts';
-import { addressesOf, connect } from '../../flags/connect.ts';
+import { nodeAddresses, connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { deleteLogins, type Login, loginsAt, storeLogin } from '../../flags/logins.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
@@ -31,7 +31,7 @@ type LoginOptions = OptionsOf<typeof LOGIN>;
 /** Exchanges an identity token and stores the result for later commands. */
 export const login: Action<typeof LOGIN> = async (context, _, options) => {
   const { env, print } = context;
-  const urls = addressesOf(context, options);
+  const urls = nodeAddresses(context, options);
   const client = connect(context, { ...options, token: '' });
   const token =
     (await findIdentityToken(context, options)) ??
@@ -128,11 +128,11 @@ export async function logInInteractively(
   if (endpoint === null) {
     throw new Rejection('notSupported', `the identity provider ${provider.name} does not offer the ${flow} flow`);
   }
-  const dependencies = { client, sleep, show: (prompt: Prompt) => show(context, prompt) };
+  const dependencies = { client, sleep, show: (prompt: Prompt) => showPrompt(context, prompt) };
   return await (flow === 'device' ? logInWithDevice : logInWithBrowser)(dependencies, endpoint);
 }
 
-async function show(context: ActionContext, prompt: Prompt): Promise<void> {
+async function showPrompt(context: ActionContext, prompt: Prompt): Promise<void> {
   const { url, code } = prompt;
   const then = code === undefined ? 'in a browser on this machine' : `and enter the code ${plain(code)}`;
   await context.print({ value: prompt, note: `Open ${plain(url)}\n${then}` });
@@ -150,7 +150,7 @@ function openBrowser({ env, stderr }: ActionContext, url: string): void {
 }
 
 export const logout: Action<typeof LOGOUT> = async (context, _, options) => {
-  const urls = addressesOf(context, options);
+  const urls = nodeAddresses(context, options);
   const logins = loginsAt(context.env, urls);
   for (const stored of logins) {
     const problem = await revoke(stored);

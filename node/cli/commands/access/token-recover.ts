@@ -7,14 +7,14 @@ import { connect } from '../../flags/connect.ts';
 import type { OptionsOf } from '../../flags/define-command.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import type { Result } from '../../terminal/result.ts';
-import { dataDirOf } from '../node/recover.ts';
+import { resolveDataDir } from '../node/recover.ts';
 import type { TOKEN } from './access-commands.ts';
 
 export async function recoverToken(
   context: CommandContext,
   options: OptionsOf<typeof TOKEN.subcommands.recover>,
 ): Promise<Result> {
-  const dataDir = dataDirOf(context, options);
+  const dataDir = resolveDataDir(context, options);
   const [node, key] = await Promise.all([readNodeFile(dataDir), readSecret(dataDir, 'node.key')]);
   if (node === null || key === null) throw new Rejection('notFound', `${dataDir} is not the data folder of a node`);
   const { id, hash, secret } = makeToken();

@@ -12,9 +12,9 @@ import { shownAddress } from '../../../../src/client/http/transport.ts';
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
 import { formatCount } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { addressesOf, connect } from '../../flags/connect.ts';
+import { nodeAddresses, connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { durationOf, omitUndefined } from '../../flags/options.ts';
+import { readDurationFlag, omitUndefined } from '../../flags/options.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import { EXIT, type Result } from '../../terminal/result.ts';
 import { listResult } from '../../terminal/table.ts';
@@ -39,7 +39,7 @@ export const token: Action<typeof TOKEN> = {
     if (options.worker) return createPoolToken(context, options);
     if (uses !== undefined)
       throw new UsageError('--uses applies only to tokens for machines', 'add --join or --worker');
-    const permissions = options.gitlabRunner ? { runners: runnerTermsOf(options) } : permissionsOf(options);
+    const permissions = options.gitlabRunner ? { runners: readRunnerTerms(options) } : readPermissions(options);
     const created = await connect(context, options).tokens.create({ name, ...permissions, ...omitUndefined({ ttl }) });
     return { value: created, text: created.token };
   },
@@ -65,7 +65,7 @@ async function createPoolToken(context: CommandContext, options: CreateOptions):
   if (pool === undefined || more.length > 0) throw new UsageError('a worker is in exactly one pool', 'use --pool once');
   const workers = { pool, ...omitUndefined({ projects, uses }) };
   const created = await connect(context, options).tokens.create({ name, workers, ...omitUndefined({ ttl }) });
-  const urls = addressesOf(context, options).map(shownAddress);
+  const urls = nodeAddresses(context, options).map(shownAddress);
   const start = `quorate worker --url ${urls.join(',')} --token`;
   const note = [
     `on a new machine:  ${start} ${context.stdout.isTerminal ? created.token : 'TOKEN'}`,
@@ -80,7 +80,7 @@ async function createPoolToken(context: CommandContext, options: CreateOptions):
 }
 
 /** A tag without a value becomes a label with the value `yes`. */
-function runnerTermsOf({ tag = [], pool = [], maxJobs, wait }: CreateOptions) {
+function readRunnerTerms({ tag = [], pool = [], maxJobs, wait }: CreateOptions) {
   if (pool.length > 1) throw new UsageError('a runner can be in only one pool', 'use --pool once');
   const labels = [...tag, ...pool.map((name) => `pool=${name}`)].map((text) => {
     const at = text.indexOf('=');
@@ -90,12 +90,12 @@ function runnerTermsOf({ tag = [], pool = [], maxJobs, wait }: CreateOptions) {
     protocol: 'gitlab' as const,
     labels: Object.fromEntries(labels) as Record<string, string>,
     ...(maxJobs !== undefined && { maxJobs }),
-    ...(wait !== undefined && { waitMs: durationOf('--wait', wait) }),
+    ...(wait !== undefined && { waitMs: readDurationFlag('--wait', wait) }),
   };
 }
 
 /** With `--project` the permissions apply to these projects, otherwise to the whole cluster. */
-function permissionsOf({ project, role, scope = [], ...options }: CreateOptions) {
+function readPermissions({ project, role, scope = [], ...options }: CreateOptions) {
   if (options.tag !== undefined || options.maxJobs !== undefined || options.wait !== undefined)
     throw new UsageError('--tag, --max-jobs and --wait apply only to runner tokens', 'add --gitlab-runner');
   const limits = limitsIn(options);
@@ -129,9 +129,9 @@ function scopesWithRole(
   more: readonly string[],
   roles: Readonly<Record<string, readonly Scope[]>>,
 ): readonly Scope[] {
-  if (role === undefined) return scopesOf(more);
+  if (role === undefined) return checkScopes(more);
   const own = Object.hasOwn(roles, role) ? roles[role] : undefined;
-  if (own !== undefined) return more.length === 0 ? own : [...new Set([...own, ...scopesOf(more)])];
+  if (own !== undefined) return more.length === 0 ? own : [...new Set([...own, ...checkScopes(more)])];
   const [inCluster, inProjects] = [CLUSTER_ROLES, ROLES].map((some) => Object.keys(some).join(', '));
   const where = roles === ROLES ? 'in projects' : 'in the whole cluster';
   throw new UsageError(
@@ -144,7 +144,7 @@ function isProjectScope(scope: Scope): scope is ProjectScope {
   return (PROJECT_SCOPES as readonly Scope[]).includes(scope);
 }
 
-function scopesOf(texts: readonly string[]): readonly Scope[] {
+function checkScopes(texts: readonly string[]): readonly Scope[] {
   const known = SCOPES as readonly string[];
   const list = `--scope is one of ${SCOPES.join(', ')}`;
   if (texts.length === 0) throw new UsageError('a token needs at least one scope', list);
@@ -179,7 +179,7 @@ export const auth: Action<typeof AUTH> = {
   async 'can-i'(context, { action }, { project: given, ...options }) {
     const [scope = action as Scope] = Object.hasOwn(SCOPE_ALIASES, action)
       ? [SCOPE_ALIASES[action]]
-      : scopesOf([action]);
+      : checkScopes([action]);
     const { project, allowed } = await checkScope(connect(context, options), scope, given);
     const where = project === undefined ? 'in the whole cluster' : `in project ${project}`;
     return {

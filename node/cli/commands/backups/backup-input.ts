@@ -39,7 +39,7 @@ export async function readNewPassphrase(context: CommandContext, options: Passph
 }
 
 /** @throws Rejection `forbidden`, `notFound` */
-export async function keysOf({ id, keys }: Backup, passphrase: string): Promise<readonly string[]> {
+export async function openBackupKeys({ id, keys }: Backup, passphrase: string): Promise<readonly string[]> {
   if (keys !== null) return await openKeys(keys, passphrase);
   throw new Rejection(
     'notFound',

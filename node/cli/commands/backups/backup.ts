@@ -33,7 +33,7 @@ import { backupToFile, fileResult } from './backup-file.ts';
 import {
   isBackupFile,
   isUrl,
-  keysOf,
+  openBackupKeys,
   otherClusters,
   readNewPassphrase,
   readPassphrase,
@@ -127,7 +127,7 @@ export const backup: Action<typeof BACKUP> = {
     const passphrase = await readPassphrase(context, options);
     const target = await openTarget(name, context.env);
     const [found, ...others] = await findBackups(target, options).catch(suggestOtherBackup);
-    if (passphrase !== null) await keysOf(found, passphrase);
+    if (passphrase !== null) await openBackupKeys(found, passphrase);
     using progress = new Progress(context, { what: 'blobs verified', total: null, quiet: options.json });
     for (const one of [found, ...others]) {
       await verifyBackup(target, one, () => progress.increment()).catch((error: unknown) => {

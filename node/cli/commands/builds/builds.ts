@@ -23,8 +23,8 @@ export const builds: Action<typeof BUILDS> = async (context, { id }, { limit, pr
   }
   const build = await client.invocations.get(id, { project });
   const jobs = client.jobs.all({ labels: { invocation: id }, project, limit: LIMITS.listMax });
-  const timeline = await timelineOf(jobs, { startedAt: Date.parse(build.startedAt), now: Date.now(), limit });
-  return { value: { ...build, timeline }, text: (columns) => describe(build, timeline, columns) };
+  const timeline = await buildTimeline(jobs, { startedAt: Date.parse(build.startedAt), now: Date.now(), limit });
+  return { value: { ...build, timeline }, text: (columns) => describeBuild(build, timeline, columns) };
 };
 
 function buildRow(build: InvocationView): readonly string[] {
@@ -32,7 +32,7 @@ function buildRow(build: InvocationView): readonly string[] {
     build.id,
     build.state,
     build.startedAt,
-    durationOf(build),
+    formatBuildTime(build),
     String(build.actions ?? ''),
     String(build.cacheHits ?? ''),
     build.user ?? '',
@@ -40,7 +40,7 @@ function buildRow(build: InvocationView): readonly string[] {
   ];
 }
 
-function describe(build: InvocationView, timeline: Timeline, columns: number | null): string {
+function describeBuild(build: InvocationView, timeline: Timeline, columns: number | null): string {
   const { jobs, runners, ranMs, longest } = timeline;
   const ran = `${formatCount(jobs, 'job')} on ${formatCount(runners, 'machine')}, ${formatDuration(ranMs)} of work`;
   const head = fields([
@@ -51,7 +51,7 @@ function describe(build: InvocationView, timeline: Timeline, columns: number | n
     ['tool', build.tool],
     ['user', build.user],
     ['started', build.startedAt],
-    ['took', durationOf(build)],
+    ['took', formatBuildTime(build)],
     ['exit code', build.exitCode === null ? null : String(build.exitCode)],
     ['actions', build.actions === null ? null : `${build.actions}, ${build.cacheHits ?? 0} of them from the cache`],
     ['executed', ran],
@@ -78,7 +78,7 @@ function entryRow(entry: TimelineEntry): readonly string[] {
   ];
 }
 
-function durationOf({ durationMs, startedAt, state }: InvocationView): string {
+function formatBuildTime({ durationMs, startedAt, state }: InvocationView): string {
   if (durationMs !== null) return formatDuration(durationMs);
   return state === 'running' ? formatDuration(Date.now() - Date.parse(startedAt)) : '';
 }
@@ -108,7 +108,7 @@ interface Timeline {
 }
 
 /** @param startedAt of the build, and `now` for what still runs: milliseconds of the epoch */
-async function timelineOf(
+async function buildTimeline(
   jobs: AsyncIterable<JobView>,
   { startedAt, now, limit }: { readonly startedAt: number; readonly now: number; readonly limit: number },
 ): Promise<Timeline> {
@@ -116,7 +116,7 @@ async function timelineOf(
   let count = 0;
   for await (const job of jobs) {
     count += 1;
-    const entry = entryOf(job, startedAt, now);
+    const entry = toTimelineEntry(job, startedAt, now);
     if (entry !== null) entries.push(entry);
   }
   const runners = new Set(entries.map(({ runner }) => runner));
@@ -130,7 +130,7 @@ function totalMs({ queuedMs, preparedMs, ranMs }: TimelineEntry): number {
 }
 
 /** Null for a job that has not started. */
-function entryOf(job: JobView, startedAt: number, now: number): TimelineEntry | null {
+function toTimelineEntry(job: JobView, startedAt: number, now: number): TimelineEntry | null {
   const attempt = job.attempts.at(-1);
   if (attempt?.startedAt === undefined || attempt.startedAt === null) return null;
   const [submitted, assigned, began] = [job.submittedAt, attempt.assignedAt, attempt.startedAt].map(Date.parse);

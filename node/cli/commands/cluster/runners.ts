@@ -8,7 +8,7 @@ import { formatCount, formatSize } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { durationOf } from '../../flags/options.ts';
+import { readDurationFlag } from '../../flags/options.ts';
 import { formatRunnerLabels } from '../../terminal/format-values.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { printReport } from '../../terminal/report-error.ts';
@@ -41,7 +41,7 @@ export const drain: Action<typeof DRAIN> = async (context, { id }, { wait, timeo
   if (wait !== true && timeout !== undefined) throw new UsageError('--timeout requires --wait');
   const client = connect(context, options);
   if (wait !== true) return runnerResult(await client.runners.drain(id));
-  const timeoutMs = timeout === undefined ? LIMITS.drainWaitMs : durationOf('--timeout', timeout);
+  const timeoutMs = timeout === undefined ? LIMITS.drainWaitMs : readDurationFlag('--timeout', timeout);
   const endsAt = performance.now() + timeoutMs;
   const report = (what: string, code: string, exitCode: number): Promise<number> =>
     printReport(context.stderr, { what, code, next: `quorate drain --wait ${id}`, exitCode }, context.format);

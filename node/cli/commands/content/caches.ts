@@ -7,7 +7,7 @@ import { formatSize } from '../../../client/format.ts';
 import { StoredFolder } from '../../../client/stored-folder.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { durationOf } from '../../flags/options.ts';
+import { readDurationFlag } from '../../flags/options.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { printReport } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
@@ -21,7 +21,7 @@ const HEADING = ['KEY', 'SIZE', 'CHANGED', 'USED', 'EXPIRES'];
 
 export const cache: Action<typeof CACHE> = {
   async put(context, { key: name, folder }, { project, ttl = CACHE_TTL, ...options }) {
-    durationOf('--ttl', ttl);
+    readDurationFlag('--ttl', ttl);
     const client = connect(context, options);
     const upload = { ignore: 'nothing', ifInterrupted: 'nothing was stored' } as const;
     const digest = await uploadWithProgress(context, client, folder, upload);

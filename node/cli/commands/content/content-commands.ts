@@ -20,7 +20,7 @@ export const BLOB = defineCommand({
 });
 
 const CACHE_OPERANDS = { '<KEY>': 'cache key: any single line of text; put it after -- if it starts with -' };
-const flags = { '--project <NAME>': 'project that owns the cache (default: that of your token)' };
+const CACHE_FLAGS = { '--project <NAME>': 'project that owns the cache (default: that of your token)' };
 
 export const CACHE = defineCommand({
   name: 'cache',
@@ -29,13 +29,13 @@ export const CACHE = defineCommand({
     put: {
       description: 'store a folder; only files that the cluster lacks are uploaded',
       operands: { ...CACHE_OPERANDS, '<FOLDER>': 'folder to store' },
-      flags: { ...flags, '--ttl <DURATION>': 'how long the cache is kept after its last use (default: 30d)' },
+      flags: { ...CACHE_FLAGS, '--ttl <DURATION>': 'how long the cache is kept after its last use (default: 30d)' },
     },
     get: {
       description: 'restore a folder, or list its files; exit with 5 on a cache miss',
       operands: CACHE_OPERANDS,
       flags: {
-        ...flags,
+        ...CACHE_FLAGS,
         '--fallback <PREFIX>': { help: 'on a miss, use the newest key with this prefix', repeatable: true },
         '-o, --output <FOLDER>': 'folder to create',
       },
@@ -50,8 +50,12 @@ Prints the key that was found.
     list: {
       description: 'list the caches of a project, sorted by key',
       operands: { '[PREFIX]': 'list only keys with this prefix' },
-      flags,
+      flags: CACHE_FLAGS,
     },
-    remove: { description: 'remove a cache; its space is reclaimed when needed', operands: CACHE_OPERANDS, flags },
+    remove: {
+      description: 'remove a cache; its space is reclaimed when needed',
+      operands: CACHE_OPERANDS,
+      flags: CACHE_FLAGS,
+    },
   },
 });

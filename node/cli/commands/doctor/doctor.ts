@@ -8,7 +8,12 @@ import { writeWhole } from '../../../client/write-whole.ts';
 import type { ClusterAccess } from '../../../doctor/cluster/reach-cluster.ts';
 import { diagnoseService } from '../../../doctor/diagnose-service.ts';
 import { diagnoseCluster, diagnoseNode, diagnoseWorker, type Diagnosis } from '../../../doctor/diagnose.ts';
-import { chooseServices, dataDirOf, type InstalledService, variablesOf } from '../../../doctor/installed-service.ts';
+import {
+  chooseServices,
+  serviceDataDir,
+  type InstalledService,
+  serviceVariables,
+} from '../../../doctor/installed-service.ts';
 import { processUsing } from '../../../doctor/machine/data-folder.ts';
 import { settingsFailure } from '../../../doctor/machine/settings-failure.ts';
 import { makeBundle } from '../../../doctor/make-bundle.ts';
@@ -21,7 +26,7 @@ import type { NodeConfig } from '../../../server/config/config.ts';
 import { defaultDataDir } from '../../../server/config/default-data-dir.ts';
 import { readStoredFormat } from '../../../server/storage/data-folder.ts';
 import { readNodeFile, readSecret } from '../../../server/storage/node-files.ts';
-import { addressesOf, connect } from '../../flags/connect.ts';
+import { nodeAddresses, connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { findLogin } from '../../flags/logins.ts';
 import type { ConnectionOptions } from '../../flags/options.ts';
@@ -74,7 +79,7 @@ export const doctor: Action<typeof DOCTOR> = {
   },
   cluster(context, _, options) {
     return examine(context, options, async () => {
-      const diagnosis = await diagnoseCluster(accessOf(context, options));
+      const diagnosis = await diagnoseCluster(accessFromFlags(context, options));
       return { diagnosis, dataDir: null, settings: {}, given: [options.token ?? ''] };
     });
   },
@@ -91,7 +96,7 @@ async function examine(
     signal.throwIfAborted();
     return result;
   });
-  const report = reportOf(examined.diagnosis);
+  const report = toReport(examined.diagnosis);
   const exitCode = report.problems > 0 ? EXIT.failed : EXIT.done;
   await context.print({ value: report, text: reportText(report) });
   if (bundle === undefined) return { exitCode };
@@ -109,9 +114,9 @@ async function examineServices(
 ): Promise<Examined> {
   const found = await Array.fromAsync(services, (service) => diagnoseService(service, context.env, signal));
   const findings = { machine: found.flatMap((one) => one.machine), cluster: found.flatMap((one) => one.cluster) };
-  const [dataDir = null] = services.map(dataDirOf);
+  const [dataDir = null] = services.map(serviceDataDir);
   const secretsOf = (service: InstalledService) =>
-    knownSecrets({ env: variablesOf(service), dataDir: dataDirOf(service), settings: {}, given: [] });
+    knownSecrets({ env: serviceVariables(service), dataDir: serviceDataDir(service), settings: {}, given: [] });
   const given = bundle === undefined ? [] : (await Promise.all(services.map(secretsOf))).flat();
   if (bundle === undefined || dataDir === null) {
     return { diagnosis: { ...findings, facts: null, client: null }, dataDir, settings: {}, given };
@@ -129,10 +134,10 @@ function asInvalid(error: unknown): Error {
 }
 
 /** @throws UsageError if an address or the token is malformed */
-function accessOf(context: ActionContext, options: ConnectionOptions): ClusterAccess {
+function accessFromFlags(context: ActionContext, options: ConnectionOptions): ClusterAccess {
   connect(context, { ...options, json: true });
   return {
-    urls: addressesOf(context, options).map(baseUrl),
+    urls: nodeAddresses(context, options).map(baseUrl),
     env: context.env,
     trust: 'export NODE_EXTRA_CA_CERTS=FILE',
     connect: (url) => connect(context, { ...options, url }),
@@ -149,7 +154,7 @@ async function accessFromNode(
   dataDir: string,
 ): Promise<ClusterAccess | string> {
   const { env } = context;
-  if (options.url !== undefined || env['QUORATE_URL']) return accessOf(context, options);
+  if (options.url !== undefined || env['QUORATE_URL']) return accessFromFlags(context, options);
   const file = processUsing(dataDir) === null ? null : await readNodeFile(dataDir).catch(() => null);
   const address = file && parseAddress(file.http);
   if (address === null) return 'no node runs in the data folder; --url names a cluster';
@@ -157,9 +162,9 @@ async function accessFromNode(
   if (isProxied(own, env)) return `a proxy would see the token; add ${address.host} to no_proxy, or use --url`;
   // Without `json`, a client warns about plain HTTP, which does not leave this machine here.
   const local: ConnectionOptions = { ...options, url: [own], json: true };
-  if (options.token !== undefined || env['QUORATE_TOKEN']) return accessOf(context, local);
+  if (options.token !== undefined || env['QUORATE_TOKEN']) return accessFromFlags(context, local);
   const token = findLogin(env, [own]) ?? (await readSecret(dataDir, 'admin.token').catch(() => null))?.trim();
-  return { ...accessOf(context, token === undefined ? local : { ...local, token }), isTokenGuessed: true };
+  return { ...accessFromFlags(context, token === undefined ? local : { ...local, token }), isTokenGuessed: true };
 }
 
 /** Whether the cluster of QUORATE_URL is not expected to answer, because this node will create or serve it. */
@@ -174,7 +179,7 @@ async function awaitsFirstStart(
   const isOwn = (url: URL): boolean =>
     url.origin === config.httpUrl ||
     (Number(url.port) === config.http.port && (isLoopback(hostOf(url)) || hostOf(url) === config.http.host));
-  return config.bootstrap || accessOf(context, options).urls.some((url) => isOwn(new URL(url)));
+  return config.bootstrap || accessFromFlags(context, options).urls.some((url) => isOwn(new URL(url)));
 }
 
 function isProxied(url: string, env: ActionContext['env']): boolean {
@@ -193,18 +198,18 @@ export interface Report {
   readonly cluster: readonly Finding[];
 }
 
-const STATUS = { ok: 'ok', skipped: 'skipped', warning: 'WARNING', problem: 'PROBLEM' } as const;
+const STATUS_WORDS = { ok: 'ok', skipped: 'skipped', warning: 'WARNING', problem: 'PROBLEM' } as const;
 const STATUS_WIDTH = 9;
 const CHECK_WIDTH = 13;
 
-function reportOf({ machine, cluster }: Pick<Report, 'machine' | 'cluster'>): Report {
+function toReport({ machine, cluster }: Pick<Report, 'machine' | 'cluster'>): Report {
   const count = (status: Finding['status']) => [...machine, ...cluster].filter((one) => one.status === status).length;
   return { problems: count('problem'), warnings: count('warning'), skipped: count('skipped'), machine, cluster };
 }
 
 function reportText({ problems, warnings, skipped, machine, cluster }: Report): string {
   const section = (title: string, findings: readonly Finding[]) =>
-    findings.length === 0 ? [] : [[title, ...joinSkipped(findings).flatMap(linesOf)].join('\n')];
+    findings.length === 0 ? [] : [[title, ...joinSkipped(findings).flatMap(findingLines)].join('\n')];
   const counts = `${formatCount(problems, 'problem')}, ${formatCount(warnings, 'warning')}`;
   const summary = `${counts}, ${formatCount(skipped, 'check')} skipped`;
   return [...section('This machine', machine), ...section('The cluster', cluster), summary].join('\n\n');
@@ -219,8 +224,8 @@ function joinSkipped(findings: readonly Finding[]): readonly Finding[] {
   });
 }
 
-function linesOf(finding: Finding): readonly string[] {
-  const head = `  ${STATUS[finding.status].padEnd(STATUS_WIDTH)}${finding.check.padEnd(CHECK_WIDTH)}`;
+function findingLines(finding: Finding): readonly string[] {
+  const head = `  ${STATUS_WORDS[finding.status].padEnd(STATUS_WIDTH)}${finding.check.padEnd(CHECK_WIDTH)}`;
   const line = `${head}${plain(finding.detail)}`;
   if (!('repair' in finding)) return [line];
   const indent = ' '.repeat(head.length);

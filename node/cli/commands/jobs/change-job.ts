@@ -1,7 +1,7 @@
 import { isFinalView } from '../../../../src/api/views/views.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { jobIdOf } from '../../flags/resolve-id.ts';
+import { resolveJobId } from '../../flags/resolve-id.ts';
 import { reportError } from '../../terminal/report-error.ts';
 import { EXIT } from '../../terminal/result.ts';
 import type { CANCEL, DELETE, RETRY } from './job-commands.ts';
@@ -12,7 +12,7 @@ export const cancel: Action<typeof CANCEL> = async (context, { id: ids }, option
   let code: number = EXIT.done;
   for (const id of ids) {
     try {
-      const job = await client.jobs.cancel(await jobIdOf(client, id), {
+      const job = await client.jobs.cancel(await resolveJobId(client, id), {
         mode: options.queued === true ? 'queued' : 'any',
       });
       await context.print({ value: job, text: `${job.id} ${isFinalView(job) ? job.state : 'is being cancelled'}` });
@@ -27,13 +27,13 @@ export const cancel: Action<typeof CANCEL> = async (context, { id: ids }, option
 
 export const retry: Action<typeof RETRY> = async (context, { id }, options) => {
   const client = connect(context, options);
-  const job = await client.jobs.retry(await jobIdOf(client, id));
+  const job = await client.jobs.retry(await resolveJobId(client, id));
   return { value: job, text: `${job.id} ${job.state}` };
 };
 
 export const deleteJob: Action<typeof DELETE> = async (context, { id: given }, options) => {
   const client = connect(context, options);
-  const id = await jobIdOf(client, given);
+  const id = await resolveJobId(client, given);
   await client.jobs.delete(id);
   return { value: { id, deleted: true }, text: `${id} deleted` };
 };

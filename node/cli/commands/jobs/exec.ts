@@ -5,7 +5,7 @@ import type { ExecEnd, ExecSession, TerminalSize } from '../../../../src/client/
 import { exitCodeOfSignal } from '../../../client/job-exit.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { jobIdOf } from '../../flags/resolve-id.ts';
+import { resolveJobId } from '../../flags/resolve-id.ts';
 import type { CommandContext, Input } from '../../terminal/command-context.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import type { Output } from '../../terminal/output.ts';
@@ -22,13 +22,13 @@ const DEFAULT_SIZE = { columns: 80, rows: 24 };
 
 export const exec: Action<typeof EXEC> = async (context, { id, command }, options) => {
   const client = connect(context, options);
-  return execInJob(context, client, await jobIdOf(client, id), { command, streams: streamsOf(context, options) });
+  return execInJob(context, client, await resolveJobId(client, id), { command, streams: streamsOf(context, options) });
 };
 
 export const shell: Action<typeof SHELL> = async (context, { id }, options) => {
   const client = connect(context, options);
   const streams = streamsOf(context, { interactive: true });
-  return execInJob(context, client, await jobIdOf(client, id), { command: SHELL_COMMAND, streams });
+  return execInJob(context, client, await resolveJobId(client, id), { command: SHELL_COMMAND, streams });
 };
 
 /** By default, the command gets a terminal if this program has one. */

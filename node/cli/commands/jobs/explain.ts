@@ -4,12 +4,12 @@ import { describeRemedy, remedyFor } from '../../../../src/api/wording/remedy.ts
 import { plain } from '../../terminal/plain-text.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { jobIdOf } from '../../flags/resolve-id.ts';
+import { resolveJobId } from '../../flags/resolve-id.ts';
 import type { EXPLAIN } from './job-commands.ts';
 
 export const explain: Action<typeof EXPLAIN> = async (context, { id }, options) => {
   const client = connect(context, options);
-  const explanation = await client.jobs.explain(await jobIdOf(client, id));
+  const explanation = await client.jobs.explain(await resolveJobId(client, id));
   return { value: explanation, text: () => linesOf(explanation).map(plain).join('\n') };
 };
 

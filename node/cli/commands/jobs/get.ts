@@ -13,7 +13,7 @@ import { writeWhole } from '../../../client/write-whole.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/options.ts';
-import { jobIdOf } from '../../flags/resolve-id.ts';
+import { resolveJobId } from '../../flags/resolve-id.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
@@ -33,7 +33,7 @@ export const get: Action<typeof GET> = async (context, { id: text, path }, optio
   if (text === undefined) throw new UsageError('a job is required', 'quorate get ID [PATH]');
   const client = connect(context, options);
   const { output } = options;
-  const job = { client, id: await jobIdOf(client, text), query: omitUndefined({ attempt: options.attempt }) };
+  const job = { client, id: await resolveJobId(client, text), query: omitUndefined({ attempt: options.attempt }) };
   if (path === undefined) {
     if (output === undefined) return listOutputs(context, job);
     await downloadFolder(context, output, {

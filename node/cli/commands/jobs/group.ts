@@ -4,8 +4,8 @@ import { JOB_STATES } from '../../../../src/jobs/job.ts';
 import { awaitedGroup } from '../../../client/watch-waits.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { durationOf, omitUndefined } from '../../flags/options.ts';
-import { groupIdOf } from '../../flags/resolve-id.ts';
+import { readDurationFlag, omitUndefined } from '../../flags/options.ts';
+import { resolveGroupId } from '../../flags/resolve-id.ts';
 import { labelsOf } from '../../flags/spec-from-flags.ts';
 import { printConsoleLink } from '../../terminal/console-link.ts';
 import { formatCounts } from '../../terminal/format-values.ts';
@@ -36,8 +36,8 @@ export const group: Action<typeof GROUP> = {
   cancel: (context, { id }, options) => callOnGroup(connect(context, options), 'cancel', id),
   async wait(context, { id: text }, { close, quiet, timeout, ...options }) {
     const client = connect(context, options);
-    const id = await groupIdOf(client, text);
-    const endsAt = timeout === undefined ? Infinity : performance.now() + durationOf('--timeout', timeout);
+    const id = await resolveGroupId(client, text);
+    const endsAt = timeout === undefined ? Infinity : performance.now() + readDurationFlag('--timeout', timeout);
     const next = `quorate group wait ${id}, quorate group cancel ${id}`;
     const report = (what: string, code: string, exitCode: number): Promise<number> =>
       printReport(context.stderr, { what, code, next, exitCode }, context.format);
@@ -56,7 +56,7 @@ export const group: Action<typeof GROUP> = {
 };
 
 async function callOnGroup(client: QuorateClient, method: 'get' | 'close' | 'cancel', text: string): Promise<Result> {
-  return groupResult(await client.groups[method](await groupIdOf(client, text)));
+  return groupResult(await client.groups[method](await resolveGroupId(client, text)));
 }
 
 function groupResult(view: GroupView): Result {

@@ -178,7 +178,7 @@ export const RETRY = defineCommand({
   operands: { '<ID>': JOB },
 });
 
-const operands = { '<ID>': 'ID, unique ID prefix or name of the group' };
+const GROUP_OPERANDS = { '<ID>': 'ID, unique ID prefix or name of the group' };
 
 export const GROUP = defineCommand({
   name: 'group',
@@ -201,12 +201,12 @@ export const GROUP = defineCommand({
       description: 'list groups, newest first',
       flags: { '--limit <N>': { help: 'maximum number of groups to list', parse: atLeastOne, default: 50 } },
     },
-    status: { description: 'show a group and the number of its jobs in each state', operands },
-    close: { description: 'close a group, so that it accepts no more jobs', operands },
-    cancel: { description: 'close a group and cancel its jobs', operands },
+    status: { description: 'show a group and the number of its jobs in each state', operands: GROUP_OPERANDS },
+    close: { description: 'close a group, so that it accepts no more jobs', operands: GROUP_OPERANDS },
+    cancel: { description: 'close a group and cancel its jobs', operands: GROUP_OPERANDS },
     wait: {
       description: 'wait until a group is closed and its jobs have ended; exit with 1 unless all succeed',
-      operands,
+      operands: GROUP_OPERANDS,
       flags: {
         ...QUIET_FLAG,
         '--close': 'close the group first',

@@ -1,11 +1,11 @@
 import type { JobView } from '../../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { groupIdOf } from '../../flags/resolve-id.ts';
+import { resolveGroupId } from '../../flags/resolve-id.ts';
 
 /** The jobs of a group that have run, in the order of their ids, which is about that of their submission. */
 export async function jobsOfGroup(client: QuorateClient, group: string): Promise<readonly JobView[]> {
-  const { id } = await client.groups.get(await groupIdOf(client, group));
+  const { id } = await client.groups.get(await resolveGroupId(client, group));
   const found: JobView[] = [];
   for await (const job of client.jobs.all({ group: id })) if (job.attempts.length > 0) found.push(job);
   return found.reverse();

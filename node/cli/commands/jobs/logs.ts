@@ -5,7 +5,7 @@ import { awaitedGroup, awaitedJobs } from '../../../client/watch-waits.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/options.ts';
-import { groupIdOf, jobIdOf } from '../../flags/resolve-id.ts';
+import { resolveGroupId, resolveJobId } from '../../flags/resolve-id.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import type { Output } from '../../terminal/output.ts';
 import { plain } from '../../terminal/plain-text.ts';
@@ -27,11 +27,11 @@ export const logs: Action<typeof LOGS> = async (context, { id: text }, options) 
     return options.follow === true
       ? followLogsOfGroup(context, client, options)
       : logsOfGroup(context, client, options);
-  const id = await jobIdOf(client, text);
+  const id = await resolveJobId(client, text);
   using _ = options.follow === true ? reportWaits(context, client, awaitedJobs([id])) : null;
   return await untilInterrupted(
     context,
-    (signal) => untilClosed(context.stdout, signal, (either) => show(context, client, id, options, either)),
+    (signal) => untilClosed(context.stdout, signal, (either) => printLog(context, client, id, options, either)),
     async (exitCode) => {
       if (options.follow !== true) return exitCode;
       const next = `quorate logs -f ${id}, quorate cancel ${id}`;
@@ -48,9 +48,9 @@ function logsOfGroup(context: ActionContext, client: QuorateClient, options: Log
     let code: number = EXIT.done;
     for (const { id, spec } of await jobsOfGroup(client, options.group ?? '')) {
       signal.throwIfAborted();
-      await context.print({ text: headingOf({ id, name: spec.name ?? null }) });
+      await context.print({ text: jobHeading({ id, name: spec.name ?? null }) });
       try {
-        await show(context, client, id, options, signal);
+        await printLog(context, client, id, options, signal);
       } catch (error) {
         if (signal.aborted || !(error instanceof ApiError)) throw error;
         code = await reportError(stderr, error, { format: context.format, command: 'logs' });
@@ -68,7 +68,7 @@ function logsOfGroup(context: ActionContext, client: QuorateClient, options: Log
 /** Interleaves the output of all jobs, with a heading whenever the job changes. */
 async function followLogsOfGroup(context: ActionContext, client: QuorateClient, options: LogsOptions): Promise<number> {
   const { stdout, stderr } = context;
-  const group = await groupIdOf(client, options.group ?? '');
+  const group = await resolveGroupId(client, options.group ?? '');
   let code: number = EXIT.done;
   let last: string | null = null;
   let lineIsOpen = false;
@@ -76,13 +76,13 @@ async function followLogsOfGroup(context: ActionContext, client: QuorateClient, 
     using _ = reportWaits(context, client, awaitedGroup(client, group));
     const follow = async (job: StartedJob): Promise<void> => {
       const beforeChunk = async (data: Uint8Array): Promise<void> => {
-        const heading = last === job.id ? '' : `${lineIsOpen ? '\n' : ''}${headingOf(job)}`;
+        const heading = last === job.id ? '' : `${lineIsOpen ? '\n' : ''}${jobHeading(job)}`;
         last = job.id;
         lineIsOpen = data.at(-1) !== NEWLINE;
         if (heading !== '') await context.print({ text: heading });
       };
       try {
-        await show(context, client, job.id, { ...options, beforeChunk }, signal);
+        await printLog(context, client, job.id, { ...options, beforeChunk }, signal);
       } catch (error) {
         if (signal.aborted || !(error instanceof ApiError)) throw error;
         code = await reportError(stderr, error, { format: context.format, command: 'logs' });
@@ -102,7 +102,7 @@ async function followLogsOfGroup(context: ActionContext, client: QuorateClient, 
   );
 }
 
-function headingOf({ id, name }: StartedJob): string {
+function jobHeading({ id, name }: StartedJob): string {
   return `==> ${id}${name === null ? '' : ` ${plain(name)}`} <==`;
 }
 
@@ -128,7 +128,7 @@ interface ShowOptions extends LogsOptions {
   readonly beforeChunk?: (data: Uint8Array) => Promise<void>;
 }
 
-async function show(
+async function printLog(
   { stdout, stderr, format, print }: ActionContext,
   client: QuorateClient,
   id: string,

@@ -173,7 +173,7 @@ function noteOnEnd(job: JobView): string | undefined {
   return `quorate: job ${job.id} ${plain(describeEnd(job))}`;
 }
 
-const KEY_BYTES = 16;
+const IDEMPOTENCY_KEY_BYTES = 16;
 
 /**
  * An idempotency key from the kernel. The client would create one with `crypto`, which takes as long to load as the
@@ -181,10 +181,10 @@ const KEY_BYTES = 16;
  */
 export function randomKeyOption(device = '/dev/urandom'): { readonly idempotencyKey?: string } {
   try {
-    const bytes = Buffer.alloc(KEY_BYTES);
+    const bytes = Buffer.alloc(IDEMPOTENCY_KEY_BYTES);
     const file = openSync(device, 'r');
     try {
-      return readSync(file, bytes) === KEY_BYTES ? { idempotencyKey: bytes.toString('hex') } : {};
+      return readSync(file, bytes) === IDEMPOTENCY_KEY_BYTES ? { idempotencyKey: bytes.toString('hex') } : {};
     } finally {
       closeSync(file);
     }

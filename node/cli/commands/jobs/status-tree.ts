@@ -1,7 +1,7 @@
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { type Counts, type Folded, JOB_TREE_LIMITS, type TreeNode } from '../../../../src/client/job-tree/tree-node.ts';
 import { formatDuration } from '../../../client/format.ts';
-import { treeNodeOf } from '../../flags/resolve-id.ts';
+import { resolveTreeNode } from '../../flags/resolve-id.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { Result } from '../../terminal/result.ts';
 import { table } from '../../terminal/table.ts';
@@ -13,7 +13,7 @@ const OPTIONAL = ['STARTED', 'ID'];
 const NAME_COLUMNS = 50;
 
 export async function statusTree(client: QuorateClient, text: string): Promise<Result> {
-  const root = await client.jobTree.load(await treeNodeOf(client, text));
+  const root = await client.jobTree.load(await resolveTreeNode(client, text));
   return { value: root, text: (columns) => describeTree(root, Date.now(), columns) };
 }
 

@@ -5,7 +5,7 @@ import { formatCommand, formatCount, formatDuration, formatSize } from '../../..
 import { describeEnd } from '../../../client/job-exit.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { jobIdOf } from '../../flags/resolve-id.ts';
+import { resolveJobId } from '../../flags/resolve-id.ts';
 import { formatLabels } from '../../terminal/format-values.ts';
 import { fields, table } from '../../terminal/table.ts';
 import type { STATUS } from './job-commands.ts';
@@ -13,7 +13,7 @@ import type { STATUS } from './job-commands.ts';
 export const status: Action<typeof STATUS> = async (context, { id }, options) => {
   const client = connect(context, options);
   if (options.tree === true) return (await import('./status-tree.ts')).statusTree(client, id);
-  const job = await client.jobs.get(await jobIdOf(client, id));
+  const job = await client.jobs.get(await resolveJobId(client, id));
   return { value: job, text: (columns) => describeJob(job, Date.now(), columns) };
 };
 

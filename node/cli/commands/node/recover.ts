@@ -12,11 +12,11 @@ import { fields, table } from '../../terminal/table.ts';
 import type { RECOVER, REJOIN } from './node-commands.ts';
 
 export const recover: Action<typeof RECOVER> = async (context, _, options) => {
-  const dataDir = dataDirOf(context, options);
+  const dataDir = resolveDataDir(context, options);
   const survivor = await openSurvivor(dataDir);
   try {
     const { recover: perform, close: _close, ...found } = survivor;
-    await context.print({ text: describe(found, dataDir) });
+    await context.print({ text: describeSurvivor(found, dataDir) });
     if (options.yes !== true) {
       await context.print({ value: { ...found, recoveredAs: null } });
       throw new UsageError('nothing was changed yet', 'if all missing voters are permanently lost, add --yes');
@@ -35,11 +35,11 @@ export const recover: Action<typeof RECOVER> = async (context, _, options) => {
   }
 };
 
-export function dataDirOf({ env }: CommandContext, { data }: { readonly data?: string }): string {
+export function resolveDataDir({ env }: CommandContext, { data }: { readonly data?: string }): string {
   return resolve(data ?? (env['QUORATE_DATA'] || defaultDataDir(env)));
 }
 
-function describe(survivor: Survivor, dataDir: string): string {
+function describeSurvivor(survivor: Survivor, dataDir: string): string {
   const { nodeId, clusterId, lastIndex, lastTerm, commitIndex, members, wrongState } = survivor;
   const head = fields([
     ['data', dataDir],
@@ -67,7 +67,7 @@ A former member joins as a new node, after \`quorate rejoin --join TOKEN\` on it
 }
 
 export const rejoin: Action<typeof REJOIN> = async (context, _, options) => {
-  const dataDir = dataDirOf(context, options);
+  const dataDir = resolveDataDir(context, options);
   const token =
     options.join === undefined
       ? (await connect(context, options).tokens.createForJoining()).token

@@ -1,4 +1,6 @@
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { quote } from '../../../../src/base/quote.ts';
+import { CACHE_SPACE, IMAGE_SPACE } from '../../../../src/content/content-name.ts';
 import type { Backup } from '../../../backups/format/manifest.ts';
 import { clustersOf, findBackups } from '../../../backups/format/repository.ts';
 import { backupSource } from '../../../backups/restore/backup-source.ts';
@@ -6,14 +8,20 @@ import { openTarget } from '../../../backups/targets/open-target.ts';
 import { formatCount, formatSize } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { fileSource, restore as restoreBackup, type Restored } from '../../../server/recovery/restore.ts';
+import type { Settled } from '../../../server/recovery/settle-state.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { Progress } from '../../terminal/progress.ts';
 import type { ActionContext } from '../../terminal/result.ts';
-import { isBackupFile, keysOf, otherClusters, readPassphrase, suggestOtherBackup } from '../backups/backup-input.ts';
-import { describeSettled } from './describe-settled.ts';
+import {
+  isBackupFile,
+  openBackupKeys,
+  otherClusters,
+  readPassphrase,
+  suggestOtherBackup,
+} from '../backups/backup-input.ts';
 import type { RESTORE } from './node-commands.ts';
-import { dataDirOf } from './recover.ts';
+import { resolveDataDir } from './recover.ts';
 
 type Options = OptionsOf<typeof RESTORE>;
 
@@ -27,7 +35,7 @@ interface Outcome extends Restored {
 }
 
 export const restore: Action<typeof RESTORE> = async (context, { target }, options) => {
-  const dataDir = dataDirOf(context, options);
+  const dataDir = resolveDataDir(context, options);
   const { head, nodeId, clusterId, level, backup, others, summary, lost, detached } = (await isBackupFile(
     target,
     options,
@@ -49,14 +57,14 @@ All tokens except join tokens remain valid. ${summary}`;
   };
 };
 
-function originalOf({ takeOver }: Options): 'gone' | 'mayRun' {
+function originalClusterState({ takeOver }: Options): 'gone' | 'mayRun' {
   return takeOver === true ? 'gone' : 'mayRun';
 }
 
 async function restoreFile(file: string, dataDir: string, options: Options): Promise<Outcome> {
   const summary = 'This backup has no content and no secrets; one made with --full has them.';
   return {
-    ...(await restoreBackup(fileSource(file), dataDir, originalOf(options))),
+    ...(await restoreBackup(fileSource(file), dataDir, originalClusterState(options))),
     backup: null,
     others: [],
     summary,
@@ -82,14 +90,14 @@ async function restoreComplete(
     const next = 'add --passphrase-file FILE, or --without-secrets to set them again afterwards';
     throw new UsageError(`the backup ${backup.id} has secrets, which need its passphrase`, next);
   }
-  const keys = passphrase === null ? null : await keysOf(backup, passphrase);
+  const keys = passphrase === null ? null : await openBackupKeys(backup, passphrase);
   const { blobs, bytes } = backup.content;
   using progress = new Progress(context, { what: 'blobs restored', total: blobs, quiet: options.json });
   const restored = await undoneByInterrupt(context, 'the restore was interrupted, and has created nothing', (signal) =>
     restoreBackup(
       backupSource(target.until(signal), backup, { keys, onBlob: () => progress.increment() }),
       dataDir,
-      originalOf(options),
+      originalClusterState(options),
     ).catch(suggestOtherBackup),
   );
   const secrets = keys === null ? '; secrets must be set again' : ' and the secrets';
@@ -97,4 +105,39 @@ async function restoreComplete(
     bytes > LIMITS.blobSpaceBytes ? ' Start the node with a larger --blob-space than that, or it evicts content.' : '';
   const summary = `Restored ${formatCount(blobs, 'blob')} (${formatSize(bytes)})${secrets}.${space}`;
   return { ...restored, backup: backup.id, others, summary };
+}
+
+/** Paragraphs about what a restore lacks and what waits for the operator. None if there is nothing to say. */
+export function describeSettled({ lost, detached }: Settled): readonly string[] {
+  const { [IMAGE_SPACE]: images = 0, [CACHE_SPACE]: caches = 0, ...others } = lost.names;
+  const otherNames = Object.values(others).reduce((sum, count) => sum + count, 0);
+  const lacking = [
+    ...counted(images, (n) => `${formatCount(n, 'tag or manifest', 'tags and manifests')} of images: removed`),
+    ...counted(caches, (n) => `${formatCount(n, 'cache')}: removed`),
+    ...counted(otherNames, (n) => `${formatCount(n, 'other name')}, such as test history: removed`),
+    ...counted(lost.outputs, (n) => `the outputs of ${formatCount(n, 'attempt')}`),
+    ...counted(lost.logs, (n) => `the logs of ${formatCount(n, 'attempt')}`),
+    ...counted(lost.testRuns, (n) => `the results of ${formatCount(n, 'test run')}`),
+    ...counted(lost.builds, (n) => `the events of ${formatCount(n, 'build')}`),
+    ...counted(lost.pipelines, (n) => `the plans of ${formatCount(n, 'pipeline')}: cancelled unless finished`),
+    ...counted(lost.endedJobs, (n) => `the inputs of ${formatCount(n, 'unfinished job')}: ended`),
+    ...lost.pausedSchedules.map((name) => `the inputs of the schedule ${name}: paused`),
+  ];
+  const commands = [
+    ...detached.pools.map((name) => `quorate pool resume ${name}`),
+    ...detached.gitlabConnections.map((name) => `quorate gitlab connect --name ${name} --url URL --token TOKEN …`),
+    ...(detached.backupTarget === null ? [] : [`quorate backup schedule set ${quote(detached.backupTarget)} …`]),
+  ];
+  return [
+    ...list('The backup lacks this content, which no longer counts against its projects:', lacking),
+    ...list('Once the original cluster has stopped, take over what it used in other systems:', commands),
+  ];
+}
+
+function counted(count: number, line: (count: number) => string): readonly string[] {
+  return count === 0 ? [] : [line(count)];
+}
+
+function list(heading: string, lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [] : [[heading, ...lines].join('\n  ')];
 }

@@ -54,12 +54,12 @@ export const dev: Action<typeof DEV> = async (context, _, options) => {
   const temporary = join(tmpdir(), 'quorate-dev-');
   const config = await configFor(context, options, { mode: 'dev', defaultDataDir: temporary });
   if (config.dataDir !== temporary) {
-    return runNode(context, config, (node) => welcome(node, `its data is kept in ${config.dataDir}`));
+    return runNode(context, config, (node) => welcomeDeveloper(node, `its data is kept in ${config.dataDir}`));
   }
   const dataDir = await mkdtemp(temporary);
   try {
     const removed = 'its data is removed on exit (keep it with --data DIR)';
-    return await runNode(context, { ...config, dataDir }, (node) => welcome(node, removed));
+    return await runNode(context, { ...config, dataDir }, (node) => welcomeDeveloper(node, removed));
   } finally {
     const { removeFolder } = await import('../../../worker/images/own-user-namespace.ts');
     await removeFolder(dataDir);
@@ -69,7 +69,7 @@ export const dev: Action<typeof DEV> = async (context, _, options) => {
 /** The sources are only in a checkout. */
 const COMMAND = import.meta.filename.endsWith('.ts') ? 'scripts/quorate' : 'quorate';
 
-function welcome(node: RunningNode, data: string): string {
+function welcomeDeveloper(node: RunningNode, data: string): string {
   const prefix = node.http === 'http://127.0.0.1:8750' ? '' : `QUORATE_URL=${node.http} `;
   return `Quorate is up: a single-node cluster at ${node.http}, no token needed; ${data}.
 

@@ -21,7 +21,7 @@ import {
 } from '../../../server/config/sources.ts';
 import type { SpotSource } from '../../../worker/remote/spot-notice.ts';
 import { DEADLINE_MARGIN_MS, type WorkerConfig } from '../../../worker/remote/worker-config.ts';
-import { durationOf, omitUndefined } from '../../flags/options.ts';
+import { readDurationFlag, omitUndefined } from '../../flags/options.ts';
 import { readValue } from '../../flags/read-value.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import type { WorkerOptions } from './node-commands.ts';
@@ -142,7 +142,7 @@ async function certificatesIn(file: string | undefined): Promise<string | undefi
 }
 
 function limitOf(flag: string, text: string | undefined): number | undefined {
-  const ms = text === undefined ? undefined : durationOf(flag, text);
+  const ms = text === undefined ? undefined : readDurationFlag(flag, text);
   if (ms === 0) throw new UsageError(`${flag} must be longer than 0s`, HELP);
   return ms;
 }
@@ -164,7 +164,7 @@ function maxJobsOf(text: string | undefined): number | undefined {
 function deadlineOf(text: string | undefined): number {
   if (text === undefined) return Infinity;
   const isTime = /^\d{4}-\d\d-\d\dT.*(Z|[+-]\d\d:\d\d)$/.test(text);
-  const ms = isTime ? Date.parse(text) - Date.now() : durationOf('--deadline', text);
+  const ms = isTime ? Date.parse(text) - Date.now() : readDurationFlag('--deadline', text);
   if (ms > DEADLINE_MARGIN_MS) return ms;
   throw new UsageError(`--deadline must be more than ${DEADLINE_MARGIN_MS / 1000}s from now, not ${text}`, HELP);
 }

@@ -6,7 +6,7 @@ import { formatCount } from '../../../client/format.ts';
 import { claimResultsFolder } from '../../../client/results-folder.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { awaitedHere } from '../../../client/waiting-job.ts';
-import { distinctProblems, problemsOf } from '../../../pipelines/config/problem.ts';
+import { distinctProblems, configProblems } from '../../../pipelines/config/problem.ts';
 import {
   activatePipeline,
   cancelPipeline,
@@ -27,7 +27,7 @@ import { type Controller, startPipeline } from '../../../pipelines/start-pipelin
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import type { ConnectionOptions } from '../../flags/options.ts';
-import { groupIdOf, jobIdOf } from '../../flags/resolve-id.ts';
+import { resolveGroupId, resolveJobId } from '../../flags/resolve-id.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
@@ -64,7 +64,7 @@ export const pipeline: Action<typeof PIPELINE> = {
     try {
       planned = await planRun(project, { jobs: options.job, play: options.play });
     } catch (error) {
-      const errors = problemsOf(error);
+      const errors = configProblems(error);
       const note = formatProblems(errors, settings.warnings);
       return { value: { pipeline: null, errors }, note, exitCode: EXIT.failed };
     }
@@ -113,7 +113,7 @@ export const pipeline: Action<typeof PIPELINE> = {
   },
   async list(context, _, { project, ref, commit, status, startedBy, limit, ...options }) {
     const client = connect(context, options);
-    const job = startedBy === undefined ? undefined : await jobIdOf(client, startedBy);
+    const job = startedBy === undefined ? undefined : await resolveJobId(client, startedBy);
     const query = { project, ref, commit, status: status && [...status], job, limit };
     return listOfPipelines(await atLevel3('pipeline list', client.pipelines.list(query)));
   },
@@ -226,7 +226,7 @@ async function openRun(
 }
 
 async function pipelineIdOf(client: QuorateClient, id: string | undefined, directory = '.'): Promise<string> {
-  if (id !== undefined) return groupIdOf(client, id);
+  if (id !== undefined) return resolveGroupId(client, id);
   const last = await findLastPipeline(client, directory);
   if (last !== null) return last;
   throw new UsageError(

@@ -88,7 +88,7 @@ const OVERLAP_POLICIES: readonly Overlap[] = ['skip', 'bufferOne', 'cancelOther'
 
 const SCHEDULE_OPERANDS = { '<NAME>': 'name of the schedule' };
 
-const flags = { '--project <NAME>': 'project of the schedule, if several projects use its name' };
+const SCHEDULE_FLAGS = { '--project <NAME>': 'project of the schedule, if several projects use its name' };
 
 const TIME_FLAGS = defineFlags({
   '--cron <EXPRESSION>': 'cron expression with five fields, or six with seconds; or a name such as @daily',
@@ -126,19 +126,31 @@ export const SCHEDULE = defineCommand({
         '--limit <N>': { help: 'maximum number of schedules to list', parse: atLeastOne, default: 100 },
       },
     },
-    show: { description: 'show a schedule with its upcoming and recent firings', operands: SCHEDULE_OPERANDS, flags },
+    show: {
+      description: 'show a schedule with its upcoming and recent firings',
+      operands: SCHEDULE_OPERANDS,
+      flags: SCHEDULE_FLAGS,
+    },
     set: {
       description: 'change the given settings of a schedule; other settings are kept',
       operands: SCHEDULE_OPERANDS,
-      flags: { ...flags, ...TIME_FLAGS, '--file <FILE>': 'job spec in JSON; read from standard input if FILE is -' },
+      flags: {
+        ...SCHEDULE_FLAGS,
+        ...TIME_FLAGS,
+        '--file <FILE>': 'job spec in JSON; read from standard input if FILE is -',
+      },
     },
     pause: {
       description: 'stop firing a schedule until it is resumed; its jobs continue',
       operands: SCHEDULE_OPERANDS,
-      flags,
+      flags: SCHEDULE_FLAGS,
     },
-    resume: { description: 'resume a paused schedule from now on', operands: SCHEDULE_OPERANDS, flags },
-    trigger: { description: 'fire a schedule now and print the job ID', operands: SCHEDULE_OPERANDS, flags },
-    delete: { description: 'delete a schedule; its jobs are kept', operands: SCHEDULE_OPERANDS, flags },
+    resume: { description: 'resume a paused schedule from now on', operands: SCHEDULE_OPERANDS, flags: SCHEDULE_FLAGS },
+    trigger: {
+      description: 'fire a schedule now and print the job ID',
+      operands: SCHEDULE_OPERANDS,
+      flags: SCHEDULE_FLAGS,
+    },
+    delete: { description: 'delete a schedule; its jobs are kept', operands: SCHEDULE_OPERANDS, flags: SCHEDULE_FLAGS },
   },
 });

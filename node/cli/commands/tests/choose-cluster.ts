@@ -1,6 +1,6 @@
 import { connect as connectSocket } from 'node:net';
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import { addressesOf, connect } from '../../flags/connect.ts';
+import { nodeAddresses, connect } from '../../flags/connect.ts';
 import type { ConnectionOptions } from '../../flags/options.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 
@@ -16,7 +16,7 @@ export async function chooseCluster(context: CommandContext, options: PlaceOptio
   const { QUORATE_URL: url } = context.env;
   if (options.local || lacksAccess(context, options)) return null;
   const isNamed = options.url !== undefined || Boolean(url);
-  return isNamed || (await isListening(new URL(addressesOf(context, options).join())))
+  return isNamed || (await isListening(new URL(nodeAddresses(context, options).join())))
     ? connect(context, options)
     : null;
 }

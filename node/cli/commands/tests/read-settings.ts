@@ -6,7 +6,7 @@ import { qualifiedName, type Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Settings, TestRunSettings, WorkerSettings } from '../../../test-runs/settings/settings.ts';
 import type { OptionsOf } from '../../flags/define-command.ts';
-import { durationOf } from '../../flags/options.ts';
+import { readDurationFlag } from '../../flags/options.ts';
 import { variablesOf } from '../../flags/spec-from-flags.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import type { TEST } from './test-commands.ts';
@@ -100,8 +100,8 @@ async function overrideMarathonfile({ env }: CommandContext, options: TestOption
     ...(poolBy !== undefined && { poolBy }),
     ...(suite !== undefined && { suite }),
     ...(results !== undefined && { outputFolder: results }),
-    ...(batchTimeout !== undefined && { batchTimeoutMs: durationOf('--batch-timeout', batchTimeout) }),
-    ...(outputTimeout !== undefined && { outputTimeoutMs: durationOf('--output-timeout', outputTimeout) }),
+    ...(batchTimeout !== undefined && { batchTimeoutMs: readDurationFlag('--batch-timeout', batchTimeout) }),
+    ...(outputTimeout !== undefined && { outputTimeoutMs: readDurationFlag('--output-timeout', outputTimeout) }),
   };
 }
 

@@ -41,7 +41,15 @@ export const tests: Action<typeof TESTS> = {
     const page = await connect(context, options).testRuns.list({ project, suite, branch, job, pipeline, limit });
     return pageResult(page, {
       heading: ['TEST RUN', 'STATE', 'STARTED', 'TOOK', 'CASES', 'BRANCH', 'SUITE'],
-      rowOf: (run) => [run.id, run.state, run.startedAt, durationOf(run), countsOf(run), run.branch ?? '', run.suite],
+      rowOf: (run) => [
+        run.id,
+        run.state,
+        run.startedAt,
+        formatRunTime(run),
+        formatVerdicts(run),
+        run.branch ?? '',
+        run.suite,
+      ],
       optional: ['STARTED', 'BRANCH', 'TOOK'],
     });
   },
@@ -55,9 +63,12 @@ export const tests: Action<typeof TESTS> = {
         await writeWhole(path, await client.testRuns.file(id, name));
       }
     }
-    const { cases, hasMore } = await casesOf(client, id, options);
+    const { cases, hasMore } = await readCases(client, id, options);
     const more = hasMore ? ['', 'There are more cases: raise --limit.'] : [];
-    return { value: { ...run, cases, hasMore }, text: [describe(run), ...cases.flatMap(linesOf), ...more].join('\n') };
+    return {
+      value: { ...run, cases, hasMore },
+      text: [describeRun(run), ...cases.flatMap(caseLines), ...more].join('\n'),
+    };
   },
   async cancel(context, { id }, options) {
     const run = await connect(context, options).testRuns.cancel(id);
@@ -65,7 +76,7 @@ export const tests: Action<typeof TESTS> = {
   },
   flaky: (context, _, options) =>
     withHistory(context, options, (history) =>
-      tableOf(flakyTests(history), options, {
+      limitedTable(flakyTests(history), options, {
         heading: ['FAILED ATTEMPTS', 'FLAKY RUNS', 'LAST RUN', 'TEST'],
         rowOf: (one) => [
           `${one.failures} of ${one.attempts}`,
@@ -78,7 +89,7 @@ export const tests: Action<typeof TESTS> = {
     ),
   slowest: (context, _, options) =>
     withHistory(context, options, (history) =>
-      tableOf(slowestTests(history), options, {
+      limitedTable(slowestTests(history), options, {
         heading: ['MEDIAN', 'P90', 'RUNS', 'LAST RUN', 'TEST'],
         rowOf: (one) => [
           formatDuration(one.medianMs),
@@ -95,7 +106,7 @@ export const tests: Action<typeof TESTS> = {
       const items = resultsOfTest(history, wanted);
       if (items.length === 0)
         return reportNone(context, `no test in the history is named ${wanted}`, 'try a part of its name');
-      return tableOf(items, options, {
+      return limitedTable(items, options, {
         heading: ['RUN', 'RESULT', 'DURATION', 'TEST'],
         rowOf: ({ name, at, pool, passed, ms }) => [
           at,
@@ -117,7 +128,7 @@ export const tests: Action<typeof TESTS> = {
   },
 };
 
-async function casesOf(
+async function readCases(
   { testRuns }: QuorateClient,
   id: string,
   { all, search, limit = DEFAULT_CASES }: OptionsOf<typeof TESTS.subcommands.show>,
@@ -134,12 +145,12 @@ async function casesOf(
   return { cases, hasMore: cursor !== undefined };
 }
 
-function describe(run: TestRunView): string {
+function describeRun(run: TestRunView): string {
   return fields([
     ['test run', run.id],
     ['state', run.cancelledBy === null ? run.state : `${run.state}, cancelled by ${run.cancelledBy}`],
     ['problem', run.problem],
-    ['cases', countsOf(run)],
+    ['cases', formatVerdicts(run)],
     ['open tests', run.openTests ? String(run.openTests) : null],
     ['project', run.project],
     ['suite', run.suite],
@@ -149,25 +160,25 @@ function describe(run: TestRunView): string {
     ['pipeline', run.pipeline],
     ['workers', run.group && `quorate jobs --group ${run.group}`],
     ['started', run.startedAt],
-    ['took', durationOf(run)],
+    ['took', formatRunTime(run)],
     ['reports', run.reports.join(', ') || null],
   ]);
 }
 
 /** The verdict and title of a case, with the output of its first failure. */
-function linesOf(one: TestCaseView): readonly string[] {
+function caseLines(one: TestCaseView): readonly string[] {
   const failure = one.attempts.find(({ status }) => status === 'failed');
   const title = `${VERDICT_WORDS[one.verdict]}: ${plain(titleOf(one))}`;
   const details = (failure?.output ?? failure?.message ?? '').trimEnd();
   return details === '' ? [title] : ['', title, ...details.split('\n').map((line) => `    ${plain(line)}`)];
 }
 
-function countsOf({ counts }: TestRunView): string {
+function formatVerdicts({ counts }: TestRunView): string {
   const found = VERDICTS.filter((verdict) => counts[verdict] > 0);
   return found.map((verdict) => `${counts[verdict]} ${VERDICT_WORDS[verdict]}`).join(', ') || 'none';
 }
 
-function durationOf({ durationMs, startedAt }: TestRunView): string {
+function formatRunTime({ durationMs, startedAt }: TestRunView): string {
   return formatDuration(durationMs ?? Math.max(0, Date.now() - Date.parse(startedAt)));
 }
 
@@ -192,7 +203,7 @@ async function withHistory(
   return reportNone(context, `there is no history of ${description}`, next);
 }
 
-function tableOf<Item>(items: readonly Item[], options: QueryOptions, layout: TableLayout<Item>): Result {
+function limitedTable<Item>(items: readonly Item[], options: QueryOptions, layout: TableLayout<Item>): Result {
   const limit = options.limit ?? (options.json ? Infinity : DEFAULT_ROWS);
   return pageResult({ items: items.slice(0, limit), nextCursor: items.length > limit ? `${limit}` : null }, layout);
 }

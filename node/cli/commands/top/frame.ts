@@ -35,25 +35,25 @@ const WARNINGS = 2;
 
 /** Renders a frame within the given rows and columns; what does not fit is cut. */
 export function renderFrame(snapshot: Snapshot, { columns, rows, sort }: FrameOptions): Line[] {
-  const head = headOf(snapshot);
+  const head = headLines(snapshot);
   const blocks = [
     membersBlock(snapshot, columns),
     runnersBlock(snapshot, columns, sort),
     queuesBlock(snapshot, columns, sort),
   ];
-  const present = blocks.filter((block) => block !== null);
+  const present = blocks.filter((tableBlock) => tableBlock !== null);
   const body = fitBlocks(present, rows === null ? null : Math.max(0, rows - head.length));
   return [...head, ...body].slice(0, rows ?? undefined).map(({ text, style }) => ({ text: cut(text, columns), style }));
 }
 
-function headOf({ at, cluster, stats, rates }: Snapshot): Line[] {
+function headLines({ at, cluster, stats, rates }: Snapshot): Line[] {
   const { jobs, totals, oldestQueued } = stats;
   const ended = FINAL_STATES.filter((state) => totals.ended[state] > 0).map(
     (state) => `${count(totals.ended[state])} ${state}`,
   );
   const warnings = cluster?.warnings ?? [];
   return [
-    { text: titleOf(at, cluster), style: 'bold' },
+    { text: formatTitle(at, cluster), style: 'bold' },
     line(
       `jobs    ${count(jobs.waiting)} waiting, ${count(jobs.queued)} queued, ${count(jobs.assigned)} assigned, ${count(jobs.running)} running`,
     ),
@@ -66,7 +66,7 @@ function headOf({ at, cluster, stats, rates }: Snapshot): Line[] {
   ];
 }
 
-function titleOf(at: string, cluster: Snapshot['cluster']): string {
+function formatTitle(at: string, cluster: Snapshot['cluster']): string {
   const time = at.slice(11, 19);
   if (cluster === null) return `quorate  ${time}`;
   const { clusterId, leader, term, commitIndex } = cluster;
@@ -93,7 +93,7 @@ function membersBlock({ at, cluster }: Snapshot, columns: number): Block | null 
   if (cluster === null) return null;
   const now = Date.parse(at);
   const rows = cluster.members.map((member) => memberCells(member, cluster.leader, now));
-  return block(MEMBER_HEADING, rows, columns, (i) => (cluster.members[i]?.health === 'alive' ? 'plain' : 'red'));
+  return tableBlock(MEMBER_HEADING, rows, columns, (i) => (cluster.members[i]?.health === 'alive' ? 'plain' : 'red'));
 }
 
 function memberCells(member: MemberView, leader: string | null, now: number): readonly string[] {
@@ -121,10 +121,10 @@ function runnersBlock({ runners }: Snapshot, columns: number, sort: Sort): Block
     (a, b) => (sort === 'busiest' ? b.running.length - a.running.length : 0) || byText(a.id, b.id),
   );
   const styles = { ready: 'plain', paused: 'red', stopped: 'yellow', draining: 'yellow', lost: 'red' } as const;
-  return block(RUNNER_HEADING, sorted.map(runnerCells), columns, (i) => styles[stateOf(sorted[i])]);
+  return tableBlock(RUNNER_HEADING, sorted.map(runnerCells), columns, (i) => styles[shownState(sorted[i])]);
 }
 
-function stateOf(runner: RunnerView | undefined): RunnerView['state'] | 'paused' | 'stopped' {
+function shownState(runner: RunnerView | undefined): RunnerView['state'] | 'paused' | 'stopped' {
   if (runner === undefined) return 'ready';
   if (runner.stopped !== undefined) return 'stopped';
   return runner.state === 'ready' && runner.paused !== undefined ? 'paused' : runner.state;
@@ -137,7 +137,7 @@ function runnerCells(runner: RunnerView): readonly string[] {
   const memory = total.memory - free.memory;
   return [
     shortId(id),
-    stateOf(runner),
+    shownState(runner),
     String(running.length),
     isCounted ? `${bar(cpu, total.cpu)} ${trim(cpu)}/${trim(total.cpu)}` : '',
     isCounted ? `${bar(memory, total.memory)} ${formatSize(Math.max(0, memory))}/${formatSize(total.memory)}` : '',
@@ -151,7 +151,7 @@ const QUEUE_HEADING = ['QUEUE', 'STATE', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE']
 function queuesBlock({ queues }: Snapshot, columns: number, sort: Sort): Block {
   const work = ({ queued, running }: QueueView): number => queued + running;
   const sorted = queues.toSorted((a, b) => (sort === 'busiest' ? work(b) - work(a) : 0) || byText(a.name, b.name));
-  return block(QUEUE_HEADING, sorted.map(queueCells), columns, (i) =>
+  return tableBlock(QUEUE_HEADING, sorted.map(queueCells), columns, (i) =>
     sorted[i]?.paused === true ? 'yellow' : 'plain',
   );
 }
@@ -161,7 +161,7 @@ function queueCells({ name, paused, weight, queued, running, share }: QueueView)
   return [cut(plain(name), NAME_WIDTH), state, String(weight), count(queued), count(running), formatShare(share)];
 }
 
-function block(
+function tableBlock(
   heading: readonly string[],
   cells: readonly (readonly string[])[],
   columns: number,
@@ -199,19 +199,19 @@ function line(text: string): Line {
 }
 
 /** The empty line before a block, and its heading. */
-const OVERHEAD = 2;
+const BLOCK_OVERHEAD = 2;
 
 /**
  * Stacks blocks in the available rows. Each gets an equal share, and what one does not need goes to the others. The last
  * line of a truncated block says how many rows were omitted.
  */
 function fitBlocks(blocks: readonly Block[], rows: number | null): Line[] {
-  const wanted = blocks.map((block) => Math.max(1, block.rows.length) + OVERHEAD);
-  const given = rows === null ? wanted : divide(wanted, rows);
-  return blocks.flatMap((block, i) => fitted(block, given[i] ?? 0));
+  const wanted = blocks.map((tableBlock) => Math.max(1, tableBlock.rows.length) + BLOCK_OVERHEAD);
+  const given = rows === null ? wanted : divideRows(wanted, rows);
+  return blocks.flatMap((tableBlock, i) => fitBlock(tableBlock, given[i] ?? 0));
 }
 
-function divide(wanted: readonly number[], rows: number): readonly number[] {
+function divideRows(wanted: readonly number[], rows: number): readonly number[] {
   const given = wanted.map(() => 0);
   let left = rows;
   while (left > 0) {
@@ -227,9 +227,9 @@ function divide(wanted: readonly number[], rows: number): readonly number[] {
   return given;
 }
 
-function fitted({ heading, rows }: Block, room: number): Line[] {
-  if (room <= OVERHEAD) return [];
-  const shown = rows.length + OVERHEAD <= room ? rows : rows.slice(0, room - OVERHEAD - 1);
+function fitBlock({ heading, rows }: Block, room: number): Line[] {
+  if (room <= BLOCK_OVERHEAD) return [];
+  const shown = rows.length + BLOCK_OVERHEAD <= room ? rows : rows.slice(0, room - BLOCK_OVERHEAD - 1);
   const rest = rows.length - shown.length;
   return [
     { text: '', style: 'plain' },

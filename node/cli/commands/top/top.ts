@@ -3,7 +3,7 @@ import { ApiError, isClientError } from '../../../../src/client/http/client-erro
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { durationOf } from '../../flags/options.ts';
+import { readDurationFlag } from '../../flags/options.ts';
 import type { StopSignal } from '../../terminal/command-context.ts';
 import { interruptExitCode } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
@@ -20,7 +20,7 @@ const PLAIN_COLUMNS = 120;
 const SMALL_TERMINAL = { columns: 80, rows: 24 } as const;
 
 export const top: Action<typeof TOP> = async (context, _, options) => {
-  const intervalMs = durationOf('--interval', options.interval);
+  const intervalMs = readDurationFlag('--interval', options.interval);
   if (intervalMs < MIN_INTERVAL_MS) throw new UsageError(`--interval must be at least ${MIN_INTERVAL_MS}ms`);
   const mode = options.once ? 'once' : context.format === 'json' ? 'stream' : 'live';
   if (mode === 'live' && !context.stdout.isTerminal) {

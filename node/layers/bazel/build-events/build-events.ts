@@ -94,7 +94,7 @@ class BuildEvents {
     call: Call,
   ): AsyncGenerator<Acknowledgement, void> {
     const batches = inBatches(requests, {
-      sizeOf: ({ orderedBuildEvent }) => payloadOf(orderedBuildEvent)?.length ?? 0,
+      sizeOf: ({ orderedBuildEvent }) => bazelPayload(orderedBuildEvent)?.length ?? 0,
       maxSize: GRPC_LIMITS.eventBatchBytes,
       waitMs: GRPC_LIMITS.eventBatchMs,
       isLast: ({ orderedBuildEvent }) => orderedBuildEvent?.event?.event.case === 'componentStreamFinished',
@@ -105,7 +105,11 @@ class BuildEvents {
     for await (const batch of batches) {
       const events = batch.map(({ orderedBuildEvent }) => expectEvent(orderedBuildEvent));
       projectId ??= batch[0]?.projectId ?? '';
-      await this.#keep({ id: idOf(events), project: projectOf(projectId), identity: call.identity }, events, call);
+      await this.#keep(
+        { id: commonInvocationId(events), project: checkProject(projectId), identity: call.identity },
+        events,
+        call,
+      );
       for (const { streamId, sequenceNumber } of events) yield { streamId, sequenceNumber };
     }
   }
@@ -116,12 +120,12 @@ class BuildEvents {
     const at = event?.eventTime === undefined ? null : timestampMs(event.eventTime);
     const kind = event?.event.case;
     if (at === null || (kind !== 'invocationAttemptStarted' && kind !== 'invocationAttemptFinished')) return;
-    const source = { id: checkId(streamId?.invocationId ?? ''), project: projectOf(projectId), identity };
+    const source = { id: checkId(streamId?.invocationId ?? ''), project: checkProject(projectId), identity };
     await this.#note(source, async (known) => {
       const isNew = kind === 'invocationAttemptStarted' ? known === null : known?.finishedAt === null;
       if (!isNew) return null;
       return {
-        events: eventsOf(known),
+        events: keptEvents(known),
         facts: kind === 'invocationAttemptStarted' ? { startedAt: at } : { finishedAt: at },
       };
     });
@@ -129,12 +133,12 @@ class BuildEvents {
 
   async #keep(source: Source, events: readonly OrderedBuildEvent[], { metadata }: Call): Promise<void> {
     await this.#note(source, async (known) => {
-      const { last, packs: blobs } = eventsOf(known);
+      const { last, packs: blobs } = keptEvents(known);
       const fresh = events.filter(({ sequenceNumber }) => Number(sequenceNumber) > last);
       if (fresh.length === 0) return null;
       expectNoGap(fresh, last);
       const payloads = fresh
-        .flatMap((event) => payloadOf(event) ?? [])
+        .flatMap((event) => bazelPayload(event) ?? [])
         .map((payload) => withoutToken(this.#harmless(payload) ?? throwMalformed(), metadata));
       const facts: InvocationFacts = Object.assign({}, ...payloads.map(factsOfEvent));
       const bytes = delimited(payloads);
@@ -160,7 +164,12 @@ class BuildEvents {
       const update = await change(known);
       if (update === null) return;
       try {
-        return await this.#parts.core.noteInvocation(identity, { id, project, after: eventsOf(known).last, ...update });
+        return await this.#parts.core.noteInvocation(identity, {
+          id,
+          project,
+          after: keptEvents(known).last,
+          ...update,
+        });
       } catch (error) {
         if (!(error instanceof Rejection) || error.code !== 'conflict' || tried === TRIES) throw error;
       }
@@ -168,7 +177,7 @@ class BuildEvents {
   }
 }
 
-function eventsOf(known: InvocationView | null): KeptEvents {
+function keptEvents(known: InvocationView | null): KeptEvents {
   if (known === null) return NO_EVENTS;
   const blobs = known.events.blobs.map(({ hash, size }): EventBlob => ({ blob: `sha256:${hash}`, bytes: size }));
   return { last: known.events.count, packs: blobs };
@@ -190,7 +199,7 @@ function expectNoGap(events: readonly OrderedBuildEvent[], last: number): void {
 }
 
 /** All events of one call belong to the same invocation. */
-function idOf(events: readonly OrderedBuildEvent[]): string {
+function commonInvocationId(events: readonly OrderedBuildEvent[]): string {
   const [id = '', ...others] = new Set(events.map(({ streamId }) => streamId?.invocationId ?? ''));
   if (others.length === 0) return checkId(id);
   throw new Rejection('invalidRequest', 'the events of one call must belong to one invocation', {
@@ -206,13 +215,13 @@ function checkId(id: string): string {
 }
 
 /** Any text is accepted that a name can have: builds pass the `--project_id` that they had for other servers. */
-function projectOf(projectId: string): string {
+function checkProject(projectId: string): string {
   checkInput(namedProject, { project_id: projectId });
   return projectId === '' ? DEFAULT_NAME : projectId;
 }
 
 /** Null for events about the stream itself. */
-function payloadOf(event: OrderedBuildEvent | undefined): Uint8Array | null {
+function bazelPayload(event: OrderedBuildEvent | undefined): Uint8Array | null {
   const content = event?.event?.event;
   return content?.case === 'bazelEvent' ? content.value.value : null;
 }

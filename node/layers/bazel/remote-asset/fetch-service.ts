@@ -12,7 +12,7 @@ import type { Handlers } from '../../grpc/service.ts';
 import { CallStatus, status, statusOf } from '../../grpc/status.ts';
 import { Fetch } from '../protocol/gen/build/bazel/remote/asset/v1/remote_asset_pb.js';
 import { type Checksum, checksumOf, formatChecksum } from '../translation/checksum.ts';
-import { functionOf, messageOf, valueOf } from '../translation/digests.ts';
+import { readDigestFunction, toDigestMessage, toFunctionValue } from '../translation/digests.ts';
 import { requestHeaders } from '../translation/request-headers.ts';
 import { WebFiles } from './web-files.ts';
 
@@ -29,25 +29,25 @@ export function fetchService(dependencies: FetchDependencies): ServiceRegistrati
     service: Fetch,
     scopes: { fetchBlob: 'blobs:write' },
     projects: { fetchBlob: 'instanceName' },
-    handlers: handlersOf(dependencies),
+    handlers: fetchHandlers(dependencies),
   });
 }
 
 /** Downloads files into blobs. A file that is already stored is not requested again. */
-function handlersOf({ host, hosts }: FetchDependencies): Handlers<typeof Fetch.method> {
+function fetchHandlers({ host, hosts }: FetchDependencies): Handlers<typeof Fetch.method> {
   const [web, files] = [new WebFiles(hosts), new FetchedFiles(host)];
   return {
     async fetchBlob({ instanceName, qualifiers, digestFunction, timeout, ...request }, { signal, identity }) {
       if (hosts.length === 0) throw new Rejection('notSupported', 'this node does not fetch files: see --allow-fetch');
-      const by = functionOf(digestFunction);
+      const by = readDigestFunction(digestFunction);
       const wanted = { instance: instanceName, checksum: checksumOf(qualifiers, by), by };
       const uris = request.uris.slice(0, GRPC_LIMITS.fetchUris);
       const headers = requestHeaders(uris, qualifiers);
       const found = (uri: string, digest: Digest) => ({
         uri,
         qualifiers,
-        blobDigest: messageOf(digest),
-        digestFunction: valueOf(by),
+        blobDigest: toDigestMessage(digest),
+        digestFunction: toFunctionValue(by),
         status: { code: status.OK },
       });
       const known = await files.find(wanted);

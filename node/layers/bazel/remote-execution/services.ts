@@ -18,7 +18,7 @@ import {
 import { ByteStream } from '../protocol/gen/google/bytestream/bytestream_pb.js';
 import { Operations } from '../protocol/gen/google/longrunning/operations_pb.js';
 import { DIGEST_VALUES } from '../translation/digests.ts';
-import { instanceOf, parseLogStream } from '../translation/resource-name.ts';
+import { readInstanceName, parseLogStream } from '../translation/resource-name.ts';
 import { actionCacheService } from './action-cache/action-cache-service.ts';
 import { ResultCache } from './action-cache/result-cache.ts';
 import { blobsService } from './cas/blobs-service.ts';
@@ -112,7 +112,7 @@ function subjectOfOperation({ name }: { readonly name: string }): Subject {
 function subjectOfResource({ resourceName }: { readonly resourceName: string }): Subject | null {
   if (resourceName === '') return null;
   const log = parseLogStream(resourceName);
-  return log === null ? { kind: 'instance', name: instanceOf(resourceName) } : { kind: 'job', id: log.job };
+  return log === null ? { kind: 'instance', name: readInstanceName(resourceName) } : { kind: 'job', id: log.job };
 }
 
 /** The capabilities of this cluster. */

@@ -16,7 +16,7 @@ export const DIGEST_VALUES: readonly Value[] = FILE_FUNCTIONS.map((name) => VALU
  * equally long.
  * @throws Rejection `notSupported`
  */
-export function functionOf(value: Value): DigestFunction {
+export function readDigestFunction(value: Value): DigestFunction {
   if (value === Value.UNKNOWN) return 'sha256';
   const found = FILE_FUNCTIONS.find((name) => VALUE_OF[name] === value);
   if (found !== undefined) return found;
@@ -26,7 +26,7 @@ export function functionOf(value: Value): DigestFunction {
   );
 }
 
-export function valueOf(digestFunction: DigestFunction): Value {
+export function toFunctionValue(digestFunction: DigestFunction): Value {
   return VALUE_OF[digestFunction];
 }
 
@@ -34,7 +34,7 @@ export function valueOf(digestFunction: DigestFunction): Value {
  * @param what the field name for error messages
  * @throws Rejection `invalidRequest` when the digest is missing or invalid
  */
-export function digestOf(message: DigestMessage | undefined, digestFunction: DigestFunction, what: string): Digest {
+export function readDigest(message: DigestMessage | undefined, digestFunction: DigestFunction, what: string): Digest {
   if (message === undefined) throw new Rejection('invalidRequest', `${what} is missing`, { field: what });
   const size = Number(message.sizeBytes);
   if (!Number.isSafeInteger(size) || size < 0) {
@@ -43,6 +43,6 @@ export function digestOf(message: DigestMessage | undefined, digestFunction: Dig
   return { ...blobName(digestFunction, message.hash), size };
 }
 
-export function messageOf({ hash, size }: Digest): { readonly hash: string; readonly sizeBytes: bigint } {
+export function toDigestMessage({ hash, size }: Digest): { readonly hash: string; readonly sizeBytes: bigint } {
   return { hash, sizeBytes: BigInt(size) };
 }

@@ -45,7 +45,7 @@ export function parseUploadResource(name: string): UploadResource {
 }
 
 /** The instance in a name of either form. @throws Rejection `invalidRequest` */
-export function instanceOf(name: string): string {
+export function readInstanceName(name: string): string {
   return splitName(name).instance;
 }
 

@@ -19,8 +19,12 @@ type Blobs = Pick<BlobStore, 'open'>;
 const ZIP_TIME = { mtime: new Date(Date.UTC(1980, 0, 1)), forceDosTimestamp: true };
 
 /** What belongs to an artifact of a job's outputs, relative to the project's folder. */
-export async function entriesOf(blobs: Blobs, rootDigest: string, plan: ArtifactPlan): Promise<readonly TreeEntry[]> {
-  const select = 'folder' in plan ? selectorOf(`${plan.folder}/`) : earlierSelector(plan);
+export async function selectEntries(
+  blobs: Blobs,
+  rootDigest: string,
+  plan: ArtifactPlan,
+): Promise<readonly TreeEntry[]> {
+  const select = 'folder' in plan ? folderSelector(`${plan.folder}/`) : earlierSelector(plan);
   const hasFolders = 'folder' in plan && plan.format === 'zip';
   const found = new Map<string, TreeEntry>();
   let bytes = 0;
@@ -42,31 +46,31 @@ export async function entriesOf(blobs: Blobs, rootDigest: string, plan: Artifact
   return [...found.values()];
 }
 
-function selectorOf(prefix: string): (path: string) => string | null {
+function folderSelector(prefix: string): (path: string) => string | null {
   return (path) => (path.startsWith(prefix) ? path.slice(prefix.length) : null);
 }
 
 /** The body of the request that uploads an artifact, made while it is sent. */
-export function uploadOf(blobs: Blobs, plan: ArtifactPlan, entries: readonly TreeEntry[]) {
+export function buildUpload(blobs: Blobs, plan: ArtifactPlan, entries: readonly TreeEntry[]) {
   const boundary = randomUUID();
   const isZip = plan.format === 'zip';
   const extension = isZip ? 'zip' : plan.format === 'gzip' ? 'gz' : 'raw';
   const filename = `${plan.name.replaceAll(/[^\w.-]/g, '_') || 'artifacts'}.${extension}`;
-  const content = isZip ? writeZip(zipEntriesOf(blobs, entries), ZIP_TIME) : filesOf(blobs, entries, plan.format);
+  const content = isZip ? writeZip(toZipEntries(blobs, entries), ZIP_TIME) : concatFiles(blobs, entries, plan.format);
   return {
     contentType: `multipart/form-data; boundary=${boundary}`,
-    body: partOf(boundary, filename, content),
+    body: formPart(boundary, filename, content),
   };
 }
 
-async function* partOf(boundary: string, filename: string, content: AsyncIterable<Uint8Array>) {
+async function* formPart(boundary: string, filename: string, content: AsyncIterable<Uint8Array>) {
   const head = `content-disposition: form-data; name="file"; filename="${filename}"`;
   yield Buffer.from(`--${boundary}\r\n${head}\r\ncontent-type: application/octet-stream\r\n\r\n`);
   yield* content;
   yield Buffer.from(`\r\n--${boundary}--\r\n`);
 }
 
-function* zipEntriesOf(blobs: Blobs, entries: readonly TreeEntry[]): Generator<ZipEntry, void> {
+function* toZipEntries(blobs: Blobs, entries: readonly TreeEntry[]): Generator<ZipEntry, void> {
   for (const entry of entries) {
     const { path } = entry;
     if (entry.kind === 'symlink') {
@@ -81,7 +85,11 @@ function* zipEntriesOf(blobs: Blobs, entries: readonly TreeEntry[]): Generator<Z
 }
 
 /** Several reports are sent as one: the parts of a gzip file can follow each other. */
-async function* filesOf(blobs: Blobs, entries: readonly TreeEntry[], format: string): AsyncGenerator<Uint8Array, void> {
+async function* concatFiles(
+  blobs: Blobs,
+  entries: readonly TreeEntry[],
+  format: string,
+): AsyncGenerator<Uint8Array, void> {
   for (const entry of entries) {
     if (entry.kind !== 'file') continue;
     const stream = await readFile(blobs, entry.digest);
@@ -105,8 +113,8 @@ interface EarlierSelection {
 
 /** Returns a function from a path in the job's outputs to that in the artifact, or to null. */
 function earlierSelector({ paths, exclude, untracked }: EarlierSelection): (path: string) => string | null {
-  const isWanted = paths.includes('') ? () => true : matcherOf(paths);
-  const isExcluded = matcherOf(exclude);
+  const isWanted = paths.includes('') ? () => true : pathMatcher(paths);
+  const isExcluded = pathMatcher(exclude);
   return (whole) => {
     const [, folder, path = ''] = /^(build|untracked)\/(.*)$/s.exec(whole) ?? [];
     const belongs = folder === 'build' ? isWanted(path) : folder === 'untracked' && untracked;
@@ -115,7 +123,7 @@ function earlierSelector({ paths, exclude, untracked }: EarlierSelection): (path
 }
 
 /** A pattern that matches a folder stands for all that is in it. */
-function matcherOf(patterns: readonly string[]): (path: string) => boolean {
+function pathMatcher(patterns: readonly string[]): (path: string) => boolean {
   const all = patterns.flatMap((pattern) => pathPattern(pattern) ?? []);
   return (path) => {
     for (let end = path.length; end > 0; end = path.lastIndexOf('/', end - 1)) {

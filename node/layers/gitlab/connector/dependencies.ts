@@ -114,12 +114,12 @@ async function unpack(file: string, budget: DownloadBudget, { blobs }: DownloadO
 }
 
 /** Bytes between two checks of the free disk space, which other writers use too. */
-const STEP_BYTES = 16 * 1024 * 1024;
+const ROOM_CHECK_BYTES = 16 * 1024 * 1024;
 
 /** Whether a file can be written there without taking the space that is reserved for the consensus log. */
 export function hasRoom(folder: string): boolean {
   const room = roomNow(folder);
-  return room.free - STEP_BYTES > reserveOf(room, BLOB_LIMITS);
+  return room.free - ROOM_CHECK_BYTES > reserveOf(room, BLOB_LIMITS);
 }
 
 /** What all artifacts that one job gets may have together. */
@@ -136,12 +136,12 @@ class DownloadBudget {
 
   /** Passes on an archive while it arrives. @throws Rejection; GitlabUnavailable when the disk has no room now */
   async *archive(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
-    let unchecked = STEP_BYTES;
+    let unchecked = ROOM_CHECK_BYTES;
     for await (const bytes of source) {
       this.#archiveBytes += bytes.length;
       this.#expect(this.#archiveBytes);
       unchecked += bytes.length;
-      if (unchecked >= STEP_BYTES) {
+      if (unchecked >= ROOM_CHECK_BYTES) {
         if (!this.#hasRoom()) throw new GitlabUnavailable('the disk of this node has no room for the artifacts');
         unchecked = 0;
       }

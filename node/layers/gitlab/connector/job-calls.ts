@@ -160,39 +160,39 @@ export class JobCalls {
 }
 
 /** How a job ended, in GitLab's words. */
-export type Result = Pick<JobUpdate, 'failure_reason' | 'exit_code'> & {
+export type GitlabResult = Pick<JobUpdate, 'failure_reason' | 'exit_code'> & {
   readonly state: 'success' | 'failed';
   /** The last line of the log. */
   readonly message: string;
 };
 
-export const CANCELLED: Result = {
+export const CANCELLED: GitlabResult = {
   state: 'failed',
   failure_reason: 'job_canceled',
   message: 'Job failed: it was cancelled',
 };
 
-export const SCRIPT_TIMEOUT: Result = {
+export const SCRIPT_TIMEOUT: GitlabResult = {
   state: 'failed',
   failure_reason: 'job_execution_timeout',
   message: 'Job failed: its script ran longer than RUNNER_SCRIPT_TIMEOUT',
 };
 
-export function refused(why: string): Result {
+export function refused(why: string): GitlabResult {
   return { state: 'failed', failure_reason: 'runner_system_failure', message: `Job failed: ${why}` };
 }
 
 /** @param reasons the failure reasons that the server supports; empty if it does not list them */
-export function withKnownReason(result: Result, reasons: readonly string[]): Result {
+export function withKnownReason(result: GitlabResult, reasons: readonly string[]): GitlabResult {
   const { failure_reason: reason } = result;
   const isKnown = reason === undefined || reasons.length === 0 || reasons.includes(reason);
   return isKnown ? result : { ...result, failure_reason: 'unknown_failure' };
 }
 
-export function resultOf({ state, exitCode, signal, reason }: JobView): Result {
+export function toGitlabResult({ state, exitCode, signal, reason }: JobView): GitlabResult {
   if (state === 'succeeded') return { state: 'success', message: 'Job succeeded' };
   const code = exitCode === null ? {} : { exit_code: exitCode };
-  const failed = (why: string, message: string): Result => ({
+  const failed = (why: string, message: string): GitlabResult => ({
     state: 'failed',
     failure_reason: why,
     message: `Job failed: ${message}`,

@@ -7,7 +7,7 @@ import type { Command } from '../../../../src/state/proposal.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { WorkContext } from '../../../server/layer-port.ts';
 import { throwIfRefused } from '../../../server/replica/state-access.ts';
-import { type ArtifactPlan, entriesOf, uploadOf } from './artifacts.ts';
+import { type ArtifactPlan, selectEntries, buildUpload } from './artifacts.ts';
 import { fetchDependencies, hasRoom } from './dependencies.ts';
 import { GitlabClient } from './gitlab-client.ts';
 import {
@@ -16,8 +16,8 @@ import {
   JobGone,
   type JobHandle,
   refused,
-  type Result,
-  resultOf,
+  type GitlabResult,
+  toGitlabResult,
   SCRIPT_TIMEOUT,
   withKnownReason,
 } from './job-calls.ts';
@@ -122,7 +122,7 @@ export class JobReport {
   }
 
   /** @returns why the cluster cannot run the job, if that is so */
-  async #submit(stored: unknown, calls: JobCalls): Promise<JobFacts | Result> {
+  async #submit(stored: unknown, calls: JobCalls): Promise<JobFacts | GitlabResult> {
     const { sealer, blobs, folder, replica } = this.#context;
     const { job: id, connection, id: gitlabId } = this.#job;
     const { ca } = this.#connection;
@@ -164,15 +164,15 @@ export class JobReport {
     }
   }
 
-  async #resultOf({ artifacts, reasons, hasScriptTimeout }: JobFacts, calls: JobCalls): Promise<Result> {
+  async #resultOf({ artifacts, reasons, hasScriptTimeout }: JobFacts, calls: JobCalls): Promise<GitlabResult> {
     const job = await readJobView(this.#context.core, this.#job.job);
-    const result = hasScriptTimeout && job.exitCode === SCRIPT_TIMED_OUT ? SCRIPT_TIMEOUT : resultOf(job);
+    const result = hasScriptTimeout && job.exitCode === SCRIPT_TIMED_OUT ? SCRIPT_TIMEOUT : toGitlabResult(job);
     const left = job.attempts.at(-1)?.outputs?.rootDigest ?? null;
     const isWanted = ({ when }: ArtifactPlan): boolean =>
       when === 'always' || (when === 'on_success') === (result.state === 'success');
     let problem: string | null = null;
     for (const plan of artifacts.filter(isWanted)) problem ??= await this.#upload(plan, left, calls);
-    const final: Result =
+    const final: GitlabResult =
       problem === null || result.state === 'failed'
         ? result
         : { state: 'failed', failure_reason: 'script_failure', exit_code: 1, message: `Job failed: ${problem}` };
@@ -183,7 +183,7 @@ export class JobReport {
   async #upload(plan: ArtifactPlan, left: string | null, calls: JobCalls): Promise<string | null> {
     const { blobs } = this.#context;
     try {
-      const entries = left === null ? [] : await entriesOf(blobs, left, plan);
+      const entries = left === null ? [] : await selectEntries(blobs, left, plan);
       // The script has warned about each path without files.
       if (entries.length === 0) return null;
       const query = {
@@ -191,7 +191,7 @@ export class JobReport {
         artifact_format: plan.format,
         ...(plan.expireIn !== '' && { expire_in: plan.expireIn }),
       };
-      const problem = await calls.upload(query, () => uploadOf(blobs, plan, entries), ARTIFACT_TRIES);
+      const problem = await calls.upload(query, () => buildUpload(blobs, plan, entries), ARTIFACT_TRIES);
       return problem === null ? null : `the artifacts cannot be uploaded: ${problem}`;
     } catch (error) {
       return `the artifacts cannot be uploaded: ${this.#reasonOf(error)}`;

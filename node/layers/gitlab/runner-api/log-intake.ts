@@ -27,11 +27,11 @@ const MAX_ATTEMPTS = 10_000;
 export class LogIntake {
   readonly #received = createLru<string, Received>(MAX_ATTEMPTS);
   readonly #uploads = createLru<string, true>(MAX_ATTEMPTS);
-  readonly #locks = new KeyedLock(keyOf);
+  readonly #locks = new KeyedLock(intakeKey);
 
   get(attempt: ReportedAttempt): Received {
     const reading = attempt.format === 'framed' ? FRAMED_BEGINNING : BEGINNING;
-    return this.#received.peek(keyOf(attempt)) ?? { size: 0, crc: 0, reading, tail: '' };
+    return this.#received.peek(intakeKey(attempt)) ?? { size: 0, crc: 0, reading, tail: '' };
   }
 
   /** Reports about one attempt are processed one after another: a runner repeats those that take long. */
@@ -43,21 +43,21 @@ export class LogIntake {
     const { size, crc, tail: before } = this.get(attempt);
     const tail = (before + Buffer.from(bytes.subarray(-TAIL_CHARACTERS)).toString('latin1')).slice(-TAIL_CHARACTERS);
     const received = { size: size + bytes.length, crc: crc32(bytes, crc), reading, tail };
-    this.#received.set(keyOf(attempt), received);
+    this.#received.set(intakeKey(attempt), received);
     return received;
   }
 
   /** The state shows an upload only if files were kept. This is remembered also when the log is sent again. */
   noteUpload(attempt: JobAttempt): void {
-    this.#uploads.set(keyOf(attempt), true);
+    this.#uploads.set(intakeKey(attempt), true);
   }
 
   hasUpload(attempt: JobAttempt): boolean {
-    return this.#uploads.has(keyOf(attempt));
+    return this.#uploads.has(intakeKey(attempt));
   }
 
   forget(attempt: JobAttempt): void {
-    this.#received.delete(keyOf(attempt));
+    this.#received.delete(intakeKey(attempt));
   }
 }
 
@@ -70,6 +70,6 @@ export function isWhole(
   return output?.checksum === undefined || output.checksum === `crc32:${crc.toString(16).padStart(8, '0')}`;
 }
 
-function keyOf({ id, attempt }: JobAttempt): string {
+function intakeKey({ id, attempt }: JobAttempt): string {
   return `${id}/${attempt}`;
 }

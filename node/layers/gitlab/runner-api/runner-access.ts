@@ -9,7 +9,7 @@ import { jobOfToken, plainRunnerToken } from '../../../server/identity/token-ser
 import type { Core } from '../../../server/service/core.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
 import { type LogFormat, splitReportToken } from './translation/frames.ts';
-import { numberOf } from './translation/job-response.ts';
+import { gitlabJobNumber } from './translation/job-response.ts';
 
 export interface ReportedAttempt extends JobAttempt {
   readonly format: LogFormat;
@@ -83,7 +83,9 @@ export function attemptOf(core: Core, inBody: string | undefined, headers: Incom
 export async function currentJob(core: Core, attempt: JobAttempt, number: number): Promise<LiveJob> {
   const find = (state: ClusterState): LiveJob | null => {
     const job = jobOfToken(state, attempt);
-    return job !== null && numberOf(job) === number && state.runners.get(job.current.runner)?.hosted ? job : null;
+    return job !== null && gitlabJobNumber(job) === number && state.runners.get(job.current.runner)?.hosted
+      ? job
+      : null;
   };
   // This node may not have applied yet that the job was assigned through another one.
   const job = (await core.state.read('stale', find)) ?? (await core.state.read('linearizable', find));

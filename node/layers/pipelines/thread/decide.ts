@@ -2,7 +2,7 @@ import { QuorateClient } from '../../../../src/client/client.ts';
 import { decidePlay, decideRetry, playableJobs } from '../../../pipelines/run/decisions.ts';
 import { LABELS, storeRecord } from '../../../pipelines/run/record.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
-import { subjectOf } from '../../../pipelines/start-pipeline.ts';
+import { pipelineSubject } from '../../../pipelines/start-pipeline.ts';
 import type { PipelineAction } from '../../../server/service/jobs/pipeline-evaluation.ts';
 import type { StoredDecisions } from './calls.ts';
 
@@ -17,7 +17,7 @@ export async function decide(client: QuorateClient, id: string, action: Pipeline
           playableJobs(run.state(), action.job),
           Object.entries(action.variables).map(([key, value]) => ({ key, value })),
         );
-  const { commit = null, ref = null, source = null } = subjectOf(run.record);
+  const { commit = null, ref = null, source = null } = pipelineSubject(run.record);
   return {
     decisions: {
       from: run.group.labels[LABELS.decisions] ?? null,

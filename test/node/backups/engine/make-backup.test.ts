@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Catalog, expectFewBlobs } from '../../../../node/backups/format/catalog.ts';
 import { MARKER_KEY } from '../../../../node/backups/format/layout.ts';
-import { type Backup, encodeManifest, objectsOf } from '../../../../node/backups/format/manifest.ts';
+import { type Backup, encodeManifest, neededObjects } from '../../../../node/backups/format/manifest.ts';
 import { listBackupIds, readIndex, readMissing } from '../../../../node/backups/format/repository.ts';
 import { openKeys } from '../../../../node/backups/format/sealed-keys.ts';
 import { backupSource } from '../../../../node/backups/restore/backup-source.ts';
@@ -220,8 +220,8 @@ describe('a damaged backup', () => {
     const { cluster, target, single, quorate, restore, expectNoFolder } = await setUp();
     cluster.blobs.delete(single.hash);
     const { backup } = await cluster.backUp();
-    expect(objectsOf(backup)).toHaveLength(6);
-    for (const key of [...objectsOf(backup), ...(how === 'deleted' ? [] : [`backups/${backup.id}`])]) {
+    expect(neededObjects(backup)).toHaveLength(6);
+    for (const key of [...neededObjects(backup), ...(how === 'deleted' ? [] : [`backups/${backup.id}`])]) {
       const path = join(target.name, key);
       const bytes = await readFile(path);
       await DAMAGES[how]?.(path, bytes);

@@ -1,7 +1,7 @@
 import { readFile, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { type Backup, encodeManifest, objectsOf } from '../../../../node/backups/format/manifest.ts';
+import { type Backup, encodeManifest, neededObjects } from '../../../../node/backups/format/manifest.ts';
 import { findBackups, listBackupIds, readManifest } from '../../../../node/backups/format/repository.ts';
 import { verifyBackup } from '../../../../node/backups/restore/verify-backup.ts';
 import { backUp, type BackUpOptions } from '../../../../node/backups/retention/back-up.ts';
@@ -67,7 +67,7 @@ describe('keeping the last backups', () => {
     const last = await make('a', { keep: 2 });
     expect(last.removal).toMatchObject({ kind: 'done', backups: [second.backup.id, first.backup.id] });
     expect(await intactBackups()).toEqual([third.backup.id, last.backup.id]);
-    const kept = [third, last].flatMap(({ backup }) => [`backups/${backup.id}`, ...objectsOf(backup)]);
+    const kept = [third, last].flatMap(({ backup }) => [`backups/${backup.id}`, ...neededObjects(backup)]);
     expect(await keysIn(target)).toEqual([...kept, 'packs/notes.txt', 'quorate-backups.json'].toSorted());
   });
 
@@ -321,7 +321,7 @@ describe('the locks of a target', () => {
     await keepOnly(backup, suspended).catch((error: unknown) => expect(String(error)).toMatch(/lock .* was removed/));
     expect(await intactBackups()).toEqual([backup.id, later?.id]);
     const { backup: last } = await make('c', { keep: 1 });
-    const kept = [`backups/${last.id}`, ...objectsOf(last), 'quorate-backups.json'];
+    const kept = [`backups/${last.id}`, ...neededObjects(last), 'quorate-backups.json'];
     expect(await keysIn(target)).toEqual(kept.toSorted());
   });
 
@@ -396,7 +396,7 @@ describe.each([
       backups: [second.backup.id],
       keptForSecrets: [first.backup.id],
     });
-    const kept = [first, last].flatMap(({ backup }) => [`backups/${backup.id}`, ...objectsOf(backup)]);
+    const kept = [first, last].flatMap(({ backup }) => [`backups/${backup.id}`, ...neededObjects(backup)]);
     expect(await keysIn(target)).toEqual([...kept, 'quorate-backups.json'].toSorted());
   });
 
@@ -412,7 +412,7 @@ describe.each([
   it('removes nothing while a backup runs, or if the last one lacks an object', async () => {
     const { target, make } = await setUp();
     await make('a');
-    await target.delete(objectsOf((await make('b')).backup).at(-1)!);
+    await target.delete(neededObjects((await make('b')).backup).at(-1)!);
     const lock = 'locks/backup-0000000000000000';
     await target.put(lock, Buffer.alloc(0));
     await expect(run(target, { keep: 1, signal })).rejects.toThrow(/has locked/);

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { clusterSources } from '../../../../node/layers/pipelines/thread/drive.ts';
 import { NotRecorded } from '../../../../node/pipelines/run/recorded-sources.ts';
-import { packPrivate } from '../../../../node/pipelines/variables/private-variables.ts';
+import { concealPrivate } from '../../../../node/pipelines/variables/private-variables.ts';
 
 const FETCHING = { env: {}, signal: new AbortController().signal };
 const RECORD = { secrets: [], variables: { predefined: [], project: [], pipeline: [] } };
@@ -28,7 +28,7 @@ describe('the sources of a child pipeline at a node', () => {
       { key: 'A', value: 'first\nsecond', private: true },
       { key: 'B', value: 'third', private: true, raw: true },
     ] as const;
-    const { variables: project, secrets } = packPrivate(given);
+    const { variables: project, secrets } = concealPrivate(given);
     const record = { ...RECORD, variables: { ...RECORD.variables, project } };
     expect(clusterSources(record, { secrets, hosts: [] }, FETCHING).variables).toEqual(given);
     expect(clusterSources(record, { secrets: new Map(), hosts: [] }, FETCHING).variables).toEqual([]);

@@ -7,7 +7,7 @@ import type { OtherSources } from '../../../../node/pipelines/config/config.ts';
 import { planPipeline } from '../../../../node/pipelines/plan/plan-pipeline.ts';
 import type { ScriptJob } from '../../../../node/pipelines/plan/plan.ts';
 import { scriptSpec } from '../../../../node/pipelines/run/job-spec.ts';
-import { packPrivate } from '../../../../node/pipelines/variables/private-variables.ts';
+import { concealPrivate } from '../../../../node/pipelines/variables/private-variables.ts';
 import type { Variable } from '../../../../src/gitlab/job/variables.ts';
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
@@ -150,7 +150,7 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
 
   it('gets private values unchanged from several secrets', async () => {
     const values = ['\n `a` "$b" \\ \'\n\n', 'x'.repeat(9000), 'y'.repeat(9000)];
-    const { variables, secrets } = packPrivate(values.map((value, at) => ({ key: `V${at}`, value, private: true })));
+    const { variables, secrets } = concealPrivate(values.map((value, at) => ({ key: `V${at}`, value, private: true })));
     const { path } = await projectFolder({});
     run(path, await specOf({ script: 'printf %s "$V0|$V1|$V2" > seen' }, variables), Object.fromEntries(secrets));
     expect([secrets.size, readFileSync(join(path, 'build/seen'), 'utf8')]).toEqual([2, values.join('|')]);

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { describeSettled } from '../../../../node/cli/commands/node/describe-settled.ts';
+import { describeSettled } from '../../../../node/cli/commands/node/restore.ts';
 import { chooseManagers } from '../../../../node/server/leader/manager-choice.ts';
 import { settleState } from '../../../../node/server/recovery/settle-state.ts';
 import { loadState } from '../../../../node/server/replica/applier.ts';
@@ -8,12 +8,12 @@ import { toJobView } from '../../../../src/api/views/job-view.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { storageOf } from '../../../../src/state/admission/quotas.ts';
-import type { Succession } from '../../../../src/state/content/detach-original.ts';
 import { activeBackupSchedule } from '../../../../src/state/cluster/backups.ts';
 import { purgedJob } from '../../../../src/state/commands/purge.ts';
+import type { Succession } from '../../../../src/state/content/detach-original.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { memoryRuleOf } from '../../../../src/state/tables/queries.ts';
 import { LATEST_LEVEL, levelOf } from '../../../../src/state/tables/cluster-level.ts';
+import { memoryRuleOf } from '../../../../src/state/tables/queries.ts';
 import { logKey } from '../../../../src/state/tables/records.ts';
 import {
   archiveLogs,

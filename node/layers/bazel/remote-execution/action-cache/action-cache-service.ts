@@ -5,7 +5,7 @@ import type {
   ActionCache,
   ActionResult,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { digestOf, functionOf } from '../../translation/digests.ts';
+import { readDigest, readDigestFunction } from '../../translation/digests.ts';
 import type { CasStore } from '../cas/cas-store.ts';
 import { withContents } from './inline-contents.ts';
 import type { ResultCache } from './result-cache.ts';
@@ -14,13 +14,13 @@ import type { ResultCache } from './result-cache.ts';
 export function actionCacheService(cache: ResultCache, store: CasStore): Handlers<typeof ActionCache.method> {
   return {
     async getActionResult({ instanceName, actionDigest, digestFunction, ...wanted }) {
-      const digest = digestOf(actionDigest, functionOf(digestFunction), 'action_digest');
+      const digest = readDigest(actionDigest, readDigestFunction(digestFunction), 'action_digest');
       const result = await cache.get(instanceName, digest);
       if (result === null) throw new Rejection('notFound', 'there is no cached result for this action');
       return await withContents(store, result, { ...wanted, by: digest.function });
     },
     async updateActionResult({ instanceName, actionDigest, actionResult, digestFunction }) {
-      const digest = digestOf(actionDigest, functionOf(digestFunction), 'action_digest');
+      const digest = readDigest(actionDigest, readDigestFunction(digestFunction), 'action_digest');
       if (actionResult === undefined) throw new Rejection('invalidRequest', 'action_result is missing');
       checkResult(actionResult, digest.function);
       await cache.put(instanceName, digest, actionResult);
@@ -37,17 +37,17 @@ export function actionCacheService(cache: ResultCache, store: CasStore): Handler
 function checkResult(result: ActionResult, by: DigestFunction): void {
   for (const { path, digest } of result.outputFiles) {
     expectInside(path);
-    digestOf(digest, by, 'output_files.digest');
+    readDigest(digest, by, 'output_files.digest');
   }
   for (const { path, treeDigest, rootDirectoryDigest } of result.outputDirectories) {
     expectInside(path);
-    digestOf(treeDigest ?? rootDirectoryDigest, by, 'output_directories.tree_digest');
+    readDigest(treeDigest ?? rootDirectoryDigest, by, 'output_directories.tree_digest');
   }
   for (const { path } of [...result.outputSymlinks, ...result.outputFileSymlinks, ...result.outputDirectorySymlinks]) {
     expectInside(path);
   }
   for (const digest of [result.stdoutDigest, result.stderrDigest]) {
-    if (digest !== undefined) digestOf(digest, by, 'digest');
+    if (digest !== undefined) readDigest(digest, by, 'digest');
   }
 }
 

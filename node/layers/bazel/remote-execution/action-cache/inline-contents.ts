@@ -5,7 +5,7 @@ import {
   type ActionResult,
   ActionResultSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { digestOf } from '../../translation/digests.ts';
+import { readDigest } from '../../translation/digests.ts';
 import type { CasStore } from '../cas/cas-store.ts';
 
 export interface WantedContents {
@@ -28,7 +28,7 @@ export async function withContents(
   let room = GRPC_LIMITS.batchBytes / 2;
   const read = async (message: ActionResult['stdoutDigest']): Promise<Uint8Array | null> => {
     if (message === undefined) return null;
-    const digest = digestOf(message, by, 'digest');
+    const digest = readDigest(message, by, 'digest');
     if (digest.size > room) return null;
     room -= digest.size;
     return await store.readWhole(digest);

@@ -12,9 +12,9 @@ import {
   type Digest as DigestMessage,
   TreeSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { digestOf } from '../../translation/digests.ts';
+import { readDigest } from '../../translation/digests.ts';
 import { type CasStore, parseMessage } from '../cas/cas-store.ts';
-import { missingOf } from '../cas/missing-inputs.ts';
+import { findMissingInputs } from '../cas/missing-inputs.ts';
 
 export interface ResultCacheDependencies {
   readonly store: CasStore;
@@ -68,7 +68,7 @@ export class ResultCache {
   async #isWhole(result: ActionResult, action: Digest): Promise<boolean> {
     const { store } = this.#parts;
     const digests = (messages: readonly (DigestMessage | undefined)[]): readonly Digest[] =>
-      messages.flatMap((message) => (message === undefined ? [] : [digestOf(message, action.function, 'digest')]));
+      messages.flatMap((message) => (message === undefined ? [] : [readDigest(message, action.function, 'digest')]));
     const { outputFiles, outputDirectories, stdoutDigest, stderrDigest } = result;
     const trees = outputDirectories.map(({ treeDigest }) => treeDigest);
     const named = [...outputFiles.map(({ digest }) => digest), stdoutDigest, stderrDigest, ...trees];
@@ -85,7 +85,7 @@ export class ResultCache {
           below.push(rootDirectoryDigest, ...folders.flatMap((folder) => folder.directories.map((one) => one.digest)));
         }
         if ((await store.missing(digests(below))).length > 0) return false;
-      } else if (directory !== undefined && (await missingOf(store, directory)).length > 0) return false;
+      } else if (directory !== undefined && (await findMissingInputs(store, directory)).length > 0) return false;
     }
     return true;
   }

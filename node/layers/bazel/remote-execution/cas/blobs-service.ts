@@ -18,10 +18,10 @@ import {
   type Directory,
   DirectorySchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { digestOf, functionOf, messageOf } from '../../translation/digests.ts';
+import { readDigest, readDigestFunction, toDigestMessage } from '../../translation/digests.ts';
 import type { Compression } from '../../translation/resource-name.ts';
 import { type CasStore, parseMessage } from './cas-store.ts';
-import { packed, unpacked } from './compression.ts';
+import { compress, decompress } from './compression.ts';
 import { spliceBlob, splitBlob } from './split-and-splice.ts';
 
 type Methods = typeof ContentAddressableStorage.method;
@@ -30,24 +30,24 @@ type Methods = typeof ContentAddressableStorage.method;
 export function blobsService(store: CasStore): Handlers<Methods> {
   return {
     async findMissingBlobs({ blobDigests, digestFunction }) {
-      const by = functionOf(digestFunction);
-      const missing = await store.missing(blobDigests.map((digest) => digestOf(digest, by, 'blob_digests')));
-      return { missingBlobDigests: missing.map(messageOf) };
+      const by = readDigestFunction(digestFunction);
+      const missing = await store.missing(blobDigests.map((digest) => readDigest(digest, by, 'blob_digests')));
+      return { missingBlobDigests: missing.map(toDigestMessage) };
     },
     async batchUpdateBlobs({ requests, digestFunction }) {
-      const by = functionOf(digestFunction);
+      const by = readDigestFunction(digestFunction);
       // Compressed blobs count with their uncompressed size.
       expectBatch(requests.reduce((sum, { data, digest }) => sum + Math.max(data.length, sizeIn(digest)), 0));
       const turns = new Semaphore(GRPC_LIMITS.batchConcurrency);
       const responses = requests.map((request) => {
-        const put = () => update(store, request, (of) => digestOf(of, by, 'digest'));
+        const put = () => update(store, request, (of) => readDigest(of, by, 'digest'));
         return isStoredWithOthers(request) ? put() : turns.run(put);
       });
       return { responses: await Promise.all(responses) };
     },
     async batchReadBlobs({ digests, acceptableCompressors, digestFunction }) {
-      const by = functionOf(digestFunction);
-      const wanted = digests.map((digest) => digestOf(digest, by, 'digests'));
+      const by = readDigestFunction(digestFunction);
+      const wanted = digests.map((digest) => readDigest(digest, by, 'digests'));
       expectBatch(wanted.reduce((sum, { size }) => sum + size, 0));
       const compression = acceptableCompressors.includes(Compressor.ZSTD) ? 'zstd' : 'identity';
       const turns = new Semaphore(GRPC_LIMITS.batchConcurrency);
@@ -55,11 +55,11 @@ export function blobsService(store: CasStore): Handlers<Methods> {
       return { responses: await Promise.all(responses) };
     },
     async *getTree({ rootDigest, digestFunction, pageSize }) {
-      const by = functionOf(digestFunction);
-      const root = digestOf(rootDigest, by, 'root_digest');
+      const by = readDigestFunction(digestFunction);
+      const root = readDigest(rootDigest, by, 'root_digest');
       const page: Directory[] = [];
       let bytes = 0;
-      for await (const { directory, size } of directoriesOf(store, root)) {
+      for await (const { directory, size } of walkDirectories(store, root)) {
         if (page.length > 0 && (bytes + size > GRPC_LIMITS.batchBytes || page.length === pageSize)) {
           yield { directories: page.splice(0) };
           bytes = 0;
@@ -73,14 +73,16 @@ export function blobsService(store: CasStore): Handlers<Methods> {
       if (chunkingFunction !== Chunking.UNKNOWN && chunkingFunction !== Chunking.FAST_CDC_2020) {
         throw new Rejection('notSupported', 'blobs are split only by FAST_CDC_2020');
       }
-      const chunks = await splitBlob(store, digestOf(blobDigest, functionOf(digestFunction), 'blob_digest'));
-      return { chunkDigests: chunks.map(messageOf), chunkingFunction: Chunking.FAST_CDC_2020 };
+      const chunks = await splitBlob(store, readDigest(blobDigest, readDigestFunction(digestFunction), 'blob_digest'));
+      return { chunkDigests: chunks.map(toDigestMessage), chunkingFunction: Chunking.FAST_CDC_2020 };
     },
     async spliceBlob({ blobDigest, chunkDigests, digestFunction }, { identity }) {
-      const by = functionOf(digestFunction);
-      const whole = blobDigest === undefined ? null : digestOf(blobDigest, by, 'blob_digest');
-      const chunks = chunkDigests.map((digest) => digestOf(digest, by, 'chunk_digests'));
-      return { blobDigest: messageOf(await spliceBlob(store, chunks, whole, { by, project: holderOf(identity) })) };
+      const by = readDigestFunction(digestFunction);
+      const whole = blobDigest === undefined ? null : readDigest(blobDigest, by, 'blob_digest');
+      const chunks = chunkDigests.map((digest) => readDigest(digest, by, 'chunk_digests'));
+      return {
+        blobDigest: toDigestMessage(await spliceBlob(store, chunks, whole, { by, project: holderOf(identity) })),
+      };
     },
   };
 }
@@ -115,7 +117,7 @@ async function update(
   const digest = message === undefined ? {} : { digest: message };
   try {
     const name = read(message);
-    const bytes = await unpacked(data, compressionOf(compressor), name.size);
+    const bytes = await decompress(data, readCompression(compressor), name.size);
     await store.put(name, singleChunk(bytes));
     return { ...digest, status: { code: status.OK } };
   } catch (error) {
@@ -129,11 +131,11 @@ async function read(
   compression: Compression,
 ): Promise<MessageInitShape<typeof BatchReadBlobsResponse_ResponseSchema>> {
   try {
-    const data = await packed(await store.readWhole(digest), compression);
+    const data = await compress(await store.readWhole(digest), compression);
     const compressor = compression === 'zstd' ? Compressor.ZSTD : Compressor.IDENTITY;
-    return { digest: messageOf(digest), data, compressor, status: { code: status.OK } };
+    return { digest: toDigestMessage(digest), data, compressor, status: { code: status.OK } };
   } catch (error) {
-    return { digest: messageOf(digest), status: statusMessage(error) };
+    return { digest: toDigestMessage(digest), status: statusMessage(error) };
   }
 }
 
@@ -142,7 +144,7 @@ function statusMessage(error: unknown): { readonly code: number; readonly messag
   return { code, message: details };
 }
 
-function compressionOf(compressor: Compressor): Compression {
+function readCompression(compressor: Compressor): Compression {
   if (compressor === Compressor.IDENTITY) return 'identity';
   if (compressor === Compressor.ZSTD) return 'zstd';
   throw new Rejection('notSupported', `the compression ${Compressor[compressor]} is not supported`);
@@ -158,7 +160,7 @@ interface SizedDirectory {
  * The folders of a tree, each once, the root first. Missing folders are skipped.
  * @throws Rejection `notFound` for the root, `invalidRequest` for a blob that is not a folder, `tooLarge`
  */
-async function* directoriesOf(store: CasStore, root: Digest): AsyncGenerator<SizedDirectory, void> {
+async function* walkDirectories(store: CasStore, root: Digest): AsyncGenerator<SizedDirectory, void> {
   const { treeFolders } = GRPC_LIMITS;
   const known = new Set([root.hash]);
   // The loop appends to this list while iterating over it.
@@ -172,7 +174,7 @@ async function* directoriesOf(store: CasStore, root: Digest): AsyncGenerator<Siz
     const directory = parseMessage(DirectorySchema, bytes);
     yield { directory, size: bytes.length };
     for (const { digest: message } of directory.directories) {
-      const next = digestOf(message, root.function, 'a folder of the tree');
+      const next = readDigest(message, root.function, 'a folder of the tree');
       if (known.has(next.hash)) continue;
       if (known.size >= treeFolders) {
         const limit = { name: 'treeFolders', value: treeFolders };

@@ -17,7 +17,7 @@ import {
   type UploadResource,
 } from '../../translation/resource-name.ts';
 import type { CasStore } from './cas-store.ts';
-import { packedStream, unpackedStream } from './compression.ts';
+import { compressStream, decompressStream } from './compression.ts';
 import { offsetOf, receiveUpload } from './receive-upload.ts';
 import { Uploads } from './uploads.ts';
 
@@ -45,7 +45,7 @@ export function byteStreamService(store: CasStore, logs: LogStreams): Handlers<t
         throw new Rejection('invalidRequest', 'a compressed read cannot have a limit', { field: 'read_limit' });
       }
       const end = length === 0 ? digest.size : Math.min(digest.size, start + length);
-      for await (const data of packedStream(await store.read(digest, { start, end }), compression)) yield { data };
+      for await (const data of compressStream(await store.read(digest, { start, end }), compression)) yield { data };
     },
     async write(requests, { identity }) {
       const messages = requests[Symbol.asyncIterator]();
@@ -54,10 +54,10 @@ export function byteStreamService(store: CasStore, logs: LogStreams): Handlers<t
       const resource = parseUploadResource(first.value.resourceName);
       const { resourceName, data } = first.value;
       if (isWhole(first.value) && uploads.find(uploadKey(identity, resourceName)) === null) {
-        await store.put(resource.digest, unpackedStream(singleChunk(data), resource.compression));
+        await store.put(resource.digest, decompressStream(singleChunk(data), resource.compression));
         return { committedSize: BigInt(data.length) };
       }
-      if ((await store.missing([resource.digest])).length === 0) return { committedSize: wholeOf(resource) };
+      if ((await store.missing([resource.digest])).length === 0) return { committedSize: completeSize(resource) };
       return { committedSize: await receive(uploads, resource, first.value, messages, identity) };
     },
     async queryWriteStatus({ resourceName }, { identity }) {
@@ -65,7 +65,7 @@ export function byteStreamService(store: CasStore, logs: LogStreams): Handlers<t
       const upload = uploads.find(uploadKey(identity, resourceName));
       if (upload !== null) return { committedSize: BigInt(upload.received), complete: false };
       const complete = (await store.missing([resource.digest])).length === 0;
-      return { committedSize: complete ? wholeOf(resource) : 0n, complete };
+      return { committedSize: complete ? completeSize(resource) : 0n, complete };
     },
   };
 }
@@ -74,7 +74,7 @@ export function byteStreamService(store: CasStore, logs: LogStreams): Handlers<t
  * The committed size of a blob that already exists. For a compressed upload, whose size is unknown, the API requires
  * -1.
  */
-function wholeOf({ digest, compression }: UploadResource): bigint {
+function completeSize({ digest, compression }: UploadResource): bigint {
   return compression === 'identity' ? BigInt(digest.size) : -1n;
 }
 
@@ -91,7 +91,7 @@ function isWhole({ writeOffset, finishWrite }: WriteRequest): boolean {
   return writeOffset === 0n && finishWrite;
 }
 
-/** @returns the offset at which the client ends, or the result of `wholeOf` */
+/** @returns the offset at which the client ends, or the result of `completeSize` */
 async function receive(
   uploads: Uploads,
   resource: UploadResource,
@@ -117,7 +117,7 @@ async function receive(
     }
   };
   const end = await receiveUpload(upload, messages(), resource.compression);
-  return end === 'stored' ? wholeOf(resource) : BigInt(end);
+  return end === 'stored' ? completeSize(resource) : BigInt(end);
 }
 
 function offsetToRead(value: bigint): number {

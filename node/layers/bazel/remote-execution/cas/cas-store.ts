@@ -57,7 +57,7 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
 
   async function read(digest: Digest, range?: ByteRange): Promise<AsyncIterable<Uint8Array>> {
     const { size, stream } = await host
-      .open(nameOf(digest), range)
+      .open(toBlobName(digest), range)
       .catch((error: unknown) => rethrowUnavailable(digest, error));
     if (size === digest.size) return stream;
     await leave(stream);
@@ -74,7 +74,7 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
     },
     async put(digest, source, project) {
       const bytes = exactly(digest, source);
-      const name = nameOf(digest);
+      const name = toBlobName(digest);
       if (isEmptyBlob(digest)) for await (const _ of bytes);
       else if (digest.size <= BLOB_LIMITS.shortBytes && project === undefined) {
         await putSmall({ name, bytes: await gather(name, bytes, digest.size) });
@@ -123,7 +123,7 @@ async function* exactly(digest: Digest, source: AsyncIterable<Uint8Array>): Asyn
   }
 }
 
-interface Batch {
+interface SmallBatch {
   readonly blobs: HeldBlob[];
   readonly stored: Promise<unknown>;
   bytes: number;
@@ -136,8 +136,8 @@ interface Batch {
  */
 function smallPuts(putMany: (blobs: readonly HeldBlob[]) => Promise<unknown>): (blob: HeldBlob) => Promise<void> {
   const { batchBlobs, batchBytes } = BLOB_LIMITS;
-  let open: Batch | null = null;
-  function begin(): Batch {
+  let open: SmallBatch | null = null;
+  function begin(): SmallBatch {
     const blobs: HeldBlob[] = [];
     const stored = nextTurn().then(() => {
       if (open?.blobs === blobs) open = null;
@@ -155,7 +155,7 @@ function smallPuts(putMany: (blobs: readonly HeldBlob[]) => Promise<unknown>): (
 }
 
 /** The name without the size, as the store uses it. */
-export function nameOf({ function: digestFunction, hash }: Digest): BlobName {
+export function toBlobName({ function: digestFunction, hash }: Digest): BlobName {
   return { function: digestFunction, hash };
 }
 

@@ -9,28 +9,31 @@ import { GRPC_LIMITS } from '../../../grpc/limits.ts';
 const compressWhole = promisify(zstdCompress);
 const decompressWhole = promisify(zstdDecompress);
 /** Limits the window size in the header, which determines the memory needed for decompression. */
-const UNPACKING = { params: { [constants.ZSTD_d_windowLogMax]: GRPC_LIMITS.zstdWindowLog } };
+const DECOMPRESSION = { params: { [constants.ZSTD_d_windowLogMax]: GRPC_LIMITS.zstdWindowLog } };
 
 /** @throws Rejection `invalidRequest` when the bytes are not valid zstd or are longer than announced */
-export async function unpacked(bytes: Uint8Array, compression: Compression, size: number): Promise<Uint8Array> {
+export async function decompress(bytes: Uint8Array, compression: Compression, size: number): Promise<Uint8Array> {
   if (compression === 'identity') return bytes;
   try {
-    return await decompressWhole(bytes, { ...UNPACKING, maxOutputLength: Math.max(size, 1) });
+    return await decompressWhole(bytes, { ...DECOMPRESSION, maxOutputLength: Math.max(size, 1) });
   } catch (error) {
     throw new Rejection('invalidRequest', `the data is not valid zstd for ${size} bytes: ${errorMessage(error)}`);
   }
 }
 
-export async function packed(bytes: Uint8Array, compression: Compression): Promise<Uint8Array> {
+export async function compress(bytes: Uint8Array, compression: Compression): Promise<Uint8Array> {
   return compression === 'identity' ? bytes : await compressWhole(bytes);
 }
 
 /** @throws Rejection `invalidRequest` when the bytes are not valid zstd */
-export function unpackedStream(source: AsyncIterable<Uint8Array>, compression: Compression): AsyncIterable<Uint8Array> {
-  return compression === 'identity' ? source : unpackedZstd(source);
+export function decompressStream(
+  source: AsyncIterable<Uint8Array>,
+  compression: Compression,
+): AsyncIterable<Uint8Array> {
+  return compression === 'identity' ? source : decompressZstd(source);
 }
 
-async function* unpackedZstd(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+async function* decompressZstd(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   const broken = new AbortController();
   const noting = async function* (): AsyncGenerator<Uint8Array, void> {
     try {
@@ -41,7 +44,7 @@ async function* unpackedZstd(source: AsyncIterable<Uint8Array>): AsyncGenerator<
     }
   };
   try {
-    yield* through(noting(), createZstdDecompress(UNPACKING));
+    yield* through(noting(), createZstdDecompress(DECOMPRESSION));
   } catch (error) {
     // An error of the source is passed on unchanged.
     broken.signal.throwIfAborted();
@@ -49,7 +52,7 @@ async function* unpackedZstd(source: AsyncIterable<Uint8Array>): AsyncGenerator<
   }
 }
 
-export function packedStream(source: AsyncIterable<Uint8Array>, compression: Compression): AsyncIterable<Uint8Array> {
+export function compressStream(source: AsyncIterable<Uint8Array>, compression: Compression): AsyncIterable<Uint8Array> {
   return compression === 'identity' ? source : through(source, createZstdCompress());
 }
 

@@ -35,7 +35,7 @@ export function missingDetails({ digests }: MissingInputs): Status['details'] {
  * The missing folders and files of a tree, limited to the number that one response can contain.
  * @param lacked the hash of a blob that counts as missing even if it exists now
  */
-export async function missingOf(
+export async function findMissingInputs(
   store: CasStore,
   root: Digest,
   lacked: string | null = null,

@@ -1,7 +1,7 @@
 import { Rejection } from '../../../../../src/base/errors.ts';
 import type { WriteRequest } from '../../protocol/gen/google/bytestream/bytestream_pb.js';
 import type { Compression } from '../../translation/resource-name.ts';
-import { unpackedStream } from './compression.ts';
+import { decompressStream } from './compression.ts';
 import type { Upload } from './uploads.ts';
 
 type Message = Pick<WriteRequest, 'writeOffset' | 'data' | 'finishWrite'>;
@@ -54,7 +54,7 @@ async function receiveCompressed(
   };
   const decompressed = async function* (): AsyncGenerator<Uint8Array, void> {
     try {
-      yield* unpackedStream(compressed(), compression);
+      yield* decompressStream(compressed(), compression);
     } catch (error) {
       // The data is complete and wrong, so the upload cannot continue.
       if (call.isFinished) upload.abort(error);

@@ -12,7 +12,7 @@ import type { CasStore } from './cas-store.ts';
 export async function splitBlob(store: CasStore, whole: Digest): Promise<readonly Digest[]> {
   const digestOf = await digester(whole.function);
   const chunks: Digest[] = [];
-  for await (const bytes of chunksOf(await store.read(whole))) {
+  for await (const bytes of cutIntoChunks(await store.read(whole))) {
     const digest = digestOf(bytes);
     if (digest.hash !== whole.hash) await store.put(digest, singleChunk(bytes));
     chunks.push(digest);
@@ -33,21 +33,21 @@ export async function spliceBlob(
 ): Promise<Digest> {
   if (whole !== null && (await store.missing([whole])).length === 0) return whole;
   const digest = whole ?? (await digestOfChunks(store, chunks, by));
-  await store.put(digest, bytesOf(store, chunks), project);
+  await store.put(digest, readChunks(store, chunks), project);
   return digest;
 }
 
 async function digestOfChunks(store: CasStore, chunks: readonly Digest[], by: DigestFunction): Promise<Digest> {
   const hasher = await blobHash(by);
   let size = 0;
-  for await (const bytes of bytesOf(store, chunks)) {
+  for await (const bytes of readChunks(store, chunks)) {
     hasher.update(bytes);
     size += bytes.length;
   }
   return { function: by, hash: hasher.digest(), size };
 }
 
-async function* bytesOf(store: CasStore, chunks: readonly Digest[]): AsyncGenerator<Uint8Array, void> {
+async function* readChunks(store: CasStore, chunks: readonly Digest[]): AsyncGenerator<Uint8Array, void> {
   for (const chunk of chunks) yield* await store.read(chunk);
 }
 
@@ -78,7 +78,7 @@ for (let byte = 0; byte < 256; byte += 1) {
  * version. This is FastCDC of 2020 (Xia and others, "The Design of Fast Content-Defined Chunking for Data Deduplication
  * Based Storage Systems").
  */
-export async function* chunksOf(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+export async function* cutIntoChunks(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   let held: Uint8Array[] = [];
   let length = 0;
   for await (const bytes of source) {

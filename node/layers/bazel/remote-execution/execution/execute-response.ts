@@ -20,9 +20,9 @@ import {
   ExecuteResponseSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { outputPathsOf } from '../../translation/action-spec.ts';
-import { messageOf } from '../../translation/digests.ts';
+import { toDigestMessage } from '../../translation/digests.ts';
 import { type CasStore, digestOfBytes } from '../cas/cas-store.ts';
-import { missingOf, MissingInputs } from '../cas/missing-inputs.ts';
+import { findMissingInputs, MissingInputs } from '../cas/missing-inputs.ts';
 import { failedResponse } from './operation.ts';
 import { outputFilesOf } from './output-files.ts';
 import type { KnownAction } from './read-action.ts';
@@ -31,17 +31,21 @@ import type { KnownAction } from './read-action.ts';
  * The response for a final job. A command that failed with an exit code is a successful response, but a job that failed
  * although its command did not, for example because its outputs could not be stored, is an error.
  */
-export async function responseOf(parts: ResultParts, action: KnownAction, job: FollowedJob): Promise<ExecuteResponse> {
+export async function buildResponse(
+  parts: ResultDependencies,
+  action: KnownAction,
+  job: FollowedJob,
+): Promise<ExecuteResponse> {
   const ran = (job.attempts.at(-1)?.startedAt ?? null) !== null || job.exitCode !== null;
   const message = job.reason ?? job.attempts.at(-1)?.reason ?? '';
   if (!ran && job.state === 'failed') {
     // The blob may have been uploaded since, for another action. Clients try again only if it is reported as missing.
-    const missing = await missingOf(parts.store, action.inputRoot, missingInputOf(message));
+    const missing = await findMissingInputs(parts.store, action.inputRoot, missingInputOf(message));
     if (missing.length > 0) return failedResponse(new MissingInputs(missing));
   }
   const end = statusOfEnd(job, ran);
   const hasResult = ran && job.state !== 'lost' && !isIncomplete(job);
-  const result = hasResult ? await resultOf(parts, action, job) : undefined;
+  const result = hasResult ? await buildResult(parts, action, job) : undefined;
   return create(ExecuteResponseSchema, {
     ...(result && { result }),
     status: { code: end, message: end === status.OK ? '' : message },
@@ -54,7 +58,7 @@ export async function responseOf(parts: ResultParts, action: KnownAction, job: F
  * trying for about an hour, as for any job, but the name of the registry may be wrong, and a build would wait without
  * saying anything.
  */
-export function startFailureOf({ spec, waitsFor, attempts }: JobView): string | null {
+export function whyCannotStart({ spec, waitsFor, attempts }: JobView): string | null {
   const last = attempts.at(-1);
   const isRefused = last?.state === 'lost' && last.startedAt === null && waitsFor?.why === 'backoff';
   return isRefused && spec.image !== undefined ? last.reason : null;
@@ -81,14 +85,14 @@ function statusOfEnd(job: JobView, ran: boolean): StatusCode {
   }
 }
 
-interface ResultParts {
+interface ResultDependencies {
   readonly store: CasStore;
   readonly core: Pick<CoreCalls, 'output'>;
 }
 
 /** The result of the last attempt of a job. */
-async function resultOf(
-  { store, core }: ResultParts,
+async function buildResult(
+  { store, core }: ResultDependencies,
   { command, digest }: Pick<KnownAction, 'command' | 'digest'>,
   job: FollowedJob,
 ): Promise<ActionResult> {
@@ -101,31 +105,34 @@ async function resultOf(
     wroteNothing ? null : core.output(job.id as JobId, attempt.attempt, GRPC_LIMITS.outputBytes),
   ]);
   const result = create(ActionResultSchema, files);
-  result.exitCode = exitCodeOf(attempt);
-  result.executionMetadata = metadataOf(job, attempt);
+  result.exitCode = shellExitCode(attempt);
+  result.executionMetadata = executionMetadata(job, attempt);
   if (output === null) return result;
   for (const name of ['stdout', 'stderr'] as const) {
     // A short output is part of the result, a longer one is stored as a blob.
     if (output[name].length <= GRPC_LIMITS.inlineBytes) result[`${name}Raw`] = output[name];
-    else result[`${name}Digest`] = await keep(store, output[name], digest.function);
+    else result[`${name}Digest`] = await storeOutput(store, output[name], digest.function);
   }
   return result;
 }
 
 /** As in shells: 128 plus the signal number. */
-function exitCodeOf({ exitCode, signal }: AttemptView): number {
+function shellExitCode({ exitCode, signal }: AttemptView): number {
   if (exitCode !== null) return exitCode;
   const number = signal === null ? undefined : constants.signals[signal as NodeJS.Signals];
   return number === undefined ? 1 : 128 + number;
 }
 
-async function keep(store: CasStore, bytes: Uint8Array, by: DigestFunction) {
+async function storeOutput(store: CasStore, bytes: Uint8Array, by: DigestFunction) {
   const digest = await digestOfBytes(bytes, by);
   await store.put(digest, singleChunk(bytes));
-  return create(DigestSchema, messageOf(digest));
+  return create(DigestSchema, toDigestMessage(digest));
 }
 
-function metadataOf(job: JobView, { runner, assignedAt, startedAt, endedAt }: AttemptView): ExecutedActionMetadata {
+function executionMetadata(
+  job: JobView,
+  { runner, assignedAt, startedAt, endedAt }: AttemptView,
+): ExecutedActionMetadata {
   const at = (text: string | null) => timestampFromMs(Date.parse(text ?? assignedAt));
   const [assigned, started, ended] = [at(assignedAt), at(startedAt), at(endedAt)];
   return create(ExecutedActionMetadataSchema, {

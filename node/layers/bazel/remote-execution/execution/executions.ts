@@ -19,15 +19,15 @@ import {
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import type { OperationSchema } from '../../protocol/gen/google/longrunning/operations_pb.js';
 import { specOfAction } from '../../translation/action-spec.ts';
-import { digestOf, functionOf } from '../../translation/digests.ts';
+import { readDigest, readDigestFunction } from '../../translation/digests.ts';
 import { withContents } from '../action-cache/inline-contents.ts';
 import { resultKey, type ResultCache } from '../action-cache/result-cache.ts';
 import type { CasStore } from '../cas/cas-store.ts';
 import { MissingInputs } from '../cas/missing-inputs.ts';
-import { responseOf, startFailureOf } from './execute-response.ts';
+import { buildResponse, whyCannotStart } from './execute-response.ts';
 import type { Holds } from './holds.ts';
 import { actionOfJob, cachedResponse, endedOperation, failedResponse, operationOfJob, stageOf } from './operation.ts';
-import { argumentsOf, type KnownAction, readAction } from './read-action.ts';
+import { resolveArguments, type KnownAction, readAction } from './read-action.ts';
 
 export interface ExecutionsDependencies {
   readonly core: CoreCalls;
@@ -60,7 +60,7 @@ export class Executions {
 
   async *execute(request: ExecuteRequest, call: Call): Operations {
     const { instanceName, skipCacheLookup } = request;
-    const digest = digestOf(request.actionDigest, functionOf(request.digestFunction), 'action_digest');
+    const digest = readDigest(request.actionDigest, readDigestFunction(request.digestFunction), 'action_digest');
     const known = skipCacheLookup ? null : await this.#parts.cache.get(instanceName, digest, 'again');
     if (known !== null) {
       const result = await withContents(this.#parts.store, known, { ...request, by: digest.function });
@@ -101,11 +101,11 @@ export class Executions {
   ): Promise<SharedJob> {
     const actionRequest = {
       ...action,
-      args: await argumentsOf(this.#parts.store, action.command, action.inputRoot),
+      args: await resolveArguments(this.#parts.store, action.command, action.inputRoot),
       actionDigest: action.digest,
       instance: request.instanceName,
       priority: request.executionPolicy?.priority ?? 0,
-      metadata: metadataOf(metadata.get(METADATA_HEADER)[0]),
+      metadata: readRequestMetadata(metadata.get(METADATA_HEADER)[0]),
     };
     const spec = specOfAction(actionRequest, this.#parts);
     // Actions that must not be cached, or whose cached result must not be used, do not share a job.
@@ -125,7 +125,7 @@ export class Executions {
           const response = await this.#respond(job, action);
           return yield operationOfJob(job, digest, response);
         }
-        const failure = startFailureOf(job);
+        const failure = whyCannotStart(job);
         if (failure !== null) {
           // Under a name of its own: the operation of the job has not ended.
           return yield endedOperation(digest, failedResponse(new CallStatus(status.UNAVAILABLE, failure)));
@@ -147,7 +147,7 @@ export class Executions {
     const { store, cache, logger } = this.#parts;
     try {
       const action = known ?? (await readAction(store, actionOfJob(job)));
-      const response = await responseOf(this.#parts, action, job);
+      const response = await buildResponse(this.#parts, action, job);
       const { result, message } = response;
       // A success comes with a message only when its output was truncated.
       const isComplete = job.state === 'succeeded' && message === '';
@@ -168,7 +168,7 @@ export class Executions {
 }
 
 /** Null when the client sends no metadata or it is invalid. */
-function metadataOf(header: string | Buffer | undefined): RequestMetadata | null {
+function readRequestMetadata(header: string | Buffer | undefined): RequestMetadata | null {
   if (header === undefined || typeof header === 'string') return null;
   try {
     return fromBinary(RequestMetadataSchema, header);

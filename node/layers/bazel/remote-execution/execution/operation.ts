@@ -17,7 +17,7 @@ import {
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import type { OperationSchema } from '../../protocol/gen/google/longrunning/operations_pb.js';
 import { ACTION_LABEL } from '../../translation/action-spec.ts';
-import { messageOf, valueOf } from '../../translation/digests.ts';
+import { toDigestMessage, toFunctionValue } from '../../translation/digests.ts';
 import { formatLogStream } from '../../translation/resource-name.ts';
 import { missingDetails, MissingInputs } from '../cas/missing-inputs.ts';
 
@@ -77,8 +77,8 @@ function operationOf(
 ): Operation {
   const metadata = create(ExecuteOperationMetadataSchema, {
     ...details,
-    actionDigest: messageOf(action),
-    digestFunction: valueOf(action.function),
+    actionDigest: toDigestMessage(action),
+    digestFunction: toFunctionValue(action.function),
   });
   const operation = { name, metadata: anyPack(ExecuteOperationMetadataSchema, metadata), done: response !== null };
   if (response === null) return operation;

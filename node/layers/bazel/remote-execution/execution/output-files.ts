@@ -12,7 +12,7 @@ import type {
   OutputSymlinkSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { join } from '../../translation/action-spec.ts';
-import { messageOf } from '../../translation/digests.ts';
+import { toDigestMessage } from '../../translation/digests.ts';
 import { type CasStore, digestOfBytes } from '../cas/cas-store.ts';
 
 type Entry =
@@ -46,7 +46,7 @@ export async function outputFilesOf(
   for (const path of paths) {
     const entry = await find(join(workingDirectory, path));
     if (entry?.kind === 'file')
-      outputFiles.push({ path, digest: messageOf(entry.digest), isExecutable: entry.executable });
+      outputFiles.push({ path, digest: toDigestMessage(entry.digest), isExecutable: entry.executable });
     else if (entry?.kind === 'directory') folders.push({ path, digest: entry.digest });
     else if (entry?.kind === 'symlink') symlinks.push({ path, target: entry.target });
   }
@@ -104,5 +104,5 @@ async function treeBelow(store: CasStore, folder: BlobName) {
   const tree = writer.finish();
   const digest: Digest = await digestOfBytes(tree, folder.function);
   await store.put(digest, singleChunk(tree));
-  return { treeDigest: messageOf(digest), rootDirectoryDigest: messageOf({ ...folder, size: rootSize }) };
+  return { treeDigest: toDigestMessage(digest), rootDirectoryDigest: toDigestMessage({ ...folder, size: rootSize }) };
 }

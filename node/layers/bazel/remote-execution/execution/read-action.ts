@@ -8,7 +8,7 @@ import {
   type Command,
   CommandSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { digestOf } from '../../translation/digests.ts';
+import { readDigest } from '../../translation/digests.ts';
 import { type CasStore, parseMessage } from '../cas/cas-store.ts';
 import { readNeeded } from '../cas/missing-inputs.ts';
 
@@ -22,8 +22,8 @@ export interface KnownAction {
 /** @throws MissingInputs; Rejection `invalidRequest` when the blob is not an action */
 export async function readAction(store: CasStore, digest: Digest): Promise<KnownAction> {
   const action = parseMessage(ActionSchema, await readNeeded(store, digest));
-  const commandDigest = digestOf(action.commandDigest, digest.function, 'command_digest');
-  const inputRoot = digestOf(action.inputRootDigest, digest.function, 'input_root_digest');
+  const commandDigest = readDigest(action.commandDigest, digest.function, 'command_digest');
+  const inputRoot = readDigest(action.inputRootDigest, digest.function, 'input_root_digest');
   const command = parseMessage(CommandSchema, await readNeeded(store, commandDigest));
   return { digest, action, command, inputRoot };
 }
@@ -33,7 +33,7 @@ export async function readAction(store: CasStore, digest: Digest): Promise<Known
  * variables of the command, such a name is searched there. Without one, clients before version 2.3 of the API expect it
  * in the input root.
  */
-export async function argumentsOf(
+export async function resolveArguments(
   store: Pick<CasStore, 'readFolder'>,
   { arguments: all, environmentVariables, workingDirectory }: Command,
   inputRoot: Digest,
@@ -42,14 +42,14 @@ export async function argumentsOf(
   if (program === '' || program.includes('/') || environmentVariables.some(({ name }) => name === 'PATH')) return all;
   const working = posix.normalize(workingDirectory);
   for (const folder of new Set([working, '.'])) {
-    if (!(await holds(store, inputRoot, posix.join(folder, program)))) continue;
+    if (!(await treeHasFile(store, inputRoot, posix.join(folder, program)))) continue;
     const path = posix.relative(working, posix.join(folder, program));
     return [path.includes('/') ? path : `./${path}`, ...others];
   }
   return all;
 }
 
-async function holds(store: Pick<CasStore, 'readFolder'>, root: BlobName, path: string): Promise<boolean> {
+async function treeHasFile(store: Pick<CasStore, 'readFolder'>, root: BlobName, path: string): Promise<boolean> {
   const parts = path.split('/');
   const last = parts.pop();
   let folder = root;

@@ -121,16 +121,16 @@ exit "$quorate_code"
 )`;
 }
 
-const FRAMED = 'framed_';
+const FRAMED_TOKEN_PREFIX = 'framed_';
 
 /** The token with which a runner reports about a job. It includes the format of the log, for any node to read. */
 export function reportToken(jobToken: string, format: LogFormat): string {
-  return format === 'framed' ? FRAMED + jobToken : jobToken;
+  return format === 'framed' ? FRAMED_TOKEN_PREFIX + jobToken : jobToken;
 }
 
 /** Any other text is returned unchanged. */
 export function splitReportToken(text: string): { readonly token: string; readonly format: LogFormat } {
-  return text.startsWith(FRAMED)
-    ? { token: text.slice(FRAMED.length), format: 'framed' }
+  return text.startsWith(FRAMED_TOKEN_PREFIX)
+    ? { token: text.slice(FRAMED_TOKEN_PREFIX.length), format: 'framed' }
     : { token: text, format: 'plain' };
 }

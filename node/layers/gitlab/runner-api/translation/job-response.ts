@@ -56,7 +56,7 @@ export function whyUnsupported(spec: JobSpec): string | null {
   const names = Object.entries(UNSUPPORTED).flatMap(([name, isUsed]) => (isUsed(spec) ? [name] : []));
   if (names.length > 0) return `gitlab-runner cannot run a job with this in its spec: ${names.join(', ')}`;
   const images = [
-    imageOf(spec),
+    normalizeImage(spec),
     ...(spec.services ?? []).map(({ image, credentials }) => ({ name: image, credentials })),
   ];
   for (const image of images) {
@@ -71,14 +71,14 @@ export function whyUnsupported(spec: JobSpec): string | null {
 }
 
 /** The number by which GitLab's protocol names a job. */
-export function numberOf({ sequence }: Pick<LiveJob, 'sequence'>): number {
+export function gitlabJobNumber({ sequence }: Pick<LiveJob, 'sequence'>): number {
   return sequence;
 }
 
 /** A job as a coordinator of GitLab describes it to a runner. */
 export function toJobResponse(job: LiveJob, { token, url, secrets, format, features }: JobSurroundings): object {
   const { spec, plan, id, current } = job;
-  const number = numberOf(job);
+  const number = gitlabJobNumber(job);
   const seconds = Math.ceil((plan.timeoutMs ?? LIMITS.timeoutMaxMs) / 1000);
   // After its own timeout a runner uploads nothing. Those with this feature have a second one for the script.
   const timeout = features['cancel_gracefully'] === true ? seconds + TRANSFER_SECONDS : seconds;
@@ -142,7 +142,7 @@ export function toJobResponse(job: LiveJob, { token, url, secrets, format, featu
       ...(command && { command }),
       ...(env && { variables: Object.entries(env).map(([key, value]) => variable(key, value)) }),
     })),
-    artifacts: artifactsOf(spec, format),
+    artifacts: artifactsResponse(spec, format),
     cache: [],
     credentials: [],
     // The job itself stands for those whose files it gets.
@@ -156,7 +156,7 @@ export function toJobResponse(job: LiveJob, { token, url, secrets, format, featu
 }
 
 /** Also after a failure, as at other runners. What exactly is kept is decided when the files arrive. */
-function artifactsOf({ outputs }: JobSpec, format: LogFormat): object | null {
+function artifactsResponse({ outputs }: JobSpec, format: LogFormat): object | null {
   if (outputs === undefined && format === 'plain') return null;
   const paths = [...uploadedPaths(outputs ?? []), OUTPUTS_FOLDER, ...(format === 'framed' ? [FOLDERS_FILE] : [])];
   const archive = { artifact_type: 'archive', artifact_format: 'zip', expire_in: '1 week' };
@@ -167,13 +167,13 @@ function escaped(one: Variable): Variable {
   return { ...one, raw: false, value: one.value.replaceAll('$', '$$$$') };
 }
 
-function imageOf({ image }: Pick<JobSpec, 'image'>) {
+function normalizeImage({ image }: Pick<JobSpec, 'image'>) {
   if (image === undefined) return null;
   return typeof image === 'string' ? { name: image } : image;
 }
 
 function imageResponse(spec: JobSpec): object | null {
-  const image = imageOf(spec);
+  const image = normalizeImage(spec);
   if (image === null) return null;
   const { name, entrypoint, user } = { entrypoint: undefined, user: undefined, ...image };
   return {
@@ -183,9 +183,9 @@ function imageResponse(spec: JobSpec): object | null {
   };
 }
 
-const SET = /\[[!^]?[^/][^\]/]{0,255}\]/gu;
+const CHARACTER_SET = /\[[!^]?[^/][^\]/]{0,255}\]/gu;
 /** What the runner expands as a shell does, or reads otherwise than our patterns. */
-const SPECIAL = /[$`\\[\]{}]/g;
+const SPECIAL_CHARACTERS = /[$`\\[\]{}]/g;
 
 /**
  * Patterns with which a gitlab-runner uploads at least the files that `outputs` selects. They have only the wildcards
@@ -194,9 +194,9 @@ const SPECIAL = /[$`\\[\]{}]/g;
 function uploadedPaths(outputs: readonly string[]): readonly string[] {
   const paths = outputs.flatMap((written) => {
     const path = namesOfPath(written).join('/') || '.';
-    const patterns = (expandBraces(path) ?? []).map((one) => one.replaceAll(SET, '?'));
+    const patterns = (expandBraces(path) ?? []).map((one) => one.replaceAll(CHARACTER_SET, '?'));
     // A path that exists as it is written is no pattern.
-    return [path, ...patterns].map((one) => one.replaceAll(SPECIAL, '?'));
+    return [path, ...patterns].map((one) => one.replaceAll(SPECIAL_CHARACTERS, '?'));
   });
   return [...new Set(paths)].filter((path) => path !== '');
 }

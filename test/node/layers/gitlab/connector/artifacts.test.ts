@@ -7,7 +7,11 @@ import { expect, it, onTestFinished } from 'vitest';
 import { fromBufferPromise } from 'yauzl';
 import { blobHash, digester } from '../../../../../node/blobs/bytes/blob-hash.ts';
 import type { BlobStore } from '../../../../../node/blobs/api/blob-store.ts';
-import { type ArtifactPlan, entriesOf, uploadOf } from '../../../../../node/layers/gitlab/connector/artifacts.ts';
+import {
+  type ArtifactPlan,
+  selectEntries,
+  buildUpload,
+} from '../../../../../node/layers/gitlab/connector/artifacts.ts';
 import { type DownloadOptions, fetchDependencies } from '../../../../../node/layers/gitlab/connector/dependencies.ts';
 import { readJob } from '../../../../../node/layers/gitlab/connector/translation/received-job.ts';
 import { type Digest, formatName, parseName } from '../../../../../src/content/cas/digest.ts';
@@ -79,7 +83,7 @@ const LEFT = {
   'untracked/new': 'N',
 };
 
-async function fileOf(upload: ReturnType<typeof uploadOf>): Promise<Buffer> {
+async function fileOf(upload: ReturnType<typeof buildUpload>): Promise<Buffer> {
   const body = await buffer(upload.body);
   return body.subarray(body.indexOf('\r\n\r\n') + 4, body.lastIndexOf('\r\n--'));
 }
@@ -87,13 +91,14 @@ async function fileOf(upload: ReturnType<typeof uploadOf>): Promise<Buffer> {
 it('an artifact is one folder of the outputs, and a raw one is one file', async () => {
   const { blobs, root } = await outputs({ 'artifacts/1/a/b': '', 'artifacts/1/c': '', 'artifacts/10/d': '' });
   const plan = { name: '', type: 'sast', format: 'zip', when: 'always', expireIn: '', folder: 'artifacts/1' } as const;
-  expect((await entriesOf(blobs, root, plan)).map(({ path }) => path).toSorted()).toEqual(['a', 'a/b', 'c']);
-  await expect(entriesOf(blobs, root, { ...plan, format: 'raw' })).rejects.toThrow('must be one file, not 2');
+  expect((await selectEntries(blobs, root, plan)).map(({ path }) => path).toSorted()).toEqual(['a', 'a/b', 'c']);
+  await expect(selectEntries(blobs, root, { ...plan, format: 'raw' })).rejects.toThrow('must be one file, not 2');
 });
 
 it('an artifact of version 0.2 has the files that match its patterns, and untracked files on request', async () => {
   const { blobs, root } = await outputs(LEFT);
-  const pathsOf = async (plan: ArtifactPlan) => (await entriesOf(blobs, root, plan)).map(({ path }) => path).toSorted();
+  const pathsOf = async (plan: ArtifactPlan) =>
+    (await selectEntries(blobs, root, plan)).map(({ path }) => path).toSorted();
   expect(await pathsOf(PLAN)).toEqual(['dist/a', 'dist/link', 'junit.xml']);
   expect(await pathsOf({ ...PLAN, paths: [], untracked: true })).toEqual(['dist/a', 'new']);
   expect(await pathsOf({ ...PLAN, paths: [''] })).toEqual(['dist/a', 'dist/link', 'junit.xml', 'other']);
@@ -102,13 +107,13 @@ it('an artifact of version 0.2 has the files that match its patterns, and untrac
 it('a report is sent compressed', async () => {
   const { blobs, root } = await outputs(LEFT);
   const plan = { ...PLAN, format: 'gzip', type: 'junit', paths: ['junit.xml'] };
-  const file = await fileOf(uploadOf(blobs, plan, await entriesOf(blobs, root, plan)));
+  const file = await fileOf(buildUpload(blobs, plan, await selectEntries(blobs, root, plan)));
   expect(gunzipSync(file).toString()).toBe('<x/>');
 });
 
 it('a dependent job receives the contents of an archive, and equal files produce equal archives', async () => {
   const { blobs, root } = await outputs(LEFT);
-  const make = async () => await fileOf(uploadOf(blobs, PLAN, await entriesOf(blobs, root, PLAN)));
+  const make = async () => await fileOf(buildUpload(blobs, PLAN, await selectEntries(blobs, root, PLAN)));
   let archive = await make();
   expect(archive).toEqual(await make());
   expect((await fromBufferPromise(archive)).entryCount).toBe(3);
@@ -163,7 +168,7 @@ it('a dependent job receives the contents of an archive, and equal files produce
 it.each(['zip', 'gzip', 'raw'])('an upload as %s fails if a blob cannot be read to its end', async (format) => {
   const { blobs, root } = await outputs(LEFT);
   const plan = { ...PLAN, format, paths: ['junit.xml'] };
-  const entries = await entriesOf(blobs, root, plan);
+  const entries = await selectEntries(blobs, root, plan);
   blobs.open = async () => ({
     size: 4,
     stream: (async function* () {
@@ -171,5 +176,5 @@ it.each(['zip', 'gzip', 'raw'])('an upload as %s fails if a blob cannot be read 
       throw new Error('the holder is gone');
     })(),
   });
-  await expect(buffer(uploadOf(blobs, plan, entries).body)).rejects.toThrow('the holder is gone');
+  await expect(buffer(buildUpload(blobs, plan, entries).body)).rejects.toThrow('the holder is gone');
 });

@@ -9,7 +9,7 @@ import {
   resultKey,
   ResultCache,
 } from '../../../../../../node/layers/bazel/remote-execution/action-cache/result-cache.ts';
-import { messageOf } from '../../../../../../node/layers/bazel/translation/digests.ts';
+import { toDigestMessage } from '../../../../../../node/layers/bazel/translation/digests.ts';
 import { digestOf } from '../../../../../support/digest-of.ts';
 import { MemoryStore } from '../memory-store.ts';
 
@@ -40,13 +40,13 @@ it('does not trust a result without outputs that version 0.1.0 cached', async ()
 it('returns a result with a directory only while all directories and files in it exist', async () => {
   const { store, cache } = setUp();
   const file = store.add(Buffer.from('content'));
-  const inner = create(DirectorySchema, { files: [{ name: 'file', digest: messageOf(file) }] });
+  const inner = create(DirectorySchema, { files: [{ name: 'file', digest: toDigestMessage(file) }] });
   const innerDigest = store.add(toBinary(DirectorySchema, inner));
-  const root = create(DirectorySchema, { directories: [{ name: 'inner', digest: messageOf(innerDigest) }] });
+  const root = create(DirectorySchema, { directories: [{ name: 'inner', digest: toDigestMessage(innerDigest) }] });
   const rootDigest = store.add(toBinary(DirectorySchema, root));
   const tree = toBinary(TreeSchema, create(TreeSchema, { root, children: [inner] }));
-  const treeDigest = messageOf(store.add(tree));
-  const rootDirectoryDigest = messageOf(rootDigest);
+  const treeDigest = toDigestMessage(store.add(tree));
+  const rootDirectoryDigest = toDigestMessage(rootDigest);
   for (const directory of [{ treeDigest, rootDirectoryDigest }, { rootDirectoryDigest }]) {
     const outputDirectories = [{ path: 'out', ...directory }];
     await cache.put('', ACTION, create(ActionResultSchema, { outputDirectories }));

@@ -3,21 +3,23 @@ import { expect, it } from 'vitest';
 import {
   missingDetails,
   MissingInputs,
-  missingOf,
+  findMissingInputs,
 } from '../../../../../../node/layers/bazel/remote-execution/cas/missing-inputs.ts';
 import { PreconditionFailureSchema } from '../../../../../../node/layers/bazel/protocol/gen/google/rpc/error_details_pb.js';
 import { DirectorySchema } from '../../../../../../node/layers/bazel/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { messageOf } from '../../../../../../node/layers/bazel/translation/digests.ts';
+import { toDigestMessage } from '../../../../../../node/layers/bazel/translation/digests.ts';
 import { bytesOf } from '../../../../../conformance/remote-execution/client.ts';
 import { MemoryStore } from '../memory-store.ts';
 
 it('reports a folder that counts as present but cannot be read', async () => {
   const store = new MemoryStore();
   const folder = store.add(bytesOf(DirectorySchema, { symlinks: [{ name: 'link', target: 'a' }] }));
-  const root = store.add(bytesOf(DirectorySchema, { directories: [{ name: 'lost', digest: messageOf(folder) }] }));
+  const root = store.add(
+    bytesOf(DirectorySchema, { directories: [{ name: 'lost', digest: toDigestMessage(folder) }] }),
+  );
   store.lose(folder);
   store.missing = async () => [];
-  expect(await missingOf(store, root)).toEqual([folder]);
+  expect(await findMissingInputs(store, root)).toEqual([folder]);
 });
 
 it('names missing blobs with the digest function that the client uses', () => {

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { chunksOf } from '../../../../../../node/layers/bazel/remote-execution/cas/split-and-splice.ts';
+import { cutIntoChunks } from '../../../../../../node/layers/bazel/remote-execution/cas/split-and-splice.ts';
 
 const BYTES = Buffer.concat(Array.from({ length: 262_144 }, (_, at) => hash('sha256', String(at), 'buffer')));
 
@@ -8,7 +8,7 @@ async function lengthsOf(bytes: Uint8Array, piece: number): Promise<readonly num
   async function* inPieces() {
     for (let at = 0; at < bytes.length; at += piece) yield bytes.subarray(at, at + piece);
   }
-  const chunks = await Array.fromAsync(chunksOf(inPieces()));
+  const chunks = await Array.fromAsync(cutIntoChunks(inPieces()));
   expect(Buffer.concat(chunks).equals(bytes)).toBe(true);
   return chunks.map(({ length }) => length);
 }

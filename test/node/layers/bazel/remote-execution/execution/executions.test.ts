@@ -10,7 +10,7 @@ import {
   Executions,
   type ExecutionsDependencies,
 } from '../../../../../../node/layers/bazel/remote-execution/execution/executions.ts';
-import { messageOf } from '../../../../../../node/layers/bazel/translation/digests.ts';
+import { toDigestMessage } from '../../../../../../node/layers/bazel/translation/digests.ts';
 import {
   ActionSchema,
   CommandSchema,
@@ -29,7 +29,7 @@ async function responseWith(more: Partial<FollowedJob>, put: (instance: string) 
   const store = new MemoryStore();
   const command = store.add(toBinary(CommandSchema, create(CommandSchema, { arguments: ['true'] })));
   const inputRoot = store.add(toBinary(DirectorySchema, create(DirectorySchema)));
-  const messages = { commandDigest: messageOf(command), inputRootDigest: messageOf(inputRoot) };
+  const messages = { commandDigest: toDigestMessage(command), inputRootDigest: toDigestMessage(inputRoot) };
   const digest = store.add(toBinary(ActionSchema, create(ActionSchema, messages)));
   const labels = { action: `${formatName(digest)}/${digest.size}` };
   const attempts = [

@@ -1,7 +1,7 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
 import { CommandSchema } from '../../../../../../node/layers/bazel/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { argumentsOf } from '../../../../../../node/layers/bazel/remote-execution/execution/read-action.ts';
+import { resolveArguments } from '../../../../../../node/layers/bazel/remote-execution/execution/read-action.ts';
 import { encodeDirectory } from '../../../../../../src/content/cas/directory.ts';
 import { digestOf } from '../../../../../support/digest-of.ts';
 import { MemoryStore } from '../memory-store.ts';
@@ -14,7 +14,7 @@ it('finds a program without a slash in the input root unless the command has a P
   const root = store.add(encodeDirectory({ files: [file('far')], directories, symlinks: [] }));
   const find = async (program: string, command: MessageInitShape<typeof CommandSchema> = {}) => {
     const all = create(CommandSchema, { arguments: [program, 'x'], workingDirectory: 'work', ...command });
-    return (await argumentsOf(store, all, root)).join(' ');
+    return (await resolveArguments(store, all, root)).join(' ');
   };
   expect(await find('near')).toBe('./near x');
   expect(await find('far')).toBe('../far x');
