@@ -6,6 +6,11 @@ import { canSomewhere } from './user.ts';
 const CHECK_MS = 2000;
 const CHECK_TIMEOUT_MS = 8000;
 
+const RELOADED_AT = 'quorate.reloadedAt';
+/** A file that is still missing after a reload must not cause an endless loop. */
+const RELOAD_PAUSE_MS = 30_000;
+const RELOAD_RETRY_MS = 2000;
+
 /** The node's answer. `loggedOut`: the token was revoked or has expired, or there is none. */
 export type Check = SessionView | 'loggedOut' | 'unreachable';
 
@@ -61,11 +66,6 @@ function untilNextCheck(): Promise<void> {
     document.addEventListener('visibilitychange', finish);
   });
 }
-
-const RELOADED_AT = 'quorate.reloadedAt';
-/** A file that is still missing after a reload must not cause an endless loop. */
-const RELOAD_PAUSE_MS = 30_000;
-const RELOAD_RETRY_MS = 2000;
 
 /** Whether `import()` has failed, in the words of Chromium, Firefox or Safari. */
 export function isMissingCode(error: unknown): boolean {

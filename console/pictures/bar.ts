@@ -20,6 +20,14 @@ export interface Bar {
   readonly needs?: readonly string[];
 }
 
+export type Times = Readonly<Record<'waiting' | 'running', number>>;
+
+interface PathTimes extends Times {
+  /** From the end of each bar to the beginning of the next. */
+  readonly between: number;
+  readonly longest: Bar | undefined;
+}
+
 /** Infinity if it has not begun. */
 export function barStart({ spans }: Bar): number {
   return (spans.find(({ kind }) => kind === 'running') ?? spans[0])?.from ?? Infinity;
@@ -51,19 +59,11 @@ function lastToEnd(bars: readonly Bar[]): Bar | undefined {
   return last;
 }
 
-export type Times = Readonly<Record<'waiting' | 'running', number>>;
-
 /** How long a bar waited and ran before `until`, in milliseconds. */
 export function barTimes({ spans }: Bar, until: number): Times {
   const times = { waiting: 0, running: 0 };
   for (const { kind, from, to } of spans) times[kind] += Math.max(0, Math.min(to ?? until, until) - from);
   return times;
-}
-
-interface PathTimes extends Times {
-  /** From the end of each bar to the beginning of the next. */
-  readonly between: number;
-  readonly longest: Bar | undefined;
 }
 
 /** Where the time of a path went. A bar counts until the next one begins, so that no time counts twice. */

@@ -42,6 +42,8 @@ const COLUMNS: readonly Column<JobView>[] = [
   { title: 'Submitted', kind: 'number', cell: ({ submittedAt }) => <Ago time={submittedAt} /> },
 ];
 
+const TITLE_LENGTH = 120;
+
 export function JobTable({ jobs, label = 'Jobs', empty = <Empty title="No jobs" /> }: JobTableProps): VNode {
   return <Table label={label} rows={jobs} keyOf={({ id }) => id} columns={COLUMNS} empty={empty} />;
 }
@@ -79,8 +81,6 @@ function jobNote({ state, exitCode, signal, attempts }: JobView): string {
   const end = state === 'failed' ? (signal ?? (exitCode === null ? '' : `exit code ${exitCode}`)) : '';
   return [end, attempts.length > 1 ? `attempt ${attempts.length}` : ''].filter(Boolean).join(', ');
 }
-
-const TITLE_LENGTH = 120;
 
 /** Its name, or else the beginning of what it runs. */
 export function jobTitle({ spec: { name, command, image } }: JobView): string {

@@ -18,6 +18,17 @@ const CREATE_SUBGROUP = /\/subgroup create$/;
 /** With these, the caller names the cluster to check. For a worker they would replace its settings. */
 const CLUSTER_VARIABLES = ['QUORATE_URL', 'QUORATE_TOKEN'];
 
+/** A command that starts a node or worker, with what precedes it and its flags. */
+const START = /^(.*?)quorate (up|worker)( …)?((?: --(?!help).*)?)$/;
+/** The commands that write to a data folder. */
+const OFFLINE = /^quorate (?:rejoin|recover) /;
+/** The commands that only collect information. */
+const DIAGNOSTIC = /^(?:quorate doctor|podman) /;
+/** Both services are offered the first free range of subordinate ids, so a worker takes the one after it. */
+const WORKER_IDS_OFFSET = 65_536;
+/** What the runner process tries only when it starts. */
+const TRIALS = new Set(['sandbox', 'image', 'limits']);
+
 /**
  * Runs the doctor in a temporary copy of the service's unit, so that it has the same user, settings, restrictions and
  * kind of control group. The service itself is not touched.
@@ -99,17 +110,6 @@ export function doctorUnit(service: InstalledService, folder: string): string {
   const lines = settings.map(([name, value]) => `${name}=${value.replaceAll(/%./g, (one) => names[one] ?? one)}\n`);
   return `[Unit]\nCollectMode=inactive-or-failed\n[Service]\n${lines.join('')}`;
 }
-
-/** A command that starts a node or worker, with what precedes it and its flags. */
-const START = /^(.*?)quorate (up|worker)( …)?((?: --(?!help).*)?)$/;
-/** The commands that write to a data folder. */
-const OFFLINE = /^quorate (?:rejoin|recover) /;
-/** The commands that only collect information. */
-const DIAGNOSTIC = /^(?:quorate doctor|podman) /;
-/** Both services are offered the first free range of subordinate ids, so a worker takes the one after it. */
-const WORKER_IDS_OFFSET = 65_536;
-/** What the runner process tries only when it starts. */
-const TRIALS = new Set(['sandbox', 'image', 'limits']);
 
 /**
  * Rewrites a repair for a terminal into one that root can apply to a service. A start or a recovery by root would leave

@@ -10,6 +10,9 @@ const UNITS = { up: 'quorate', worker: 'quorate-worker' } as const;
 /** Also limits the checks inside a unit. */
 const SYSTEMCTL_MS = 10 * 60_000;
 
+/** Flags that are not settings of a node or worker. */
+const OWN_FLAGS = new Set(['json', 'bundle', 'log']);
+
 export type UnitSetting = readonly [name: string, value: string];
 
 export interface InstalledService {
@@ -20,6 +23,12 @@ export interface InstalledService {
   readonly state: 'running' | 'stopped' | 'unused';
   /** The section [Service] of its unit and then of its drop-ins. */
   readonly settings: readonly UnitSetting[];
+}
+
+export interface DoctorCall {
+  readonly command: InstalledService['command'];
+  readonly flags: { readonly data?: string | undefined };
+  readonly env: Readonly<Record<string, string | undefined>>;
 }
 
 /** Null if systemd does not have it, or if this process lacks the rights to examine it. */
@@ -75,15 +84,6 @@ export function serviceVariables({ settings }: InstalledService): Record<string,
 export async function systemctl(args: readonly string[], signal?: AbortSignal): Promise<string> {
   const env = { PATH: process.env['PATH'] };
   return await readTool(['systemctl', ...args], { env, signal, timeoutMs: SYSTEMCTL_MS });
-}
-
-/** Flags that are not settings of a node or worker. */
-const OWN_FLAGS = new Set(['json', 'bundle', 'log']);
-
-export interface DoctorCall {
-  readonly command: InstalledService['command'];
-  readonly flags: { readonly data?: string | undefined };
-  readonly env: Readonly<Record<string, string | undefined>>;
 }
 
 /** The services that a call of the doctor means. None if it describes a start in this terminal. */

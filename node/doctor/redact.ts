@@ -26,6 +26,20 @@ const FORMS: readonly (readonly [RegExp, string])[] = [
   [/\b(env\.[\w.-]{1,200}=)[^"\n]+/g, `$1${MASK}`],
 ];
 
+/** Shorter parts of a file or of a list of headers are names, and not keys. */
+const PART = /[\w+/.~-]{16,}/g;
+/** In an address such as that of a proxy, which may have no scheme. */
+const PASSWORD = /^(?:\w+:\/\/)?[^\s:/]*:(?!\/\/)(\S+)@/;
+
+export interface SecretSources {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly dataDir: string | null;
+  /** As in a configuration file. */
+  readonly settings: Readonly<Record<string, unknown>>;
+  /** Tokens from flags. */
+  readonly given: readonly string[];
+}
+
 /**
  * Returns a function that removes secrets from all texts of a value.
  * @param known values that are removed in each of their encodings
@@ -50,20 +64,6 @@ export function createRedact(known: Iterable<string>): (value: unknown) => unkno
   const redactField = (name: string, value: unknown): unknown =>
     typeof value === 'string' && SECRET_NAME.test(name) ? MASK : redact(value);
   return redact;
-}
-
-/** Shorter parts of a file or of a list of headers are names, and not keys. */
-const PART = /[\w+/.~-]{16,}/g;
-/** In an address such as that of a proxy, which may have no scheme. */
-const PASSWORD = /^(?:\w+:\/\/)?[^\s:/]*:(?!\/\/)(\S+)@/;
-
-export interface SecretSources {
-  readonly env: Readonly<Record<string, string | undefined>>;
-  readonly dataDir: string | null;
-  /** As in a configuration file. */
-  readonly settings: Readonly<Record<string, unknown>>;
-  /** Tokens from flags. */
-  readonly given: readonly string[];
 }
 
 /** The secrets that this process can read, and that a log or the message of another program might quote. */

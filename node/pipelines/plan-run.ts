@@ -27,6 +27,16 @@ export interface PlannedRun extends Planned {
   readonly played: readonly string[];
 }
 
+interface Findings {
+  readonly errors: Problem[];
+  readonly warnings: Problem[];
+}
+
+export interface CheckResult extends Findings {
+  /** The number of defined jobs, without those of child pipelines. */
+  readonly jobs: number;
+}
+
 /**
  * Determines the jobs of a new pipeline. It needs no cluster.
  * @throws InvalidConfig; UsageError for a job that the pipeline does not have
@@ -74,16 +84,6 @@ function findJobs({ plan, excluded, reason }: Planned, name: string): readonly P
     `the pipeline has no job ${name}${why === null ? '' : `: ${why}`}`,
     'quorate pipeline run --dry-run',
   );
-}
-
-interface Findings {
-  readonly errors: Problem[];
-  readonly warnings: Problem[];
-}
-
-export interface CheckResult extends Findings {
-  /** The number of defined jobs, without those of child pipelines. */
-  readonly jobs: number;
 }
 
 /** Validates the configuration with its child pipelines, and plans the pipeline of this event. It needs no cluster. */

@@ -14,6 +14,8 @@ import { Ago, Span } from '../../ui/time.tsx';
 
 const DEPENDENCIES_SHOWN = 8;
 
+type Usage = NonNullable<AttemptView['usage']>;
+
 export function JobFacts({ job }: { readonly job: JobView }): VNode {
   const { project, queue, group, parent, schedule, spec, attempts } = job;
   const { labels = {}, dependsOn = [], image } = spec;
@@ -85,8 +87,6 @@ function requestsOf({ spec: { resources = {} } }: JobView): string {
     .filter(Boolean)
     .join(', ');
 }
-
-type Usage = NonNullable<AttemptView['usage']>;
 
 export function Attempts({ job: { id, attempts } }: { readonly job: JobView }): VNode {
   // Not every machine can measure these.

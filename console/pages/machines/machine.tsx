@@ -18,6 +18,9 @@ import { Ago } from '../../ui/time.tsx';
 
 const REFRESH_MS = 5000;
 
+/** Each job takes one request. */
+const PAGE_JOBS = 20;
+
 export function MachinePage({ id }: { readonly id: string }): VNode {
   const query = useQuery(
     [id],
@@ -143,9 +146,6 @@ function resourceMeters({ total, free }: RunnerView): Readonly<Record<string, VN
     ),
   };
 }
-
-/** Each job takes one request. */
-const PAGE_JOBS = 20;
 
 /** @param ids of the jobs that it had at the last look, whose events may name no runner any more */
 function MachineJobs({ runner, ids }: { readonly runner: string; readonly ids: readonly string[] }): VNode {

@@ -15,6 +15,17 @@ const REFRESH_MS = 5000;
 /** With more machines, jobs change so often that the list is only read at intervals. */
 const LIVE_MACHINES = 100;
 
+/** With more machines, the cells of the map are small. */
+const LARGE_CELLS = 150;
+const MARKS: Readonly<Record<Condition, string>> = {
+  busy: '',
+  idle: '',
+  draining: '↓',
+  stopped: '–',
+  paused: '!',
+  lost: '×',
+};
+
 export function MachinesPage(): VNode {
   const query: Query<readonly RunnerSummary[]> = useQuery(
     [],
@@ -68,17 +79,6 @@ function Machines({ all }: { readonly all: readonly RunnerSummary[] }): VNode {
 function sortKey(machine: RunnerSummary): string {
   return `${machineName(machine)} ${machine.id}`;
 }
-
-/** With more machines, the cells of the map are small. */
-const LARGE_CELLS = 150;
-const MARKS: Readonly<Record<Condition, string>> = {
-  busy: '',
-  idle: '',
-  draining: '↓',
-  stopped: '–',
-  paused: '!',
-  lost: '×',
-};
 
 /** One cell for each machine. It is a picture: the table below it serves the keyboard and screen readers. */
 function MachineMap({ machines }: { readonly machines: readonly RunnerSummary[] }): VNode {

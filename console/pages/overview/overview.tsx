@@ -16,6 +16,8 @@ import { Ago, Span } from '../../ui/time.tsx';
 import { Attention, concernsOf } from './attention.tsx';
 import { type Situation, useSituation } from './use-situation.ts';
 
+const POOL_TONES: readonly Tone[] = ['active', 'good', 'warn', 'off'];
+
 export function OverviewPage(): VNode {
   const query = useSituation();
   const concerns = query.value === undefined ? [] : concernsOf(query.value, Date.now());
@@ -169,8 +171,6 @@ function LazySubmitJob(): VNode {
   }, []);
   return <div aria-busy={button === null}>{button}</div>;
 }
-
-const POOL_TONES: readonly Tone[] = ['active', 'good', 'warn', 'off'];
 
 function LoadCharts(): VNode {
   return (

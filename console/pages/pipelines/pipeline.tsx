@@ -28,6 +28,18 @@ import { Stages } from './stages.tsx';
 const PAGE_JOBS = 1000;
 const NAMED_FAILURES = 3;
 
+const MOST_TEST_RUNS = 100;
+
+const TEST_RUN_COLUMNS: readonly Column<TestRunView>[] = [
+  { title: 'State', cell: ({ state }) => <State state={state} /> },
+  { title: 'Suite', kind: 'main', cell: ({ id, suite }) => <a href={pathTo(['tests', id])}>{suite}</a> },
+  {
+    title: 'Cases',
+    isOptional: true,
+    cell: ({ counts: { passed, ...others } }) => <StateCounts counts={{ passed, ...others }} />,
+  },
+];
+
 interface Props {
   readonly pipeline: PipelineView;
 }
@@ -182,18 +194,6 @@ function ownSpans({ startedAt, finishedAt, status }: PipelineJobView): readonly 
   if (startedAt === null || (finishedAt === null && status !== 'running')) return [];
   return [{ kind: 'running', from: Date.parse(startedAt), to: finishedAt === null ? null : Date.parse(finishedAt) }];
 }
-
-const MOST_TEST_RUNS = 100;
-
-const TEST_RUN_COLUMNS: readonly Column<TestRunView>[] = [
-  { title: 'State', cell: ({ state }) => <State state={state} /> },
-  { title: 'Suite', kind: 'main', cell: ({ id, suite }) => <a href={pathTo(['tests', id])}>{suite}</a> },
-  {
-    title: 'Cases',
-    isOptional: true,
-    cell: ({ counts: { passed, ...others } }) => <StateCounts counts={{ passed, ...others }} />,
-  },
-];
 
 /** The test runs and JUnit reports of its jobs, if there are any. */
 function PipelineTests({ id }: { readonly id: string }): VNode | null {

@@ -20,6 +20,8 @@ import { FormAction } from './form-action.tsx';
 import { pageOf, POLL, usePageQuery } from './paging.ts';
 import { defined } from './setting.ts';
 
+const NAMED_USES = 10;
+
 export function TokensPage(): VNode {
   const search = useParameters()['search']?.toLowerCase() ?? '';
   const { cursor } = usePageQuery();
@@ -164,8 +166,6 @@ function describeScopes(scopes: readonly string[], roles: Readonly<Record<string
   const text = scopes.toSorted().join(' ');
   return Object.entries(roles).find(([, own]) => own.toSorted().join(' ') === text)?.[0] ?? text;
 }
-
-const NAMED_USES = 10;
 
 function RevokeToken({ token: { id, name }, isOwn }: { readonly token: TokenView; readonly isOwn: boolean }): VNode {
   return (

@@ -20,6 +20,11 @@ export interface Ticker {
   every(ms: number, action: () => void): () => void;
 }
 
+interface Sample {
+  readonly atMs: number;
+  readonly count: number;
+}
+
 const TICKER: Ticker = {
   now: () => performance.now(),
   every(ms, action) {
@@ -130,11 +135,6 @@ export class Progress implements Disposable {
 function drawBar(part: number, width: number): string {
   const full = Math.round(Math.min(1, Number.isNaN(part) ? 1 : part) * width);
   return '#'.repeat(full) + '-'.repeat(width - full);
-}
-
-interface Sample {
-  readonly atMs: number;
-  readonly count: number;
 }
 
 /** Computes a rate from a count that is sampled from time to time. */

@@ -9,6 +9,19 @@ const CUT_MIN = 8;
 /** Other columns are omitted to give the last one this width. */
 const LAST_WANTED = 16;
 
+interface Column {
+  readonly name: string;
+  readonly at: number;
+  readonly width: number;
+}
+
+export interface TableLayout<Item> {
+  readonly heading: readonly string[];
+  readonly rowOf: (item: Item) => readonly string[];
+  /** Columns that a narrow terminal omits, the least important first. */
+  readonly optional?: readonly string[];
+}
+
 /**
  * Rows under a heading, each column as wide as its widest cell. To fit a terminal, columns without any value and then
  * optional ones are left out, which a last line says; after that cells are cut, but never those of the first column.
@@ -43,12 +56,6 @@ export function table(
   const missed = omitted.filter(({ name }) => optional.includes(name)).map(({ name }) => name);
   if (missed.length > 0 && rows.length > 0) text.push(`(no room for ${missed.join(', ')}; add | cat to see all)`);
   return text.join('\n');
-}
-
-interface Column {
-  readonly name: string;
-  readonly at: number;
-  readonly width: number;
 }
 
 function omittedOf(
@@ -98,13 +105,6 @@ function formatLine(cells: readonly string[], widths: readonly number[]): string
     .map((cell, at) => padEnd(cut(cell, widths[at] ?? 0), widths[at] ?? 0))
     .join(GAP)
     .trimEnd();
-}
-
-export interface TableLayout<Item> {
-  readonly heading: readonly string[];
-  readonly rowOf: (item: Item) => readonly string[];
-  /** Columns that a narrow terminal omits, the least important first. */
-  readonly optional?: readonly string[];
 }
 
 /** A table with a heading, or a line of JSON for each item. */

@@ -9,6 +9,9 @@ import type { ClusterFacts } from './reach-cluster.ts';
 
 const CLUSTER_CHECKS: readonly CheckName[] = ['cluster', 'versions', 'runners', 'pools', 'backup'];
 
+/** An older backup causes a warning. A weekly schedule stays below this age. */
+const OLD_BACKUP_MS = 8 * 24 * 60 * 60 * 1000;
+
 export interface Viewer {
   /** Of this program. */
   readonly version: string;
@@ -134,9 +137,6 @@ function engineFlag({ kind, engine = kind }: PoolView['settings']['driver']): st
   if (engine === kind && !needsSettings) return `--engine ${kind}`;
   return `--engines '{"${engine}": {"kind": "${kind}"${needsSettings ? ', SETTINGS' : ''}}}'`;
 }
-
-/** An older backup causes a warning. A weekly schedule stays below this age. */
-const OLD_BACKUP_MS = 8 * 24 * 60 * 60 * 1000;
 
 export function backupFinding(backups: BackupsView | undefined, now: number): Finding {
   if (backups === undefined) return skipped('backup', 'the cluster records backups only from level 3 on');

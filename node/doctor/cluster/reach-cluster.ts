@@ -14,6 +14,9 @@ import { checkUrl, type UrlOptions } from './check-url.ts';
 /** The check of each member may take `ANSWER_MS`. */
 const MEMBERS_AT_ONCE = 32;
 
+/** A node also waits for members that do not answer. */
+const READ_MS = 2 * ANSWER_MS;
+
 export interface ClusterAccess extends UrlOptions {
   readonly urls: readonly string[];
   /** The user has named no cluster and no token. Most data folders have none, and that of the first may be revoked. */
@@ -27,6 +30,13 @@ export interface ReachedCluster {
   /** Null if no address answered. */
   readonly facts: ClusterFacts | null;
   readonly client: QuorateClient | null;
+}
+
+/** Each part is an error if it could not be read, as with a token that lacks its scope. */
+export interface ClusterFacts {
+  readonly view: ClusterView | Error;
+  readonly runners: readonly RunnerView[] | Error;
+  readonly pools: readonly PoolView[] | Error;
 }
 
 /** Tries the given addresses, reads the cluster through them, and then tries those of each member, without the token. */
@@ -79,16 +89,6 @@ async function checkMember(
   if (health === 'unreachable') return [warning('address', detail, either(START_MEMBER, advertise))];
   return [...ofHttp, warning('address', detail, advertise)];
 }
-
-/** Each part is an error if it could not be read, as with a token that lacks its scope. */
-export interface ClusterFacts {
-  readonly view: ClusterView | Error;
-  readonly runners: readonly RunnerView[] | Error;
-  readonly pools: readonly PoolView[] | Error;
-}
-
-/** A node also waits for members that do not answer. */
-const READ_MS = 2 * ANSWER_MS;
 
 /** @param state of the nodes that the client uses: one that is not ready may have no leader to ask */
 async function readCluster(client: QuorateClient, state: 'ready' | 'notReady'): Promise<ClusterFacts> {

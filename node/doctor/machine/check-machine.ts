@@ -53,6 +53,17 @@ export interface Machine {
 
 export const JOB_CHECKS: readonly CheckName[] = ['sandbox', 'image', 'limits', 'jobs'];
 
+/** Longer than the runner process waits for its trials. */
+const TRIALS_MS = 200_000;
+/** If the doctor is killed, its runner process ends after this time. */
+const IDLE_EXIT_MS = 45_000;
+
+const MEASURED_SYNCS = 21;
+/** The time for all measured syncs, so a slow disk gets fewer. */
+const SYNCS_MS = 2_000;
+/** Every write to the cluster waits for a sync. */
+const SLOW_SYNC_MS = 25;
+
 /** Makes its trials in a temporary folder on the disk of the data folder, and leaves nothing behind. */
 export async function checkMachine(machine: Machine, signal: AbortSignal): Promise<readonly Finding[]> {
   const folder = nearestExisting(machine.dataDir);
@@ -110,11 +121,6 @@ async function checkJobs(machine: Machine, trial: string, signal: AbortSignal): 
   return [...trials, ...(await orSkipped(['jobs'], () => checkJobSettings(runner, machine, trial)))];
 }
 
-/** Longer than the runner process waits for its trials. */
-const TRIALS_MS = 200_000;
-/** If the doctor is killed, its runner process ends after this time. */
-const IDLE_EXIT_MS = 45_000;
-
 /**
  * Starts a runner process in a folder of its own, which makes the same trials as that of a node.
  * @returns an isolation in neither field was not decided in time
@@ -170,12 +176,6 @@ async function offersOfRunner(
     await supervisor.close('killJobs');
   }
 }
-
-const MEASURED_SYNCS = 21;
-/** The time for all measured syncs, so a slow disk gets fewer. */
-const SYNCS_MS = 2_000;
-/** Every write to the cluster waits for a sync. */
-const SLOW_SYNC_MS = 25;
 
 export function spaceFinding(folder: string, room: Room): Finding {
   const free = `${formatSize(room.free)} of ${formatSize(room.total)} are free`;

@@ -13,6 +13,9 @@ import type { Access, ThreadCalls } from './thread/calls.ts';
 /** A thread without work ends after this time. */
 const IDLE_MS = 60_000;
 
+/** How often playing or retrying is attempted while other clients change the decisions of the same pipeline. */
+const MAX_TRIES = 10;
+
 /** Makes a node advance pipelines while it leads, and answer requests about their jobs. It starts no thread yet. */
 export function startPipelines(context: PipelineContext): PipelineLayer {
   const threads: PipelineThreads = new PipelineThreads(
@@ -36,9 +39,6 @@ export function startPipelines(context: PipelineContext): PipelineLayer {
     },
   };
 }
-
-/** How often playing or retrying is attempted while other clients change the decisions of the same pipeline. */
-const MAX_TRIES = 10;
 
 /** Answers the requests that need the plan of a pipeline. Any node does that in its own thread. */
 class PipelineRequests implements PipelineEvaluation {

@@ -40,6 +40,12 @@ const params = z.object({ '*': z.string() });
 const query = z.record(z.string(), z.union([z.string(), z.array(z.string())]));
 const summary = 'Serve the OCI distribution specification';
 
+/** Older clients look for it before they log in. */
+const VERSION_HEADER = { 'docker-distribution-api-version': 'registry/2.0' } as const;
+
+const LOGIN_HINT = 'log in with any user name, and a token of the cluster as the password';
+const AUTHORIZATION_MAX_LENGTH = 4096;
+
 /** The OCI distribution specification, version 1.1: every node is a registry of the cluster's images. */
 export function httpRoutes(dependencies: RegistryDependencies): readonly Route[] {
   const context = { ...dependencies, finder: new BlobFinder() };
@@ -132,12 +138,6 @@ async function expectMayChange(
 function wrongMethod(allow: string): RegistryError {
   return new RegistryError('UNSUPPORTED', `this path supports only ${allow}`, { status: 405, headers: { allow } });
 }
-
-/** Older clients look for it before they log in. */
-const VERSION_HEADER = { 'docker-distribution-api-version': 'registry/2.0' } as const;
-
-const LOGIN_HINT = 'log in with any user name, and a token of the cluster as the password';
-const AUTHORIZATION_MAX_LENGTH = 4096;
 
 /** The errors of the OCI distribution specification, and the user names and passwords of its clients. */
 const registryProtocol: RouteProtocol = {

@@ -12,6 +12,10 @@ import { manifestsOf, repositoriesOf, tagsOf } from './repository.ts';
 /** Many clients do not continue a list, so a page is long. */
 const ITEMS_PER_PAGE = 10_000;
 
+const REFERRERS_PER_PAGE = 100;
+/** Of the manifests that are read for one page, since their annotations are part of it. */
+const REFERRER_BYTES_PER_PAGE = LIMITS.manifestBytes;
+
 export async function listTags(
   { core }: RegistryContext,
   repository: Repository,
@@ -61,10 +65,6 @@ function readPageSize(text: string | null): number {
 function nextPage(path: string, query: Readonly<Record<string, string>>): Headers {
   return { link: `<${path}?${new URLSearchParams(query).toString()}>; rel="next"` };
 }
-
-const REFERRERS_PER_PAGE = 100;
-/** Of the manifests that are read for one page, since their annotations are part of it. */
-const REFERRER_BYTES_PER_PAGE = LIMITS.manifestBytes;
 
 /** Lists the manifests that name the digest as their subject, as an index. */
 export async function listReferrers(

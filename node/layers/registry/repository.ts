@@ -19,6 +19,9 @@ export interface ManifestAttributes {
   readonly artifactType?: string;
 }
 
+/** An entry of the `BlobFinder` uses about 300 bytes. */
+const REMEMBERED_BLOBS = 100_000;
+
 /** The name of a blob that no manifest lists yet. */
 export function uploadName({ project, path }: Repository, digest: string): NameReference {
   return { space: UPLOAD_SPACE, project, name: `${path}@${digest}` };
@@ -71,9 +74,6 @@ export function blobsNotIn(
   }
   return wanted;
 }
-
-/** An entry of the `BlobFinder` uses about 300 bytes. */
-const REMEMBERED_BLOBS = 100_000;
 
 /**
  * Finds out whether a repository has a blob. Searching the manifests of a repository with tens of thousands of images

@@ -30,6 +30,13 @@ import {
 const OPTIONS = { schema: 'failsafe', uniqueKeys: false, strict: false } as const;
 const STRING_TAG = 'tag:yaml.org,2002:str';
 
+/** Lexemes that stand for no text of the source. */
+const MARKERS = new Set([CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]);
+
+const INTEGER = /^[-+]?(?:0b[01][01_,]*|0x[\da-fA-F][\da-fA-F_,]*|0[0-7_,]*|[1-9](?:[_,]?\d)*)$/;
+const FLOAT = /^[-+]?(?:\d[\d_,]*\.\d*|\.\d+)(?:[eE][-+]\d+)?$/;
+const TIME = /^\d+(?::[0-5]?\d){1,2}$/;
+
 /** The documents of a file as GitLab reads them, with aliases and merge keys resolved. */
 export function parseYaml(text: string, file: string): readonly Tree[] {
   const source = text.replaceAll(/\r\n?/g, '\n');
@@ -148,9 +155,6 @@ function toReference(tree: Tree): Tree {
   return { ...tree, kind: 'reference' };
 }
 
-/** Lexemes that stand for no text of the source. */
-const MARKERS = new Set([CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]);
-
 /**
  * Splits YAML into lexemes, and ignores indentation between quotes and between brackets. The standard forbids that and
  * the package has no option for it, but GitLab does it, and long conditions and lists in real files depend on it.
@@ -193,10 +197,6 @@ function lacksClosingQuote(lexeme: string): boolean {
   const escapes = quote === '"' ? /\\./gs : /''/g;
   return !lexeme.slice(1).replaceAll(escapes, '').endsWith(quote);
 }
-
-const INTEGER = /^[-+]?(?:0b[01][01_,]*|0x[\da-fA-F][\da-fA-F_,]*|0[0-7_,]*|[1-9](?:[_,]?\d)*)$/;
-const FLOAT = /^[-+]?(?:\d[\d_,]*\.\d*|\.\d+)(?:[eE][-+]\d+)?$/;
-const TIME = /^\d+(?::[0-5]?\d){1,2}$/;
 
 /**
  * The value of text without quotes for Psych, the YAML library of GitLab. It differs from every schema of the standard:

@@ -43,10 +43,29 @@ const HEADER_SCHEMA = {
   },
 };
 
+/** The published schema does not allow for variables in locations, and it lacks the includes of child pipelines. */
+const INCLUDE_SCHEMA = {
+  type: ['string', 'object'],
+  additionalProperties: false,
+  properties: {
+    ...Object.fromEntries([...INCLUDE_KINDS, 'job', 'integrity'].map((key) => [key, { type: 'string' }])),
+    ref: { type: ['string', 'number'] },
+    file: { $ref: '#/definitions/string_file_list' },
+    cache: { $ref: '#/definitions/include_cache' },
+    rules: { $ref: '#/definitions/includeRules' },
+    inputs: { $ref: '#/definitions/inputs' },
+  },
+};
+
 /** One use of a file. */
 interface Inclusion {
   readonly file: ConfigFile;
   readonly inputs: GivenInputs;
+}
+
+interface IncludeEntry extends Include {
+  readonly rules: readonly JsonMap[] | null;
+  readonly inputs: ReadonlyMap<string, Tree>;
 }
 
 /** All files of a configuration, with their inputs inserted, merged into one map. */
@@ -170,25 +189,6 @@ function rejectCycle(inclusion: Inclusion, parents: readonly Inclusion[]): void 
   if (start === -1) return;
   const names = [...parents.slice(start), inclusion].map(({ file }) => file.name);
   fail(inclusion.inputs.at, `nested includes form a cycle: ${names.join(' → ')}`);
-}
-
-/** The published schema does not allow for variables in locations, and it lacks the includes of child pipelines. */
-const INCLUDE_SCHEMA = {
-  type: ['string', 'object'],
-  additionalProperties: false,
-  properties: {
-    ...Object.fromEntries([...INCLUDE_KINDS, 'job', 'integrity'].map((key) => [key, { type: 'string' }])),
-    ref: { type: ['string', 'number'] },
-    file: { $ref: '#/definitions/string_file_list' },
-    cache: { $ref: '#/definitions/include_cache' },
-    rules: { $ref: '#/definitions/includeRules' },
-    inputs: { $ref: '#/definitions/inputs' },
-  },
-};
-
-interface IncludeEntry extends Include {
-  readonly rules: readonly JsonMap[] | null;
-  readonly inputs: ReadonlyMap<string, Tree>;
 }
 
 /** Validates an entry of `include` and expands the variables in its location. */

@@ -39,7 +39,17 @@ export interface Definitions {
   readonly groups: ReadonlyMap<string, readonly string[]>;
 }
 
+/** One of the jobs that a definition stands for. */
+interface Variant {
+  readonly name: string;
+  /** Null: the definition has no `parallel`. The index counts from 1. */
+  readonly node: { readonly index: number; readonly total: number } | null;
+  readonly matrix: readonly Variable[];
+}
+
 const DEFAULT_STAGES = ['build', 'test', 'deploy'];
+
+const MAX_MATRIX_JOBS = 200;
 
 /** @throws InvalidConfig if there are too many jobs */
 export function readDefinitions(config: Config, findings: Findings): Definitions {
@@ -81,16 +91,6 @@ function define(name: string, own: JobKeywords, globals: GlobalKeywords): Defini
   };
   return { name, kind, stage: own.stage ?? 'test', keywords, pathOf };
 }
-
-/** One of the jobs that a definition stands for. */
-interface Variant {
-  readonly name: string;
-  /** Null: the definition has no `parallel`. The index counts from 1. */
-  readonly node: { readonly index: number; readonly total: number } | null;
-  readonly matrix: readonly Variable[];
-}
-
-const MAX_MATRIX_JOBS = 200;
 
 /** @throws Rejection for an invalid matrix */
 export function expandParallel(name: string, parallel: JobKeywords['parallel']): readonly Variant[] {

@@ -23,7 +23,13 @@ export interface Inclusion {
   readonly path: KeyPath;
 }
 
+type Clause = (typeof CLAUSES)[number];
+
+type Sources = Pick<PlanRequest, 'repository' | 'others' | 'changes' | 'onUnknownValue'>;
+
 const MAX_EXPLAINED_RULES = 5;
+
+const CLAUSES = ['if', 'changes', 'exists'] as const;
 
 /** The first rule that matches decides. @param path of the list of rules */
 export async function decideByRules(
@@ -78,11 +84,6 @@ function quoteClause(rule: Rule, clause: Clause): string {
   const { paths = [], regexp, compare_to: base } = fileConditionOf(rule[clause] ?? []);
   return `${clause}: ${regexp ?? paths.join(', ')}${base === undefined ? '' : `, compared to ${base}`}`;
 }
-
-const CLAUSES = ['if', 'changes', 'exists'] as const;
-type Clause = (typeof CLAUSES)[number];
-
-type Sources = Pick<PlanRequest, 'repository' | 'others' | 'changes' | 'onUnknownValue'>;
 
 /** Evaluates the conditions of rules for one event. Many jobs share their rules, so the results are cached. */
 export class Conditions {

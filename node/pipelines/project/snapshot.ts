@@ -33,6 +33,10 @@ const ADD_SETTINGS = [
 /** How git fails outside of a repository, and how its start fails if it is not installed. */
 const NO_REPOSITORY = /not a git repository|spawn git ENOENT/;
 
+/** The limit in the specification of Git LFS. */
+const LFS_POINTER_BYTES = 1024;
+const LFS_POINTER = /^version \S+\n(?:.+\n)*?oid sha256:([\da-f]{64})\nsize (\d+)\n/;
+
 /** A tree of git: that of a commit, or the one that committing a working copy would give. */
 export class Snapshot implements Repository {
   readonly tree: string;
@@ -157,10 +161,6 @@ async function borrowObjects(objects: string, lender: string): Promise<void> {
   await mkdir(join(objects, 'info'), { recursive: true });
   await writeFile(join(objects, 'info/alternates'), `${lender}\n`);
 }
-
-/** The limit in the specification of Git LFS. */
-const LFS_POINTER_BYTES = 1024;
-const LFS_POINTER = /^version \S+\n(?:.+\n)*?oid sha256:([\da-f]{64})\nsize (\d+)\n/;
 
 /**
  * Replaces the pointers of Git LFS by their contents, as `git lfs pull` does on a runner.

@@ -42,6 +42,9 @@ export interface PipelineJobView {
   readonly error?: string;
 }
 
+/** In percent, by job. */
+export type Coverage = ReadonlyMap<JobState, number | null>;
+
 /** Returns a function that shows what the plan says about one of its jobs. */
 export function plannedViews({
   plan,
@@ -86,9 +89,6 @@ export function flatten({ jobs }: PipelineView): readonly PipelineJobView[] {
     ...(job.child ? flatten(job.child) : []).map((inner) => ({ ...inner, name: `${job.name} > ${inner.name}` })),
   ]);
 }
-
-/** In percent, by job. */
-export type Coverage = ReadonlyMap<JobState, number | null>;
 
 /** Reads the logs of the finished jobs that have a `coverage` pattern. */
 export async function readCoverage(client: QuorateClient, state: PipelineState): Promise<Coverage> {

@@ -17,9 +17,25 @@ import { errorIn, isRefusal, loginTimedOut } from '../../../platform/oauth/provi
 
 const DEFAULT_REDIRECT_URI = 'http://127.0.0.1/callback';
 
+const PAGE_HEADERS = { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store', connection: 'close' };
+
 interface BrowserLoginDependencies {
   readonly client: OAuthClient;
   readonly show: (prompt: Prompt) => Promise<void>;
+}
+
+interface Authorization {
+  readonly listener: RedirectListener;
+  readonly endpoint: string;
+  readonly request: Form;
+}
+
+interface RedirectOptions {
+  /** Without a port, a free one is used. */
+  readonly redirectUri: string;
+  /** Any program and any web page can send requests to the port. Only those with this `state` count. */
+  readonly state: string;
+  readonly waitMs: number;
 }
 
 /**
@@ -41,12 +57,6 @@ export async function logInWithBrowser(
   } finally {
     await listener.close();
   }
-}
-
-interface Authorization {
-  readonly listener: RedirectListener;
-  readonly endpoint: string;
-  readonly request: Form;
 }
 
 /**
@@ -74,16 +84,6 @@ async function authorize(
   if (isPushed || push === null || !isRefusal(errorIn(name, fields), 'invalid_request')) return fields;
   listener.forward(addressOf(await push()));
   return await nextRedirect();
-}
-
-const PAGE_HEADERS = { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store', connection: 'close' };
-
-interface RedirectOptions {
-  /** Without a port, a free one is used. */
-  readonly redirectUri: string;
-  /** Any program and any web page can send requests to the port. Only those with this `state` count. */
-  readonly state: string;
-  readonly waitMs: number;
 }
 
 /** Receives the browser on loopback when an identity provider sends it back. */

@@ -23,6 +23,10 @@ import { revokeToken } from './token-revoke.ts';
 
 type CreateOptions = OptionsOf<typeof TOKEN.subcommands.create>;
 
+const LOOPBACK = /^(\w+:\/\/)?(localhost|127\.[\d.]+|\[::1\])([:/]|$)/;
+
+const SCOPE_ALIASES: Readonly<Record<string, Scope>> = { read: 'jobs:read', submit: 'jobs:write' };
+
 export const token: Action<typeof TOKEN> = {
   /** Only the token goes to standard output, so that a script can store it. */
   async create(context, _, options) {
@@ -56,8 +60,6 @@ export const token: Action<typeof TOKEN> = {
   // Imported on demand, because it needs modules of the server.
   recover: async (context, _, options) => (await import('./token-recover.ts')).recoverToken(context, options),
 };
-
-const LOOPBACK = /^(\w+:\/\/)?(localhost|127\.[\d.]+|\[::1\])([:/]|$)/;
 
 /** `token create --worker`. The note has the token only on a terminal, because the standard error of scripts is logged. */
 async function createPoolToken(context: CommandContext, options: CreateOptions): Promise<Result> {
@@ -172,8 +174,6 @@ function describeWorkerTerms({ pool, projects, uses, used, present }: NonNullabl
   const left = uses === undefined ? '' : `, ${formatCount(uses - used, 'use')} left`;
   return `workers of pool ${pool} for ${projects?.join(', ') ?? 'all projects'} (${present} now${left})`;
 }
-
-const SCOPE_ALIASES: Readonly<Record<string, Scope>> = { read: 'jobs:read', submit: 'jobs:write' };
 
 export const auth: Action<typeof AUTH> = {
   async 'can-i'(context, { action }, { project: given, ...options }) {

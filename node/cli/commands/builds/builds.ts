@@ -12,6 +12,30 @@ const LIST_HEADING = ['BUILD', 'STATE', 'STARTED', 'TOOK', 'ACTIONS', 'CACHED', 
 const LIST_OPTIONAL = ['CACHED', 'USER', 'ACTIONS', 'STARTED'];
 const TIMELINE_HEADING = ['AT', 'QUEUED', 'FILES', 'RAN', 'RUNNER', 'STATE', 'JOB', 'WHAT'];
 const TIMELINE_OPTIONAL = ['FILES', 'RUNNER', 'QUEUED', 'STATE'];
+
+/** An action of a build that ran on a machine of the cluster, as its last attempt. Times are milliseconds. */
+interface TimelineEntry {
+  readonly job: string;
+  readonly what: string;
+  readonly state: JobState | FinalState;
+  readonly runner: string;
+  /** Its start, relative to the start of the build. */
+  readonly atMs: number;
+  /** The wait for a runner. */
+  readonly queuedMs: number;
+  /** The wait for its input files on that runner. */
+  readonly preparedMs: number;
+  readonly ranMs: number;
+}
+
+interface Timeline {
+  readonly jobs: number;
+  readonly runners: number;
+  /** The sum over all jobs. */
+  readonly ranMs: number;
+  /** The slowest jobs, in the order of their start. */
+  readonly longest: readonly TimelineEntry[];
+}
 /** The ends of ids distinguish runners, because their beginnings are equal. */
 const RUNNER_CHARACTERS = 8;
 
@@ -81,30 +105,6 @@ function entryRow(entry: TimelineEntry): readonly string[] {
 function formatBuildTime({ durationMs, startedAt, state }: InvocationView): string {
   if (durationMs !== null) return formatDuration(durationMs);
   return state === 'running' ? formatDuration(Date.now() - Date.parse(startedAt)) : '';
-}
-
-/** An action of a build that ran on a machine of the cluster, as its last attempt. Times are milliseconds. */
-interface TimelineEntry {
-  readonly job: string;
-  readonly what: string;
-  readonly state: JobState | FinalState;
-  readonly runner: string;
-  /** Its start, relative to the start of the build. */
-  readonly atMs: number;
-  /** The wait for a runner. */
-  readonly queuedMs: number;
-  /** The wait for its input files on that runner. */
-  readonly preparedMs: number;
-  readonly ranMs: number;
-}
-
-interface Timeline {
-  readonly jobs: number;
-  readonly runners: number;
-  /** The sum over all jobs. */
-  readonly ranMs: number;
-  /** The slowest jobs, in the order of their start. */
-  readonly longest: readonly TimelineEntry[];
 }
 
 /** @param startedAt of the build, and `now` for what still runs: milliseconds of the epoch */

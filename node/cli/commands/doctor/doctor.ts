@@ -39,6 +39,18 @@ import type { BundleOptions, DOCTOR } from './doctor-commands.ts';
 
 type Examined = Omit<SecretSources, 'env'> & { readonly diagnosis: Diagnosis };
 
+export interface Report {
+  readonly problems: number;
+  readonly warnings: number;
+  readonly skipped: number;
+  readonly machine: readonly Finding[];
+  readonly cluster: readonly Finding[];
+}
+
+const STATUS_WORDS = { ok: 'ok', skipped: 'skipped', warning: 'WARNING', problem: 'PROBLEM' } as const;
+const STATUS_WIDTH = 9;
+const CHECK_WIDTH = 13;
+
 export const doctor: Action<typeof DOCTOR> = {
   up(context, _, options) {
     const { bundle: _bundle, log: _log, url: _url, token, ...flags } = options;
@@ -189,18 +201,6 @@ function isProxied(url: string, env: ActionContext['env']): boolean {
     return true;
   }
 }
-
-export interface Report {
-  readonly problems: number;
-  readonly warnings: number;
-  readonly skipped: number;
-  readonly machine: readonly Finding[];
-  readonly cluster: readonly Finding[];
-}
-
-const STATUS_WORDS = { ok: 'ok', skipped: 'skipped', warning: 'WARNING', problem: 'PROBLEM' } as const;
-const STATUS_WIDTH = 9;
-const CHECK_WIDTH = 13;
 
 function toReport({ machine, cluster }: Pick<Report, 'machine' | 'cluster'>): Report {
   const count = (status: Finding['status']) => [...machine, ...cluster].filter((one) => one.status === status).length;

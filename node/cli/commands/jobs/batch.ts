@@ -26,6 +26,10 @@ type BatchOptions = OptionsOf<typeof BATCH>;
 
 /** Longer than any valid spec. */
 const LINE_MAX_CHARACTERS = 16 * 1024 * 1024;
+
+const NEWLINE = 0x0a;
+/** Longer lines are passed on unfinished, so that their reader can refuse them. */
+const LINE_MAX_BYTES = 64 * 1024 * 1024;
 /** How many errors and failures are printed one by one; the others are only counted. */
 const PRINTED_MAX = 20;
 
@@ -162,10 +166,6 @@ async function* withAwaitedBy(lines: AsyncIterable<string>, job: string): AsyncG
 function describeRefusal(job: number, { code, detail }: Problem): string {
   return `quorate: job ${job}: ${plain(detail)} (${plain(code)})`;
 }
-
-const NEWLINE = 0x0a;
-/** Longer lines are passed on unfinished, so that their reader can refuse them. */
-const LINE_MAX_BYTES = 64 * 1024 * 1024;
 
 /**
  * Converts a text file to validated UTF-8, in pieces of whole lines. Unlike `splitLines`, it never replaces invalid bytes.

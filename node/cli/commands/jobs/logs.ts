@@ -17,7 +17,19 @@ import { expectJobOrGroup, jobsOfGroup } from './jobs-of-group.ts';
 
 type LogsOptions = OptionsOf<typeof LOGS>;
 
+interface ShowOptions extends LogsOptions {
+  readonly beforeChunk?: (data: Uint8Array) => Promise<void>;
+}
+
+interface StartedJob {
+  readonly id: string;
+  readonly name: string | null;
+}
+
 const NEWLINE = 0x0a;
+
+/** Further jobs of a group are followed when one of these has ended. Their output is kept, so nothing is lost. */
+const FOLLOWED_AT_ONCE = 32;
 
 /** Copies the job's two streams to those of this program. With --json, it prints one event per line. */
 export const logs: Action<typeof LOGS> = async (context, { id: text }, options) => {
@@ -124,10 +136,6 @@ async function untilClosed(
   }
 }
 
-interface ShowOptions extends LogsOptions {
-  readonly beforeChunk?: (data: Uint8Array) => Promise<void>;
-}
-
 async function printLog(
   { stdout, stderr, format, print }: ActionContext,
   client: QuorateClient,
@@ -162,14 +170,6 @@ async function printLog(
   }
   return EXIT.done;
 }
-
-interface StartedJob {
-  readonly id: string;
-  readonly name: string | null;
-}
-
-/** Further jobs of a group are followed when one of these has ended. Their output is kept, so nothing is lost. */
-const FOLLOWED_AT_ONCE = 32;
 
 /** Each job of the group once, in the order in which they start, until the group is finished. */
 async function* startedJobs(

@@ -21,6 +21,8 @@ import { reportWaits } from '../../terminal/report-waits.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import type { RUN } from './job-commands.ts';
 
+const IDEMPOTENCY_KEY_BYTES = 16;
+
 export const run: Action<typeof RUN> = async (context, { command }, options) => {
   if (command.length === 0 && options.image === undefined) {
     throw new UsageError('nothing to run', 'quorate run -- COMMAND, or --image NAME');
@@ -172,8 +174,6 @@ function noteOnEnd(job: JobView): string | undefined {
   if (isOwnEnd && job.reason === null) return undefined;
   return `quorate: job ${job.id} ${plain(describeEnd(job))}`;
 }
-
-const IDEMPOTENCY_KEY_BYTES = 16;
 
 /**
  * An idempotency key from the kernel. The client would create one with `crypto`, which takes as long to load as the

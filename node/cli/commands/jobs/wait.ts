@@ -17,6 +17,21 @@ import { reportWaits } from '../../terminal/report-waits.ts';
 import { type ActionContext, EXIT } from '../../terminal/result.ts';
 import type { WAIT } from './job-commands.ts';
 
+/** With more ids, the suggested commands contain a placeholder instead. */
+const NAMED_MAX = 5;
+
+/** The number of concurrent long polls. */
+const POLLS = 16;
+
+interface WaitForAllOptions {
+  readonly signal: AbortSignal;
+  /** When to give up, on the clock of `performance.now`; by default never. */
+  readonly endsAt?: number;
+  readonly progress: Progress;
+  /** Receives each job when it ends, or its state at the timeout. */
+  readonly onEnd: (job: JobView) => Promise<void>;
+}
+
 /** Prints the jobs in the order in which they were named, each as soon as it and those before it have ended. */
 export const wait: Action<typeof WAIT> = async (context, { id: texts }, options) => {
   const client = connect(context, options);
@@ -69,26 +84,11 @@ async function printJob({ print, stderr, format }: ActionContext, job: JobView):
   );
 }
 
-/** With more ids, the suggested commands contain a placeholder instead. */
-const NAMED_MAX = 5;
-
 /** @param unfinished the ids of the jobs that have not ended */
 export function interruptedWait(unfinished: readonly string[], exitCode: number): ErrorReport {
   const named = unfinished.length <= NAMED_MAX ? unfinished.join(' ') : 'ID…';
   const what = `stopped waiting for ${formatCount(unfinished.length, 'job')}, which will continue`;
   return { what, code: 'interrupted', next: `quorate wait ${named}, or quorate cancel ${named}`, exitCode };
-}
-
-/** The number of concurrent long polls. */
-const POLLS = 16;
-
-interface WaitForAllOptions {
-  readonly signal: AbortSignal;
-  /** When to give up, on the clock of `performance.now`; by default never. */
-  readonly endsAt?: number;
-  readonly progress: Progress;
-  /** Receives each job when it ends, or its state at the timeout. */
-  readonly onEnd: (job: JobView) => Promise<void>;
 }
 
 /** Waits until every job has ended, or until the timeout. @throws the first error; the other waits end with it */

@@ -9,6 +9,9 @@ import type { Action } from '../../flags/define-command.ts';
 import type { DEV, UP } from './node-commands.ts';
 import { configFor, runNode, tokenFiles } from './run-node.ts';
 
+/** The sources are only in a checkout. */
+const COMMAND = import.meta.filename.endsWith('.ts') ? 'scripts/quorate' : 'quorate';
+
 export const up: Action<typeof UP> = async (context, _, options) => {
   const config = await configFor(context, options, { mode: 'up', defaultDataDir: defaultDataDir(context.env) });
   return runNode(context, config, (node) => (node.created === null ? welcomeMember : welcomeFirstNode)(node, config));
@@ -65,9 +68,6 @@ export const dev: Action<typeof DEV> = async (context, _, options) => {
     await removeFolder(dataDir);
   }
 };
-
-/** The sources are only in a checkout. */
-const COMMAND = import.meta.filename.endsWith('.ts') ? 'scripts/quorate' : 'quorate';
 
 function welcomeDeveloper(node: RunningNode, data: string): string {
   const prefix = node.http === 'http://127.0.0.1:8750' ? '' : `QUORATE_URL=${node.http} `;

@@ -33,6 +33,15 @@ const BAR_WIDTH = 8;
 const NAME_WIDTH = 24;
 const WARNINGS = 2;
 
+const MEMBER_HEADING = ['MEMBER', 'ROLE', '', 'HEALTH', 'COMMITTED', 'APPLIED', 'LAG', 'SEEN', 'HTTP'];
+
+const RUNNER_HEADING = ['RUNNER', 'STATE', 'JOBS', 'CPU', 'MEMORY', 'LOAD', 'LABELS'];
+
+const QUEUE_HEADING = ['QUEUE', 'STATE', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE'];
+
+/** The empty line before a block, and its heading. */
+const BLOCK_OVERHEAD = 2;
+
 /** Renders a frame within the given rows and columns; what does not fit is cut. */
 export function renderFrame(snapshot: Snapshot, { columns, rows, sort }: FrameOptions): Line[] {
   const head = headLines(snapshot);
@@ -87,8 +96,6 @@ function describeOldest(
   return plain(`submitted ${age} ago: ${id}${name === null ? '' : ` ${name}`}, in ${queue} for ${project}`);
 }
 
-const MEMBER_HEADING = ['MEMBER', 'ROLE', '', 'HEALTH', 'COMMITTED', 'APPLIED', 'LAG', 'SEEN', 'HTTP'];
-
 function membersBlock({ at, cluster }: Snapshot, columns: number): Block | null {
   if (cluster === null) return null;
   const now = Date.parse(at);
@@ -112,8 +119,6 @@ function memberCells(member: MemberView, leader: string | null, now: number): re
     http ?? '',
   ];
 }
-
-const RUNNER_HEADING = ['RUNNER', 'STATE', 'JOBS', 'CPU', 'MEMORY', 'LOAD', 'LABELS'];
 
 function runnersBlock({ runners }: Snapshot, columns: number, sort: Sort): Block | null {
   if (runners === null) return null;
@@ -145,8 +150,6 @@ function runnerCells(runner: RunnerView): readonly string[] {
     formatRunnerLabels(labels),
   ];
 }
-
-const QUEUE_HEADING = ['QUEUE', 'STATE', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE'];
 
 function queuesBlock({ queues }: Snapshot, columns: number, sort: Sort): Block {
   const work = ({ queued, running }: QueueView): number => queued + running;
@@ -197,9 +200,6 @@ function byText(a: string, b: string): number {
 function line(text: string): Line {
   return { text, style: 'plain' };
 }
-
-/** The empty line before a block, and its heading. */
-const BLOCK_OVERHEAD = 2;
 
 /**
  * Stacks blocks in the available rows. Each gets an equal share, and what one does not need goes to the others. The last

@@ -42,6 +42,18 @@ interface BuildEventsDependencies {
   readonly clientEnv: readonly string[];
 }
 
+type Acknowledgement = MessageInitShape<typeof PublishBuildToolEventStreamResponseSchema>;
+
+interface Source {
+  readonly id: string;
+  readonly project: string;
+  readonly identity: Identity;
+}
+
+/** How often the update is retried when another node has stored events of the same build in the meantime. */
+const TRIES = 10;
+const namedProject = z.object({ project_id: shortText });
+
 /** Google's PublishBuildEvent service, which Bazel uses with --bes_backend. */
 export function buildEventService(dependencies: BuildEventsDependencies): ServiceRegistration {
   const events = new BuildEvents(dependencies);
@@ -58,18 +70,6 @@ export function buildEventService(dependencies: BuildEventsDependencies): Servic
     },
   });
 }
-
-type Acknowledgement = MessageInitShape<typeof PublishBuildToolEventStreamResponseSchema>;
-
-interface Source {
-  readonly id: string;
-  readonly project: string;
-  readonly identity: Identity;
-}
-
-/** How often the update is retried when another node has stored events of the same build in the meantime. */
-const TRIES = 10;
-const namedProject = z.object({ project_id: shortText });
 
 /**
  * Stores the events that build tools send. An event is acknowledged once it is stored in a blob and the cluster state

@@ -24,6 +24,13 @@ export interface FetchDependencies {
   readonly hosts: readonly string[];
 }
 
+interface WantedFile {
+  readonly instance: string;
+  readonly checksum: Checksum;
+  /** The function by which the client will read the blob. */
+  readonly by: DigestFunction;
+}
+
 export function fetchService(dependencies: FetchDependencies): ServiceRegistration {
   return registration({
     service: Fetch,
@@ -78,13 +85,6 @@ function fetchHandlers({ host, hosts }: FetchDependencies): Handlers<typeof Fetc
 function timeoutMs(timeout: Duration | undefined): number {
   const wanted = timeout === undefined ? 0 : durationMs(timeout);
   return wanted === 0 ? GRPC_LIMITS.fetchMs : Math.min(Math.max(wanted, 0), GRPC_LIMITS.fetchMs);
-}
-
-interface WantedFile {
-  readonly instance: string;
-  readonly checksum: Checksum;
-  /** The function by which the client will read the blob. */
-  readonly by: DigestFunction;
 }
 
 /**

@@ -17,8 +17,17 @@ export interface UploadResource extends BlobResource {
   readonly upload: string;
 }
 
+/** Identifies one output of one attempt of an action. */
+export interface LogStreamName {
+  readonly job: JobId;
+  readonly attempt: number;
+  readonly stream: 'stdout' | 'stderr';
+}
+
 /** The segments that end the instance name. */
 const KINDS = new Set(['blobs', 'compressed-blobs', 'uploads']);
+
+const NAME = /^operations\/([^/]+)\/logstreams\/(stdout|stderr)-([1-9]\d{0,8})$/;
 
 /**
  * Parses `[INSTANCE/]blobs/[FUNCTION/]HASH/SIZE` or `[INSTANCE/]compressed-blobs/zstd/[FUNCTION/]HASH/SIZE`. The
@@ -83,15 +92,6 @@ function unreadable(name: string): Rejection {
     `${JSON.stringify(name.slice(0, 300))} is not a valid resource name for a blob`,
   );
 }
-
-/** Identifies one output of one attempt of an action. */
-export interface LogStreamName {
-  readonly job: JobId;
-  readonly attempt: number;
-  readonly stream: 'stdout' | 'stderr';
-}
-
-const NAME = /^operations\/([^/]+)\/logstreams\/(stdout|stderr)-([1-9]\d{0,8})$/;
 
 /**
  * The form is `operations/JOB/logstreams/stdout-1`, since the API places streams below the resource that they belong

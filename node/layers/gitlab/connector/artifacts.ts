@@ -15,6 +15,16 @@ export type ArtifactPlan = PlannedArtifact | (Omit<PlannedArtifact, 'folder'> & 
 
 type Blobs = Pick<BlobStore, 'open'>;
 
+/**
+ * Version 0.2 selected the files of an artifact at the leader, and its jobs may still run when the cluster is upgraded.
+ * The patterns are relative to the project, and the empty one stands for the project itself.
+ */
+interface EarlierSelection {
+  readonly paths: readonly string[];
+  readonly exclude: readonly string[];
+  readonly untracked: boolean;
+}
+
 /** Equal files must produce equal archives: GitLab recognises a repeated upload by its hash. */
 const ZIP_TIME = { mtime: new Date(Date.UTC(1980, 0, 1)), forceDosTimestamp: true };
 
@@ -99,16 +109,6 @@ async function* concatFiles(
 
 async function readFile(blobs: Blobs, digest: Digest): Promise<Readable> {
   return Readable.from((await blobs.open(digest)).stream, { objectMode: false });
-}
-
-/**
- * Version 0.2 selected the files of an artifact at the leader, and its jobs may still run when the cluster is upgraded.
- * The patterns are relative to the project, and the empty one stands for the project itself.
- */
-interface EarlierSelection {
-  readonly paths: readonly string[];
-  readonly exclude: readonly string[];
-  readonly untracked: boolean;
 }
 
 /** Returns a function from a path in the job's outputs to that in the artifact, or to null. */

@@ -37,6 +37,9 @@ const KEPT_MS = 60 * 60_000;
 /** Of one archive, however slowly it arrives. */
 const DOWNLOAD_MAX_MS = 60 * 60_000;
 
+/** Bytes between two checks of the free disk space, which other writers use too. */
+const ROOM_CHECK_BYTES = 16 * 1024 * 1024;
+
 /**
  * Stores the artifacts that a job gets from others as a tree.
  * @returns its root digest; null: there are none
@@ -112,9 +115,6 @@ async function unpack(file: string, budget: DownloadBudget, { blobs }: DownloadO
   };
   return await Readable.from(found).map(store, { concurrency: FILES_AT_ONCE }).toArray();
 }
-
-/** Bytes between two checks of the free disk space, which other writers use too. */
-const ROOM_CHECK_BYTES = 16 * 1024 * 1024;
 
 /** Whether a file can be written there without taking the space that is reserved for the consensus log. */
 export function hasRoom(folder: string): boolean {

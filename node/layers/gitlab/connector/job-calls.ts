@@ -22,6 +22,13 @@ interface JobUpdate {
   readonly output?: { readonly checksum: string; readonly bytesize: number };
 }
 
+/** How a job ended, in GitLab's words. */
+export type GitlabResult = Pick<JobUpdate, 'failure_reason' | 'exit_code'> & {
+  readonly state: 'success' | 'failed';
+  /** The last line of the log. */
+  readonly message: string;
+};
+
 /**
  * Accepted; accepted once the log is complete (202) or was sent again (412); no longer expected. After any other answer
  * GitLab does not know the end.
@@ -29,6 +36,18 @@ interface JobUpdate {
 const END_ANSWERS: ReadonlySet<number> = new Set([200, 202, 412, 403, 404]);
 /** The longest interval that a server can ask for, in seconds. */
 const INTERVAL_MAX_S = 60;
+
+export const CANCELLED: GitlabResult = {
+  state: 'failed',
+  failure_reason: 'job_canceled',
+  message: 'Job failed: it was cancelled',
+};
+
+export const SCRIPT_TIMEOUT: GitlabResult = {
+  state: 'failed',
+  failure_reason: 'job_execution_timeout',
+  message: 'Job failed: its script ran longer than RUNNER_SCRIPT_TIMEOUT',
+};
 
 /** The requests about one job. They are retried while the server is unavailable. */
 export class JobCalls {
@@ -158,25 +177,6 @@ export class JobCalls {
     this.#isCancelled = true;
   }
 }
-
-/** How a job ended, in GitLab's words. */
-export type GitlabResult = Pick<JobUpdate, 'failure_reason' | 'exit_code'> & {
-  readonly state: 'success' | 'failed';
-  /** The last line of the log. */
-  readonly message: string;
-};
-
-export const CANCELLED: GitlabResult = {
-  state: 'failed',
-  failure_reason: 'job_canceled',
-  message: 'Job failed: it was cancelled',
-};
-
-export const SCRIPT_TIMEOUT: GitlabResult = {
-  state: 'failed',
-  failure_reason: 'job_execution_timeout',
-  message: 'Job failed: its script ran longer than RUNNER_SCRIPT_TIMEOUT',
-};
 
 export function refused(why: string): GitlabResult {
   return { state: 'failed', failure_reason: 'runner_system_failure', message: `Job failed: ${why}` };

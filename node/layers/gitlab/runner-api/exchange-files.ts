@@ -15,6 +15,9 @@ import { RunnerAnswer } from './gitlab-protocol.ts';
 import { currentJob, type ReportedAttempt } from './runner-access.ts';
 import { FOLDERS_FILE, INPUTS_FILE, OUTPUTS_FOLDER } from './translation/script.ts';
 
+/** `FOLDERS_FILE` contains three paths. */
+const FOLDERS_FILE_BYTES = 16 * 1024;
+
 /** The inputs of a job, as the artifacts of a job that it depends on. */
 export async function sendInputs(
   core: Core,
@@ -131,9 +134,6 @@ function tooLarge(value: number): Rejection {
     limit: { name: 'hostedArtifactBytes', value },
   });
 }
-
-/** `FOLDERS_FILE` contains three paths. */
-const FOLDERS_FILE_BYTES = 16 * 1024;
 
 /**
  * Makes the two folders of a job from the archive that its runner uploaded. Absolute links into the folders that the job

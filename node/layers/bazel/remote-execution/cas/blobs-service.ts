@@ -26,6 +26,12 @@ import { spliceBlob, splitBlob } from './split-and-splice.ts';
 
 type Methods = typeof ContentAddressableStorage.method;
 
+interface SizedDirectory {
+  readonly directory: Directory;
+  /** The size of the encoded message in bytes. */
+  readonly size: number;
+}
+
 /** The service ContentAddressableStorage. Blobs as streams are in byte-stream-service.ts. */
 export function blobsService(store: CasStore): Handlers<Methods> {
   return {
@@ -148,12 +154,6 @@ function readCompression(compressor: Compressor): Compression {
   if (compressor === Compressor.IDENTITY) return 'identity';
   if (compressor === Compressor.ZSTD) return 'zstd';
   throw new Rejection('notSupported', `the compression ${Compressor[compressor]} is not supported`);
-}
-
-interface SizedDirectory {
-  readonly directory: Directory;
-  /** The size of the encoded message in bytes. */
-  readonly size: number;
 }
 
 /**

@@ -21,6 +21,12 @@ import { compressStream, decompressStream } from './compression.ts';
 import { offsetOf, receiveUpload } from './receive-upload.ts';
 import { Uploads } from './uploads.ts';
 
+interface StreamRange {
+  readonly start: number;
+  /** Null to read until the attempt has ended. */
+  readonly length: number | null;
+}
+
 /**
  * The service ByteStream: blobs of any size, with resumable uploads, and the outputs of actions, which are read-only.
  */
@@ -128,12 +134,6 @@ function offsetToRead(value: bigint): number {
 
 function outOfRange(detail: string): CallStatus {
   return new CallStatus(status.OUT_OF_RANGE, detail);
-}
-
-interface StreamRange {
-  readonly start: number;
-  /** Null to read until the attempt has ended. */
-  readonly length: number | null;
 }
 
 /** The outputs of actions, which can be followed while they run and read afterwards. */

@@ -34,6 +34,12 @@ export interface CasStore {
   readFolder(name: BlobName): Promise<Uint8Array>;
 }
 
+interface SmallBatch {
+  readonly blobs: HeldBlob[];
+  readonly stored: Promise<unknown>;
+  bytes: number;
+}
+
 /** Clients keep their copies and are notified when a blob is missing, so `written` is sufficient. */
 const PUT = { keepUntil: null, acknowledge: 'written' } as const;
 
@@ -121,12 +127,6 @@ async function* exactly(digest: Digest, source: AsyncIterable<Uint8Array>): Asyn
       `received ${size > digest.size ? 'more' : 'fewer'} bytes than ${formatDigest(digest)} has`,
     );
   }
-}
-
-interface SmallBatch {
-  readonly blobs: HeldBlob[];
-  readonly stored: Promise<unknown>;
-  bytes: number;
 }
 
 /**

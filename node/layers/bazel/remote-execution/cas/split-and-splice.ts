@@ -4,6 +4,23 @@ import { blobHash, digester } from '../../../../blobs/bytes/blob-hash.ts';
 import { singleChunk } from '../../../../platform/streams/single-chunk.ts';
 import type { CasStore } from './cas-store.ts';
 
+const KIB = 1024;
+
+/**
+ * Bytes of a chunk. Clients that split blobs themselves receive the average and derive a quarter and four times that.
+ */
+export const CHUNK = { min: 128 * KIB, average: 512 * KIB, max: 2048 * KIB } as const;
+
+/**
+ * The bits of the rolling hash that must be zero at the end of a chunk: more of them before the average length, fewer
+ * after it. These are the masks of the reference implementation for this average and normalization level 2, as two
+ * halves of 64 bits.
+ */
+const SHORT = { high: 0x0000d917, low: 0x67537000 } as const;
+const LONG = { high: 0x0000d907, low: 0x03537000 } as const;
+
+const GEAR = { high: new Uint32Array(256), low: new Uint32Array(256) } as const;
+
 /**
  * Stores the chunks of a blob as separate blobs, so that a client downloads only those that it lacks.
  * @returns the chunks in order
@@ -50,23 +67,6 @@ async function digestOfChunks(store: CasStore, chunks: readonly Digest[], by: Di
 async function* readChunks(store: CasStore, chunks: readonly Digest[]): AsyncGenerator<Uint8Array, void> {
   for (const chunk of chunks) yield* await store.read(chunk);
 }
-
-const KIB = 1024;
-
-/**
- * Bytes of a chunk. Clients that split blobs themselves receive the average and derive a quarter and four times that.
- */
-export const CHUNK = { min: 128 * KIB, average: 512 * KIB, max: 2048 * KIB } as const;
-
-/**
- * The bits of the rolling hash that must be zero at the end of a chunk: more of them before the average length, fewer
- * after it. These are the masks of the reference implementation for this average and normalization level 2, as two
- * halves of 64 bits.
- */
-const SHORT = { high: 0x0000d917, low: 0x67537000 } as const;
-const LONG = { high: 0x0000d907, low: 0x03537000 } as const;
-
-const GEAR = { high: new Uint32Array(256), low: new Uint32Array(256) } as const;
 for (let byte = 0; byte < 256; byte += 1) {
   const digest = hash('md5', Buffer.alloc(64, byte), 'buffer');
   GEAR.high[byte] = digest.readUInt32BE(0);

@@ -27,6 +27,11 @@ import { failedResponse } from './operation.ts';
 import { outputFilesOf } from './output-files.ts';
 import type { KnownAction } from './read-action.ts';
 
+interface ResultDependencies {
+  readonly store: CasStore;
+  readonly core: Pick<CoreCalls, 'output'>;
+}
+
 /**
  * The response for a final job. A command that failed with an exit code is a successful response, but a job that failed
  * although its command did not, for example because its outputs could not be stored, is an error.
@@ -83,11 +88,6 @@ function statusOfEnd(job: JobView, ran: boolean): StatusCode {
     default:
       return status.UNAVAILABLE;
   }
-}
-
-interface ResultDependencies {
-  readonly store: CasStore;
-  readonly core: Pick<CoreCalls, 'output'>;
 }
 
 /** The result of the last attempt of a job. */

@@ -37,6 +37,8 @@ const MANY_FRAMES = 1500;
 /** Processes may start others while they are killed. */
 const KILL_ROUNDS = 10;
 
+const FRAMED_TOKEN_PREFIX = 'framed_';
+
 /** Null for a line that is not a frame. */
 export function readFrame(line: string): Frame | null {
   const [, stream, number, data] = DATA.exec(line) ?? [];
@@ -120,8 +122,6 @@ echo "quorate:exit:\${quorate_code:=137}:$quorate_files;"
 exit "$quorate_code"
 )`;
 }
-
-const FRAMED_TOKEN_PREFIX = 'framed_';
 
 /** The token with which a runner reports about a job. It includes the format of the log, for any node to read. */
 export function reportToken(jobToken: string, format: LogFormat): string {

@@ -51,6 +51,10 @@ const UNSUPPORTED: { readonly [Field in keyof JobSpec]?: (spec: JobSpec) => bool
   command: (spec) => !canStart(spec),
 };
 
+const CHARACTER_SET = /\[[!^]?[^/][^\]/]{0,255}\]/gu;
+/** What the runner expands as a shell does, or reads otherwise than our patterns. */
+const SPECIAL_CHARACTERS = /[$`\\[\]{}]/g;
+
 /** Why a gitlab-runner cannot run the job; null: it can. */
 export function whyUnsupported(spec: JobSpec): string | null {
   const names = Object.entries(UNSUPPORTED).flatMap(([name, isUsed]) => (isUsed(spec) ? [name] : []));
@@ -182,10 +186,6 @@ function imageResponse(spec: JobSpec): object | null {
     ...(user !== undefined && { executor_opts: { docker: { user } } }),
   };
 }
-
-const CHARACTER_SET = /\[[!^]?[^/][^\]/]{0,255}\]/gu;
-/** What the runner expands as a shell does, or reads otherwise than our patterns. */
-const SPECIAL_CHARACTERS = /[$`\\[\]{}]/g;
 
 /**
  * Patterns with which a gitlab-runner uploads at least the files that `outputs` selects. They have only the wildcards
