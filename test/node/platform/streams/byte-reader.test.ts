@@ -51,20 +51,18 @@ test('reads no further than needed, and closes the stream when the rest is aband
   expect(events).toEqual(['chunk', 'chunk', 'closed']);
 });
 
-describe('readAtMost', () => {
-  const tooLarge = () => new Error('too large');
+const tooLarge = () => new Error('too large');
 
-  it('returns a stream that reaches the limit', async () => {
-    expect(await readAtMost([Buffer.from('ab'), Buffer.from('c')], 3, tooLarge)).toEqual(Buffer.from('abc'));
-  });
+test('readAtMost returns a stream that reaches the limit', async () => {
+  expect(await readAtMost([Buffer.from('ab'), Buffer.from('c')], 3, tooLarge)).toEqual(Buffer.from('abc'));
+});
 
-  it('closes a stream at the first byte beyond the limit', async () => {
-    let sent = 0;
-    const source = (async function* () {
-      while ((sent += 1) < 10) yield Buffer.from('a');
-    })();
-    await expect(readAtMost(source, 3, tooLarge)).rejects.toThrow('too large');
-    expect((await source.next()).done).toBe(true);
-    expect(sent).toBe(4);
-  });
+test('readAtMost closes a stream at the first byte beyond the limit', async () => {
+  let sent = 0;
+  const source = (async function* () {
+    while ((sent += 1) < 10) yield Buffer.from('a');
+  })();
+  await expect(readAtMost(source, 3, tooLarge)).rejects.toThrow('too large');
+  expect((await source.next()).done).toBe(true);
+  expect(sent).toBe(4);
 });
