@@ -101,7 +101,7 @@ export const COMMANDS: Readonly<Record<string, readonly LazyCommand[]>> = {
   ],
   'Recovery:': [
     withAction(RECOVER, () => import('./commands/node/recover.ts')),
-    withAction(REJOIN, () => import('./commands/node/recover.ts')),
+    withAction(REJOIN, () => import('./commands/node/rejoin.ts')),
     withAction(RESTORE, () => import('./commands/node/restore.ts')),
   ],
 };

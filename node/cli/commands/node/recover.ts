@@ -1,15 +1,12 @@
 import { resolve } from 'node:path';
 import { UsageError } from '../../../client/usage-error.ts';
 import { defaultDataDir } from '../../../server/config/default-data-dir.ts';
-import { readJoinToken } from '../../../server/config/sources.ts';
 import { openSurvivor, type Survivor } from '../../../server/recovery/recover.ts';
-import { prepareRejoin } from '../../../server/recovery/rejoin.ts';
 import { differenceText } from '../../../server/recovery/wrong-state.ts';
-import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import { fields, table } from '../../terminal/table.ts';
-import type { RECOVER, REJOIN } from './node-commands.ts';
+import type { RECOVER } from './node-commands.ts';
 
 export const recover: Action<typeof RECOVER> = async (context, _, options) => {
   const dataDir = resolveDataDir(context, options);
@@ -65,23 +62,3 @@ function describeRecovered(clusterId: string, dataDir: string): string {
 
 A former member joins as a new node, after \`quorate rejoin --join TOKEN\` on its machine.`;
 }
-
-export const rejoin: Action<typeof REJOIN> = async (context, _, options) => {
-  const dataDir = resolveDataDir(context, options);
-  const token =
-    options.join === undefined
-      ? (await connect(context, options).tokens.createForJoining()).token
-      : await readJoinToken(options.join);
-  const accepted = options.force === true ? 'anyCluster' : 'sameCluster';
-  const { former, nodeId, aside } = await prepareRejoin(dataDir, token, accepted);
-  const removal =
-    former === null
-      ? 'Its old key cannot be read. Remove the old ID at another node: `quorate cluster remove OLD_ID`.'
-      : `Its old ID, ${former}, is then removed from the cluster.`;
-  const unchecked = `\nThe cluster has not checked the token yet. To try it first:  quorate doctor --data ${dataDir}`;
-  const text = `Ready to join again as node ${nodeId}:  quorate up --data ${dataDir}${options.join === undefined ? '' : unchecked}
-
-${removal}
-Its old data is in ${aside}; delete it once you are sure that it is not needed.`;
-  return { value: { dataDir, former, nodeId, aside }, text };
-};
