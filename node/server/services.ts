@@ -6,7 +6,6 @@ import type { NodeId } from '../../src/base/ids.ts';
 import type { LoadOf } from '../../src/scheduling/measured-load.ts';
 import { LATEST_LEVEL } from '../../src/state/tables/cluster-level.ts';
 import { type Room, roomNow } from '../platform/fs/disk-room.ts';
-import { VERSION } from '../platform/version.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import { ExecHere } from '../worker/exec/exec-here.ts';
 import { InputWaits } from '../worker/files/input-waits.ts';
@@ -49,7 +48,7 @@ import { ProjectAccess } from './service/access/project-access.ts';
 import { RequestRates } from './service/access/request-rates.ts';
 import { TokenRecovery } from './service/access/token-recovery.ts';
 import { CapacityView } from './service/cluster/capacity.ts';
-import { BackupService, ClusterService } from './service/cluster/cluster-service.ts';
+import { ClusterService } from './service/cluster/cluster-service.ts';
 import { memberPicture } from './service/cluster/cluster-view.ts';
 import { HeapRoom } from './service/cluster/heap-room.ts';
 import { MEMBER_SERVICE_TIMES, MemberService } from './service/cluster/member-service.ts';
@@ -316,9 +315,8 @@ function createClusterService(
   const handOver = async (id: NodeId): Promise<number | null> =>
     id === self ? (await blobs.handOver()).left : await inquiry.handOver(id);
   const members = new MemberService({ self, replica, inquiry, handOver, removed }, MEMBER_SERVICE_TIMES);
-  const backups = new BackupService({ self, replica, version: VERSION });
   const upgrade = (identity: Identity) => upgrades.upgrade(identity, duties.upgrader);
-  const administration = { members, backups, sealer, upgrade, keys, access, warnings };
+  const administration = { members, sealer, upgrade, keys, access, warnings };
   return new ClusterService({ self, replica, network, inquiry, rootJobs: hasRootJobs(config), ...administration });
 }
 

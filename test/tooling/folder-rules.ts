@@ -44,7 +44,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
   src: words(`base async testing resources access content invocations test-runs jobs pipelines projects pools matching queue schedules gitlab backups
     state scheduling api client`),
   'node/server':
-    words(`observability storage secrets keys config p2p replica recovery identity cluster rotation blobs logs traces
+    words(`observability storage secrets config p2p replica recovery identity cluster rotation blobs logs traces
     leader hosted workers pools service http`),
 };
 

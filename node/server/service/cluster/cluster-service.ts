@@ -6,6 +6,7 @@ import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { NodeWarnings } from '../../../platform/node-warnings.ts';
+import { VERSION } from '../../../platform/version.ts';
 import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
 import type { AccessNotes } from '../../identity/access-notes.ts';
 import type { PeerNetwork } from '../../p2p/network.ts';
@@ -24,7 +25,6 @@ export interface ClusterServiceDependencies {
   readonly rootJobs: boolean;
   readonly warnings: Pick<NodeWarnings, 'list'>;
   readonly members: Pick<MemberService, 'setRole' | 'remove' | 'transfer'>;
-  readonly backups: Pick<BackupService, 'make'>;
   readonly sealer: Pick<SecretSealer, 'exportKeys'>;
   readonly upgrade: (identity: Identity) => Promise<void>;
   readonly keys: { rotate(principal: Principal): Promise<RotatedKey> };
@@ -36,6 +36,8 @@ const WHOLE_CLUSTER = { kind: 'cluster', objects: [], project: null };
 /** Describes and administers the cluster. Each change returns the description of the cluster after it. */
 export class ClusterService {
   readonly #parts: ClusterServiceDependencies;
+  /** The snapshot of one backup keeps overwritten data on the disk, so only one may run at a time. */
+  #backup: 'idle' | 'streaming' = 'idle';
 
   constructor(dependencies: ClusterServiceDependencies) {
     this.#parts = dependencies;
@@ -97,10 +99,15 @@ export class ClusterService {
     return this.#parts.keys.rotate(principal);
   }
 
-  /** The whole replicated state, in the format of backup-codec.ts. @throws as `BackupService.make` */
+  /**
+   * The whole replicated state, in the format of backup-codec.ts, with all that was acknowledged before the call.
+   * @throws Fault `overloaded`, `noLeader`
+   */
   async backup({ principal }: Identity): Promise<AsyncIterable<Uint8Array>> {
     await this.#parts.access.record(principal, { action: 'makeBackup', ...WHOLE_CLUSTER });
-    return this.#parts.backups.make();
+    if (this.#backup === 'streaming') throw new Fault('overloaded', 'another backup is in progress at this node');
+    await this.#parts.replica.barrier();
+    return this.#streamBackup();
   }
 
   /** What decrypts the secrets of a backup. */
@@ -108,50 +115,26 @@ export class ClusterService {
     await this.#parts.access.record(principal, { action: 'exportKeys', ...WHOLE_CLUSTER });
     return this.#parts.sealer.exportKeys();
   }
-}
 
-export interface BackupServiceDependencies {
-  readonly self: NodeId;
-  readonly replica: Pick<Replica, 'barrier' | 'state' | 'applier' | 'consensus'>;
-  readonly version: string;
-}
-
-/** Backups of the replicated state while the node runs. */
-export class BackupService {
-  readonly #parts: BackupServiceDependencies;
-  /** The snapshot of one backup keeps overwritten data on the disk, so only one may run at a time. */
-  #state: 'idle' | 'streaming' = 'idle';
-
-  constructor(dependencies: BackupServiceDependencies) {
-    this.#parts = dependencies;
-  }
-
-  /** Contains everything that was acknowledged before the call. @throws Fault `overloaded`, `noLeader` */
-  async make(): Promise<AsyncIterable<Uint8Array>> {
-    if (this.#state === 'streaming') throw new Fault('overloaded', 'another backup is in progress at this node');
-    await this.#parts.replica.barrier();
-    return this.#stream();
-  }
-
-  async *#stream(): AsyncGenerator<Uint8Array, void> {
-    if (this.#state === 'streaming') throw new Fault('overloaded', 'another backup is in progress at this node');
-    this.#state = 'streaming';
+  async *#streamBackup(): AsyncGenerator<Uint8Array, void> {
+    if (this.#backup === 'streaming') throw new Fault('overloaded', 'another backup is in progress at this node');
+    this.#backup = 'streaming';
     try {
-      yield* this.#bytes();
+      yield* this.#dumpState();
     } finally {
-      this.#state = 'idle';
+      this.#backup = 'idle';
     }
   }
 
-  async *#bytes(): AsyncGenerator<Uint8Array, void> {
-    const { self, replica, version } = this.#parts;
+  async *#dumpState(): AsyncGenerator<Uint8Array, void> {
+    const { self, replica } = this.#parts;
     const dump = await replica.applier.read((store) => store.dump());
     try {
       const head = {
         level: levelOf(replica.state),
         clusterId: replica.state.cluster?.clusterId ?? '',
         node: self,
-        version,
+        version: VERSION,
         madeAt: new Date().toISOString(),
         snapshot: replica.consensus.snapshotMeta(dump.applied),
       };
