@@ -40,6 +40,7 @@ import { readEvents } from '../../src/client/streams/event-stream.ts';
 import { parseDigest, parseFileName, parseName } from '../../src/content/cas/digest.ts';
 import { clusterImage, fullName } from '../../src/content/images/image-name.ts';
 import { parseManifest } from '../../src/content/images/manifest.ts';
+import { pathPattern } from '../../src/jobs/path-pattern.ts';
 import { parseTraceparent } from '../../src/jobs/traceparent.ts';
 import { parseConstraint } from '../../src/resources/constraint.ts';
 import { devices } from '../../src/resources/resource-settings.ts';

@@ -9,7 +9,7 @@ type ServiceName = 'http' | 'p2p' | 'grpc';
 /** The addresses that the node had when it was last started on a data folder. */
 type LastStart = { readonly [Name in ServiceName]: Address | null };
 
-export const DEFAULT_ADDRESSES: Readonly<Record<ServiceName, Address>> = {
+const DEFAULT_ADDRESSES: Readonly<Record<ServiceName, Address>> = {
   http: { host: '127.0.0.1', port: 8750 },
   p2p: { host: '127.0.0.1', port: 8751 },
   grpc: { host: '127.0.0.1', port: 8752 },
