@@ -30,6 +30,8 @@ import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
 import { submit, submitAs } from './submit.ts';
 
+const isTemplate: Check<GitlabConnection['template']> = isSpec;
+
 /** Makes the cluster a runner of a GitLab server, or replaces the settings of the connection with this name. */
 export const setGitlabConnection = defineLogCommand({
   kind: 'setGitlabConnection',
@@ -39,7 +41,7 @@ export const setGitlabConnection = defineLogCommand({
     ca: optional(textOf(LIMITS.identityKeysLength)),
     sealed: textOf(2 * LIMITS.gitlabTokenLength),
     maxJobs: positiveUpTo(LIMITS.gitlabJobs),
-    template: isSpec as Check<GitlabConnection['template']>,
+    template: isTemplate,
   },
   feature: 'gitlabConnections',
   featuresOfFields: ({ template }) => [template.access !== undefined && 'spec.access'],
