@@ -2,12 +2,12 @@ import { useEffect, useMemo } from 'preact/hooks';
 import type { EventView, JobEventView } from '../../src/api/views/event-view.ts';
 import type { JobTimesView } from '../../src/api/views/job-times-view.ts';
 import type { JobQuery } from '../../src/client/resources/jobs-client.ts';
-import { isFinalState } from '../../src/jobs/job.ts';
 import { onChange } from '../api/changes.ts';
 import { client } from '../api/client.ts';
 import { type Query, useQuery } from '../api/use-query.ts';
-import type { Bar, BarSpan } from '../pictures/bar.ts';
+import type { Bar } from '../pictures/bar.ts';
 import { pathTo } from '../routing/location.ts';
+import { afterEvent, jobSpans } from './job-times.ts';
 
 const PAGE_JOBS = 1000;
 export const MOST_JOBS = 50_000;
@@ -121,40 +121,4 @@ class FollowedJobs {
     if (readyAt < Infinity) this.#bars.set(job, bar);
     return bar;
   }
-}
-
-/** The job after an event. An event does not say how an attempt ended if the job continues: it counts as failed. */
-export function afterEvent(
-  job: JobTimesView,
-  { state, attempt }: Pick<JobEventView, 'state' | 'attempt'>,
-  at: string,
-): JobTimesView {
-  const isLive = state === 'assigned' || state === 'running';
-  const attempts = Array.from({ length: attempt }, (_, index): JobTimesView['attempts'][number] => {
-    const known = job.attempts[index] ?? { state: 'assigned', startedAt: null, endedAt: null };
-    if (known.endedAt !== null) return known;
-    const isLast = index === attempt - 1;
-    if (isLast && isLive) return { ...known, state, startedAt: known.startedAt ?? (state === 'running' ? at : null) };
-    return { ...known, state: isLast && isFinalState(state) && state !== 'expired' ? state : 'failed', endedAt: at };
-  });
-  return { ...job, state, attempts, finalAt: isFinalState(state) ? (job.finalAt ?? at) : null };
-}
-
-/** @param readyAt when its dependencies ended; Infinity while one has not */
-export function jobSpans(job: JobTimesView, readyAt = 0): readonly BarSpan[] {
-  const { submittedAt, finalAt, attempts } = job;
-  const spans: BarSpan[] = [];
-  let from = Math.max(Date.parse(submittedAt), readyAt);
-  for (const [at, { state, startedAt, endedAt }] of attempts.entries()) {
-    if (startedAt === null) continue;
-    // The attempt that ends the job includes the time in which its files are stored.
-    const end = at === attempts.length - 1 && state === job.state ? finalAt : endedAt;
-    const [start, to] = [Date.parse(startedAt), end === null ? null : Date.parse(end)];
-    if (from < start) spans.push({ kind: 'waiting', from, to: start });
-    spans.push({ kind: 'running', from: start, to, state });
-    from = to ?? Infinity;
-  }
-  const to = finalAt === null ? null : Date.parse(finalAt);
-  if (from < (to ?? Infinity)) spans.push({ kind: 'waiting', from, to });
-  return spans;
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { needsOf } from '../../console/pages/pipelines/plan.ts';
-import { afterEvent, jobSpans } from '../../console/shared/use-job-bars.ts';
+import { afterEvent, jobSpans } from '../../console/shared/job-times.ts';
 import type { JobTimesView } from '../../src/api/views/job-times-view.ts';
 import type { PipelineJobView } from '../../src/api/views/pipeline-view.ts';
 import type { JobState } from '../../src/jobs/job.ts';

@@ -38,7 +38,7 @@ export function JobFacts({ job }: { readonly job: JobView }): VNode {
         Machine: last && <NamedMachine attempt={last} />,
         Project: <a href={pathTo(['jobs'], { project })}>{project}</a>,
         Queue: <a href={pathTo(['jobs'], { queue })}>{queue}</a>,
-        Requests: requestsOf(job),
+        Requests: describeRequests(job),
         Image: typeof image === 'object' ? image.name : image,
         Pipeline: group !== null && inPipeline !== undefined && link('pipelines', group),
         Group: group !== null && inPipeline === undefined && link('groups', group),
@@ -74,7 +74,7 @@ function NamedMachine({ attempt }: { readonly attempt: AttemptView }): VNode {
   return name === undefined ? <MachineLink attempt={attempt} /> : <a href={pathTo(['machines', id])}>{name}</a>;
 }
 
-function requestsOf({ spec: { resources = {} } }: JobView): string {
+function describeRequests({ spec: { resources = {} } }: JobView): string {
   const { cpu = 1, memory, gpu, disk, custom = {} } = resources;
   const size = (amount: number | string): string => (typeof amount === 'number' ? formatBytes(amount) : amount);
   return [
@@ -103,7 +103,7 @@ export function Attempts({ job: { id, attempts } }: { readonly job: JobView }): 
       cell: ({ attempt }) => <a href={pathTo(['jobs', id], { attempt })}>Log of attempt {attempt}</a>,
     },
     { title: 'State', cell: ({ state }) => <State state={state} /> },
-    { title: 'Reason', kind: 'main', cell: (attempt) => <span class="job-reason">{reasonOf(attempt)}</span> },
+    { title: 'Reason', kind: 'main', cell: (attempt) => <span class="job-reason">{describeEnd(attempt)}</span> },
     { title: 'Machine', cell: (attempt) => <MachineLink attempt={attempt} /> },
     { title: 'Started', cell: ({ startedAt }) => startedAt && <Ago time={startedAt} /> },
     { title: 'Duration', kind: 'number', cell: (attempt) => <RunTime attempt={attempt} /> },
@@ -130,6 +130,6 @@ export function Attempts({ job: { id, attempts } }: { readonly job: JobView }): 
   );
 }
 
-function reasonOf({ reason, signal, exitCode }: AttemptView): string {
+function describeEnd({ reason, signal, exitCode }: AttemptView): string {
   return reason ?? signal ?? (exitCode === null ? '' : `exit code ${exitCode}`);
 }

@@ -41,7 +41,7 @@ export function table(
     // A spread of all lines would overflow the stack: there may be more than 100,000.
     width: lines.reduce((widest, line) => Math.max(widest, widthOf(line[at] ?? '')), 0),
   }));
-  const omitted = columns === null ? [] : omittedOf(all, lines.slice(1), columns, optional);
+  const omitted = columns === null ? [] : omittedColumns(all, lines.slice(1), columns, optional);
   const shown = all.filter((column) => !omitted.includes(column));
   const widths = cutWidths(
     shown.map(({ width }) => width),
@@ -58,7 +58,7 @@ export function table(
   return text.join('\n');
 }
 
-function omittedOf(
+function omittedColumns(
   all: readonly Column[],
   rows: readonly (readonly string[])[],
   columns: number,
@@ -70,7 +70,7 @@ function omittedOf(
   for (const next of [...empty, ...named]) {
     const widths = all.filter((column) => !omitted.includes(column)).map(({ width }) => width);
     const last = Math.min(widths.pop() ?? 0, LAST_WANTED);
-    if (totalOf([...widths, last]) <= columns) break;
+    if (totalWidth([...widths, last]) <= columns) break;
     omitted.push(next);
   }
   return omitted;
@@ -83,13 +83,13 @@ function cutWidths(natural: readonly number[], columns: number): readonly number
   const order = [widths.length - 1, ...others.toSorted((a, b) => (widths[b] ?? 0) - (widths[a] ?? 0))];
   for (const at of order) {
     const width = widths[at] ?? 0;
-    const excess = totalOf(widths) - columns;
+    const excess = totalWidth(widths) - columns;
     if (excess > 0) widths[at] = Math.max(Math.min(width, CUT_MIN), width - excess);
   }
   return widths;
 }
 
-function totalOf(widths: readonly number[]): number {
+function totalWidth(widths: readonly number[]): number {
   return widths.reduce((sum, width) => sum + width, GAP.length * (widths.length - 1));
 }
 

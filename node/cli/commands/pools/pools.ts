@@ -27,7 +27,7 @@ export const pool: Action<typeof POOL> = {
   },
   async list(context, _, options) {
     const { pools } = connect(context, options);
-    return listResult(await allOf((query) => pools.list(query)), {
+    return listResult(await readAllPages((query) => pools.list(query)), {
       heading: HEADING,
       rowOf: poolRow,
       optional: OPTIONAL,
@@ -36,7 +36,7 @@ export const pool: Action<typeof POOL> = {
   async show(context, { name }, options) {
     const { pools } = connect(context, options);
     const view = await pools.get(name);
-    const machineList = await allOf((query) => pools.machines(name, query));
+    const machineList = await readAllPages((query) => pools.machines(name, query));
     const text = (columns: number | null): string =>
       machineList.length === 0
         ? describePool(view)
@@ -72,7 +72,9 @@ export async function withManager(pools: Pick<PoolsClient, 'get'>, created: Pool
   return view;
 }
 
-async function allOf<Item>(read: (query: { limit: number; cursor?: string }) => Promise<Page<Item>>): Promise<Item[]> {
+async function readAllPages<Item>(
+  read: (query: { limit: number; cursor?: string }) => Promise<Page<Item>>,
+): Promise<Item[]> {
   let page = await read({ limit: LIMITS.listMax });
   const items = [...page.items];
   while (page.nextCursor !== null) {

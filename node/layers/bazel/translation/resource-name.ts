@@ -27,7 +27,7 @@ export interface LogStreamName {
 /** The segments that end the instance name. */
 const KINDS = new Set(['blobs', 'compressed-blobs', 'uploads']);
 
-const NAME = /^operations\/([^/]+)\/logstreams\/(stdout|stderr)-([1-9]\d{0,8})$/;
+const LOG_STREAM_NAME = /^operations\/([^/]+)\/logstreams\/(stdout|stderr)-([1-9]\d{0,8})$/;
 
 /**
  * Parses `[INSTANCE/]blobs/[FUNCTION/]HASH/SIZE` or `[INSTANCE/]compressed-blobs/zstd/[FUNCTION/]HASH/SIZE`. The
@@ -103,7 +103,7 @@ export function formatLogStream({ job, attempt, stream }: LogStreamName): string
 
 /** Null when the name is not that of a log stream. */
 export function parseLogStream(name: string): LogStreamName | null {
-  const [, job = '', stream, attempt] = NAME.exec(name) ?? [];
+  const [, job = '', stream, attempt] = LOG_STREAM_NAME.exec(name) ?? [];
   if (!isJobId(job) || (stream !== 'stdout' && stream !== 'stderr')) return null;
   return { job, attempt: Number(attempt), stream };
 }

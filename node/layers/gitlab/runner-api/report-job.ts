@@ -52,7 +52,7 @@ export async function reportState(
     if (isEnd && (await hasEnded(core, attempt))) return { kind: 'json', status: 200, body: {} };
     const job = await recordHeartbeat(context, attempt, number);
     const status = await statusOf(context, job);
-    const key = keyOf(job);
+    const key = toHostedAttempt(job);
     if (!isEnd) {
       expectLease(core, job);
       if (status['job-status'] !== 'canceled') await core.hosted.started(key);
@@ -82,7 +82,7 @@ async function endAttempt(
   report: ReportedEnd,
   { reading, tail }: Received,
 ): Promise<void> {
-  const key = keyOf(job);
+  const key = toHostedAttempt(job);
   if (reading.format === 'plain') return await core.hosted.ended(key, toAttemptEnd(report, tail));
   const messages = await core.hosted.maskText(key, reading.messages.join('\n'));
   const { current } = job;
@@ -121,10 +121,10 @@ export async function receiveLog(
       });
     }
     if (status['job-status'] !== 'canceled') {
-      await core.hosted.started(keyOf(job));
+      await core.hosted.started(toHostedAttempt(job));
       const now = context.now();
       const read = reading.format === 'framed' ? readFramedLog(reading, bytes, now) : readLog(reading, bytes, now);
-      if ((await core.hosted.appendLog(keyOf(job), read.pieces, reading.sizes)) === 'gap') {
+      if ((await core.hosted.appendLog(toHostedAttempt(job), read.pieces, reading.sizes)) === 'gap') {
         intake.forget(attempt);
         throw new RunnerAnswer(416, 'Range Not Satisfiable', { ...status, range: '0-0' });
       }
@@ -155,12 +155,18 @@ async function statusOf({ core, now }: ReportContext, job: LiveJob): Promise<Hea
   const isOverdue = cancel !== null && now() - cancel.at > CANCEL_MS + (cancelGraceMsOf(job.spec) ?? 0);
   if (isOverdue) {
     const reason = 'its runner was asked to kill it';
-    await core.hosted.ended(keyOf(job), { outcome: 'cancelled', exitCode: null, signal: null, reason, usage: null });
+    await core.hosted.ended(toHostedAttempt(job), {
+      outcome: 'cancelled',
+      exitCode: null,
+      signal: null,
+      reason,
+      usage: null,
+    });
   }
   const status = cancel === null ? 'running' : isOverdue ? 'canceled' : 'canceling';
   return { 'job-status': status, 'x-gitlab-trace-update-interval': UPDATE_SECONDS };
 }
 
-function keyOf({ id, current }: LiveJob) {
+function toHostedAttempt({ id, current }: LiveJob) {
   return { job: id, attempt: current.attempt, incarnation: current.incarnation };
 }

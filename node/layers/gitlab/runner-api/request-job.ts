@@ -1,5 +1,5 @@
-import type { IncomingMessage } from 'node:http';
 import { createHash } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
 import type { TLSSocket } from 'node:tls';
 import { z } from 'zod';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -7,15 +7,15 @@ import { levelHas } from '../../../../src/base/features.ts';
 import { shortText } from '../../../../src/base/fields.ts';
 import type { Incarnation, NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { shorten } from '../../../../src/base/shorten.ts';
-import type { LiveJob } from '../../../../src/jobs/job.ts';
 import { isolationLabel, OFFERED } from '../../../../src/jobs/isolation.ts';
+import type { LiveJob } from '../../../../src/jobs/job.ts';
 import { EXECUTOR_LABEL } from '../../../../src/matching/hosted-runner.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
-import type { Core } from '../../../server/service/core.ts';
-import type { HostedAttempt, HostedRegistration } from '../../../server/hosted/hosted-runners.ts';
+import type { HostedRegistration } from '../../../server/hosted/hosted-runners.ts';
 import type { Answer } from '../../../server/http/requests/route.ts';
-import type { RunnerToken } from './runner-access.ts';
+import type { Core } from '../../../server/service/core.ts';
+import { type RunnerToken, toHostedAttempt } from './runner-access.ts';
 import type { LogFormat } from './translation/frames.ts';
 import { toJobResponse, whyUnsupported } from './translation/job-response.ts';
 
@@ -138,12 +138,12 @@ async function mayAnswer(core: Core, job: LiveJob, signal: AbortSignal): Promise
   if (job.plan.retry.lostMax > 0) return true;
   // The response would not be read, and the attempt would be lost needlessly.
   if (signal.aborted) return false;
-  return await unlessOver(core.hosted.started(keyOf(job)));
+  return await unlessOver(core.hosted.started(toHostedAttempt(job)));
 }
 
 async function refuse(core: Core, job: LiveJob, reason: string | null): Promise<void> {
   const end = { outcome: 'failed', exitCode: null, signal: null, reason, usage: null } as const;
-  await unlessOver(core.hosted.ended(keyOf(job), end));
+  await unlessOver(core.hosted.ended(toHostedAttempt(job), end));
 }
 
 /** The attempt may be over meanwhile. The runner must not be refused for it: it would pause for an hour. */
@@ -155,10 +155,6 @@ async function unlessOver(report: Promise<void>): Promise<boolean> {
     if (error instanceof Rejection && (error.code === 'staleAttempt' || error.code === 'alreadyFinal')) return false;
     throw error;
   }
-}
-
-function keyOf({ id, current }: LiveJob): HostedAttempt {
-  return { job: id, attempt: current.attempt, incarnation: current.incarnation };
 }
 
 /** The address that the runner reaches, which its jobs can use too. */

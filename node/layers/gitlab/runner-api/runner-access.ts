@@ -5,6 +5,7 @@ import type { TokenId } from '../../../../src/base/ids.ts';
 import type { LiveJob } from '../../../../src/jobs/job.ts';
 import type { RunnerTerms } from '../../../../src/matching/hosted-runner.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
+import type { HostedAttempt } from '../../../server/hosted/hosted-runners.ts';
 import { jobOfToken, plainRunnerToken } from '../../../server/identity/token-service.ts';
 import type { Core } from '../../../server/service/core.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
@@ -103,4 +104,8 @@ export async function hasEnded(core: Core, { id, attempt }: JobAttempt): Promise
     if (error instanceof Rejection && error.code === 'notFound') return false;
     throw error;
   }
+}
+
+export function toHostedAttempt({ id, current }: LiveJob): HostedAttempt {
+  return { job: id, attempt: current.attempt, incarnation: current.incarnation };
 }

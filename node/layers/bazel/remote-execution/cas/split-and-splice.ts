@@ -87,7 +87,7 @@ export async function* cutIntoChunks(source: AsyncIterable<Uint8Array>): AsyncGe
     if (length < 2 * CHUNK.max) continue;
     let rest: Uint8Array = Buffer.concat(held);
     while (rest.length >= CHUNK.max) {
-      const cut = cutOf(rest);
+      const cut = firstChunkLength(rest);
       yield rest.subarray(0, cut);
       rest = rest.subarray(cut);
     }
@@ -95,14 +95,14 @@ export async function* cutIntoChunks(source: AsyncIterable<Uint8Array>): AsyncGe
     length = rest.length;
   }
   for (let rest: Uint8Array = Buffer.concat(held); rest.length > 0;) {
-    const cut = cutOf(rest);
+    const cut = firstChunkLength(rest);
     yield rest.subarray(0, cut);
     rest = rest.subarray(cut);
   }
 }
 
 /** The length of the first chunk. The bytes must contain the rest of the blob or at least the maximum chunk length. */
-function cutOf(bytes: Uint8Array): number {
+function firstChunkLength(bytes: Uint8Array): number {
   const end = Math.min(bytes.length, CHUNK.max);
   if (end <= CHUNK.min) return end;
   // The reference implementation advances two bytes at a time and ignores an odd last one.

@@ -1,0 +1,40 @@
+import type { JobEventView } from '../../src/api/views/event-view.ts';
+import type { JobTimesView } from '../../src/api/views/job-times-view.ts';
+import { isFinalState } from '../../src/jobs/job.ts';
+import type { BarSpan } from '../pictures/bar.ts';
+
+/** The job after an event. An event does not say how an attempt ended if the job continues: it counts as failed. */
+export function afterEvent(
+  job: JobTimesView,
+  { state, attempt }: Pick<JobEventView, 'state' | 'attempt'>,
+  at: string,
+): JobTimesView {
+  const isLive = state === 'assigned' || state === 'running';
+  const attempts = Array.from({ length: attempt }, (_, index): JobTimesView['attempts'][number] => {
+    const known = job.attempts[index] ?? { state: 'assigned', startedAt: null, endedAt: null };
+    if (known.endedAt !== null) return known;
+    const isLast = index === attempt - 1;
+    if (isLast && isLive) return { ...known, state, startedAt: known.startedAt ?? (state === 'running' ? at : null) };
+    return { ...known, state: isLast && isFinalState(state) && state !== 'expired' ? state : 'failed', endedAt: at };
+  });
+  return { ...job, state, attempts, finalAt: isFinalState(state) ? (job.finalAt ?? at) : null };
+}
+
+/** @param readyAt when its dependencies ended; Infinity while one has not */
+export function jobSpans(job: JobTimesView, readyAt = 0): readonly BarSpan[] {
+  const { submittedAt, finalAt, attempts } = job;
+  const spans: BarSpan[] = [];
+  let from = Math.max(Date.parse(submittedAt), readyAt);
+  for (const [at, { state, startedAt, endedAt }] of attempts.entries()) {
+    if (startedAt === null) continue;
+    // The attempt that ends the job includes the time in which its files are stored.
+    const end = at === attempts.length - 1 && state === job.state ? finalAt : endedAt;
+    const [start, to] = [Date.parse(startedAt), end === null ? null : Date.parse(end)];
+    if (from < start) spans.push({ kind: 'waiting', from, to: start });
+    spans.push({ kind: 'running', from: start, to, state });
+    from = to ?? Infinity;
+  }
+  const to = finalAt === null ? null : Date.parse(finalAt);
+  if (from < (to ?? Infinity)) spans.push({ kind: 'waiting', from, to });
+  return spans;
+}
