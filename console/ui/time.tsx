@@ -43,3 +43,12 @@ export function Span({ from, to }: { readonly from: string; readonly to: string 
   const now = useNow(to === null);
   return <span class="nowrap">{formatSpan((to === null ? now : Date.parse(to)) - Date.parse(from))}</span>;
 }
+
+/** The duration of a build or test run, which keeps growing until it is known. */
+export function Duration({
+  of: { durationMs, startedAt },
+}: {
+  readonly of: { readonly durationMs: number | null; readonly startedAt: string };
+}): VNode {
+  return durationMs === null ? <Span from={startedAt} to={null} /> : <>{formatSpan(durationMs)}</>;
+}

@@ -1,10 +1,9 @@
 import type { VNode } from 'preact';
 import type { InvocationView } from '../../../src/api/views/invocation-view.ts';
 import { Command } from '../../ui/command.tsx';
-import { countOf, formatCount, formatSpan } from '../../ui/format.ts';
+import { countOf, formatCount } from '../../ui/format.ts';
 import { Meter } from '../../ui/page.tsx';
 import { State } from '../../ui/state.tsx';
-import { Span } from '../../ui/time.tsx';
 
 export interface BuildProps {
   readonly build: InvocationView;
@@ -19,10 +18,6 @@ export function titleOf({ command, id }: InvocationView): string {
 
 export function BuildState({ build: { state } }: BuildProps): VNode {
   return state === 'ended' ? <State state="no result" tone="warn" /> : <State state={state} />;
-}
-
-export function BuildDuration({ build: { durationMs, startedAt } }: BuildProps): VNode {
-  return durationMs === null ? <Span from={startedAt} to={null} /> : <>{formatSpan(durationMs)}</>;
 }
 
 export function CacheHits({ build: { actions, cacheHits } }: BuildProps): VNode | null {

@@ -7,16 +7,8 @@ import { JobsTimeline } from '../../shared/jobs-timeline.tsx';
 import { formatCount, shortId } from '../../ui/format.ts';
 import { Empty, Facts, Page, Section, Tabs } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
-import { Ago, useNow } from '../../ui/time.tsx';
-import {
-  BazelCommand,
-  BuildDuration,
-  type BuildProps,
-  BuildState,
-  CacheHits,
-  POLL_MS,
-  titleOf,
-} from './build-facts.tsx';
+import { Ago, Duration, useNow } from '../../ui/time.tsx';
+import { BazelCommand, type BuildProps, BuildState, CacheHits, POLL_MS, titleOf } from './build-facts.tsx';
 import { Failures, Output, Results } from './build-results.tsx';
 import { BuildTable } from './builds.tsx';
 
@@ -94,7 +86,7 @@ function Build({ build }: BuildProps): VNode {
       <Facts
         facts={{
           Started: <Ago time={build.startedAt} />,
-          Duration: <BuildDuration build={build} />,
+          Duration: <Duration of={build} />,
           'Exit code': exitCode !== null && [exitCode, EXITS[exitCode]].filter((part) => part !== undefined).join(': '),
           'Cache hits': actions !== null && cacheHits !== null && <CacheHits build={build} />,
           Executed: actions !== null && cacheHits !== null && formatCount(actions - cacheHits),

@@ -7,8 +7,8 @@ import { Filters } from '../../ui/filters.tsx';
 import { Empty, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
-import { Ago } from '../../ui/time.tsx';
-import { BazelCommand, BuildDuration, BuildState, CacheHits, POLL_MS, titleOf } from './build-facts.tsx';
+import { Ago, Duration } from '../../ui/time.tsx';
+import { BazelCommand, BuildState, CacheHits, POLL_MS, titleOf } from './build-facts.tsx';
 
 const PAGE_SIZE = 50;
 const STATES: readonly InvocationView['state'][] = ['running', 'succeeded', 'failed', 'ended'];
@@ -72,7 +72,7 @@ export function BuildTable({
         { title: 'Project', isOptional: true, cell: ({ project }) => project },
         { title: 'User', isOptional: true, cell: ({ user }) => user },
         { title: 'Cache hits', isOptional: true, cell: (build) => <CacheHits build={build} /> },
-        { title: 'Duration', kind: 'number', isOptional: true, cell: (build) => <BuildDuration build={build} /> },
+        { title: 'Duration', kind: 'number', isOptional: true, cell: (build) => <Duration of={build} /> },
         { title: 'Started', kind: 'number', cell: ({ startedAt }) => <Ago time={startedAt} /> },
       ]}
     />

@@ -12,11 +12,11 @@ import { shortId } from '../../ui/format.ts';
 import { Facts, Page, Tabs } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State, toneOf } from '../../ui/state.tsx';
-import { Ago } from '../../ui/time.tsx';
+import { Ago, Duration } from '../../ui/time.tsx';
 import { AllCases, ProblemCases, SlowestCases } from './case-lists.tsx';
 import { CasePage } from './case.tsx';
 import { Reports } from './files.tsx';
-import { isCutShort, PROBLEMS, RunDuration, type RunProps, VerdictCounts } from './verdicts.tsx';
+import { isCutShort, PROBLEMS, type RunProps, VerdictCounts } from './verdicts.tsx';
 
 const WITHOUT_VERDICT: Readonly<Partial<Record<TestRunState, string>>> = {
   incomplete: 'Some tests could not run, so this run has no verdict. Check its workers, and run it again.',
@@ -77,7 +77,7 @@ function Run({ run }: RunProps): VNode {
       <Facts
         facts={{
           Started: <Ago time={run.startedAt} />,
-          Duration: <RunDuration run={run} />,
+          Duration: <Duration of={run} />,
           Project: run.project,
           Branch: run.branch,
           Framework: run.framework,

@@ -9,8 +9,8 @@ import { Empty, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
-import { Ago } from '../../ui/time.tsx';
-import { countsInWords, RunDuration, VerdictBar } from './verdicts.tsx';
+import { Ago, Duration } from '../../ui/time.tsx';
+import { countsInWords, VerdictBar } from './verdicts.tsx';
 
 const PAGE_SIZE = 50;
 const STATES: readonly TestRunState[] = ['running', 'passed', 'failed', 'incomplete', 'interrupted', 'lost'];
@@ -56,7 +56,7 @@ export function TestRunsPage(): VNode {
                 { title: 'Project', isOptional: true, cell: (run) => run.project },
                 { title: 'Cases', isOptional: true, cell: countsInWords },
                 { title: 'Progress', isOptional: true, cell: (run) => <VerdictBar run={run} /> },
-                { title: 'Duration', kind: 'number', isOptional: true, cell: (run) => <RunDuration run={run} /> },
+                { title: 'Duration', kind: 'number', isOptional: true, cell: (run) => <Duration of={run} /> },
                 { title: 'Started', kind: 'number', cell: ({ startedAt }) => <Ago time={startedAt} /> },
               ]}
             />

@@ -2,9 +2,8 @@ import type { VNode } from 'preact';
 import type { TestRunView } from '../../../src/api/views/test-run-view.ts';
 import type { Verdict } from '../../../src/testing/report.ts';
 import { pathTo } from '../../routing/location.ts';
-import { formatCount, formatSpan, inWords } from '../../ui/format.ts';
+import { formatCount, inWords } from '../../ui/format.ts';
 import { State, type Tone, toneOf } from '../../ui/state.tsx';
-import { Span } from '../../ui/time.tsx';
 
 export interface RunProps {
   readonly run: TestRunView;
@@ -76,8 +75,4 @@ export function VerdictCounts({ run }: RunProps): VNode {
       <VerdictBar run={run} />
     </div>
   );
-}
-
-export function RunDuration({ run: { durationMs, startedAt } }: RunProps): VNode {
-  return durationMs === null ? <Span from={startedAt} to={null} /> : <>{formatSpan(durationMs)}</>;
 }

@@ -1,6 +1,6 @@
 import { open, rename, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { Rejection } from '../../../../src/base/errors.ts';
+import { errorCode, Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { type DownloadedState, downloadState } from '../../../backups/engine/take-state.ts';
 import { formatCount, formatSize } from '../../../client/format.ts';
@@ -25,7 +25,7 @@ export async function backupToFile(client: QuorateClient, name: string): Promise
 
 async function expectAbsent(file: string): Promise<void> {
   const found = await stat(file).catch((error: unknown) => {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;
+    if (errorCode(error) === 'ENOENT') return null;
     throw error;
   });
   if (found === null) return;

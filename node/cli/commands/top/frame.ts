@@ -1,4 +1,5 @@
 import type { MemberView, QueueView, RunnerView, StatsView } from '../../../../src/api/views/views.ts';
+import { trimZero } from '../../../../src/api/wording/format.ts';
 import { FINAL_STATES } from '../../../../src/jobs/job.ts';
 import { formatDuration, formatSize } from '../../../client/format.ts';
 import { formatAge, formatRunnerLabels, formatShare } from '../../terminal/format-values.ts';
@@ -144,7 +145,7 @@ function runnerCells(runner: RunnerView): readonly string[] {
     shortId(id),
     shownState(runner),
     String(running.length),
-    isCounted ? `${bar(cpu, total.cpu)} ${trim(cpu)}/${trim(total.cpu)}` : '',
+    isCounted ? `${bar(cpu, total.cpu)} ${trimZero(cpu)}/${trimZero(total.cpu)}` : '',
     isCounted ? `${bar(memory, total.memory)} ${formatSize(Math.max(0, memory))}/${formatSize(total.memory)}` : '',
     load === null ? '?' : load.load1.toFixed(2),
     formatRunnerLabels(labels),
@@ -187,10 +188,6 @@ function shortId(id: string): string {
 
 function count(value: number): string {
   return value.toLocaleString('en-US');
-}
-
-function trim(value: number): string {
-  return value.toFixed(1).replace(/\.0$/, '');
 }
 
 function byText(a: string, b: string): number {

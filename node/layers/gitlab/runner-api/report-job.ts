@@ -11,7 +11,7 @@ import { readBytes } from '../../../server/http/requests/body.ts';
 import type { Answer, Headers } from '../../../server/http/requests/route.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
 import { isWhole, type LogIntake, type Received } from './log-intake.ts';
-import { currentJob, hasEnded, type ReportedAttempt } from './runner-access.ts';
+import { currentJob, hasEnded, type ReportedAttempt, toHostedAttempt } from './runner-access.ts';
 import { cutsOf, type ReportedEnd, toAttemptEnd, toFramedEnd } from './translation/attempt-end.ts';
 import { readFramedLog } from './translation/framed-log.ts';
 import { readLog, readLogEnd } from './translation/log-lines.ts';
@@ -165,8 +165,4 @@ async function statusOf({ core, now }: ReportContext, job: LiveJob): Promise<Hea
   }
   const status = cancel === null ? 'running' : isOverdue ? 'canceled' : 'canceling';
   return { 'job-status': status, 'x-gitlab-trace-update-interval': UPDATE_SECONDS };
-}
-
-function toHostedAttempt({ id, current }: LiveJob) {
-  return { job: id, attempt: current.attempt, incarnation: current.incarnation };
 }

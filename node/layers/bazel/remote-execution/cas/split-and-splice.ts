@@ -20,6 +20,11 @@ const SHORT = { high: 0x0000d917, low: 0x67537000 } as const;
 const LONG = { high: 0x0000d907, low: 0x03537000 } as const;
 
 const GEAR = { high: new Uint32Array(256), low: new Uint32Array(256) } as const;
+for (let byte = 0; byte < 256; byte += 1) {
+  const digest = hash('md5', Buffer.alloc(64, byte), 'buffer');
+  GEAR.high[byte] = digest.readUInt32BE(0);
+  GEAR.low[byte] = digest.readUInt32BE(4);
+}
 
 /**
  * Stores the chunks of a blob as separate blobs, so that a client downloads only those that it lacks.
@@ -66,11 +71,6 @@ async function digestOfChunks(store: CasStore, chunks: readonly Digest[], by: Di
 
 async function* readChunks(store: CasStore, chunks: readonly Digest[]): AsyncGenerator<Uint8Array, void> {
   for (const chunk of chunks) yield* await store.read(chunk);
-}
-for (let byte = 0; byte < 256; byte += 1) {
-  const digest = hash('md5', Buffer.alloc(64, byte), 'buffer');
-  GEAR.high[byte] = digest.readUInt32BE(0);
-  GEAR.low[byte] = digest.readUInt32BE(4);
 }
 
 /**
