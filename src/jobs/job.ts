@@ -162,7 +162,7 @@ export interface Shared {
   readonly holders: number;
 }
 
-interface JobBase {
+export interface JobBase {
   readonly id: JobId;
   readonly spec: JobSpec;
   readonly plan: JobPlan;
