@@ -6,7 +6,7 @@ import { gunzip } from 'node:zlib';
 import { z } from 'zod';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { Answer, Headers, Route } from '../requests/route.ts';
-import { ConsoleFiles, INDEX } from './console-files.ts';
+import { type ConsoleFiles, INDEX } from './console-files.ts';
 
 const ROOT = '/ui/';
 const ASSETS = 'assets/';
