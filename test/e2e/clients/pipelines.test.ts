@@ -556,7 +556,7 @@ describe('with nodes that do not run pipelines, the library', () => {
 
     const second = listener();
     const run = await StoredRun.open(old, started.run.group.id);
-    expect([started.driver, await handOver(run)]).toEqual(['command', 'command']);
+    expect([started.controller, await handOver(run)]).toEqual(['command', 'command']);
     await using resumed = await activatePipeline(run, { directory: path }, {});
     await playJobs(resumed, 'b', [{ key: 'GO', value: 'yes' }]);
     expect(hasPassed(resumed, await followPipeline(resumed, second), ['b'])).toBe(true);
