@@ -51,8 +51,6 @@ export const NETWORK_LIMITS = {
   /** A member that does not answer this many consecutive pings is considered down. */
   pingIntervalMs: 1000,
   missedPings: 3,
-  /** So many consecutive pings are left out while other frames of the member arrive. */
-  sparedPings: 9,
   /** A member must answer on the control stream within this time of the connection. */
   sessionReadyTimeoutMs: 5000,
   /**

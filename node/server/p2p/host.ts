@@ -348,8 +348,6 @@ class Libp2pNetwork implements PeerNetwork {
         stream,
         meter: this.#meter,
         onFrame: (frame) => {
-          const session = this.#links.get(from)?.session;
-          if (session?.connection === connection) session.heard();
           if (!receive(frame)) framed.abort(new Error('a malformed frame'));
         },
         onClose: (error) => {

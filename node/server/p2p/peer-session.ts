@@ -43,11 +43,6 @@ export class PeerSession {
   readonly #pings: Repeating;
   readonly #readyTimer: NodeJS.Timeout;
   #unanswered = 0;
-  /** Intervals of pings since anything arrived. One whose ping was spared counts like a missed ping. */
-  #silent = 0;
-  #spared = 0;
-  /** Frames of the peer in this interval of pings. */
-  #frames = 0;
   #ready = false;
   #ended = false;
 
@@ -76,12 +71,6 @@ export class PeerSession {
 
   sendRaft(frame: Uint8Array): 'sent' | 'dropped' {
     return this.#raft.current?.send(frame) === 'sent' ? 'sent' : 'dropped';
-  }
-
-  /** A frame has arrived on a stream that the peer opened on this connection. */
-  heard(): void {
-    this.#frames += 1;
-    this.#silent = 0;
   }
 
   request(channel: Channel, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
@@ -165,21 +154,11 @@ export class PeerSession {
     if (!this.#ready) return;
     // The limit is a number of pings, not a time. After a stall of this process only one ping is late, and the answers
     // that arrived during the stall are read before the next one.
-    this.#silent += 1;
-    if (this.#unanswered >= this.#limits.missedPings || this.#silent > this.#limits.missedPings) {
+    if (this.#unanswered >= this.#limits.missedPings) {
       this.#die(new Error('the peer does not answer'));
       return;
     }
-    const frames = this.#frames;
-    this.#frames = 0;
-    // A peer that only sends its pings is silent for an interval without being late.
-    if (frames === 1) this.#silent = 0;
-    if (frames > 0 && this.#unanswered === 0 && this.#spared < this.#limits.sparedPings) {
-      this.#spared += 1;
-      return;
-    }
     this.#unanswered += 1;
-    this.#spared = 0;
     this.#callers.control.rpc.ping();
   }
 
@@ -187,7 +166,6 @@ export class PeerSession {
     this.#callers[channel].stream.resetBackoff();
     if (channel !== 'control' || this.#ended) return;
     this.#unanswered = 0;
-    this.#silent = 0;
     // A refused Raft stream causes no error here. The answer to a ping proves that the peer accepts this node.
     if (this.#raft.current !== null) this.#raft.resetBackoff();
     if (this.#ready) return;

@@ -8,9 +8,7 @@ import { TrafficMeter } from '../../../../node/platform/libp2p/traffic.ts';
 import { PeerSession } from '../../../../node/server/p2p/peer-session.ts';
 import { CLUSTER_ID, QUIET } from './support.ts';
 
-const { pingIntervalMs, missedPings, sparedPings, sessionReadyTimeoutMs } = NETWORK_LIMITS;
-/** The frames that arrive in an interval of pings. */
-const FRAMES = { busy: 10, pinging: 1, silent: 0 };
+const { pingIntervalMs, missedPings, sessionReadyTimeoutMs } = NETWORK_LIMITS;
 
 /** A session whose peer answers pings while `peer.answers` is true. */
 async function setUp({ answers } = { answers: true }) {
@@ -26,7 +24,7 @@ async function setUp({ answers } = { answers: true }) {
     };
     return Object.assign(stream, { status: 'open', writeBufferLength: 0, send, abort() {} });
   };
-  const session = new PeerSession(
+  new PeerSession(
     {
       connection: { newStream, addEventListener() {}, remotePeer: 'peer' } as unknown as Connection,
       protocols: clusterProtocols(CLUSTER_ID),
@@ -42,34 +40,18 @@ async function setUp({ answers } = { answers: true }) {
   );
   await vi.advanceTimersByTimeAsync(pingIntervalMs / 2);
   peer.pings = 0;
-  const pass = async (intervals: number, traffic: keyof typeof FRAMES): Promise<void> => {
-    for (let i = 0; i < intervals; i += 1) {
-      for (let frame = 0; frame < FRAMES[traffic]; frame += 1) session.heard();
-      await vi.advanceTimersByTimeAsync(pingIntervalMs);
-    }
-  };
+  const pass = (intervals: number) => vi.advanceTimersByTimeAsync(intervals * pingIntervalMs);
   return { peer, pass };
 }
 
 describe('a session', () => {
-  it.each(['busy', 'silent'] as const)('ends as soon after the last sign of a peer that was %s', async (traffic) => {
+  it('lasts while the peer answers, and ends after the pings that it may miss', async () => {
     const { peer, pass } = await setUp();
-    await pass(2, traffic);
+    await pass(20);
     peer.answers = false;
-    // The last frame arrived before the last interval, and the last answer after it.
-    await pass(traffic === 'busy' ? missedPings - 1 : missedPings, 'silent');
-    expect(peer.isDead).toBe(false);
-    await pass(1, 'silent');
-    expect(peer.isDead).toBe(true);
-  });
-
-  it('gives a peer that only sent its own pings all of the pings that it may miss', async () => {
-    const { peer, pass } = await setUp();
-    await pass(2, 'pinging');
-    peer.answers = false;
-    await pass(missedPings, 'silent');
-    expect(peer).toMatchObject({ pings: missedPings, isDead: false });
-    await pass(1, 'silent');
+    await pass(missedPings);
+    expect(peer).toMatchObject({ pings: 20 + missedPings, isDead: false });
+    await pass(1);
     expect(peer.isDead).toBe(true);
   });
 
@@ -79,22 +61,5 @@ describe('a session', () => {
     expect(peer.isDead).toBe(false);
     await vi.advanceTimersByTimeAsync(1);
     expect(peer.isDead).toBe(true);
-  });
-
-  it('ends when the peer sends but never answers', async () => {
-    const { peer, pass } = await setUp();
-    peer.answers = false;
-    await pass(sparedPings + missedPings + 1, 'busy');
-    expect(peer.isDead).toBe(true);
-  });
-});
-
-describe('costs', () => {
-  it.each(['busy', 'pinging'] as const)('of pings are a tenth while the peer is %s', async (traffic) => {
-    const { peer, pass } = await setUp();
-    await pass(20, traffic);
-    expect(peer).toMatchObject({ pings: 2, isDead: false });
-    await pass(20, 'silent');
-    expect(peer).toMatchObject({ pings: 22, isDead: false });
   });
 });
