@@ -21,39 +21,23 @@ export interface Call extends PublicCall {
  */
 export type CallGuard = (method: DescMethod, metadata: Metadata, address: string | null) => Promise<Identity>;
 
-/** A call while its handler runs. Most handlers never use the signal, so it is created on demand. */
+/** A call while its handler runs. */
 export class ServedCall implements PublicCall {
   readonly metadata: Metadata;
-  #state: 'served' | 'left' | 'answered' = 'served';
-  #leaving: AbortController | null = null;
+  readonly signal: AbortSignal;
+  #isAnswered = false;
 
   constructor(call: Pick<CallStream, 'metadata' | 'onEnd'>) {
+    const controller = new AbortController();
     this.metadata = call.metadata;
-    call.onEnd(() => this.#abort());
-  }
-
-  get signal(): AbortSignal {
-    if (this.#leaving === null) {
-      this.#leaving = new AbortController();
-      if (this.#state === 'left') this.#leaving.abort();
-    }
-    return this.#leaving.signal;
-  }
-
-  /** @throws AbortError */
-  expectClient(): void {
-    if (this.#state === 'left') this.signal.throwIfAborted();
+    this.signal = controller.signal;
+    call.onEnd(() => {
+      if (!this.#isAnswered) controller.abort();
+    });
   }
 
   /** Call this when the handler is done and nothing is left to abort. */
   answered(): void {
-    if (this.#state === 'served') this.#state = 'answered';
-  }
-
-  /** Stops the handler, because no further answer will reach the client. */
-  #abort(): void {
-    if (this.#state !== 'served') return;
-    this.#state = 'left';
-    this.#leaving?.abort();
+    this.#isAnswered = true;
   }
 }

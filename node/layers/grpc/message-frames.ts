@@ -128,7 +128,8 @@ export function messageWriter(type: DescMessage): MessageWriter {
     framed(toBinary(type, create(type, message as MessageInitShape<DescMessage>)), NOTHING);
   const [field, ...others] = type.fields;
   if (field?.fieldKind !== 'scalar' || field.scalar !== ScalarType.BYTES || others.length > 0) return whole;
-  // The bytes of a download are sent from where they are: `toBinary` would copy them twice.
+  // The bytes of a download are sent from where they are: `toBinary` would copy them twice, which halves the rate of
+  // reading a large blob.
   return (message) => {
     const bytes = (message as Record<string, Uint8Array | undefined>)[field.localName];
     if (bytes === undefined || bytes.length === 0) return whole(message);

@@ -65,7 +65,7 @@ function createRoute(method: DescMethod, handler: AnyMethod, admit: Admit<Served
   return async (call, address) => {
     try {
       const served = await admit(method, call, address);
-      served.expectClient();
+      served.signal.throwIfAborted();
       const request = hasOneRequest ? await onlyRequest(call, input) : requests(call, input);
       if (hasOneAnswer) {
         try {
@@ -77,7 +77,7 @@ function createRoute(method: DescMethod, handler: AnyMethod, admit: Admit<Served
         for await (const message of handler(request, served) as AsyncIterable<object>) {
           // The wait comes before a message, so that the handler prepares it while the previous one is sent.
           await call.room();
-          served.expectClient();
+          served.signal.throwIfAborted();
           call.send(write(message));
         }
         served.answered();

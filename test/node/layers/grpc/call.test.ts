@@ -13,10 +13,9 @@ describe('a call', () => {
   it('is aborted when its client disconnects, whether the signal is read before or after that', () => {
     const { served, leave } = setUp();
     const { signal } = served;
-    served.expectClient();
+    expect(signal.aborted).toBe(false);
     leave();
     expect(signal.aborted).toBe(true);
-    expect(() => served.expectClient()).toThrow('aborted');
     const late = setUp();
     late.leave();
     expect(late.served.signal.aborted).toBe(true);
