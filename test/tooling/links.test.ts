@@ -23,6 +23,27 @@ it('the pages that the sources name exist', () => {
   expect(links.filter((link) => !leadsSomewhere('README.md', link))).toEqual([]);
 });
 
+it('the source files and folders that the pages name exist', () => {
+  const paths = globSync('{console,node,raft,src,test,scripts,examples}/**', { cwd: ROOT });
+  const endings = new Set(paths.flatMap((path) => path.split('/').map((_, at, names) => names.slice(at).join('/'))));
+  const named = /(?<=`)(?:[a-z\d/.-]+\.tsx?|(?:console|node|raft|src)\/[a-z\d/-]*[a-z\d])(?=\/?`)/g;
+  const examples = /pause-group|note|volume/;
+  const missing = PAGES.filter((page) => /ARCHITECTURE|CONTRIBUTING|GLOSSARY|adr\/|internals\//.test(page)).flatMap(
+    (page) =>
+      (read(page).match(named) ?? [])
+        .filter((path) => !endings.has(path) && !examples.test(path))
+        .map((path) => `${page}: ${path}`),
+  );
+  expect(missing).toEqual([]);
+});
+
+it('the life of a job names functions that its files have', () => {
+  const steps = [...read('docs/ARCHITECTURE.md').matchAll(/^\d+\. `(\S+\.ts)`, `(\w+)`:/gm)];
+  expect(steps).not.toEqual([]);
+  for (const [, file, name] of steps)
+    expect(read(file!), file).toMatch(new RegExp(`^(export \\w+| +(async)?) ${name}\\b`, 'm'));
+});
+
 function linksOf(page: string): readonly string[] {
   const links = [...read(page).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = '']) => link);
   return links.filter((link) => !link.startsWith('http'));
