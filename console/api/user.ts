@@ -1,5 +1,4 @@
-import { allows, type Scope } from '../../src/access/auth.ts';
-import { allowsIn, allowsSomewhere } from '../../src/access/grants.ts';
+import { allows, allowsIn, allowsSomewhere, type Scope } from '../../src/access/grants.ts';
 import type { CallerView } from '../../src/api/views/token-view.ts';
 import { client } from './client.ts';
 

@@ -1,5 +1,5 @@
 import type { ComponentType } from 'preact';
-import type { Scope } from '../../src/access/auth.ts';
+import type { Scope } from '../../src/access/grants.ts';
 
 /** `id` is the part of the address after the area, such as the id of a job; empty for a list. */
 export type PageComponent = ComponentType<{ readonly id: string }>;

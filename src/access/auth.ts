@@ -1,24 +1,6 @@
 import type { JobId, TokenId } from '../base/ids.ts';
 import { NO_PROJECT } from '../base/shares.ts';
-import type { Grant } from './grants.ts';
-
-/** The permissions of a request. Each route, RPC or command declares the scope that it needs; `admin` includes all. */
-export const SCOPES = [
-  'jobs:read',
-  'jobs:write',
-  'blobs:read',
-  'blobs:write',
-  'runners:read',
-  'runners:write',
-  'cluster:read',
-  'cluster:write',
-  'tokens:write',
-  'secrets:read',
-  'secrets:write',
-  'metrics:read',
-  'admin',
-] as const;
-export type Scope = (typeof SCOPES)[number];
+import { allows, type Grant, type Scope } from './grants.ts';
 
 /**
  * The identity that a request is made as. It is forwarded with the request and stored in the log entry, and `apply`
@@ -89,10 +71,6 @@ export interface Identity {
   readonly access?: JobAccess;
   /** Only for such a job without limits: the scopes that it has for its own children and groups in all projects. */
   readonly ownScopes?: readonly Scope[];
-}
-
-export function allows(scopes: readonly Scope[], needed: Scope): boolean {
-  return scopes.includes('admin') || scopes.includes(needed);
 }
 
 /**

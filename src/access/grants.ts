@@ -1,4 +1,3 @@
-import { allows, type Scope } from './auth.ts';
 import { LIMITS } from '../base/limits.ts';
 
 /** The scopes that a token can have in some projects only. The others concern the whole cluster. */
@@ -166,3 +165,26 @@ function hasScope({ scopes }: Grant, needed: Scope): boolean {
 
 /** Whether the caller may see what is in a project. */
 export type Sees = (project: string) => boolean;
+
+/** The permissions of a request. Each route, RPC or command declares the scope that it needs; `admin` includes all. */
+export const SCOPES = [
+  'jobs:read',
+  'jobs:write',
+  'blobs:read',
+  'blobs:write',
+  'runners:read',
+  'runners:write',
+  'cluster:read',
+  'cluster:write',
+  'tokens:write',
+  'secrets:read',
+  'secrets:write',
+  'metrics:read',
+  'admin',
+] as const;
+
+export type Scope = (typeof SCOPES)[number];
+
+export function allows(scopes: readonly Scope[], needed: Scope): boolean {
+  return scopes.includes('admin') || scopes.includes(needed);
+}

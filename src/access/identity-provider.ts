@@ -1,6 +1,5 @@
 import type { Timestamp } from '../base/time.ts';
-import { type Scope, SCOPES } from './auth.ts';
-import { type Grant, joinGrants } from './grants.ts';
+import { type Grant, joinGrants, type Scope, SCOPES } from './grants.ts';
 
 /** Signs identity tokens (OpenID Connect), which clients exchange for tokens of this cluster. */
 export interface IdentityProvider {

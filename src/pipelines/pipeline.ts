@@ -2,6 +2,7 @@ import type { Principal } from '../access/auth.ts';
 import type { GroupId, JobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import type { Timestamp } from '../base/time.ts';
+import type { PipelineJobStatus, PipelineStatus } from './statuses.ts';
 
 /** What the replicated state has of a pipeline besides its group and its jobs: docs/adr/0078-pipelines-in-the-cluster.md. */
 
@@ -101,11 +102,3 @@ export function cancelledPipeline(pipeline: Pipeline, at: Timestamp): Pipeline {
 export function wokenPipeline({ isEstimate: _, ...pipeline }: Pipeline): Pipeline {
   return { ...pipeline, status: 'running', problem: null, finishedAt: null, epoch: pipeline.epoch + 1 };
 }
-
-/** `manual`: nothing runs, and a job waits to be played. The last four are final, until a retry. */
-export const PIPELINE_STATUSES = ['running', 'manual', 'success', 'failed', 'canceled', 'skipped'] as const;
-export type PipelineStatus = (typeof PIPELINE_STATUSES)[number];
-
-/** `blocked`: it waits for other jobs. `ready`: it is about to be submitted. `running` includes waiting in the cluster. */
-export const PIPELINE_JOB_STATUSES = ['blocked', 'ready', ...PIPELINE_STATUSES] as const;
-type PipelineJobStatus = (typeof PIPELINE_JOB_STATUSES)[number];

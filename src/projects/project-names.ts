@@ -1,5 +1,5 @@
-import { allows, type Identity, type Scope } from '../access/auth.ts';
-import { onlyNamedProject } from '../access/grants.ts';
+import type { Identity } from '../access/auth.ts';
+import { allows, onlyNamedProject, type Scope } from '../access/grants.ts';
 import { DEFAULT_NAME } from '../jobs/plan.ts';
 
 /** The scopes of requests that may leave out their project. Lists that name none show all that the caller may read. */

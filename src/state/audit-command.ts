@@ -1,12 +1,12 @@
 import type { AuditChain } from '../access/audit/entry.ts';
-import type { Principal, Scope } from '../access/auth.ts';
-import { PROJECT_SCOPES } from '../access/grants.ts';
+import type { Principal } from '../access/auth.ts';
+import { PROJECT_SCOPES, type Scope } from '../access/grants.ts';
+import type { Caller } from './access/permissions.ts';
+import type { Command } from './commands/command.ts';
+import type { AuditedCommand, CommandDefinition } from './commands/definition.ts';
 import type { AuditedPrincipal } from './tables/audit-trail.ts';
 import type { ChangeSet, CommandResult } from './tables/change-set.ts';
 import { clusterHas } from './tables/cluster-level.ts';
-import type { Command } from './commands/command.ts';
-import type { AuditedCommand, CommandDefinition } from './commands/definition.ts';
-import type { Caller } from './access/permissions.ts';
 import type { ClusterState } from './tables/state.ts';
 
 /** Longer than any address. */

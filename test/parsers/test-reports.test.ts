@@ -5,7 +5,7 @@ import * as plugin from '../../node/test-runs/frameworks/common/plugin-events.ts
 import { linesIn } from '../../node/test-runs/frameworks/common/step-files.ts';
 import { fillTemplate, placeholdersOf } from '../../node/test-runs/frameworks/generic/generic.ts';
 import { readTap } from '../../node/test-runs/frameworks/generic/read-tap.ts';
-import { GoSelection } from '../../node/test-runs/frameworks/go/go-selection.ts';
+import { GoSelection } from '../../node/test-runs/frameworks/go/go-listing.ts';
 import { readGoOutput } from '../../node/test-runs/frameworks/go/go.ts';
 import { readGradleEvents } from '../../node/test-runs/frameworks/java/gradle.ts';
 import { readClasses } from '../../node/test-runs/frameworks/java/java-suite.ts';

@@ -1,4 +1,5 @@
-import { type Principal, type Scope, SYSTEM } from '../../src/access/auth.ts';
+import { type Principal, SYSTEM } from '../../src/access/auth.ts';
+import type { Scope } from '../../src/access/grants.ts';
 import type { GroupId, Incarnation, JobId, NodeId, TokenId } from '../../src/base/ids.ts';
 import type { Timestamp } from '../../src/base/time.ts';
 import type { NamedContent } from '../../src/content/content-name.ts';

@@ -1,5 +1,5 @@
-import { allows, type Identity, JOB_SCOPES, type Scope } from '../../src/access/auth.ts';
-import { CLUSTER_ROLES, type Grant, ROLES } from '../../src/access/grants.ts';
+import { type Identity, JOB_SCOPES } from '../../src/access/auth.ts';
+import { allows, CLUSTER_ROLES, type Grant, ROLES, type Scope } from '../../src/access/grants.ts';
 import type { TokenId } from '../../src/base/ids.ts';
 
 /** The project of the limited tokens, and one of others. */

@@ -1,6 +1,5 @@
 import type { VNode } from 'preact';
-import type { Scope } from '../../../src/access/auth.ts';
-import { CLUSTER_ROLES, ROLES } from '../../../src/access/grants.ts';
+import { CLUSTER_ROLES, ROLES, type Scope } from '../../../src/access/grants.ts';
 import type { CreatedToken } from '../../../src/api/views/token-view.ts';
 import { parseDuration } from '../../../src/base/units.ts';
 import type { BodyOf } from '../../../src/client/http/calls.ts';

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { TestCaseView } from '../../../src/api/views/test-run-view.ts';
-import { longestMsOf } from '../../../src/test-runs/results-tree.ts';
+import { longestMsOf } from '../../../src/test-runs/test-run.ts';
 import { useParameters } from '../../routing/location.ts';
 import { Filters } from '../../ui/filters.tsx';
 import { formatSpan } from '../../ui/format.ts';

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { PastTestCaseView } from '../../../src/api/views/test-run-view.ts';
-import { longestMsOf } from '../../../src/test-runs/results-tree.ts';
+import { longestMsOf } from '../../../src/test-runs/test-run.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { pathTo, useParameters } from '../../routing/location.ts';

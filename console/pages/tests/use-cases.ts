@@ -1,7 +1,7 @@
 import type { TestCaseView, TestRunView } from '../../../src/api/views/test-run-view.ts';
 import type { Page } from '../../../src/api/views/views.ts';
 import type { TestCaseQuery } from '../../../src/client/resources/test-runs-client.ts';
-import { slowestCases } from '../../../src/test-runs/results-tree.ts';
+import { slowestCases } from '../../../src/test-runs/test-run.ts';
 import { client } from '../../api/client.ts';
 import { type Query, useQuery } from '../../api/use-query.ts';
 import { fillPage } from '../../shared/fill-page.ts';

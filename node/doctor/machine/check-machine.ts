@@ -9,7 +9,7 @@ import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout
 import { isFreeBelow, NEARLY_FULL, type Room, roomNow } from '../../platform/fs/disk-room.ts';
 import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
 import { imagesFolder } from '../../worker/images/image-engine.ts';
-import { IMAGES_MIN_FREE } from '../../worker/images/image-records.ts';
+import { IMAGES_MIN_FREE } from '../../worker/images/image-eviction.ts';
 import { tryImageEngine } from '../../worker/images/open-image-engine.ts';
 import { removeFolder } from '../../worker/images/own-user-namespace.ts';
 import type { RunnerConfig } from '../../worker/machine/machine.ts';

@@ -1,7 +1,7 @@
 import type { DescMethod } from '@bufbuild/protobuf';
 import { isDenial } from '../../../src/access/audit/entry.ts';
-import { allows, type Identity, type Principal } from '../../../src/access/auth.ts';
-import { allowsSomewhere } from '../../../src/access/grants.ts';
+import type { Identity, Principal } from '../../../src/access/auth.ts';
+import { allows, allowsSomewhere } from '../../../src/access/grants.ts';
 import { expectProjectAccess } from '../../../src/access/job-access.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { RefusedRequest } from '../../server/identity/access-notes.ts';

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { MessageChannel } from 'node:worker_threads';
-import { allows, type Identity } from '../../../src/access/auth.ts';
+import type { Identity } from '../../../src/access/auth.ts';
+import { allows } from '../../../src/access/grants.ts';
 import { toInvocationView } from '../../../src/api/views/invocation-view.ts';
 import type { LogEvent } from '../../../src/api/views/views.ts';
 import { Rejection } from '../../../src/base/errors.ts';

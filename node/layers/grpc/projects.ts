@@ -1,5 +1,5 @@
-import { allows, type Identity, type Scope } from '../../../src/access/auth.ts';
-import { allowsIn, onlyNamedProject } from '../../../src/access/grants.ts';
+import type { Identity } from '../../../src/access/auth.ts';
+import { allows, allowsIn, onlyNamedProject, type Scope } from '../../../src/access/grants.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import type { Call } from './call.ts';

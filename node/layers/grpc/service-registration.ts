@@ -1,8 +1,8 @@
 import type { MessageShape } from '@bufbuild/protobuf';
 import type { GenService, GenServiceMethods } from '@bufbuild/protobuf/codegenv2';
-import type { Scope } from '../../../src/access/auth.ts';
-import type { JobId } from '../../../src/base/ids.ts';
 import type { Logger } from 'pino';
+import type { Scope } from '../../../src/access/grants.ts';
+import type { JobId } from '../../../src/base/ids.ts';
 import type { BlobHost } from '../../blobs/blob-host.ts';
 import type { LayerSettings } from '../../blobs/blob-thread.ts';
 import type { CoreCalls } from './core-calls.ts';

@@ -1,6 +1,5 @@
 import { z } from 'zod';
-import type { Scope } from '../../../src/access/auth.ts';
-import { allowsIn } from '../../../src/access/grants.ts';
+import { allowsIn, type Scope } from '../../../src/access/grants.ts';
 import { endpoint, type Method } from '../../../src/api/endpoints/endpoint.ts';
 import { Rejection, unreachable } from '../../../src/base/errors.ts';
 import { FEATURES } from '../../../src/base/features.ts';

@@ -3,7 +3,7 @@ import type { KubernetesOptions } from '../../../src/pools/driver-settings.ts';
 import { formatSources, SOURCES_VARIABLE, type VariableSources } from '../../../src/pools/job-variables.ts';
 import { FAIL_IF_INTERRUPTED_VARIABLE } from '../../../src/pools/machine.ts';
 import { PLATFORM_LABELS, platformName } from '../../../src/resources/constraint.ts';
-import { DISK_LIMIT_VARIABLE, withWorkerReserve } from '../../../src/resources/resource-settings.ts';
+import { DISK_LIMIT_VARIABLE, withWorkerReserve } from '../../../src/resources/worker-reserve.ts';
 import type { DriverContext, MachineRequest } from '../driver.ts';
 
 type Context = Pick<DriverContext<KubernetesOptions, unknown>, 'clusterId' | 'pool' | 'settings' | 'options'>;

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { NomadOptions } from '../../../src/pools/driver-settings.ts';
 import type { VariableSources } from '../../../src/pools/job-variables.ts';
 import type { PoolSettings } from '../../../src/pools/pool.ts';
-import { withWorkerReserve } from '../../../src/resources/resource-settings.ts';
+import { withWorkerReserve } from '../../../src/resources/worker-reserve.ts';
 
 /** The key of the metadata that ties a dispatched job to its cluster, pool and machine. */
 export const MACHINE_KEY = 'quorate-machine';

@@ -5,7 +5,7 @@ import { quote } from '../../../src/base/quote.ts';
 import { parseDuration } from '../../../src/base/units.ts';
 import type { SlurmOptions } from '../../../src/pools/driver-settings.ts';
 import type { PoolSettings } from '../../../src/pools/pool.ts';
-import { withWorkerReserve } from '../../../src/resources/resource-settings.ts';
+import { withWorkerReserve } from '../../../src/resources/worker-reserve.ts';
 import { type Driver, type DriverContext, EngineError, type EngineMachine, type MachineRequest } from '../driver.ts';
 import { lastErrorInFile, lastLines } from '../engine-output.ts';
 import type { SlurmEngine } from '../engines.ts';

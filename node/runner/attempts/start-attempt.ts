@@ -3,7 +3,7 @@ import { USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import { demandFromSpec } from '../../../src/jobs/demand.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
-import { signalOfExitCode } from '../../../src/jobs/retry.ts';
+import { signalOfExitCode } from '../../../src/jobs/signal-codes.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import type { Entrance } from '../exec/exec-processes.ts';
 import { prepareFolder } from '../folders/attempt-folder.ts';

@@ -1,15 +1,13 @@
 import { hash as hashOf, randomBytes, timingSafeEqual } from 'node:crypto';
 import {
   type Identity,
-  type JobAttempt,
   JOB_SCOPES,
+  type JobAttempt,
   jobPrincipal,
   LOCAL,
   type Principal,
-  type Scope,
-  SCOPES,
 } from '../../../src/access/auth.ts';
-import type { Grant } from '../../../src/access/grants.ts';
+import { type Grant, type Scope, SCOPES } from '../../../src/access/grants.ts';
 import { type CreatedJoinToken, type CreatedToken, toTokenView } from '../../../src/api/views/token-view.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { TokenId } from '../../../src/base/ids.ts';

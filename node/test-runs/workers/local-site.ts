@@ -1,19 +1,15 @@
-import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { mkdtemp, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import type { Readable, Writable } from 'node:stream';
-import { errorCode } from '../../../src/base/errors.ts';
 import { quote } from '../../../src/base/quote.ts';
-import { exitCodeOfSignal } from '../../client/job-exit.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import type { Step } from '../frameworks/common/framework.ts';
 import type { BuildStep } from '../results/run-report.ts';
-import { CopyWorkspace, type Sink, type WorkerHost } from './copy-workspace.ts';
+import { CopyWorkspace, type WorkerHost } from './copy-workspace.ts';
 import { scriptInWork } from './job-layout.ts';
 import { LocalCopies } from './local-copies.ts';
-import { scriptOf, type Shell, supervise, workerVariables } from './run-step.ts';
+import { scriptOf, startShell, supervise, workerVariables } from './run-step.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { type Site, type Slot, StepFailed } from './workspace.ts';
 
@@ -98,54 +94,4 @@ function expectNoClusterSettings({ workers, poolBy }: SiteRequest): void {
   const [flag] = Object.entries(byFlag).find(([, value]) => value !== undefined) ?? [];
   if (flag !== undefined)
     throw new UsageError(`--${flag} needs a cluster`, 'start one with `quorate dev`, or set QUORATE_URL');
-}
-
-/** How long a daemon that has left the process group may keep the output open. */
-const LINGER_MS = 1000;
-/** Descriptor 3 closes when this process exits, even if it is killed. The guard then kills the processes of the step. */
-const GUARDED_SHELL = '({ read -r _ <&3; kill -KILL 0; } >/dev/null 2>&1 &); exec /bin/sh -s 3<&-';
-
-/** Runs a script on this machine. Its processes end with it. */
-function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string, sink?: Sink): Shell {
-  const child = spawn('/bin/sh', ['-c', GUARDED_SHELL], {
-    cwd,
-    env,
-    detached: true,
-    stdio: ['pipe', 'pipe', 'pipe', 'pipe'],
-  }) as ChildProcessByStdio<Writable, Readable, Readable>;
-  const kill = (): void => {
-    try {
-      if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
-    } catch {
-      // The group has no processes any more.
-    }
-  };
-  let isStopped = false;
-  child.stdin.on('error', () => undefined).end(script);
-  child.on('error', (error) => child.stdout.destroy(error));
-  const exited = Promise.withResolvers<number | null>();
-  child.on('exit', (code, signal) => {
-    kill();
-    setTimeout(() => child.stdout.destroy(), LINGER_MS).unref();
-    exited.resolve(code ?? (isStopped ? null : exitCodeOfSignal(signal)));
-  });
-  const drained = (async () => {
-    for await (const chunk of child.stderr as AsyncIterable<Uint8Array>) await sink?.(chunk);
-  })().catch(() => undefined);
-  async function* output(): Shell['output'] {
-    try {
-      yield* child.stdout as AsyncIterable<Uint8Array>;
-    } catch (error) {
-      if (errorCode(error) !== 'ERR_STREAM_PREMATURE_CLOSE') throw error;
-    }
-    await drained;
-    return await exited.promise;
-  }
-  return {
-    output: output(),
-    stop() {
-      isStopped = true;
-      kill();
-    },
-  };
 }

@@ -1,10 +1,6 @@
 import { mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Logger } from 'pino';
 import { errorCode } from '../../../src/base/errors.ts';
-import { attemptLayout, parseAttemptName } from '../../platform/attempts/attempt-layout.ts';
-import { type DiskShare, isFreeBelow, type Room } from '../../platform/fs/disk-room.ts';
-import type { ImageEngine } from './image-engine.ts';
 
 /** What is known of an image that was pulled for jobs. */
 export interface ImageRecord {
@@ -63,68 +59,5 @@ export class ImageRecords {
     const ids = await readdir(this.#folder).catch(() => []);
     const times = ids.map(async (id) => ({ id, at: (await stat(join(this.#folder, id))).mtimeMs }));
     return (await Promise.all(times)).toSorted((a, b) => a.at - b.at).map(({ id }) => id);
-  }
-}
-
-const MIB = 1024 * 1024;
-/** Images are removed while less than this is free. Jobs are ended much later. */
-export const IMAGES_MIN_FREE: DiskShare = { part: 0.1, bytes: 4096 * MIB };
-
-export interface ImageEvictionDependencies {
-  readonly records: ImageRecords;
-  /** The images of jobs that have not started yet. */
-  readonly reserved: () => Iterable<string>;
-  /** The space on each disk with images. */
-  readonly rooms: () => readonly Room[];
-  readonly logger: Logger;
-}
-
-/** Removes images that no job uses, the least recently used first. */
-export class ImageEviction {
-  readonly #dependencies: ImageEvictionDependencies;
-  /** The parent of the attempts' folders. */
-  readonly #attempts: string;
-
-  constructor(dependencies: ImageEvictionDependencies, { attempts }: { readonly attempts: string }) {
-    this.#dependencies = dependencies;
-    this.#attempts = attempts;
-  }
-
-  get isNeeded(): boolean {
-    return this.#dependencies.rooms().some((room) => isFreeBelow(room, IMAGES_MIN_FREE));
-  }
-
-  /** @param goal `enough`: as few as necessary. @returns how many were removed */
-  async free(engine: Pick<ImageEngine, 'remove'>, goal: 'enough' | 'all'): Promise<number> {
-    const { records, reserved, logger } = this.#dependencies;
-    let removed = 0;
-    const running = await this.#used();
-    for (const id of await records.leastUsed()) {
-      if (goal === 'enough' && !this.isNeeded) break;
-      // Further jobs may have been given an image meanwhile.
-      if (running.has(id) || new Set(reserved()).has(id)) continue;
-      try {
-        await engine.remove(id, (await records.get(id))?.names ?? []);
-        logger.info({ image: id }, 'removed an image that no job uses, because disk space is low');
-        removed += 1;
-      } catch (err) {
-        // Another program has removed it or uses it.
-        logger.info({ err, image: id }, 'an image could not be removed');
-      }
-      await records.remove(id);
-    }
-    return removed;
-  }
-
-  /** The images of running jobs, which may have been started by an earlier process of this node. */
-  async #used(): Promise<ReadonlySet<string>> {
-    const names = await readdir(this.#attempts).catch(() => []);
-    const lists = names.map(async (name) => {
-      const key = parseAttemptName(name);
-      if (key === null) return [];
-      const text = await readFile(join(attemptLayout(this.#attempts, key).container, 'images'), 'utf8').catch(() => '');
-      return text.split('\n');
-    });
-    return new Set((await Promise.all(lists)).flat());
   }
 }

@@ -14,7 +14,8 @@ import type { InputWaits } from '../files/input-waits.ts';
 import type { ClusterImages } from './cluster-images.ts';
 import type { EngineCheck } from './engine-check.ts';
 import { type ImageEngine, imagesFolder, type StoredImage, temporaryImages } from './image-engine.ts';
-import { ImageEviction, ImageRecords } from './image-records.ts';
+import { ImageEviction } from './image-eviction.ts';
+import { ImageRecords } from './image-records.ts';
 import { type ImageSource, sourcesOf, type WantedImage, wantedBy } from './image-sources.ts';
 import { PendingPulls } from './pending-pulls.ts';
 

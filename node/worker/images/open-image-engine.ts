@@ -1,5 +1,5 @@
 import { mkdir, rm } from 'node:fs/promises';
-import { type EngineProgram, findEngine } from '../../runner/isolation/container/container-runtime.ts';
+import { type EngineProgram, findEngine } from '../../runner/isolation/container/container-programs.ts';
 import { DEFAULT_PATH } from '../../runner/launch/job-environment.ts';
 import type { EngineOptions } from './image-calls.ts';
 import { openDocker } from './image-docker.ts';

@@ -6,7 +6,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { jobVariables } from '../../../src/pools/job-variables.ts';
 import { MACHINE_TOKEN_PREFIX } from '../../../src/pools/machine.ts';
-import { memoryForJobs } from '../../../src/resources/resource-settings.ts';
+import { memoryForJobs } from '../../../src/resources/worker-reserve.ts';
 import { roomNow } from '../../platform/fs/disk-room.ts';
 import { NodeWarnings } from '../../platform/node-warnings.ts';
 import { readProcessLimits } from '../../runner/cgroups/process-limits.ts';

@@ -1,6 +1,5 @@
 import type { z } from 'zod';
-import type { Scope } from '../../access/auth.ts';
-import type { Rights } from '../../access/grants.ts';
+import type { Rights, Scope } from '../../access/grants.ts';
 import type { Secret } from '../../access/secret.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';

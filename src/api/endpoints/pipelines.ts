@@ -5,7 +5,8 @@ import { identifier, jobReference, readBy, shortText, text } from '../../base/fi
 import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { parseName } from '../../content/cas/digest.ts';
-import { OWN_SECRET, type Pipeline, PIPELINE_STATUSES } from '../../pipelines/pipeline.ts';
+import { OWN_SECRET, type Pipeline } from '../../pipelines/pipeline.ts';
+import { PIPELINE_STATUSES } from '../../pipelines/statuses.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import {
   consistency,

@@ -1,6 +1,5 @@
 import { z } from 'zod';
-import { allows } from '../../access/auth.ts';
-import { allowsIn, type Rights } from '../../access/grants.ts';
+import { allows, allowsIn, type Rights } from '../../access/grants.ts';
 import { oldestQueued } from '../../state/tables/queries.ts';
 import { type ClusterState, settingsOf } from '../../state/tables/state.ts';
 import { count, time } from '../fields/fields.ts';

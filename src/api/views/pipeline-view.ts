@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import { secretKey } from '../../access/secret.ts';
 import { secretOfVariable } from '../../pipelines/pipeline-settings.ts';
-import { expiryOfPipeline, type Pipeline, PIPELINE_JOB_STATUSES, PIPELINE_STATUSES } from '../../pipelines/pipeline.ts';
+import { expiryOfPipeline, type Pipeline } from '../../pipelines/pipeline.ts';
+import { PIPELINE_JOB_STATUSES, PIPELINE_STATUSES } from '../../pipelines/statuses.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { count, time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';

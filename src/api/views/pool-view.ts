@@ -1,6 +1,5 @@
 import { z } from 'zod';
-import { allows } from '../../access/auth.ts';
-import { allowsIn, isAmong, type Rights } from '../../access/grants.ts';
+import { allows, allowsIn, isAmong, type Rights } from '../../access/grants.ts';
 import { type Machine, MACHINE_STATES } from '../../pools/machine.ts';
 import { ageOf, DRIVER_KINDS, type Pool, PROBLEM_KINDS } from '../../pools/pool.ts';
 import { problemOf } from '../../pools/problem.ts';

@@ -1,16 +1,15 @@
 import { z } from 'zod';
-import { SCOPES } from '../../access/auth.ts';
+import { type JobLimits, PROJECT_SCOPES, SCOPES } from '../../access/grants.ts';
 import { identifier, labelValue } from '../../base/fields.ts';
-import { type JobLimits, PROJECT_SCOPES } from '../../access/grants.ts';
-import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { LIMITS } from '../../base/limits.ts';
+import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { EXECUTOR_LABEL } from '../../matching/hosted-runner.ts';
 import { projectOfSpec } from '../../state/access/projects.ts';
 import type { TokenUses } from '../../state/access/tokens.ts';
 import type { TokenRecord } from '../../state/tables/records.ts';
 import { count, time } from '../fields/fields.ts';
-import { toTime } from './job-view.ts';
 import type { Wire } from '../fields/wire.ts';
+import { toTime } from './job-view.ts';
 
 export const scope = z.enum(SCOPES);
 

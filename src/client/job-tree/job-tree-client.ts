@@ -1,3 +1,4 @@
+import type { PipelineJobsView, PipelineJobView } from '../../api/views/pipeline-view.ts';
 import type { JobView, Page } from '../../api/views/views.ts';
 import { Semaphore } from '../../async/semaphore.ts';
 import { isJobId } from '../../base/ids.ts';
@@ -9,14 +10,17 @@ import type { InvocationsClient } from '../resources/invocations-client.ts';
 import type { JobQuery, JobsClient } from '../resources/jobs-client.ts';
 import type { PipelinesClient } from '../resources/pipelines-client.ts';
 import type { TestRunsClient } from '../resources/test-runs-client.ts';
-import { pipelineLevel } from './pipeline-level.ts';
 import {
+  BLANK,
   buildNode,
+  describeAttempts,
+  describeExit,
   FAILED_JOB_STATES,
   foldLevel,
   groupNode,
   JOB_TREE_LIMITS,
   jobNode,
+  joinDetails,
   NO_CHILDREN,
   pipelineNode,
   RUNNING_JOB_STATES,
@@ -204,4 +208,69 @@ async function ifKnown<Answer>(answer: Promise<Answer>): Promise<Answer | null> 
 
 async function listIfKnown<Item>(page: Promise<Page<Item>>): Promise<Page<Item>> {
   return (await ifKnown(page)) ?? NOTHING;
+}
+
+/** The stages of a pipeline with their jobs, and below each trigger job those of its child pipeline. */
+function pipelineLevel(project: string, { stages, items }: Pick<PipelineJobsView, 'stages' | 'items'>): TreeLevel {
+  const byStage = new Map<string, PipelineJobView[]>();
+  for (const job of items) {
+    const key = stageKey(job.path.slice(0, -1), job.stage);
+    const jobs = byStage.get(key) ?? [];
+    byStage.set(key, jobs);
+    jobs.push(job);
+  }
+
+  function stagesBelow(path: readonly string[], names: readonly string[]): TreeLevel {
+    const nodes = names.flatMap((name): TreeNode[] => {
+      const jobs = byStage.get(stageKey(path, name));
+      if (jobs === undefined) return [];
+      const known = path.length === 0 ? stages.find((stage) => stage.name === name) : undefined;
+      const state = known?.status ?? statusOf(jobs);
+      const children = foldLevel(jobs.map(nodeOf));
+      return [{ ...BLANK, kind: 'stage', id: null, project, name, state, ...timesOf(jobs), children }];
+    });
+    return { nodes, folded: null };
+  }
+
+  function nodeOf(job: PipelineJobView): TreeNode {
+    const { kind, path, status, allowFailure, child, startedAt, finishedAt } = job;
+    const allowed = status === 'failed' && allowFailure ? 'allowed to fail' : null;
+    const below = kind === 'script' && job.job !== null ? null : NO_CHILDREN;
+    return {
+      ...BLANK,
+      id: job.job,
+      project,
+      startedAt,
+      finishedAt,
+      kind: kind === 'script' ? 'job' : 'trigger',
+      name: path.at(-1) ?? job.name,
+      state: kind === 'script' && status === 'running' && startedAt === null ? 'pending' : status,
+      detail: joinDetails([describeExit(job.exitCode), allowed, describeAttempts(job.attempts)]),
+      children: child === null ? below : stagesBelow(path, child.stages),
+    };
+  }
+
+  return stagesBelow(
+    [],
+    stages.map(({ name }) => name),
+  );
+}
+
+function stageKey(triggers: readonly string[], stage: string): string {
+  return JSON.stringify([triggers, stage]);
+}
+
+const STATUS_ORDER = ['running', 'ready', 'failed', 'canceled', 'manual', 'blocked', 'success'] as const;
+
+/** The API has the status only for the stages of the pipeline itself, not for those of its children. */
+function statusOf(jobs: readonly PipelineJobView[]): string {
+  const statuses = jobs.map(({ status, allowFailure }) => (status === 'failed' && allowFailure ? 'success' : status));
+  return STATUS_ORDER.find((status) => statuses.includes(status)) ?? 'skipped';
+}
+
+function timesOf(jobs: readonly PipelineJobView[]): Pick<TreeNode, 'startedAt' | 'finishedAt'> {
+  const starts = jobs.flatMap(({ startedAt }) => startedAt ?? []).toSorted();
+  const ends = jobs.flatMap(({ finishedAt }) => finishedAt ?? []).toSorted();
+  const isRunning = jobs.some(({ status }) => status === 'running' || status === 'ready');
+  return { startedAt: starts[0] ?? null, finishedAt: isRunning ? null : (ends.at(-1) ?? null) };
 }

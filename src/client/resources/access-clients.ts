@@ -1,4 +1,4 @@
-import type { Scope } from '../../access/auth.ts';
+import type { Scope } from '../../access/grants.ts';
 import type { AuditEntryView, AuditPageView } from '../../api/views/audit-view.ts';
 import type { SecretView } from '../../api/views/secret-view.ts';
 import type { CreatedJoinToken, CreatedToken, TokenUsesView, TokenView } from '../../api/views/views.ts';

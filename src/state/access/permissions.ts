@@ -1,13 +1,14 @@
+import { JOB_SCOPES, type JobAccess, jobPrincipalId, LOCAL, type Principal } from '../../access/auth.ts';
 import {
   allows,
-  JOB_SCOPES,
-  type JobAccess,
-  jobPrincipalId,
-  LOCAL,
-  type Principal,
+  allowsIn,
+  type Grant,
+  isVisibleTo,
+  type Rights,
+  ROLES,
   type Scope,
-} from '../../access/auth.ts';
-import { allowsIn, type Grant, isVisibleTo, type Rights, ROLES, scopeNotHeld } from '../../access/grants.ts';
+  scopeNotHeld,
+} from '../../access/grants.ts';
 import { unreachable } from '../../base/errors.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';

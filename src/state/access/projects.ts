@@ -1,5 +1,4 @@
-import type { Scope } from '../../access/auth.ts';
-import { allowsIn, type Grant, isVisibleTo, type Rights } from '../../access/grants.ts';
+import { allowsIn, type Grant, isVisibleTo, type Rights, type Scope } from '../../access/grants.ts';
 import { Rejection } from '../../base/errors.ts';
 import type { GroupId, JobId } from '../../base/ids.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';

@@ -1,5 +1,5 @@
-import { allows, type Principal, type Scope } from '../../access/auth.ts';
-import { type Rights, scopeNotHeld } from '../../access/grants.ts';
+import type { Principal } from '../../access/auth.ts';
+import { allows, type Rights, type Scope, scopeNotHeld } from '../../access/grants.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { GitlabConnection } from '../../gitlab/connection.ts';

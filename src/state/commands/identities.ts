@@ -1,6 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
-import { holderOf, SCOPES } from '../../access/auth.ts';
+import { holderOf } from '../../access/auth.ts';
+import { SCOPES } from '../../access/grants.ts';
 import { type IdentityRule, LOGIN_FLOWS, type LoginSettings, rightsOf } from '../../access/identity-provider.ts';
 import { featuresOfGrants } from '../../access/job-access.ts';
 import type { SigningKey } from '../../access/signing-key.ts';

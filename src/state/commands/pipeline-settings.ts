@@ -1,4 +1,4 @@
-import { allows } from '../../access/auth.ts';
+import { allows } from '../../access/grants.ts';
 import { secretKey } from '../../access/secret.ts';
 import {
   anyOf,

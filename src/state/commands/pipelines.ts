@@ -26,11 +26,10 @@ import {
   GROUP_LABELS,
   isFinished,
   OWN_SECRET,
-  PIPELINE_JOB_STATUSES,
-  PIPELINE_STATUSES,
   type PipelineSubject,
   wokenPipeline,
 } from '../../pipelines/pipeline.ts';
+import { PIPELINE_JOB_STATUSES, PIPELINE_STATUSES } from '../../pipelines/statuses.ts';
 import { ownerFor, permitWithAccess } from '../access/delegation.ts';
 import { type Caller, mayIn } from '../access/permissions.ts';
 import { projectsOfGroup } from '../access/projects.ts';

@@ -1,4 +1,5 @@
-import { allows, holderOf, SCOPES } from '../../access/auth.ts';
+import { holderOf } from '../../access/auth.ts';
+import { allows, SCOPES } from '../../access/grants.ts';
 import { featuresOfGrants } from '../../access/job-access.ts';
 import {
   type ChecksOf,

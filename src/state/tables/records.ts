@@ -1,6 +1,5 @@
 import type { AuditEnds } from '../../access/audit/entry.ts';
-import type { Scope } from '../../access/auth.ts';
-import type { Grant } from '../../access/grants.ts';
+import type { Grant, Scope } from '../../access/grants.ts';
 import { unreachable } from '../../base/errors.ts';
 import type { GroupId, Incarnation, JobId, NodeId, TokenId } from '../../base/ids.ts';
 import type { Timestamp } from '../../base/time.ts';

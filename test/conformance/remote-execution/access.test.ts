@@ -2,10 +2,10 @@ import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ActionCache } from '../../../node/layers/bazel/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { remoteExecutionServices } from '../../../node/layers/bazel/remote-execution/services.ts';
-import { SCOPES } from '../../../src/access/auth.ts';
+import { SCOPES } from '../../../src/access/grants.ts';
 import { codeOf, GrpcClient } from '../../support/grpc-client.ts';
-import { digestOf, upload } from './client.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { digestOf, upload } from './client.ts';
 
 const cluster = useCluster({ size: 1 });
 let address: string;

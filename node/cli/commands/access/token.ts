@@ -1,10 +1,11 @@
-import { type Scope, SCOPES } from '../../../../src/access/auth.ts';
 import {
   CLUSTER_ROLES,
   type JobLimits,
   PROJECT_SCOPES,
   type ProjectScope,
   ROLES,
+  type Scope,
+  SCOPES,
 } from '../../../../src/access/grants.ts';
 import type { TokenView } from '../../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';

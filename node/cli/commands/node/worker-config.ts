@@ -7,7 +7,7 @@ import { plainValue } from '../../../../src/base/plain-value.ts';
 import { expandSizeUnit, parseSize } from '../../../../src/base/units.ts';
 import { splitAddresses } from '../../../../src/client/http/find-cluster.ts';
 import { baseUrl, shownAddress } from '../../../../src/client/http/transport.ts';
-import { DISK_LIMIT_VARIABLE } from '../../../../src/resources/resource-settings.ts';
+import { DISK_LIMIT_VARIABLE } from '../../../../src/resources/worker-reserve.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { defaultDataDir } from '../../../server/config/default-data-dir.ts';
 import { runnerOf } from '../../../server/config/runner-settings.ts';

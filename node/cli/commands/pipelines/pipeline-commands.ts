@@ -1,4 +1,4 @@
-import { PIPELINE_STATUSES } from '../../../../src/pipelines/pipeline.ts';
+import { PIPELINE_STATUSES } from '../../../../src/pipelines/statuses.ts';
 import { defineCommand } from '../../flags/define-command.ts';
 import { defineFlags } from '../../flags/define-flags.ts';
 import { atLeastOne, decimal, JSON_FLAG, wholeNumber } from '../../flags/options.ts';

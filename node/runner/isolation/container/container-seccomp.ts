@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Logger } from 'pino';
 import { createMakeMemoryFile } from '../../system/memory-file.ts';
-import { compileSeccomp, type SeccompArgument, type SeccompProfile, type SeccompRule } from './compile-seccomp.ts';
-import type { ContainerRuntime } from './container-runtime.ts';
 import { AF_VSOCK, NEW_NAMESPACES, REFUSED_CALLS, TIOCLINUX, TIOCSTI } from '../sandbox/sandbox-seccomp.ts';
+import { compileSeccomp, type SeccompArgument, type SeccompProfile, type SeccompRule } from './compile-seccomp.ts';
+import type { ContainerRuntime } from './container-programs.ts';
 
 /** The system calls that containers may use. */
 export interface ContainerSeccomp {

@@ -3,7 +3,7 @@ import { type AttemptLayout, FILE_MODE, OWN_FOLDER_MODE } from '../../../platfor
 import { giveFolders } from '../users/job-folders.ts';
 import { type Bundle, bundleOf, makeBundle, type WantedContainer } from './container-bundle.ts';
 import type { ContainerProcess } from './container-config.ts';
-import type { ContainerRuntime } from './container-runtime.ts';
+import type { ContainerRuntime } from './container-programs.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
 import { type MountNamespace, type MountPrivately, mountPoint } from './mount-namespace.ts';
 

@@ -21,7 +21,7 @@ import { resolverInside } from '../network/resolver.ts';
 import { giveInputs } from '../users/job-folders.ts';
 import type { WantedContainer } from './container-bundle.ts';
 import { commandVariables, type ContainerProcess, processConfig, type SharedPath } from './container-config.ts';
-import type { ContainerRuntime } from './container-runtime.ts';
+import type { ContainerRuntime } from './container-programs.ts';
 import { hostsFileOf, type Service, servicesOf, startWithServices } from './container-services.ts';
 import { type ContainerStage, folderIn, type MakeStage } from './container-stage.ts';
 import { type GpuDevice, type GpuPool } from './gpu-devices.ts';

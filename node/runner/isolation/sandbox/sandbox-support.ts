@@ -5,7 +5,7 @@ import { findCommand } from '../../system/find-command.ts';
 import { createMakeMemoryFile } from '../../system/memory-file.ts';
 import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
 import { ENV, findJobAccount, SETPRIV } from '../users/job-account.ts';
-import { createOpenOwner } from './enter-sandbox.ts';
+import { createOpenOwner } from './sandbox-commands.ts';
 import { seccompProgram } from './sandbox-seccomp.ts';
 import { openSandboxSystem } from './sandbox-system.ts';
 import { createSandboxes } from './sandbox.ts';

@@ -10,7 +10,13 @@ import type { MakeMemoryFile, MemoryFile } from '../../system/memory-file.ts';
 import { type JobNetwork, type JobNetworks, NO_NETWORK, wantedNetwork, withApi } from '../network/job-networks.ts';
 import { accountVariables, findJobAccount } from '../users/job-account.ts';
 import { giveFolders, giveInputs } from '../users/job-folders.ts';
-import { capabilityOptions, enterSandbox, type OpenOwner, type SandboxAccount, startCommand } from './enter-sandbox.ts';
+import {
+  capabilityOptions,
+  enterSandbox,
+  type OpenOwner,
+  type SandboxAccount,
+  startCommand,
+} from './sandbox-commands.ts';
 import { type DescribeSystem, parentFolders, words, type SandboxSystem } from './sandbox-system.ts';
 import { isWithin } from './shown-folders.ts';
 

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { allows, type Identity, type Principal } from '../../../../src/access/auth.ts';
-import { allowsSomewhere } from '../../../../src/access/grants.ts';
+import type { Identity, Principal } from '../../../../src/access/auth.ts';
+import { allows, allowsSomewhere } from '../../../../src/access/grants.ts';
 import { expectProjectAccess } from '../../../../src/access/job-access.ts';
 import { fillProjectField, groupId, jobId } from '../../../../src/api/fields/fields.ts';
 import { checkInput } from '../../../../src/base/check-input.ts';

@@ -1,6 +1,6 @@
 import type { z } from 'zod';
-import { allows, holderOf, type Identity, type Scope } from '../../../../src/access/auth.ts';
-import { allowsSomewhere } from '../../../../src/access/grants.ts';
+import { holderOf, type Identity } from '../../../../src/access/auth.ts';
+import { allows, allowsSomewhere, type Scope } from '../../../../src/access/grants.ts';
 import { followEvents } from '../../../../src/api/endpoints/events.ts';
 import type { EventFilter } from '../../../../src/api/event-filter.ts';
 import { DEFAULT_EVENT_KINDS, type EventKind, type FeedItem } from '../../../../src/api/views/event-view.ts';

@@ -1,7 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { BinaryWriter, sizeDelimitedPeek } from '@bufbuild/protobuf/wire';
-import { allows, type Identity } from '../../../../src/access/auth.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+import { allows } from '../../../../src/access/grants.ts';
 import {
   getInvocation,
   listBuildResults,

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Identity, Scope } from '../../../../src/access/auth.ts';
-import { allowsIn } from '../../../../src/access/grants.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+import { allowsIn, type Scope } from '../../../../src/access/grants.ts';
 import { deleteName, findName as findNameEndpoint, setName } from '../../../../src/api/endpoints/names.ts';
 import { toContentNameView } from '../../../../src/api/views/content-name-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';

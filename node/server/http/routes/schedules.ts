@@ -1,5 +1,5 @@
-import type { Identity, Scope } from '../../../../src/access/auth.ts';
-import { isVisibleTo } from '../../../../src/access/grants.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+import { isVisibleTo, type Scope } from '../../../../src/access/grants.ts';
 import {
   createSchedule,
   DEFAULT_SETTINGS,

@@ -1,5 +1,4 @@
-import { allows } from '../../../../src/access/auth.ts';
-import { allowsIn } from '../../../../src/access/grants.ts';
+import { allows, allowsIn } from '../../../../src/access/grants.ts';
 import type { Endpoint, StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
 import { ENDPOINTS } from '../../../../src/api/endpoints/table.ts';
 import type { Consistency } from '../../../../src/api/fields/fields.ts';

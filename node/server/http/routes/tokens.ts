@@ -1,5 +1,5 @@
-import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
-import { allowsIn } from '../../../../src/access/grants.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+import { allows, allowsIn, type Scope } from '../../../../src/access/grants.ts';
 import type { AnswerBody } from '../../../../src/api/endpoints/endpoint.ts';
 import { listLogins } from '../../../../src/api/endpoints/identity-providers.ts';
 import {

@@ -1,5 +1,5 @@
-import { allows, type Identity, type Scope } from '../../../../src/access/auth.ts';
-import { allowsIn, isVisibleTo, type Sees } from '../../../../src/access/grants.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+import { allows, allowsIn, isVisibleTo, type Scope, type Sees } from '../../../../src/access/grants.ts';
 import { findGroup } from '../../../../src/api/endpoints/groups.ts';
 import { Rejection, unreachable } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';

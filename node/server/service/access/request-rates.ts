@@ -1,4 +1,5 @@
-import { allows, type Identity } from '../../../../src/access/auth.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+import { allows } from '../../../../src/access/grants.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { projectAbove, type ProjectSettings } from '../../../../src/projects/project-settings.ts';

@@ -1,6 +1,5 @@
 import type { Configuration } from '../../../../raft/types.ts';
-import { allows } from '../../../../src/access/auth.ts';
-import { type Grant, isAmong, SEPARATED } from '../../../../src/access/grants.ts';
+import { allows, type Grant, isAmong, SEPARATED } from '../../../../src/access/grants.ts';
 import type { WarningView } from '../../../../src/api/views/views.ts';
 import { formatCount } from '../../../../src/api/wording/format.ts';
 import { byKey } from '../../../../src/base/by-key.ts';

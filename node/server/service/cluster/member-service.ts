@@ -1,6 +1,7 @@
 import { isVoter, membersOf } from '../../../../raft/membership.ts';
 import type { Configuration, MembershipChange } from '../../../../raft/types.ts';
-import { allows, type Identity } from '../../../../src/access/auth.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+import { allows } from '../../../../src/access/grants.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';

@@ -1,5 +1,4 @@
-import { allows } from '../../../../src/access/auth.ts';
-import { allowsIn, type Rights } from '../../../../src/access/grants.ts';
+import { allows, allowsIn, type Rights } from '../../../../src/access/grants.ts';
 import type { LoadHistoryView } from '../../../../src/api/views/load-view.ts';
 import { addFigures, type Figure, FIGURES, type LoadMinute, MINUTE_MS, noFigures } from './load-files.ts';
 

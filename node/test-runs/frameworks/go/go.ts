@@ -6,7 +6,7 @@ import type { Framework, FrameworkRequest, StepResult } from '../common/framewor
 import { exitCodeOf, linesOf, listedLines, logged } from '../common/step-files.ts';
 import { combined, type StartedCase, summaryOf, Transcript, withDetails } from '../common/transcript.ts';
 import { compilationOf, OWN_WORK, UNTESTED } from './go-compilation.ts';
-import { type GoPackage, GoSelection, LIST_PACKAGES, packagesIn, testsOf } from './go-selection.ts';
+import { type GoPackage, GoSelection, LIST_PACKAGES, packagesIn, testsOf } from './go-listing.ts';
 
 /** The names of the tests of one process. Linux allows 128 KiB in one argument. */
 const NAMES_BYTES = 64 * 1024;

@@ -12,8 +12,8 @@ import type { SubmitItem, SubmitResult } from '../../../../node/server/service/j
 import { toLoadSeries } from '../../../../node/server/service/load/load-series.ts';
 import type { LogQuery } from '../../../../node/server/service/logs/log-service.ts';
 import { NO_AUDIT } from '../../../../src/access/audit/entry.ts';
-import type { Identity, Scope } from '../../../../src/access/auth.ts';
-import { allowsIn, type Grant } from '../../../../src/access/grants.ts';
+import type { Identity } from '../../../../src/access/auth.ts';
+import { allowsIn, type Grant, type Scope } from '../../../../src/access/grants.ts';
 import type { Secret } from '../../../../src/access/secret.ts';
 import type { StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
 import { findGroup } from '../../../../src/api/endpoints/groups.ts';

@@ -1,14 +1,12 @@
-import { JobTokenAccess } from '../../../../node/server/service/access/job-token-access.ts';
-import type { Named } from '../../../../node/server/service/access/job-token-access.ts';
-import { ProjectAccess } from '../../../../node/server/service/access/project-access.ts';
 import { jobIdentity } from '../../../../node/server/identity/token-service.ts';
-import type { InProject } from '../../../../node/server/service/access/project-access.ts';
+import { JobTokenAccess, type Named } from '../../../../node/server/service/access/job-token-access.ts';
+import { type InProject, ProjectAccess } from '../../../../node/server/service/access/project-access.ts';
 import type { SubmitItem, SubmitResult } from '../../../../node/server/service/jobs/submitter.ts';
-import { type Identity, jobPrincipal, type Scope } from '../../../../src/access/auth.ts';
+import { type Identity, jobPrincipal } from '../../../../src/access/auth.ts';
+import type { Scope } from '../../../../src/access/grants.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { JOB_ROLES, PROJECTS, type Project, tokenIdentity, TOKENS } from '../../../support/roles.ts';
 import {
   assign,
   bearer,
@@ -26,8 +24,9 @@ import {
   TestReplica,
 } from '../../../src/builders.ts';
 import { announceEngines, setPool } from '../../../src/machine-builders.ts';
-import { FakeCore, jobView } from './fake-core.ts';
 import { createTestRun, updateTestRun } from '../../../src/test-run-builders.ts';
+import { JOB_ROLES, PROJECTS, type Project, tokenIdentity, TOKENS } from '../../../support/roles.ts';
+import { FakeCore, jobView } from './fake-core.ts';
 
 /** The running job whose token is the one of the role `job`. */
 const OWN_ATTEMPT = { id: jobId(1), attempt: 1 };

@@ -6,8 +6,8 @@ import {
   type RunnerConfig,
   workerDisk,
 } from '../../../../node/worker/machine/machine.ts';
-import { memoryForJobs, withWorkerReserve } from '../../../../src/resources/resource-settings.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
+import { memoryForJobs, withWorkerReserve } from '../../../../src/resources/worker-reserve.ts';
 
 const GIB = 2 ** 30;
 

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Scope } from '../../../../src/access/auth.ts';
-import type { Grant } from '../../../../src/access/grants.ts';
+import type { Grant, Scope } from '../../../../src/access/grants.ts';
 import type { TokenId } from '../../../../src/base/ids.ts';
 import { usesOf } from '../../../../src/state/access/tokens.ts';
 import type { RotateTokenCommand } from '../../../../src/state/commands/tokens.ts';

@@ -1,14 +1,21 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { jobPrincipal, type Principal, type Scope, SCOPES } from '../../../../src/access/auth.ts';
-import { allowsIn, type Grant, type JobLimits, PROJECT_SCOPES } from '../../../../src/access/grants.ts';
+import { jobPrincipal, type Principal } from '../../../../src/access/auth.ts';
+import {
+  allowsIn,
+  type Grant,
+  type JobLimits,
+  PROJECT_SCOPES,
+  type Scope,
+  SCOPES,
+} from '../../../../src/access/grants.ts';
 import type { TokenId } from '../../../../src/base/ids.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { couldHold } from '../../../../src/matching/feasibility.ts';
+import { identify } from '../../../../src/state/access/permissions.ts';
 import { decodeRecord, encodeRecord } from '../../../../src/state/codec.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { identify } from '../../../../src/state/access/permissions.ts';
 import type { StateRecord } from '../../../../src/state/tables/tables.ts';
 import { randomRuns } from '../../../support/random-runs.ts';
 import {

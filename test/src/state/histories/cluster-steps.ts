@@ -1,10 +1,10 @@
-import { SCOPES } from '../../../../src/access/auth.ts';
+import { SCOPES } from '../../../../src/access/grants.ts';
 import { workerIdOf } from '../../../../src/access/worker-credential.ts';
 import type { Incarnation, NodeId, TokenId } from '../../../../src/base/ids.ts';
-import type { ProjectChange } from '../../../../src/projects/project-settings.ts';
 import type { QueueChange } from '../../../../src/jobs/queue-settings.ts';
-import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
+import type { ProjectChange } from '../../../../src/projects/project-settings.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
 import { amounts, createToken, register, registerHosted, setProject, setQueue } from '../../builders.ts';
 import { type Draw, pick, type StepKind, type World } from './world.ts';
 

@@ -1,6 +1,7 @@
 import { assert } from '../../../../src/base/errors.ts';
 import { unfinishedOf } from '../../../../src/jobs/group.ts';
-import { GROUP_LABELS, isFinished, type PipelineStatus } from '../../../../src/pipelines/pipeline.ts';
+import { GROUP_LABELS, isFinished } from '../../../../src/pipelines/pipeline.ts';
+import type { PipelineStatus } from '../../../../src/pipelines/statuses.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import { createGroup, groupId, type TestReplica } from '../../builders.ts';

@@ -12,20 +12,19 @@ import {
   renameSync,
   writeFileSync,
 } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { runnerLayout, runnerRoot } from '../../../../../node/platform/attempts/attempt-layout.ts';
-import { DEFAULT_PATH } from '../../../../../node/runner/launch/job-environment.ts';
-import { enterSandbox } from '../../../../../node/runner/isolation/sandbox/enter-sandbox.ts';
+import { enterSandbox } from '../../../../../node/runner/isolation/sandbox/sandbox-commands.ts';
 import type { JobAccount } from '../../../../../node/runner/isolation/users/job-account.ts';
+import { DEFAULT_PATH } from '../../../../../node/runner/launch/job-environment.ts';
 import type { Assignment } from '../../../../../node/runner/protocol/ports.ts';
+import { needs } from '../../../../support/needs/needs.ts';
+import { asUserWithoutRoot, USER } from '../../../../support/user-without-root.ts';
 import { ExecClient } from '../../exec/exec-client.ts';
 import { connectNode, type ConnectedNode, pidIn, tempDataDir, until, useSharedNode } from '../../support.ts';
 import { LOOPBACK_PROBE } from '../network/loopback-probe.ts';
-import { needs } from '../../../../support/needs/needs.ts';
-import { asUserWithoutRoot, USER } from '../../../../support/user-without-root.ts';
 
 const RUNNER = join(import.meta.dirname, '../../../../../node/runner/main.ts');
 /** Where a test replaces folders of the machine, except for one that has the checkout or Node. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import type { Identity, Scope } from '../../../../../src/access/auth.ts';
+import type { Identity } from '../../../../../src/access/auth.ts';
+import type { Scope } from '../../../../../src/access/grants.ts';
 import { ENDPOINTS } from '../../../../../src/api/endpoints/table.ts';
 import { projectField } from '../../../../../src/api/fields/fields.ts';
 import { defaultProject } from '../../../../../src/projects/project-names.ts';

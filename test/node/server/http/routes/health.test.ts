@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SCOPES } from '../../../../../src/access/auth.ts';
+import { SCOPES } from '../../../../../src/access/grants.ts';
 import { FakeCore } from '../fake-core.ts';
 import { serve } from '../serving.ts';
 
