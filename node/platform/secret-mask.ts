@@ -46,7 +46,7 @@ export class MaskedTexts {
 
   /** Adds all forms of a secret. The largest one takes some tens of milliseconds. */
   add(value: string): void {
-    const forms = formsOf(value);
+    const forms = encodedForms(value);
     for (const kind of ['plain', 'base64'] as const) for (const form of forms[kind]) this.#addText(form, kind);
   }
 
@@ -218,22 +218,25 @@ interface Forms {
 }
 
 /** The encodings in which a secret may appear in an output, divided into parts. */
-export function formsOf(value: string): Forms {
+export function encodedForms(value: string): Forms {
   const lines = maskedLines(value);
   const plain = lines.flatMap((line) => [line, encodeURIComponent(line), JSON.stringify(line).slice(1, -1)]);
   // The lines are encoded separately too: one secret holds all private variables of a GitLab job or a pipeline.
-  const encoded = [...new Set([value, ...lines])].flatMap((text) => base64Of(Buffer.from(text)));
-  const base64 = partsOf(encoded.flatMap((text) => [text, text.replaceAll('+', '-').replaceAll('/', '_')]));
+  const encoded = [...new Set([value, ...lines])].flatMap((text) => base64Alignments(Buffer.from(text)));
+  const base64 = splitIntoParts(encoded.flatMap((text) => [text, text.replaceAll('+', '-').replaceAll('/', '_')]));
   // If the key of a part has a line break, what follows it is found.
   const rests = base64.map((part) => part.subarray(KEY_BYTES - 1));
-  return { plain: partsOf(plain), base64: [...base64, ...rests].filter(({ length }) => length >= MASKED_BYTES_MIN) };
+  return {
+    plain: splitIntoParts(plain),
+    base64: [...base64, ...rests].filter(({ length }) => length >= MASKED_BYTES_MIN),
+  };
 }
 
 /**
  * The base64 encodings of the value inside a longer text. They depend on how many preceding bytes share its first group
  * of three. Characters at the edges that also encode neighbouring bytes are left out.
  */
-function base64Of(value: Buffer): readonly string[] {
+function base64Alignments(value: Buffer): readonly string[] {
   return [0, 1, 2].map((before) => {
     const bits = 8 * (before + value.length);
     const text = Buffer.concat([Buffer.alloc(before), value]).toString('base64');
@@ -242,7 +245,7 @@ function base64Of(value: Buffer): readonly string[] {
 }
 
 /** Divides each text into parts of about the same length, so that none is very short. */
-function partsOf(texts: readonly string[]): readonly Buffer[] {
+function splitIntoParts(texts: readonly string[]): readonly Buffer[] {
   return [...new Set(texts)].flatMap((one) => {
     const text = Buffer.from(one);
     const count = Math.ceil(text.length / PART_BYTES);

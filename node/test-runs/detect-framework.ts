@@ -2,7 +2,7 @@ import { UsageError } from '../client/usage-error.ts';
 import { detectCommand, detectScriptOf } from './frameworks/commands/detect-command.ts';
 import type { Detect, Framework, FrameworkRequest } from './frameworks/common/framework.ts';
 import { findProgram } from './frameworks/common/invocation.ts';
-import { genericFramework, placeholdersOf } from './frameworks/generic/generic.ts';
+import { genericFramework, findPlaceholders } from './frameworks/generic/generic.ts';
 import { detectGo } from './frameworks/go/go.ts';
 import { detectGoogleTest } from './frameworks/googletest.ts';
 import { detectGradle } from './frameworks/java/gradle.ts';
@@ -50,7 +50,7 @@ export async function detectFramework(request: FrameworkRequest): Promise<Framew
     }
     return null;
   };
-  if (name === null && placeholdersOf(command).size === 0) return await detectCommand(request, detect, next);
+  if (name === null && findPlaceholders(command).size === 0) return await detectCommand(request, detect, next);
   // make does not pass on the flags that load these plugins, and c8 and nyc would check each batch by itself.
   if (JAVASCRIPT_FRAMEWORK.test(name ?? '') && findProgram(command, /^(g?make|c8|nyc)$/) !== null)
     return await detectCommand({ ...request, name: null }, detect, next);

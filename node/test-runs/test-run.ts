@@ -27,8 +27,8 @@ import { maskReport } from './record/mask-results.ts';
 import { asNote } from './record/results-builder.ts';
 import { type RunEnd, RunRecorder } from './record/run-recorder.ts';
 import { clearReports, type ReportTargets, writeReports } from './reports/write-reports.ts';
-import { failuresOf, textOf } from './results/describe-case.ts';
-import { lowerBoundOf, type RunReport, type TestRunListener } from './results/run-report.ts';
+import { failedAttempts, plainAttemptText } from './results/describe-case.ts';
+import { shortestPossibleMs, type RunReport, type TestRunListener } from './results/run-report.ts';
 import { readQuarantine } from './settings/quarantine.ts';
 import type { TestRunSettings } from './settings/settings.ts';
 import { openClusterSite } from './workers/cluster-site.ts';
@@ -220,7 +220,7 @@ async function execute(
   const report = scheduler.report();
   const failures = report.cases
     .filter(({ verdict }) => verdict === 'failed')
-    .map((one) => textOf(failuresOf(one)[0]).details);
+    .map((one) => plainAttemptText(failedAttempts(one)[0]).details);
   notify(hintsFor(project, files, failures.join('\n')));
   return {
     suite,
@@ -229,7 +229,7 @@ async function execute(
     framework: framework.name,
     startedAt,
     totalMs: now(),
-    lowerBoundMs: lowerBoundOf(report),
+    lowerBoundMs: shortestPossibleMs(report),
     result: signal.aborted ? 'interrupted' : scheduler.conclusion(),
     ...report,
   };

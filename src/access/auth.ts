@@ -78,7 +78,7 @@ export interface Identity {
  * caller cannot choose it. A token for several projects has a share beside them, within the project that contains them
  * all: `acme/a+b` for `acme/a` and `acme/b`.
  */
-export function holderOf({ project, scopes, grants = [] }: Omit<Identity, 'principal'>): string {
+export function shareHolder({ project, scopes, grants = [] }: Omit<Identity, 'principal'>): string {
   if (project !== undefined) return project;
   if (grants.length === 0 || allows(scopes, 'admin')) return NO_PROJECT;
   const names = grants.flatMap(({ projects }) => projects).map((name) => name.replace(/\/\*$/, '').split('/'));

@@ -150,7 +150,7 @@ export function areWithin(held: JobLimits, given: JobLimits): boolean {
 }
 
 /** The limits of the jobs that are submitted with a grant. */
-export function limitsOf(grant: Grant): JobLimits {
+export function grantedJobLimits(grant: Grant): JobLimits {
   const { projects: _projects, scopes: _scopes, ...limits } = grant;
   return limits;
 }

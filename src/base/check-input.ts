@@ -32,7 +32,7 @@ export function checkInput<Schema extends z.ZodType>(
   const result = schema.safeParse(value, { error: describeWrongType });
   if (result.success) return result.data;
   const { issues } = result.error;
-  throw explain?.(issues) ?? rejectionOf(issues[0]);
+  throw explain?.(issues) ?? toRejection(issues[0]);
 }
 
 /** Applies where the schema has no message of its own. Undefined keeps the library's message. */
@@ -43,7 +43,7 @@ function describeWrongType(issue: z.core.$ZodRawIssue): string | undefined {
   return type === undefined ? undefined : `must be ${type}`;
 }
 
-function rejectionOf(first: Issue | undefined): Rejection {
+function toRejection(first: Issue | undefined): Rejection {
   if (first === undefined) return new Rejection('invalidRequest', 'the request is not valid');
   const issue = withinUnion(first);
   if (issue.code === 'unrecognized_keys') return unknownField([...issue.path, issue.keys[0] ?? '']);

@@ -24,7 +24,7 @@ import {
   type WaitingJob,
 } from './job.ts';
 import { type Dependency, type JobPlan, ownPriority } from './plan.ts';
-import { allowsRetryOf, retryDelayMs, type RetryRules } from './retry.ts';
+import { allowsAnotherAttempt, retryDelayMs, type RetryRules } from './retry.ts';
 import type { JobSpec } from './spec.ts';
 
 /**
@@ -339,7 +339,7 @@ function settle(
     case 'failed':
     case 'timedOut':
     case 'lost':
-      if (!allowsRetryOf(ended.plan.retry, ended.past, rules)) return finish(ended, outcome, reason, now);
+      if (!allowsAnotherAttempt(ended.plan.retry, ended.past, rules)) return finish(ended, outcome, reason, now);
       return requeue(ended, waitMs ?? retryDelayMs(ended.plan.retry, ended.past, ended.id, rules), now);
     default:
       return unreachable(outcome);

@@ -24,7 +24,11 @@ const LOST_PAUSE_MS_MAX = 5 * 60_000;
 export type RetryRules = 'level1' | 'current';
 
 /** Whether the retry policy allows another attempt after the last one. */
-export function allowsRetryOf(retry: RetryPlan, past: readonly EndedAttempt[], rules: RetryRules = 'current'): boolean {
+export function allowsAnotherAttempt(
+  retry: RetryPlan,
+  past: readonly EndedAttempt[],
+  rules: RetryRules = 'current',
+): boolean {
   const last = past.at(-1);
   if (last === undefined) return false;
   switch (last.outcome) {

@@ -44,18 +44,18 @@ function meetsConstraints(runner: Capacity, wanted: Wanted): boolean {
 }
 
 /** The resources that all jobs of a runner may take together. */
-export function boundsOf({ total, hosted }: Capacity): Resources {
+export function resourceBounds({ total, hosted }: Capacity): Resources {
   return hosted?.resources === 'uncounted' ? PLENTY : total;
 }
 
 /** The maximum number of attempts that a runner holds. */
-export function maxAttemptsOf({ hosted, worker }: Pick<Capacity, 'hosted' | 'worker'>): number {
+export function attemptLimit({ hosted, worker }: Pick<Capacity, 'hosted' | 'worker'>): number {
   return hosted?.maxJobs ?? Math.min(worker?.jobsLeft ?? Infinity, LIMITS.runnerAttempts);
 }
 
 /** Whether a runner could run such a job if it were idle, even if it is lost or draining now. */
 export function couldHold(runner: Capacity, wanted: Wanted): boolean {
-  return fits(wanted.demand, boundsOf(runner)) && meetsConstraints(runner, wanted);
+  return fits(wanted.demand, resourceBounds(runner)) && meetsConstraints(runner, wanted);
 }
 
 /** Whether one more such job fits into the free resources. */
@@ -75,15 +75,15 @@ export interface Demand {
   readonly of: (resources: Resources) => number;
 }
 
-const KINDS = [
+const BUILT_IN_RESOURCES = [
   { resource: 'cpuMilli', field: 'resources.cpu', perUnit: 1000 },
   { resource: 'memoryBytes', field: 'resources.memory', perUnit: 1 },
   { resource: 'gpu', field: 'resources.gpu', perUnit: 1 },
   { resource: 'diskBytes', field: 'resources.disk', perUnit: 1 },
 ] as const;
 
-export function demandsOf({ demand }: Pick<Wanted, 'demand'>): Demand[] {
-  const demands: Demand[] = KINDS.map(({ resource, field, perUnit }) => ({
+export function demandsByResource({ demand }: Pick<Wanted, 'demand'>): Demand[] {
+  const demands: Demand[] = BUILT_IN_RESOURCES.map(({ resource, field, perUnit }) => ({
     resource,
     field,
     wanted: demand[resource],

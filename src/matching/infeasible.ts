@@ -1,7 +1,7 @@
 import { ISOLATIONS, isolationLabel } from '../jobs/isolation.ts';
 import type { Pool } from '../pools/pool.ts';
 import { formatConstraint, matches } from '../resources/constraint.ts';
-import { boundsOf, type Capacity, couldHold, demandsOf, isOpenTo } from './feasibility.ts';
+import { resourceBounds, type Capacity, couldHold, demandsByResource, isOpenTo } from './feasibility.ts';
 import { EXECUTOR_LABEL } from './hosted-runner.ts';
 import { declaredBy, LIFETIME_MARGIN_MS, outlasts, poolsServing, type WantedOfPool } from './pool-fit.ts';
 import { POOL_LABEL, servesProject } from './worker.ts';
@@ -64,8 +64,8 @@ export function whyInfeasible(
     }
     return { message: `${none} meets ${formatConstraint(constraint)}`, field: `constraints[${i}]` };
   }
-  for (const { field, wanted: amount, of, perUnit } of demandsOf(wanted)) {
-    const most = Math.max(0, ...runners.map((runner) => of(boundsOf(runner))));
+  for (const { field, wanted: amount, of, perUnit } of demandsByResource(wanted)) {
+    const most = Math.max(0, ...runners.map((runner) => of(resourceBounds(runner))));
     if (amount <= most) continue;
     return {
       message: `${none} has enough: the job requests ${amount / perUnit}, and the largest has ${most / perUnit}`,

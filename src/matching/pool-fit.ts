@@ -1,6 +1,6 @@
 import { LIMITS } from '../base/limits.ts';
 import type { Pool } from '../pools/pool.ts';
-import { type Capacity, couldHold, demandsOf, type Wanted } from './feasibility.ts';
+import { type Capacity, couldHold, demandsByResource, type Wanted } from './feasibility.ts';
 import { POOL_LABEL, servesProject } from './worker.ts';
 
 /** Without a timeout, a job fits into any lifetime. */
@@ -41,7 +41,7 @@ export function poolsFor(pools: Iterable<Pool>, wanted: WantedOfPool): Pool[] {
 
 /** How many such jobs one new machine of the pool holds at once. */
 export function jobsOnMachine({ settings }: Pool, wanted: Wanted): number {
-  const demands = demandsOf(wanted).filter((demand) => demand.wanted > 0);
+  const demands = demandsByResource(wanted).filter((demand) => demand.wanted > 0);
   const fitting = demands.map(({ of, wanted: amount }) => Math.floor(of(settings.machine.total) / amount));
   return Math.min(settings.jobsPerMachine ?? Infinity, LIMITS.runnerAttempts, ...fitting);
 }

@@ -108,7 +108,15 @@ const NOMAD_LIST_LENGTH = 32;
 const nomadName = z.string().regex(/^\w[\w.-]{0,127}$/, 'must be a name of letters, digits and _.-');
 
 /** They describe the job that the driver registers. */
-const JOB_FIELDS = ['taskDriver', 'image', 'datacenters', 'nodePool', 'constraints', 'mhzPerCpu', 'gpuDevice'] as const;
+const NOMAD_JOB_FIELDS = [
+  'taskDriver',
+  'image',
+  'datacenters',
+  'nodePool',
+  'constraints',
+  'mhzPerCpu',
+  'gpuDevice',
+] as const;
 
 export const nomadOptions = z
   .strictObject({
@@ -136,7 +144,7 @@ export const nomadOptions = z
       context.addIssue({ code: 'custom', path: [field], message });
     const { job, taskDriver, image } = options;
     if (job !== undefined) {
-      for (const field of JOB_FIELDS) if (options[field] !== undefined) refuse(field, 'must not be set with job');
+      for (const field of NOMAD_JOB_FIELDS) if (options[field] !== undefined) refuse(field, 'must not be set with job');
     } else if (taskDriver !== undefined && (taskDriver === 'docker') !== (image !== undefined)) {
       refuse('image', 'must be set for the task driver docker, and for no other');
     }
@@ -146,15 +154,15 @@ export type NomadOptions = z.output<typeof nomadOptions>;
 
 const EC2_LIST_LENGTH = 16;
 /** EC2 allows 50, and the driver adds its own. */
-const TAGS_MAX = 40;
+const EC2_TAGS_MAX = 40;
 /** Half of what EC2 accepts as user data. */
-const SETUP_LENGTH = 8 * 1024;
+const EC2_SETUP_LENGTH = 8 * 1024;
 
-function idOf(prefix: string): z.ZodString {
+function ec2Id(prefix: string): z.ZodString {
   return z.string().regex(new RegExp(`^${prefix}-[0-9a-f]{8,17}$`), `must be an id such as ${prefix}-0123abcd`);
 }
 
-function listOf(item: z.ZodString): z.ZodOptional<z.ZodArray<z.ZodString>> {
+function ec2List(item: z.ZodString): z.ZodOptional<z.ZodArray<z.ZodString>> {
   return z.array(item).min(1).max(EC2_LIST_LENGTH).optional();
 }
 
@@ -169,12 +177,12 @@ export const ec2Options = z
       .union([z.int().min(1), z.enum(['$Latest', '$Default'])])
       .optional()
       .describe('Default: `$Default`.'),
-    image: idOf('ami').optional().describe('It must run its user data as a script.'),
-    instanceTypes: listOf(
+    image: ec2Id('ami').optional().describe('It must run its user data as a script.'),
+    instanceTypes: ec2List(
       z.string().regex(/^[a-z0-9-]{1,32}\.[a-z0-9-]{1,32}$/, 'must be a type such as m7i.large'),
     ).describe('In the order of preference.'),
-    subnets: listOf(idOf('subnet')).describe('One for each zone, in the order of preference.'),
-    securityGroups: listOf(idOf('sg')),
+    subnets: ec2List(ec2Id('subnet')).describe('One for each zone, in the order of preference.'),
+    securityGroups: ec2List(ec2Id('sg')),
     instanceProfile: z
       .string()
       .regex(/^[\w+=,.@-]{1,128}$/, 'must be the name of an instance profile')
@@ -182,14 +190,18 @@ export const ec2Options = z
     spot: z.boolean().optional(),
     tags: z
       .record(z.string().min(1).max(128), z.string().max(256))
-      .refine((tags) => Object.keys(tags).length <= TAGS_MAX, `must be at most ${TAGS_MAX} tags`)
+      .refine((tags) => Object.keys(tags).length <= EC2_TAGS_MAX, `must be at most ${EC2_TAGS_MAX} tags`)
       .refine(
         (tags) => !Object.keys(tags).some((key) => /^(?:aws|quorate):/i.test(key)),
         'must not have names that begin with aws: or quorate:',
       )
       .optional(),
-    setup: z.string().max(SETUP_LENGTH).optional().describe('Shell text that runs on the instance before the worker.'),
-    program: listOf(z.string().min(1).max(256)).describe('The words that run `quorate` on the instance.'),
+    setup: z
+      .string()
+      .max(EC2_SETUP_LENGTH)
+      .optional()
+      .describe('Shell text that runs on the instance before the worker.'),
+    program: ec2List(z.string().min(1).max(256)).describe('The words that run `quorate` on the instance.'),
     accessKeyIdSecret: secretName.optional().describe('Default: the credentials of the member.'),
     secretAccessKeySecret: secretName.optional(),
     sessionTokenSecret: secretName.optional(),

@@ -3,7 +3,7 @@ import type { Timestamp } from '../base/time.ts';
 import { type Resources, subtract, ZERO } from '../resources/resources.ts';
 import type { Edit, MachineInput, Obstacle, PoolDecision, Removal } from './decision.ts';
 import { isStarting } from './machine.ts';
-import { type Pool, type PoolSettings, shareOf, type SparePeriod } from './pool.ts';
+import { type Pool, type PoolSettings, machineShare, type SparePeriod } from './pool.ts';
 import { lateToJoinAt } from './problem.ts';
 import { drainedUntil, nextReplacement } from './replacement.ts';
 
@@ -199,7 +199,7 @@ export class PoolPlan {
     const { machine, spareFactor } = this.pool.settings;
     let load = 0;
     for (const { free, attemptsLeft } of bins)
-      load += attemptsLeft > 0 ? shareOf(subtract(machine.total, free), machine.total) : 1;
+      load += attemptsLeft > 0 ? machineShare(subtract(machine.total, free), machine.total) : 1;
     return load > SMALL_LOAD ? Math.ceil(load + spareFactor * Math.sqrt(load)) : 0;
   }
 

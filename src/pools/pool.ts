@@ -127,12 +127,12 @@ export interface PoolUse {
 }
 
 /** The time since the engine has accepted it. */
-export function ageOf({ acceptedAt }: Machine, now: Timestamp): number {
+export function machineAgeMs({ acceptedAt }: Machine, now: Timestamp): number {
   return Math.max(0, now - (acceptedAt ?? now));
 }
 
 /** The largest part of one resource of a machine that a job requests. */
-export function shareOf(demand: Resources, total: Resources): number {
+export function machineShare(demand: Resources, total: Resources): number {
   const part = (wanted: number, of: number): number => (of > 0 ? Math.min(1, wanted / of) : 0);
   return Math.max(
     ...(['cpuMilli', 'memoryBytes', 'gpu', 'diskBytes'] as const).map((name) => part(demand[name], total[name])),

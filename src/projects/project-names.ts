@@ -33,6 +33,6 @@ export interface ScopedName {
 }
 
 /** Keys sort by name first, because a blank comes before all characters of a name. */
-export function keyOfScoped({ name, project }: ScopedName): string {
+export function scopedNameKey({ name, project }: ScopedName): string {
   return project === undefined ? name : `${name} ${project}`;
 }

@@ -2,7 +2,7 @@ import type { JobId } from '../base/ids.ts';
 import type { LiveJob, QueuedJob, UnfinishedJob, WaitingJob } from '../jobs/job.ts';
 import { depthOf } from '../jobs/nesting.ts';
 import type { JobPlan } from '../jobs/plan.ts';
-import { couldHold, demandsOf } from '../matching/feasibility.ts';
+import { couldHold, demandsByResource } from '../matching/feasibility.ts';
 import { classKey } from '../queue/lane.ts';
 import { NO_USE, withOneMore } from '../queue/use.ts';
 import { subtract } from '../resources/resources.ts';
@@ -170,7 +170,7 @@ export class Deadlocks {
       const lenders = held.filter((job) => depthOf(job) < depth);
       const offered = hosts.includes(allocation) ? asHost(allocation, held.length) : allocation;
       if (fitsWithLoan(offered, { free, attempts: held.length }, lenders, plan)) return null;
-      const missing = demandsOf(plan).filter(({ of, wanted }) => wanted > of(free));
+      const missing = demandsByResource(plan).filter(({ of, wanted }) => wanted > of(free));
       const { resource } = missing.find((one) => one.resource !== 'cpuMilli') ?? missing[0] ?? {};
       const isCounted = resource !== undefined && record.hosted?.resources !== 'uncounted';
       needs.add(isCounted ? (RESOURCE_NAMES[resource] ?? `the resource ${resource}`) : 'a job slot of a runner');

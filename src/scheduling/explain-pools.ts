@@ -8,7 +8,7 @@ import { isStarting, type Machine } from '../pools/machine.ts';
 import type { Pool, PoolProblem } from '../pools/pool.ts';
 import { problemOf } from '../pools/problem.ts';
 import type { ClusterState } from '../state/tables/state.ts';
-import { poolInputOf, waitingKeyOf } from './pool-demand.ts';
+import { buildPoolInput, waitingClassKey } from './pool-demand.ts';
 
 export const POOL_OUTLOOKS = [
   'unsuitable',
@@ -46,7 +46,7 @@ export function explainPools(
   const pools = poolsServing(state.pools.values(), plan.project);
   if (pools.length === 0) return [];
   const machinesOf = Map.groupBy(state.machines.values(), ({ pool }) => pool);
-  const decided = decide(poolInputOf(state, now)).waiting.get(waitingKeyOf(state, plan));
+  const decided = decide(buildPoolInput(state, now)).waiting.get(waitingClassKey(state, plan));
   return pools
     .sort((a, b) => a.settings.cost - b.settings.cost || (a.name < b.name ? -1 : 1))
     .map((pool) => {

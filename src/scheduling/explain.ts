@@ -6,7 +6,14 @@ import type { EndedAttempt, LiveJob, QueuedJob, WaitingJob } from '../jobs/job.t
 import { depthOf } from '../jobs/nesting.ts';
 import { type JobPlan, mayOutrank, outranks } from '../jobs/plan.ts';
 import { countPreemptions } from '../jobs/retry.ts';
-import { boundsOf, couldHold, demandsOf, isOpenTo, maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
+import {
+  resourceBounds,
+  couldHold,
+  demandsByResource,
+  isOpenTo,
+  attemptLimit,
+  takesJobs,
+} from '../matching/feasibility.ts';
 import { meetsPrecautions } from '../matching/precaution.ts';
 import { hasTimeFor, servesProject } from '../matching/worker.ts';
 import { pathOfShare, type ShareAccount } from '../queue/share-account.ts';
@@ -22,12 +29,12 @@ import { explainPools, type PoolOutlook } from './explain-pools.ts';
 import { isHeldByParents } from './parents.ts';
 
 /** Why a job is in its current state, as data. */
-export type Explanation = OfState & {
+export type Explanation = StateExplanation & {
   /** Why it cannot start as long as jobs wait for their nested jobs. Absent: it can. */
   readonly deadlock?: string;
 };
 
-type OfState =
+type StateExplanation =
   | {
       readonly state: 'waiting';
       readonly why: 'notBefore' | 'backoff';
@@ -142,28 +149,33 @@ export function explain(
     case undefined:
       return null;
     case 'waiting':
-      return { ...explainWaiting(state, job), ...deadlockOf(state, job) };
+      return { ...explainWaiting(state, job), ...explainDeadlock(state, job) };
     case 'assigned':
     case 'running':
       return { ...explainLive(job), ...(lends(state) && { lendsTo: state.nested.below(id).size }) };
     case 'queued':
-      return { ...explainQueued(state, job, now), ...deadlockOf(state, job) };
+      return { ...explainQueued(state, job, now), ...explainDeadlock(state, job) };
   }
 }
 
-function deadlockOf(state: ClusterState, job: QueuedJob | WaitingJob): Pick<Explanation, 'deadlock'> {
+function explainDeadlock(state: ClusterState, job: QueuedJob | WaitingJob): Pick<Explanation, 'deadlock'> {
   const deadlock = depthOf(job) === 0 ? null : new Deadlocks(state, 'presumed').describe(job);
   return deadlock === null ? {} : { deadlock };
 }
 
-function explainLive({ state, current, preempt, past }: LiveJob): Extract<OfState, { readonly attempt: number }> {
+function explainLive({
+  state,
+  current,
+  preempt,
+  past,
+}: LiveJob): Extract<StateExplanation, { readonly attempt: number }> {
   const { runner, attempt } = current;
   const makesRoomFor =
     preempt === undefined ? null : { job: preempt.by, priority: preempt.priority, since: preempt.at };
-  return { state, runner, attempt, makesRoomFor, preempted: preemptedOf(past) };
+  return { state, runner, attempt, makesRoomFor, preempted: explainPreemptions(past) };
 }
 
-function preemptedOf(past: readonly EndedAttempt[]): Preempted {
+function explainPreemptions(past: readonly EndedAttempt[]): Preempted {
   return { times: countPreemptions(past), most: LIMITS.preemptions };
 }
 
@@ -206,10 +218,10 @@ function explainQueued(state: ClusterState, job: QueuedJob, now: Timestamp): Exp
   const held = queueReasons(state, plan, runners.length);
   const reasons: Reason[] = [
     ...held,
-    countOf('lost', runners, ({ record }) => record.state === 'lost'),
-    countOf('draining', runners, ({ record }) => record.state !== 'lost' && !takesJobs(record)),
-    countOf('executor', runners, ({ record }) => takesJobs(record) && !isOpenTo(record, plan)),
-    countOf('attempts', ready, isFull),
+    countExcluded('lost', runners, ({ record }) => record.state === 'lost'),
+    countExcluded('draining', runners, ({ record }) => record.state !== 'lost' && !takesJobs(record)),
+    countExcluded('executor', runners, ({ record }) => takesJobs(record) && !isOpenTo(record, plan)),
+    countExcluded('attempts', ready, isFull),
     ...constraintReasons(plan, ready),
     ...resourceReasons(plan, ready),
     parentsReason(state, plan, ready),
@@ -219,7 +231,7 @@ function explainQueued(state: ClusterState, job: QueuedJob, now: Timestamp): Exp
       held.length === 0 &&
       !isFull(allocation) &&
       plan.constraints.every((constraint) => matches(constraint, allocation.record.labels)) &&
-      demandsOf(plan).every(({ of, wanted }) => wanted <= of(allocation.free)),
+      demandsByResource(plan).every(({ of, wanted }) => wanted <= of(allocation.free)),
   ).length;
   const ahead = state.queue.ahead(job);
   const pools = explainPools(state, plan, held.length > 0 ? 'holds' : 'admits', now);
@@ -232,14 +244,14 @@ function explainQueued(state: ClusterState, job: QueuedJob, now: Timestamp): Exp
     reasons,
     ...(ready.length < open.length && { workers }),
     ...(pools.length > 0 && { pools }),
-    turn: turnOf(state, plan),
-    claim: claimOf(state, job),
+    turn: explainTurn(state, plan),
+    claim: explainClaim(state, job),
     lower: lowerPriority(state, plan),
-    preempted: preemptedOf(job.past),
+    preempted: explainPreemptions(job.past),
   };
 }
 
-function claimOf({ allocations, jobs }: ClusterState, { id, claim }: QueuedJob): QueuedExplanation['claim'] {
+function explainClaim({ allocations, jobs }: ClusterState, { id, claim }: QueuedJob): QueuedExplanation['claim'] {
   if (claim === undefined) return null;
   let stopping = 0;
   for (const held of allocations.get(claim.runner)?.jobs ?? []) {
@@ -249,7 +261,7 @@ function claimOf({ allocations, jobs }: ClusterState, { id, claim }: QueuedJob):
   return { runner: claim.runner, since: claim.at, stopping };
 }
 
-function turnOf(state: ClusterState, plan: JobPlan): TurnOfJob {
+function explainTurn(state: ClusterState, plan: JobPlan): TurnOfJob {
   const { use } = state;
   const [queue = '', project = ''] = pathOfShare(state, plan.queue, plan.project);
   const ofQueue = use.shares.below.get(queue);
@@ -282,10 +294,10 @@ export function queueReasons(state: ClusterState, plan: JobPlan, runners: number
 }
 
 function isFull({ record, jobs }: Allocation): boolean {
-  return jobs.size >= maxAttemptsOf(record);
+  return jobs.size >= attemptLimit(record);
 }
 
-function countOf(
+function countExcluded(
   kind: 'lost' | 'draining' | 'executor' | 'attempts',
   runners: readonly Allocation[],
   keeps: (allocation: Allocation) => boolean,
@@ -295,7 +307,8 @@ function countOf(
 
 function parentsReason(state: ClusterState, plan: JobPlan, ready: readonly Allocation[]): Reason {
   const isFullOfParents = (allocation: Allocation): boolean =>
-    demandsOf(plan).some(({ of, wanted }) => wanted > of(allocation.free)) && isHeldByParents(state, allocation);
+    demandsByResource(plan).some(({ of, wanted }) => wanted > of(allocation.free)) &&
+    isHeldByParents(state, allocation);
   return { kind: 'parents', runners: lends(state) ? 0 : ready.filter(isFullOfParents).length };
 }
 
@@ -308,8 +321,8 @@ function constraintReasons({ constraints }: JobPlan, ready: readonly Allocation[
 }
 
 function resourceReasons(plan: JobPlan, ready: readonly Allocation[]): Reason[] {
-  const counted = ready.filter(({ record }) => boundsOf(record) === record.total);
-  return demandsOf(plan).map(({ resource, wanted, of }) => ({
+  const counted = ready.filter(({ record }) => resourceBounds(record) === record.total);
+  return demandsByResource(plan).map(({ resource, wanted, of }) => ({
     kind: 'resource',
     resource,
     wanted,

@@ -1,5 +1,5 @@
 import type { JobId, NodeId } from '../base/ids.ts';
-import { accepts, boundsOf, maxAttemptsOf } from '../matching/feasibility.ts';
+import { accepts, resourceBounds, attemptLimit } from '../matching/feasibility.ts';
 import type { Command } from '../state/proposal.ts';
 import type { ClusterState } from '../state/tables/state.ts';
 import { lendProcessors } from './loans.ts';
@@ -24,9 +24,9 @@ export function jobsForHosted(
   const allocation = state.allocations.get(runner);
   if (allocation?.record.hosted === undefined) return [];
   const { record, jobs } = allocation;
-  if (jobs.size >= maxAttemptsOf(record)) return [];
+  if (jobs.size >= attemptLimit(record)) return [];
   if (!state.queue.mayHaveClass((jobClass) => accepts(record, jobClass), FEW_CLASSES)) return [];
-  const total = boundsOf(record);
+  const total = resourceBounds(record);
   const idle = { ...allocation, record: { ...record, total }, free: total, jobs: new Set<JobId>() };
   const only = total === record.total ? allocation : idle;
   const next = schedule(state, { limit, random, only });

@@ -5,7 +5,7 @@ import type { QueueSettings } from '../jobs/queue-settings.ts';
 import { add, fits, type Resources, subtract } from '../resources/resources.ts';
 import type { Allocation, ClusterState } from '../state/tables/state.ts';
 import { compareClaims, roomAfterClaims, unclaimed } from '../state/placement/claims.ts';
-import { hasRoom, maxAttemptsOf, takesJobs, type Wanted } from '../matching/feasibility.ts';
+import { hasRoom, attemptLimit, takesJobs, type Wanted } from '../matching/feasibility.ts';
 import type { Warmth } from '../matching/warm-runners.ts';
 import type { LoadOf } from './measured-load.ts';
 import { admits, type Need } from './need.ts';
@@ -279,7 +279,7 @@ export class Offers implements Effort {
 
 /** A hosted runner stands for all of its kind, so its own limit does not count. */
 function attemptLimitOf({ record }: Allocation): number {
-  return record.hosted === undefined ? maxAttemptsOf(record) : LIMITS.runnerAttempts;
+  return record.hosted === undefined ? attemptLimit(record) : LIMITS.runnerAttempts;
 }
 
 /** Moves the last element into the gap, since the order of candidates does not matter. */

@@ -3,7 +3,7 @@ import type { Timestamp } from '../base/time.ts';
 import type { QueuedJob } from '../jobs/job.ts';
 import { depthOf } from '../jobs/nesting.ts';
 import type { JobPlan } from '../jobs/plan.ts';
-import { couldHold, demandsOf, maxAttemptsOf, takesJobs } from '../matching/feasibility.ts';
+import { couldHold, demandsByResource, attemptLimit, takesJobs } from '../matching/feasibility.ts';
 import { poolsFor } from '../matching/pool-fit.ts';
 import { isSuspect, meetsPrecautions } from '../matching/precaution.ts';
 import { hasTimeFor, servesProject } from '../matching/worker.ts';
@@ -33,17 +33,17 @@ const PLACING_MS = 1000;
  * @param history a manager passes the same one in each round, and this call updates it. Without one, no
  *   duration is known, and nothing about machines that have ended.
  */
-export function poolInputOf(state: ClusterState, now: Timestamp, history = new PoolHistory()): PoolInput {
+export function buildPoolInput(state: ClusterState, now: Timestamp, history = new PoolHistory()): PoolInput {
   history.observe(state, now);
   const pools = [...state.pools.values()];
   if (pools.length === 0) return { now, pools, machines: [], runners: [], waiting: [] };
   // The leader is about to assign these jobs, so they count as running.
-  const borrowers = borrowersOf(state);
+  const borrowers = findBorrowers(state);
   const byRunner = Map.groupBy(borrowers, ({ runner }) => runner);
-  const roomAt = (allocation: Allocation): Room => roomOf(allocation, byRunner.get(allocation.record.id) ?? []);
+  const roomAt = (allocation: Allocation): Room => roomAfterLoans(allocation, byRunner.get(allocation.record.id) ?? []);
   const limits = new LimitsInRound(state);
   for (const { job } of borrowers) limits.count(job.plan, job.plan.demand, withOneMore);
-  const machines = [...state.machines.values()].map((machine) => inputOf(state, machine, roomAt, now));
+  const machines = [...state.machines.values()].map((machine) => toMachineInput(state, machine, roomAt, now));
   const inPools = new Set(machines.map(({ runner }) => runner?.id));
   const runners = state.allocationList.filter(({ record }) => takesJobs(record) && !inPools.has(record.id)).map(roomAt);
   const usable = [...runners, ...machines.flatMap(({ runner }) => (runner?.condition === 'usable' ? [runner] : []))];
@@ -69,7 +69,7 @@ export function poolInputOf(state: ClusterState, now: Timestamp, history = new P
     const isPaused = settingsOf(state, plan.queue).state === 'paused';
     const jobs = isPaused ? 0 : admit(state, canRun ? limits : new LimitsInRound(state), group);
     const pace = history.paceOf(plan);
-    const key = waitingKeyOf(state, plan);
+    const key = waitingClassKey(state, plan);
     const same = waiting.get(key);
     waiting.set(key, {
       key,
@@ -87,7 +87,7 @@ export function poolInputOf(state: ClusterState, now: Timestamp, history = new P
 }
 
 /** The key of a queued job in `Decision.waiting`. It may be missing there for a job far back in its class. */
-export function waitingKeyOf(state: ClusterState, plan: JobPlan): string {
+export function waitingClassKey(state: ClusterState, plan: JobPlan): string {
   return `${plan.queue}\n${plan.project}\n${timeoutsMatter(state) ? plan.timeoutMs : ''}\n${classKey(plan)}`;
 }
 
@@ -100,7 +100,7 @@ interface Borrower {
   readonly runner: NodeId;
 }
 
-function borrowersOf(state: ClusterState): Borrower[] {
+function findBorrowers(state: ClusterState): Borrower[] {
   return lendProcessors(state, { runners: state.allocationList, assigned: [], reserved: [] }).flatMap((loan) => {
     const job = state.jobs.get(loan.job);
     return job?.state === 'queued' ? [{ job, runner: loan.placement.runner }] : [];
@@ -109,15 +109,15 @@ function borrowersOf(state: ClusterState): Borrower[] {
 
 type Room = RunnerRoom & { readonly jobs: number };
 
-function roomOf({ record, free, jobs: own }: Allocation, borrowers: readonly Borrower[]): Room {
+function roomAfterLoans({ record, free, jobs: own }: Allocation, borrowers: readonly Borrower[]): Room {
   const left = borrowers.reduce((rest, { job }) => subtract(rest, job.plan.demand), free);
   // Loans make the free processors negative, which does not keep out jobs that need none.
   const room = left.cpuMilli < 0 ? { ...left, cpuMilli: 0 } : left;
   const jobs = own.size + borrowers.length;
-  return { id: record.id, free: room, attemptsLeft: maxAttemptsOf(record) - jobs, jobs };
+  return { id: record.id, free: room, attemptsLeft: attemptLimit(record) - jobs, jobs };
 }
 
-function inputOf(
+function toMachineInput(
   state: ClusterState,
   machine: Machine,
   roomAt: (allocation: Allocation) => Room,
@@ -196,7 +196,7 @@ function whyUnlike({ total, labels, worker, registeredAt }: RunnerRecord, plan: 
       ? `they have the label ${label}=${labels[label]}`
       : `they lack the label ${label}`;
   }
-  for (const { field, wanted, of, perUnit } of demandsOf(plan)) {
+  for (const { field, wanted, of, perUnit } of demandsByResource(plan)) {
     if (wanted > of(total)) return `they offer only ${of(total) / perUnit} of ${field}`;
   }
   const lifeMs = (worker?.endsAt ?? Infinity) - registeredAt;

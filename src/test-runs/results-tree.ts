@@ -71,6 +71,6 @@ const INERT_TYPES: Readonly<Record<string, string>> = {
 };
 
 /** Null: the file must be offered as a download. */
-export function inertTypeOf({ path }: Pick<Attachment, 'path'>): string | null {
+export function inertMediaType({ path }: Pick<Attachment, 'path'>): string | null {
   return INERT_TYPES[path.slice(path.lastIndexOf('.')).toLowerCase()] ?? null;
 }

@@ -96,11 +96,11 @@ interface Timed {
 }
 
 /** The duration of its longest attempt. */
-export function longestMsOf({ attempts }: Timed): number {
+export function longestAttemptMs({ attempts }: Timed): number {
   return attempts.reduce((longest, { ms }) => Math.max(longest, ms), 0);
 }
 
 /** Slowest first. */
 export function slowestCases<Case extends Timed>(cases: readonly Case[], limit: number): Case[] {
-  return cases.toSorted((a, b) => longestMsOf(b) - longestMsOf(a)).slice(0, limit);
+  return cases.toSorted((a, b) => longestAttemptMs(b) - longestAttemptMs(a)).slice(0, limit);
 }

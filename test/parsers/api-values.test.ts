@@ -15,7 +15,7 @@ import { parseMarks } from '../../node/platform/attempts/output-times.ts';
 import * as libp2p from '../../node/platform/libp2p/addresses.ts';
 import { parseAddress } from '../../node/platform/net/address.ts';
 import { resolverInside } from '../../node/runner/isolation/network/resolver.ts';
-import { subordinateIdsOf } from '../../node/runner/isolation/users/user-namespace.ts';
+import { selectSubordinateIds } from '../../node/runner/isolation/users/user-namespace.ts';
 import { splitLabels } from '../../node/server/config/sources.ts';
 import { splitBatch } from '../../node/server/http/batch/batch-splitter.ts';
 import { readIdempotencyKey } from '../../node/server/http/requests/idempotency-key.ts';
@@ -235,7 +235,7 @@ describeParsers([
   {
     name: 'subuid',
     samples: ['ann:100000:65536\n1000:200000:10\n'],
-    parse: text((table) => subordinateIdsOf({ uid: 1000, name: 'ann' }, { users: table, groups: table })),
+    parse: text((table) => selectSubordinateIds({ uid: 1000, name: 'ann' }, { users: table, groups: table })),
   },
 ]);
 

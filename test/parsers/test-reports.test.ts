@@ -3,7 +3,7 @@ import { detectFramework } from '../../node/test-runs/detect-framework.ts';
 import type { Framework, StepResult } from '../../node/test-runs/frameworks/common/framework.ts';
 import * as plugin from '../../node/test-runs/frameworks/common/plugin-events.ts';
 import { linesIn } from '../../node/test-runs/frameworks/common/step-files.ts';
-import { fillTemplate, placeholdersOf } from '../../node/test-runs/frameworks/generic/generic.ts';
+import { fillTemplate, findPlaceholders } from '../../node/test-runs/frameworks/generic/generic.ts';
 import { readTap } from '../../node/test-runs/frameworks/generic/read-tap.ts';
 import { GoSelection } from '../../node/test-runs/frameworks/go/go-listing.ts';
 import { readGoOutput } from '../../node/test-runs/frameworks/go/go.ts';
@@ -154,7 +154,7 @@ describeParsers([
   {
     name: 'command templates',
     samples: ['run --only={test} {junit}'],
-    parse: text((command) => [placeholdersOf(command.split(' ')), fillTemplate(command.split(' '))]),
+    parse: text((command) => [findPlaceholders(command.split(' ')), fillTemplate(command.split(' '))]),
   },
   {
     name: 'quarantine files',

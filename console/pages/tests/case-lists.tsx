@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { TestCaseView } from '../../../src/api/views/test-run-view.ts';
-import { longestMsOf } from '../../../src/test-runs/test-run.ts';
+import { longestAttemptMs } from '../../../src/test-runs/test-run.ts';
 import { useParameters } from '../../routing/location.ts';
 import { Filters } from '../../ui/filters.tsx';
 import { formatSpan } from '../../ui/format.ts';
@@ -81,7 +81,7 @@ function CaseTable({
   cases,
   none,
 }: RunProps & { readonly cases: readonly TestCaseView[]; readonly none: string }): VNode {
-  const longest = Math.max(0, ...cases.map(longestMsOf));
+  const longest = Math.max(0, ...cases.map(longestAttemptMs));
   return (
     <Table
       label="Cases"
@@ -99,11 +99,15 @@ function CaseTable({
           isOptional: true,
           cell: ({ attempts, omittedAttempts = 0 }) => attempts.length + omittedAttempts,
         },
-        { title: 'Duration', kind: 'number', cell: (one) => one.attempts.length > 0 && formatSpan(longestMsOf(one)) },
+        {
+          title: 'Duration',
+          kind: 'number',
+          cell: (one) => one.attempts.length > 0 && formatSpan(longestAttemptMs(one)),
+        },
         {
           title: 'Relative',
           isOptional: true,
-          cell: (one) => <Meter used={longestMsOf(one)} total={longest} text="" />,
+          cell: (one) => <Meter used={longestAttemptMs(one)} total={longest} text="" />,
         },
       ]}
     />

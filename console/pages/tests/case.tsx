@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { PastTestCaseView } from '../../../src/api/views/test-run-view.ts';
-import { longestMsOf } from '../../../src/test-runs/test-run.ts';
+import { longestAttemptMs } from '../../../src/test-runs/test-run.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { pathTo, useParameters } from '../../routing/location.ts';
@@ -63,7 +63,7 @@ export function CasePage({ run, name }: NameProps): VNode {
 }
 
 function History({ run, name, results }: NameProps & { readonly results: readonly PastTestCaseView[] }): VNode {
-  const longest = Math.max(0, ...results.map((past) => longestMsOf(past.case)));
+  const longest = Math.max(0, ...results.map((past) => longestAttemptMs(past.case)));
   return (
     <Table
       label="Results in the runs of this suite"
@@ -99,7 +99,7 @@ function History({ run, name, results }: NameProps & { readonly results: readonl
           title: 'Duration',
           isOptional: true,
           cell: (past) => (
-            <Meter used={longestMsOf(past.case)} total={longest} text={formatSpan(longestMsOf(past.case))} />
+            <Meter used={longestAttemptMs(past.case)} total={longest} text={formatSpan(longestAttemptMs(past.case))} />
           ),
         },
         { title: 'Started', kind: 'number', cell: ({ startedAt }) => <Ago time={startedAt} /> },

@@ -2,7 +2,7 @@ import { closeSync, constants, type Dirent, openSync, readSync, renameSync, rmSy
 import { type FileHandle, link, lstat, mkdir, open, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
 import type { Semaphore } from '../../../src/async/semaphore.ts';
 import { errorCode } from '../../../src/base/errors.ts';
-import { type Room, roomNow, roomOf } from '../../platform/fs/disk-room.ts';
+import { type Room, roomNow, toRoom } from '../../platform/fs/disk-room.ts';
 import { syncFolder } from '../../platform/fs/durable-file.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 
@@ -145,7 +145,7 @@ export function systemDisk(semaphore: Semaphore): Disk {
     syncFolder: (path) => guarded(`syncing ${path}`, () => syncFolder(path)),
     list: async (path) =>
       (await ifExists(`listing ${path}`, async () => await readdir(path, { withFileTypes: true }))) ?? [],
-    room: (path) => guarded(`checking the disk space of ${path}`, async () => roomOf(await statfs(path))),
+    room: (path) => guarded(`checking the disk space of ${path}`, async () => toRoom(await statfs(path))),
     roomNow(path) {
       try {
         return roomNow(path);

@@ -1,4 +1,4 @@
-import { holderOf } from '../../../src/access/auth.ts';
+import { shareHolder } from '../../../src/access/auth.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { type MirroredRepository, repositoryAt } from '../../../src/content/images/image-name.ts';
@@ -25,7 +25,7 @@ export async function serveMirrored(
     throw new RegistryError('NAME_UNKNOWN', text);
   }
   const repository = repositoryAt(registry, name);
-  const holder = holderOf(request.identity);
+  const holder = shareHolder(request.identity);
   if (path.kind === 'manifest') {
     const found = await orUnknown('MANIFEST_UNKNOWN', () =>
       context.mirror.manifest(repository, path.reference, holder),
@@ -53,7 +53,7 @@ async function blobAnswer(
   request: RegistryRequest,
 ): Promise<Answer | null> {
   const { mirror } = context;
-  const [name, holder] = [parseName(digest), holderOf(request.identity)];
+  const [name, holder] = [parseName(digest), shareHolder(request.identity)];
   const arrival = await mirror.beginFetch(repository, name, holder);
   if (arrival === null) return await contentAnswer(context, digest, {}, request);
   const { size } = arrival;

@@ -1,4 +1,4 @@
-import { holderOf } from '../../../src/access/auth.ts';
+import { shareHolder } from '../../../src/access/auth.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { Repository } from '../../../src/content/images/repository.ts';
@@ -33,13 +33,13 @@ export async function beginUpload(
     return await nameBlob(context, repository, { digest, bytes: size }, request);
   }
   parseFunction(queryValue(request.query, 'digest-algorithm') ?? 'sha256');
-  const id = await blobs.uploads.begin(holderOf(request.identity));
+  const id = await blobs.uploads.begin(shareHolder(request.identity));
   return { kind: 'empty', status: 202, headers: progress(repository, id, 0) };
 }
 
 function putRequest({ headers, identity }: RegistryRequest): PutRequest {
   const length = headers['content-length'];
-  return { project: holderOf(identity), ...(length !== undefined && { size: Number(length) }) };
+  return { project: shareHolder(identity), ...(length !== undefined && { size: Number(length) }) };
 }
 
 export async function uploadStatus({ blobs }: RegistryContext, repository: Repository, id: string): Promise<Answer> {

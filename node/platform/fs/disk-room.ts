@@ -26,19 +26,19 @@ export const NEARLY_FULL: DiskShare = { part: 0.025, bytes: 256 * MIB };
 /** A machine that has run out of space removes cached input files until this is free. */
 export const AMPLE: DiskShare = { part: 0.1, bytes: 2048 * MIB };
 
-export function roomOf({ bavail, blocks, bsize }: StatsFs): Room {
+export function toRoom({ bavail, blocks, bsize }: StatsFs): Room {
   return { free: bavail * bsize, total: blocks * bsize };
 }
 
 /** The space on the file system that holds the path. It takes some microseconds. @throws a system error */
 export function roomNow(path: string): Room {
-  return roomOf(statfsSync(path));
+  return toRoom(statfsSync(path));
 }
 
 /** As `roomNow`, and the same for inodes. */
 export function roomWithInodes(path: string): { readonly bytes: Room; readonly inodes: Room } {
   const stats = statfsSync(path);
-  return { bytes: roomOf(stats), inodes: { free: stats.ffree, total: stats.files } };
+  return { bytes: toRoom(stats), inodes: { free: stats.ffree, total: stats.files } };
 }
 
 export function isReadOnly(path: string): boolean {
@@ -51,10 +51,10 @@ export function isReadOnly(path: string): boolean {
 }
 
 export function isFreeBelow({ free, total }: Room, share: DiskShare): boolean {
-  return free < shareOf(total, share);
+  return free < shareInBytes(total, share);
 }
 
-export function shareOf(total: number, { part, bytes }: DiskShare): number {
+export function shareInBytes(total: number, { part, bytes }: DiskShare): number {
   return Math.min(total * part, bytes);
 }
 
@@ -84,7 +84,7 @@ export async function diskUsage(
     });
     let turnEnd = performance.now() + TURN_MS;
     for (const name of names) {
-      const stats = statsOf(`${at}/${name}`);
+      const stats = tryLstat(`${at}/${name}`);
       if (stats === undefined) continue;
       if (stats.isDirectory()) folders.push(`${at}/${name}`);
       // A file with other links, such as a blob, stays on the disk.
@@ -98,7 +98,7 @@ export async function diskUsage(
   return used;
 }
 
-function statsOf(path: string): Stats | undefined {
+function tryLstat(path: string): Stats | undefined {
   try {
     return lstatSync(path, { throwIfNoEntry: false });
   } catch {

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import { type DiskShare, type DiskUnit, type Room, shareOf } from '../../platform/fs/disk-room.ts';
+import { type DiskShare, type DiskUnit, type Room, shareInBytes } from '../../platform/fs/disk-room.ts';
 import type { DiskLimit } from './disk-limit.ts';
 import type { EndCause } from './job-process.ts';
 import { inMiB, mostAboveRequest, type ResourceUser, totalOf, type Use } from './resource-users.ts';
@@ -168,7 +168,7 @@ export class DiskWatch {
     const { low, needed } = this.#options;
     const spaceOf = (kind: DiskUnit, { free, total }: Room, bytes: number): Space => {
       const size = total * bytes;
-      return { kind, free: free * bytes, low: shareOf(size, low), needed: shareOf(size, needed) };
+      return { kind, free: free * bytes, low: shareInBytes(size, low), needed: shareInBytes(size, needed) };
     };
     const spaces: Space[] = [];
     try {
@@ -182,11 +182,11 @@ export class DiskWatch {
     if (limit === null) return spaces;
     const { free, total } = limit.room;
     const margin = this.#marginOf(limit.room);
-    return [...spaces, { kind: 'limit', free, low: margin, needed: margin + shareOf(total, needed) }];
+    return [...spaces, { kind: 'limit', free, low: margin, needed: margin + shareInBytes(total, needed) }];
   }
 
   #marginOf({ total }: Room): number {
-    return shareOf(total, { ...this.#options.low, part: LIMIT_MARGIN_PART });
+    return shareInBytes(total, { ...this.#options.low, part: LIMIT_MARGIN_PART });
   }
 }
 

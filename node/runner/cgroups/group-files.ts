@@ -83,12 +83,12 @@ export function findGroups(pid: number | 'self', root = '/'): ProcessGroups {
     if (path === undefined) continue;
     if (hierarchy === '0') {
       const mount = mounts.find(({ type }) => type === 'cgroup2');
-      if (mount !== undefined) unified = join(root, folderOf(mount, path));
+      if (mount !== undefined) unified = join(root, groupFolder(mount, path));
       continue;
     }
     for (const controller of controllers.split(',')) {
       const mount = mounts.find(({ type, options }) => type === 'cgroup' && options.includes(controller));
-      if (mount !== undefined) byController.set(controller, join(root, folderOf(mount, path)));
+      if (mount !== undefined) byController.set(controller, join(root, groupFolder(mount, path)));
     }
   }
   return { unified, byController };
@@ -108,7 +108,7 @@ function unescape(path: string): string {
   return path.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)));
 }
 
-function folderOf({ root, point }: Mount, path: string): string {
+function groupFolder({ root, point }: Mount, path: string): string {
   const inside = root !== '/' && (path === root || path.startsWith(`${root}/`)) ? path.slice(root.length) : path;
   return inside === '/' ? point : join(point, inside);
 }

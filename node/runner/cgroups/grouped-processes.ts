@@ -269,7 +269,7 @@ function difference(after: number | null, before: number | null): number | null 
 
 const SHELL = '/bin/sh';
 /** The files, `--`, then the program and its arguments. 126 is the exit code of shells for what cannot be started. */
-const SCRIPT = `until [ "$1" = -- ]; do
+const JOIN_SCRIPT = `until [ "$1" = -- ]; do
   { echo 0 > "$1"; } 2> /dev/null || { echo 'quorate: the command cannot enter the control group of the job' >&2; exit 126; }
   shift
 done
@@ -290,7 +290,7 @@ function joinGroups(files: readonly string[], request: EnteringRequest): Enterin
   return {
     ...request,
     executable: SHELL,
-    argv: [SHELL, '-c', SCRIPT, SHELL, ...files, '--', ...started.argv],
+    argv: [SHELL, '-c', JOIN_SCRIPT, SHELL, ...files, '--', ...started.argv],
     env: started.variables,
   };
 }

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../src/base/ids.ts';
-import { maxAttemptsOf, takesJobs } from '../../../src/matching/feasibility.ts';
+import { attemptLimit, takesJobs } from '../../../src/matching/feasibility.ts';
 import { jobsForHosted } from '../../../src/scheduling/jobs-for-hosted.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 
@@ -44,6 +44,6 @@ export class JobSearch {
 export function kindOf({ allocations }: ClusterState, runner: NodeId): string | null {
   const { record, jobs } = allocations.get(runner) ?? {};
   if (record?.hosted?.resources !== 'uncounted' || jobs === undefined) return null;
-  if (!takesJobs(record) || jobs.size >= maxAttemptsOf(record)) return null;
+  if (!takesJobs(record) || jobs.size >= attemptLimit(record)) return null;
   return JSON.stringify(record.labels);
 }

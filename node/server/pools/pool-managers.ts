@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../src/base/ids.ts';
 import { decide } from '../../../src/pools/decide.ts';
 import type { Pool } from '../../../src/pools/pool.ts';
-import { poolInputOf } from '../../../src/scheduling/pool-demand.ts';
+import { buildPoolInput } from '../../../src/scheduling/pool-demand.ts';
 import { PoolHistory } from '../../../src/scheduling/pool-history.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
@@ -68,7 +68,7 @@ export class PoolManagers {
       this.#history = new PoolHistory();
       return;
     }
-    const decision = decide(poolInputOf(state, this.#parts.now(), this.#history));
+    const decision = decide(buildPoolInput(state, this.#parts.now(), this.#history));
     const machines = Map.groupBy(state.machines.values(), ({ pool }) => pool);
     for (const [name, manager] of this.#managers) {
       const [pool, part] = [state.pools.get(name), decision.pools.get(name)];

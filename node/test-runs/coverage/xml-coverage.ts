@@ -46,7 +46,7 @@ function coberturaReader(coverage: LineCoverage): XmlReader {
       if (name !== 'line' || open.includes('method')) return;
       const [, covered = 0, total = 0] = /\((\d+)\/(\d+)\)/.exec(conditions)?.map(Number) ?? [];
       file?.addLine(parseCount(number), parseCount(hits));
-      file?.addBranchCount(parseCount(number), branchesOf(covered, total));
+      file?.addBranchCount(parseCount(number), checkedBranches(covered, total));
     },
     text(piece) {
       if (open.at(-1) === 'source') sources.push(`${sources.pop()}${piece}`);
@@ -70,12 +70,12 @@ function jacocoReader(coverage: LineCoverage): XmlReader {
       if (element === 'sourcefile') file = fileIn(coverage, join(folder, name));
       if (element !== 'line') return;
       file?.addLine(parseCount(nr), Math.min(parseCount(ci), 1));
-      file?.addBranchCount(parseCount(nr), branchesOf(parseCount(cb), parseCount(cb) + parseCount(mb)));
+      file?.addBranchCount(parseCount(nr), checkedBranches(parseCount(cb), parseCount(cb) + parseCount(mb)));
     },
   };
 }
 
-function branchesOf(covered: number, total: number): Tally {
+function checkedBranches(covered: number, total: number): Tally {
   if (total > BRANCHES_PER_LINE_MAX) throw new Error(`a line has more than ${BRANCHES_PER_LINE_MAX} branches`);
   return { covered, total };
 }
@@ -87,9 +87,9 @@ interface Totals {
 
 /** Each folder is a package, and each file a class. */
 export function* coberturaXml(coverage: LineCoverage): Generator<string, void> {
-  const totals = totalsOf([...coverage.values()]);
+  const totals = sumCoverage([...coverage.values()]);
   const root = startTag('coverage', {
-    ...ratesOf(totals),
+    ...rateAttributes(totals),
     'lines-covered': totals.lines.covered,
     'lines-valid': totals.lines.total,
     'branches-covered': totals.branches.covered,
@@ -99,7 +99,7 @@ export function* coberturaXml(coverage: LineCoverage): Generator<string, void> {
   });
   yield `${XML_DECLARATION}${root.source}\n<sources><source>.</source></sources>\n<packages>\n`;
   for (const [name, files] of Map.groupBy(sortedByKey(coverage), ([path]) => dirname(path))) {
-    yield `${startTag('package', { name, ...ratesOf(totalsOf(files.map(([, file]) => file))) }).source}<classes>\n`;
+    yield `${startTag('package', { name, ...rateAttributes(sumCoverage(files.map(([, file]) => file))) }).source}<classes>\n`;
     for (const [path, file] of files) yield* classXml(path, file);
     yield '</classes></package>\n';
   }
@@ -108,7 +108,7 @@ export function* coberturaXml(coverage: LineCoverage): Generator<string, void> {
 
 function* classXml(filename: string, file: FileCoverage): Generator<string, void> {
   const branchesByLine = Map.groupBy(file.branches(), ([key]) => Number.parseInt(key));
-  const tag = startTag('class', { name: basename(filename), filename, ...ratesOf(totalsOf([file])) });
+  const tag = startTag('class', { name: basename(filename), filename, ...rateAttributes(sumCoverage([file])) });
   yield `${tag.source}<methods/><lines>\n`;
   for (const [number, hits] of sortedByKey(file.lines)) {
     const { covered, total } = tally([new Map(branchesByLine.get(number))]);
@@ -121,11 +121,11 @@ function* classXml(filename: string, file: FileCoverage): Generator<string, void
   yield '</lines></class>\n';
 }
 
-function totalsOf(files: readonly FileCoverage[]): Totals {
+function sumCoverage(files: readonly FileCoverage[]): Totals {
   return { lines: tally(files.map(({ lines }) => lines)), branches: tally(files.map((file) => file.branches())) };
 }
 
-function ratesOf({ lines, branches }: Totals): Readonly<Record<string, string>> {
+function rateAttributes({ lines, branches }: Totals): Readonly<Record<string, string>> {
   const rateOf = ({ covered, total }: Tally): string => (total === 0 ? 1 : covered / total).toFixed(4);
   return { 'line-rate': rateOf(lines), 'branch-rate': rateOf(branches), complexity: '0' };
 }

@@ -52,7 +52,7 @@ export class Steps {
       async (ran) => ran,
     );
     if (exitCode === 0) return await files?.keep(signal);
-    throw new WorkerLost(`--setup ${timeout ?? `failed with exit code ${exitCode}`}: ${lastLineOf(output)}`, 'giveUp');
+    throw new WorkerLost(`--setup ${timeout ?? `failed with exit code ${exitCode}`}: ${lastLine(output)}`, 'giveUp');
   }
 
   /** @throws StepFailed */
@@ -151,11 +151,11 @@ export class Steps {
 /** This machine lacks the framework. Others may have it. */
 class CommandMissing extends WorkerLost {
   constructor(output: string) {
-    super(`the command cannot be started: ${lastLineOf(output)}`, 'giveUp');
+    super(`the command cannot be started: ${lastLine(output)}`, 'giveUp');
   }
 }
 
-function lastLineOf(output: string): string {
+function lastLine(output: string): string {
   return output.trimEnd().split('\n').at(-1) ?? '';
 }
 

@@ -4,7 +4,7 @@ import { relative, resolve } from 'node:path';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest, StepResult } from './common/framework.ts';
 import { shellWords } from './common/invocation.ts';
-import { exitCodeOf, linesOf, listedLines, logged } from './common/step-files.ts';
+import { readExitCode, readStepLines, listedLines, logged } from './common/step-files.ts';
 import { summaryOf, Transcript, withDetails } from './common/transcript.ts';
 
 /** A program has the help text of the library, or loads it. */
@@ -72,8 +72,8 @@ async function readList(result: StepResult): Promise<readonly Test[]> {
 }
 
 async function readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults> {
-  const exitCode = await exitCodeOf(result, 'gtest');
-  const read = withDetails((await readOutput(tests, linesOf(result, 'gtest.log'))).conclude(exitCode), detailsOf);
+  const exitCode = await readExitCode(result, 'gtest');
+  const read = withDetails((await readOutput(tests, readStepLines(result, 'gtest.log'))).conclude(exitCode), detailsOf);
   // A crash has another exit code, and may have prevented tests that `--gtest_also_run_disabled_tests` selects.
   if (exitCode !== 0 && exitCode !== 1) return read;
   const disabled = tests.filter(({ id }) => /(?:^|[./])DISABLED_/.test(id));

@@ -33,10 +33,10 @@ export async function parseMarathonfile<Value>(
   // Further errors of syntax are mostly consequences of the first.
   const [error] = document.errors;
   if (error !== undefined) throw errorOf([{ offset: error.pos[0], message: `invalid YAML: ${error.message}` }]);
-  const result = await schema.safeParseAsync(valueOf(document, file));
+  const result = await schema.safeParseAsync(toPlainValue(document, file));
   const problems = [
     ...findUnset(document, unset),
-    ...(result.error?.issues ?? []).flatMap((issue) => problemsOf(issue, document)),
+    ...(result.error?.issues ?? []).flatMap((issue) => toProblems(issue, document)),
   ];
   if (!result.success || problems.length > 0) throw errorOf(problems);
   return result.data;
@@ -68,7 +68,7 @@ function findUnset(document: Document, unset: ReadonlySet<string>): readonly Pro
 }
 
 /** A key without a value counts as absent. */
-function valueOf(document: Document, file: string): unknown {
+function toPlainValue(document: Document, file: string): unknown {
   const isNull = (node: unknown): boolean => isScalar(node) && node.type === 'PLAIN' && NULL.test(node.source ?? '');
   visit(document, { Pair: (_key, { value }) => (isNull(value) ? visit.REMOVE : undefined) });
   try {
@@ -79,12 +79,12 @@ function valueOf(document: Document, file: string): unknown {
   }
 }
 
-function problemsOf(issue: z.core.$ZodIssue, document: Document): readonly Problem[] {
+function toProblems(issue: z.core.$ZodIssue, document: Document): readonly Problem[] {
   const at = (path: Path, message: string): Problem => ({
-    offset: offsetOf(document, path),
+    offset: findOffset(document, path),
     message: `${path.filter((key) => typeof key === 'string').join('.') || 'the file'} ${message}`,
   });
-  if (issue.code !== 'unrecognized_keys') return [at(issue.path, messageOf(issue, document.getIn(issue.path)))];
+  if (issue.code !== 'unrecognized_keys') return [at(issue.path, describeIssue(issue, document.getIn(issue.path)))];
   return issue.keys.map((key) => {
     const instead = UNSUPPORTED_OPTIONS.get(key);
     return at(
@@ -94,14 +94,14 @@ function problemsOf(issue: z.core.$ZodIssue, document: Document): readonly Probl
   });
 }
 
-function messageOf(issue: z.core.$ZodIssue, value: unknown): string {
+function describeIssue(issue: z.core.$ZodIssue, value: unknown): string {
   const instead = UNSUPPORTED_FILTERS.get(value);
   if (instead !== undefined && issue.code === 'invalid_union') return `${String(value)} is not supported: ${instead}`;
-  const rule = ruleOf(issue);
+  const rule = describeRule(issue);
   return typeof value === 'string' && rule.startsWith('must ') ? `${rule}, not ${JSON.stringify(value)}` : rule;
 }
 
-function ruleOf(issue: z.core.$ZodIssue): string {
+function describeRule(issue: z.core.$ZodIssue): string {
   if (issue.message.startsWith('must ')) return issue.message;
   if (issue.code === 'invalid_type') return `must be a ${issue.expected === 'array' ? 'list' : 'map'}`;
   if (issue.code === 'invalid_value') return `must be one of ${issue.values.join(', ')}`;
@@ -109,13 +109,13 @@ function ruleOf(issue: z.core.$ZodIssue): string {
 }
 
 /** Where the key or item is written; for a missing one, its parent. */
-function offsetOf(document: Document, path: Path): number {
+function findOffset(document: Document, path: Path): number {
   if (path.length === 0) return 0;
   const parent = document.getIn(path.slice(0, -1), true);
   const node = isMap(parent)
     ? parent.items.find(({ key }) => isScalar(key) && key.value === path.at(-1))?.key
     : document.getIn(path, true);
-  return (isNode(node) ? node.range?.[0] : undefined) ?? offsetOf(document, path.slice(0, -1));
+  return (isNode(node) ? node.range?.[0] : undefined) ?? findOffset(document, path.slice(0, -1));
 }
 
 const CHOOSE_DEVICES =

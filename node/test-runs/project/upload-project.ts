@@ -34,7 +34,7 @@ const SETS_SECRET = /(?:KEY|TOKEN|SECRET|PASSW)\w*[= ]|:\/\/[^/\s]*:[^/\s]*@/;
 export async function uploadProject(client: QuorateClient, request: UploadRequest): Promise<string> {
   const { files, env, signal, onEvent } = request;
   const cache = await DigestCache.open(env, files.root, Date.now());
-  const entries = await workFolderOf(request);
+  const entries = await listWorkFolder(request);
   if (entries.length > LIMITS.treeEntries) {
     const what = `${files.root} has more than ${LIMITS.treeEntries} files, folders and links with its dependencies`;
     throw new UsageError(what, 'choose a smaller folder with --root, or install the dependencies with --prepare');
@@ -58,7 +58,7 @@ export async function uploadProject(client: QuorateClient, request: UploadReques
 }
 
 /** The entries of a worker's folder, in which links lead to the copies of their targets. */
-export async function workFolderOf({
+export async function listWorkFolder({
   files,
   signal,
   onEvent,
@@ -107,7 +107,7 @@ function isPrivate(entry: ScannedEntry): boolean {
 
 /** More than the coarsest clock of a file system, which counts in steps of two seconds. */
 const TICK_MS = 3_000;
-const LINE = /^([\d:-]+) ([\da-f]{64})$/gm;
+const CACHE_LINE = /^([\d:-]+) ([\da-f]{64})$/gm;
 
 /**
  * The SHA-256 of the files of one project, by their device, inode, size and times. A file that changed during the last
@@ -130,7 +130,7 @@ export class DigestCache {
     const file = join(projectCache(env, 'test-digests'), hash('sha256', root).slice(0, 24));
     const text = await readFile(file, 'latin1').catch(() => '');
     const lines = text.slice(text.indexOf('\n') + 1);
-    const entries = text.startsWith(hash('sha256', lines)) ? [...lines.matchAll(LINE)] : [];
+    const entries = text.startsWith(hash('sha256', lines)) ? [...lines.matchAll(CACHE_LINE)] : [];
     return new DigestCache(file, new Map(entries.map(([, stamp = '', digest = '']) => [stamp, digest])), now);
   }
 

@@ -16,7 +16,7 @@ import { treeOf } from '../../blobs/trees/tree-of-folder.ts';
 import { isTemporary } from '../../client/retry-request.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
 import { ownAttempts } from '../results/describe-case.ts';
-import { attachmentsOf, REPORT_FILES } from '../results/report-files.ts';
+import { safeAttachments, REPORT_FILES } from '../results/report-files.ts';
 import type { TestRunListener } from '../results/run-report.ts';
 import { maskNames } from './mask-results.ts';
 import { asNote, type ResultFiles, ResultsBuilder } from './results-builder.ts';
@@ -240,7 +240,7 @@ function toCaseView(one: CaseReport, batches: Report['batches']): TestCaseView {
   const own = new Set(ownAttempts(one));
   const attempts = one.attempts.map((attempt) => {
     const { status, ms, message, output, batch } = attempt;
-    const attachments = attachmentsOf(attempt);
+    const attachments = safeAttachments(attempt);
     return {
       status,
       ms,

@@ -1,17 +1,17 @@
 import { join } from 'node:path';
-import { inertTypeOf } from '../../../src/test-runs/results-tree.ts';
+import { inertMediaType } from '../../../src/test-runs/results-tree.ts';
 import { type Attempt, type CaseReport, countVerdicts } from '../../../src/testing/report.ts';
 import {
   decidingAttempt,
-  durationOf,
-  failuresOf,
+  caseDurationMs,
+  failedAttempts,
   NOT_RUN_MESSAGE,
   ownAttempts,
-  textOf,
+  plainAttemptText,
   withPool,
 } from '../results/describe-case.ts';
 import { type Content, element, type Markup, startTag, XML_DECLARATION } from '../results/markup.ts';
-import { attachmentsOf } from '../results/report-files.ts';
+import { safeAttachments } from '../results/report-files.ts';
 import type { RunReport } from '../results/run-report.ts';
 
 /** Each case is one string in memory, and with `--count` it can have thousands of failures. */
@@ -40,7 +40,7 @@ function suiteTag(name: string, cases: readonly CaseReport[], { startedAt }: Run
     failures: failed,
     errors: 0,
     skipped: skipped + quarantined + notRun,
-    time: secondsOf(cases.reduce((sum, one) => sum + durationOf(one), 0)),
+    time: secondsOf(cases.reduce((sum, one) => sum + caseDurationMs(one), 0)),
     timestamp: startedAt,
     file: cases.every((one) => one.file === file) ? file : undefined,
   });
@@ -49,35 +49,36 @@ function suiteTag(name: string, cases: readonly CaseReport[], { startedAt }: Run
 /** The pool is part of the name, because readers merge cases whose class and name are equal. */
 function caseElement(one: CaseReport, folder: string): Markup {
   const { suite, name, pool, file } = one;
-  const attributes = { classname: suite, name: withPool(name, pool), file, time: secondsOf(durationOf(one)) };
+  const attributes = { classname: suite, name: withPool(name, pool), file, time: secondsOf(caseDurationMs(one)) };
   // Jenkins would publish any file that the output of a test names in this way.
   const output =
-    one.verdict === 'quarantined' && textOf(decidingAttempt(one)).details.replaceAll(ATTACHMENT, '[[ ATTACHMENT|');
+    one.verdict === 'quarantined' &&
+    plainAttemptText(decidingAttempt(one)).details.replaceAll(ATTACHMENT, '[[ ATTACHMENT|');
   const printed = [output, ...attachmentLines(one, folder)].filter(Boolean).join('\n');
   return element('testcase', attributes, outcomeOf(one), printed !== '' && element('system-out', {}, printed));
 }
 
 /** GitLab shows only the first, as a screenshot. The format has no way to escape its delimiters. */
 function attachmentLines(one: CaseReport, folder: string): readonly string[] {
-  const attempts = new Set([...failuresOf(one), ...ownAttempts(one)].slice(0, RERUNS_MAX));
-  const all = [...attempts].flatMap(attachmentsOf);
-  const images = all.filter((attachment) => inertTypeOf(attachment)?.startsWith('image/'));
+  const attempts = new Set([...failedAttempts(one), ...ownAttempts(one)].slice(0, RERUNS_MAX));
+  const all = [...attempts].flatMap(safeAttachments);
+  const images = all.filter((attachment) => inertMediaType(attachment)?.startsWith('image/'));
   const differences = images.filter(({ name }) => /\bdiff\b/.test(name));
   const paths = new Set([...differences, ...images, ...all].map(({ path }) => join(folder, path)));
   return [...paths].filter((path) => !/[|\p{Cc}\u2028\u2029]|\]\]/u.test(path)).map((path) => `${ATTACHMENT}${path}]]`);
 }
 
 function outcomeOf(one: CaseReport): Content {
-  const { message, details } = textOf(decidingAttempt(one));
+  const { message, details } = plainAttemptText(decidingAttempt(one));
   switch (one.verdict) {
     case 'passed':
       return [];
     case 'flaky':
-      return reruns('flakyFailure', failuresOf(one));
+      return reruns('flakyFailure', failedAttempts(one));
     case 'failed':
       return [
         element('failure', { message, type: 'failure' }, details),
-        reruns('rerunFailure', failuresOf(one).slice(1)),
+        reruns('rerunFailure', failedAttempts(one).slice(1)),
       ];
     case 'quarantined':
       return element('skipped', { message: `quarantined: ${message || 'failed'}` });
@@ -91,7 +92,7 @@ function outcomeOf(one: CaseReport): Content {
 function reruns(name: 'flakyFailure' | 'rerunFailure', failures: readonly Attempt[]): Content {
   return failures
     .slice(0, RERUNS_MAX)
-    .map(textOf)
+    .map(plainAttemptText)
     .map(({ message, details }) => element(name, { message, type: 'failure' }, element('stackTrace', {}, details)));
 }
 

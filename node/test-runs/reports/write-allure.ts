@@ -1,7 +1,7 @@
 import { hash, randomUUID } from 'node:crypto';
 import { constants, copyFileSync, lstatSync, writeFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
-import { inertTypeOf } from '../../../src/test-runs/results-tree.ts';
+import { inertMediaType } from '../../../src/test-runs/results-tree.ts';
 import type { Attempt, CaseReport } from '../../../src/testing/report.ts';
 import { type Attachment, qualifiedName } from '../../../src/testing/test.ts';
 import { makeWhole } from '../../client/write-whole.ts';
@@ -9,11 +9,11 @@ import {
   decidingAttempt,
   NOT_RUN_MESSAGE,
   ownAttempts,
-  selectorOf,
-  textOf,
-  titleOf,
+  quotedSelector,
+  plainAttemptText,
+  caseTitle,
 } from '../results/describe-case.ts';
-import { attachmentsOf, REPORT_FILES } from '../results/report-files.ts';
+import { safeAttachments, REPORT_FILES } from '../results/report-files.ts';
 import type { RunReport } from '../results/run-report.ts';
 
 const NOT_RUN: Attempt = { status: 'skipped', ms: 0, message: NOT_RUN_MESSAGE, batch: -1 };
@@ -30,8 +30,8 @@ export function writeAllure(report: RunReport, folder: string): Promise<void> {
       writeFileSync(join(part, `${uuid}-${kind}.json`), JSON.stringify({ uuid, ...content }));
       return uuid;
     };
-    const copiesOf = (owner: Parameters<typeof attachmentsOf>[0]): readonly object[] =>
-      attachmentsOf(owner).flatMap((one) => copyAttachment(one, folder, part));
+    const copiesOf = (owner: Parameters<typeof safeAttachments>[0]): readonly object[] =>
+      safeAttachments(owner).flatMap((one) => copyAttachment(one, folder, part));
     const children = report.batches.map((): string[] => []);
     for (const [one, attempt, start] of placedAttempts(report)) {
       const uuid = write('result', { ...resultOf(report, one, attempt, start), attachments: copiesOf(attempt) });
@@ -50,7 +50,7 @@ function copyAttachment(one: Attachment, from: string, to: string): readonly obj
   const source = `${randomUUID()}-attachment${/^\.\w{1,10}$/.exec(extname(one.path))?.[0] ?? ''}`;
   if (!lstatSync(join(from, one.path), { throwIfNoEntry: false })?.isFile()) return [];
   copyFileSync(join(from, one.path), join(to, source), constants.COPYFILE_FICLONE);
-  return [{ name: one.name, source, type: inertTypeOf(one) ?? 'application/octet-stream' }];
+  return [{ name: one.name, source, type: inertMediaType(one) ?? 'application/octet-stream' }];
 }
 
 /** Only batches have a known start, so the attempts of each are placed one after another. */
@@ -77,12 +77,12 @@ function* placedAttempts(report: RunReport): Generator<readonly [CaseReport, Att
 
 function resultOf({ batches, framework }: RunReport, one: CaseReport, attempt: Attempt, start: number): object {
   const { name, suite, pool, verdict } = one;
-  const { message, details } = textOf(attempt);
+  const { message, details } = plainAttemptText(attempt);
   const batch = batches[attempt.batch];
-  const selector = selectorOf(one);
+  const selector = quotedSelector(one);
   const muted = verdict === 'quarantined';
   return {
-    historyId: hash('sha256', titleOf(one)),
+    historyId: hash('sha256', caseTitle(one)),
     testCaseId: hash('sha256', qualifiedName(one)),
     fullName: qualifiedName(one),
     name,

@@ -24,7 +24,7 @@ export function withPool(name: string, pool: string): string {
 }
 
 /** Unique in a run. */
-export function titleOf(one: Pick<CaseReport, 'suite' | 'name' | 'pool'>): string {
+export function caseTitle(one: Pick<CaseReport, 'suite' | 'name' | 'pool'>): string {
   return withPool(qualifiedName(one), one.pool);
 }
 
@@ -34,11 +34,11 @@ export function decidingAttempt({ verdict, attempts }: CaseReport): Attempt | un
   return attempts.find(({ status }) => status === wanted) ?? attempts[0];
 }
 
-export function durationOf(one: CaseReport): number {
+export function caseDurationMs(one: CaseReport): number {
   return decidingAttempt(one)?.ms ?? 0;
 }
 
-export function failuresOf({ attempts }: CaseReport): readonly Attempt[] {
+export function failedAttempts({ attempts }: CaseReport): readonly Attempt[] {
   return attempts.filter(({ status }) => status === 'failed');
 }
 
@@ -57,14 +57,14 @@ export function ownAttempts({ verdict, attempts }: CaseReport): readonly Attempt
 }
 
 /** One line that says why it failed. Empty if it never did. */
-export function reasonOf(one: CaseReport): string {
-  const { message, details } = textOf(failuresOf(one)[0]);
+export function failureReason(one: CaseReport): string {
+  const { message, details } = plainAttemptText(failedAttempts(one)[0]);
   const [line = ''] = (message.trim() || details.trim()).split(/[\r\n]/, 1);
   return line.length > REASON_LENGTH ? `${line.slice(0, REASON_LENGTH).toWellFormed()}…` : line;
 }
 
 /** The arguments that select the case in the framework's command, quoted for a shell. Null: nothing selects it. */
-export function selectorOf({ selector, test }: CaseReport): string | null {
+export function quotedSelector({ selector, test }: CaseReport): string | null {
   const words = selector ?? (test === null ? [] : [test]);
   if (words.length === 0) return null;
   return words.map((word) => (UNPRINTABLE.test(word) ? escapedWord(word) : formatCommand([word]))).join(' ');
@@ -77,7 +77,7 @@ function escapedWord(word: string): string {
 }
 
 /** Both are without the colours of a terminal. `details` includes the message, because GitLab shows only them. */
-export function textOf(attempt: Pick<Attempt, 'message' | 'output'> | undefined): {
+export function plainAttemptText(attempt: Pick<Attempt, 'message' | 'output'> | undefined): {
   readonly message: string;
   readonly details: string;
 } {
@@ -99,11 +99,11 @@ export function clipOutput(text: string, limit: number = LIMITS.testOutputLength
   return `${text.slice(0, head)}${GAP}${text.slice(-tail)}`.toWellFormed();
 }
 
-const NAMED = 10;
+const PATHS_NAMED = 10;
 
 /** The first paths of a list, for a notice. */
 export function nameSome(paths: Iterable<string>): string {
   const all = [...new Set(paths)].toSorted();
-  const more = all.length > NAMED ? ` and ${all.length - NAMED} more` : '';
-  return all.slice(0, NAMED).join(', ') + more;
+  const more = all.length > PATHS_NAMED ? ` and ${all.length - PATHS_NAMED} more` : '';
+  return all.slice(0, PATHS_NAMED).join(', ') + more;
 }

@@ -17,10 +17,10 @@ export const REPORT_FILES = {
 
 /** Writes the file completely or not at all. Together the pieces may be longer than any string can be. */
 export async function writePieces(path: string, pieces: Iterable<string>): Promise<void> {
-  await writeWhole(path, chunksOf(pieces));
+  await writeWhole(path, joinIntoChunks(pieces));
 }
 
-async function* chunksOf(pieces: Iterable<string>): AsyncGenerator<Uint8Array, void> {
+async function* joinIntoChunks(pieces: Iterable<string>): AsyncGenerator<Uint8Array, void> {
   let chunk = '';
   for (const piece of pieces) {
     chunk += piece;
@@ -32,7 +32,7 @@ async function* chunksOf(pieces: Iterable<string>): AsyncGenerator<Uint8Array, v
 }
 
 /** Tests choose the paths, and a report must not refer to a file outside of its folder. */
-export function attachmentsOf(
+export function safeAttachments(
   owner: { readonly attachments?: readonly Attachment[] } | undefined,
 ): readonly Attachment[] {
   return (owner?.attachments ?? []).filter(({ path }) => path.split('/').every((name) => name !== '' && name !== '..'));

@@ -23,7 +23,7 @@ export interface RunReport extends Report {
 }
 
 /** The highest of the lower bounds of the pools. */
-export function lowerBoundOf({ tests, batches }: Report): number {
+export function shortestPossibleMs({ tests, batches }: Report): number {
   const bounds = Array.from(
     Map.groupBy(tests, ({ pool }) => pool),
     ([pool, own]) => {

@@ -53,7 +53,9 @@ export class ClusterInputs {
       outputs: framework.buildsOutsideProject ? OUTSIDE_PROJECT : KEPT,
       caches: [{ key: `test-${framework.name}-${place}`, path: CACHE }],
     });
-    return framework.buildsOutsideProject ? retryRequest(() => overlay(this.#client, prepared, built), signal) : built;
+    return framework.buildsOutsideProject
+      ? retryRequest(() => overlayTrees(this.#client, prepared, built), signal)
+      : built;
   }
 
   /** Only the files that installing dependencies has added are cached, so that they can be combined with newer sources. */
@@ -78,12 +80,12 @@ export class ClusterInputs {
       preparation.cache === 'refresh'
         ? null
         : await retryRequest(() => client.names.find(name).catch(nullIfMissing), signal);
-    if (cached !== null) return retryRequest(() => overlay(client, cached.digest, this.#sources), signal);
+    if (cached !== null) return retryRequest(() => overlayTrees(client, cached.digest, this.#sources), signal);
     const whole = await prepare(preparation.script, this.#sources);
     return retryRequest(async () => {
       const digest = await addedTo(client, this.#sources, whole);
       await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL });
-      return overlay(client, digest, this.#sources);
+      return overlayTrees(client, digest, this.#sources);
     }, signal);
   }
 
@@ -123,16 +125,16 @@ function nullIfMissing(error: unknown): null {
 
 /** What `after` has at paths that `before` does not have. */
 function addedTo(client: QuorateClient, before: string, after: string): Promise<string> {
-  return combine(client, after, before, 'leaveOut');
+  return combineTrees(client, after, before, 'leaveOut');
 }
 
 /** All of `upper`, and what `lower` has at other paths. */
-function overlay(client: QuorateClient, lower: string, upper: string): Promise<string> {
-  return combine(client, lower, upper, 'keep');
+function overlayTrees(client: QuorateClient, lower: string, upper: string): Promise<string> {
+  return combineTrees(client, lower, upper, 'keep');
 }
 
 /** @param rule for the entries of `upper`, which hide those of `lower` in both cases */
-async function combine(
+async function combineTrees(
   client: QuorateClient,
   lower: string,
   upper: string,

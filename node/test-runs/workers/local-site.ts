@@ -36,7 +36,7 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
     if (exitCode !== 0) throw new StepFailed(`${what} failed with exit code ${exitCode}`, output);
   };
   const { prepare } = workers;
-  const key = prepare?.cache === 'use' ? await keyOfPreparation(request, prepare, placeOf(request)) : null;
+  const key = prepare?.cache === 'use' ? await keyOfPreparation(request, prepare, localToolsStamp(request)) : null;
   const isPrepared =
     prepare === undefined || (key !== null && (await readFile(stamp, 'utf8').catch(() => null)) === key);
   if (!isPrepared) {
@@ -49,7 +49,7 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
   if (!isPrepared)
     await writeFile(
       stamp,
-      (await keyOfPreparation({ ...request, files }, prepare, placeOf({ ...request, files }))) ?? '',
+      (await keyOfPreparation({ ...request, files }, prepare, localToolsStamp({ ...request, files }))) ?? '',
     );
   const copies = await LocalCopies.snapshot({ ...request, files }, temporary, dirname(stamp));
   const slotOf = (at: number): Slot => ({
@@ -74,7 +74,7 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
 }
 
 /** The user may have chosen other tools, or installed other packages, since the last preparation. */
-function placeOf({ folder, env, files }: SiteRequest): unknown {
+function localToolsStamp({ folder, env, files }: SiteRequest): unknown {
   return [folder, env['PATH'], files.dependencies.map((path) => statSync(join(files.root, path)).mtimeMs)];
 }
 

@@ -7,7 +7,7 @@ import { AUDIT_CHAINS, type AuditChain, type AuditEnd, type AuditEnds, type Audi
  * The SHA-256 of an entry with the hash of the one before it, in hex. The bytes are a JSON array without white space, in
  * UTF-8. Its order must never change.
  */
-export function hashOf(entry: Omit<AuditEntry, 'hash'>): string {
+export function hashAuditEntry(entry: Omit<AuditEntry, 'hash'>): string {
   const { previous, chain, number, at, index, principal, token, address } = entry;
   const { action, kind, objects, through, count, project, refused } = entry;
   const who = [principal, token, address];
@@ -79,7 +79,7 @@ class ChainCheck {
     const isNext = number === this.#expected.number;
     if (!isNext) this.#oldest = { number: number + 1, fault: 'missing' };
     const expected = isNext ? this.#expected.hash : null;
-    const isSound = hashOf(entry) === entry.hash;
+    const isSound = hashAuditEntry(entry) === entry.hash;
     if (!isSound || (expected !== null && expected !== entry.hash)) this.#oldest = { number, fault: 'altered' };
     this.#expected = { number: number - 1, hash: isSound ? previous : null };
   }

@@ -2,7 +2,7 @@ import { Rejection } from '../../base/errors.ts';
 import { runnerTokenName } from '../../gitlab/connection.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
-import { nameParams, pageOf, readQuery } from '../fields/fields.ts';
+import { nameParams, pageSchema, readQuery } from '../fields/fields.ts';
 import {
   gitlabConnectionSettings,
   gitlabConnectionView,
@@ -18,7 +18,7 @@ export const listGitlabConnections = endpoint({
   scope: 'admin',
   summary: 'List the GitLab servers whose jobs the cluster runs',
   query: readQuery,
-  responses: { 200: { description: 'All connections.', schema: pageOf(gitlabConnectionView) } },
+  responses: { 200: { description: 'All connections.', schema: pageSchema(gitlabConnectionView) } },
   answer: (state) => ({
     items: [...state.gitlab.connections.keys()].toSorted().map((name) => readConnection(state, name)),
     nextCursor: null,

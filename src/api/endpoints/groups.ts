@@ -10,7 +10,7 @@ import {
   consistency,
   groupParams,
   keyHeaders,
-  pageOf,
+  pageSchema,
   pageQuery,
   projectField,
   readQuery,
@@ -66,7 +66,7 @@ export const listGroups = endpoint({
   own: 'project',
   summary: 'List groups, newest first',
   query: z.strictObject({ ...pageQuery, consistency }),
-  responses: { 200: { description: 'One page of the list.', schema: pageOf(groupView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageSchema(groupView) } },
   answer({ groups }, { query: { limit, cursor } }, { sees }) {
     const wanted = [...groups.values()].filter(
       ({ id, project }) => sees(project) && (cursor === undefined || id < cursor),

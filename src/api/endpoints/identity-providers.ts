@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { valuesByKey } from '../../base/by-key.ts';
 import { Rejection } from '../../base/errors.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
-import { nameParams, pageOf, readQuery } from '../fields/fields.ts';
+import { nameParams, pageSchema, readQuery } from '../fields/fields.ts';
 import {
   identityProviderSettings,
   identityProviderView,
@@ -16,7 +16,7 @@ export const listIdentityProviders = endpoint({
   scope: 'admin',
   summary: 'List the identity providers whose tokens the cluster accepts, with their rules, by name',
   query: readQuery,
-  responses: { 200: { description: 'The identity providers.', schema: pageOf(identityProviderView) } },
+  responses: { 200: { description: 'The identity providers.', schema: pageSchema(identityProviderView) } },
   answer: ({ identityProviders }) => ({
     items: valuesByKey(identityProviders).map(toIdentityProviderView),
     nextCursor: null,
@@ -70,7 +70,7 @@ export const listLogins = endpoint({
   responses: {
     200: {
       description: 'The identity providers.',
-      schema: pageOf(loginProvider),
+      schema: pageSchema(loginProvider),
     },
   },
 });

@@ -11,7 +11,7 @@ import {
 } from '../../invocations/invocation.ts';
 import { nameAtLevel } from '../../state/tables/project-table.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
-import { consistency, pageOf, pageQuery, projectOfName, readQuery, several } from '../fields/fields.ts';
+import { consistency, pageSchema, pageQuery, projectOfName, readQuery, several } from '../fields/fields.ts';
 import {
   buildResultView,
   INVOCATION_STATES,
@@ -46,7 +46,7 @@ export const listInvocations = endpoint({
     job: jobReference.optional().describe('Only builds that this job has reported.'),
     consistency,
   }),
-  responses: { 200: { description: 'One page of the list.', schema: pageOf(invocationView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageSchema(invocationView) } },
   answer(state, { query }, { sees, isAdmin }) {
     const places = (query.id === undefined ? [...state.invocations.values()] : state.invocations.named(query.id))
       .filter((invocation) => query.state === undefined || stateOf(invocation) === query.state)
@@ -111,7 +111,7 @@ export const listBuildResults = endpoint({
   responses: {
     200: {
       description: 'One page, which may be short or empty although more follow.',
-      schema: pageOf(buildResultView),
+      schema: pageSchema(buildResultView),
     },
   },
 });

@@ -13,7 +13,7 @@ import {
   keyHeaders,
   labelsWanted,
   numberIn,
-  pageOf,
+  pageSchema,
   pageQuery,
   readQuery,
   waitQuery,
@@ -102,7 +102,7 @@ export const listJobs = endpoint({
   project: 'each',
   summary: 'List jobs, newest first',
   query: jobQuery,
-  responses: { 200: { description: 'One page of the list.', schema: pageOf(jobView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageSchema(jobView) } },
 });
 
 export const listJobTimes = endpoint({
@@ -113,7 +113,7 @@ export const listJobTimes = endpoint({
   project: 'each',
   summary: 'List the times and dependencies of jobs without their specs, newest first',
   query: jobQuery,
-  responses: { 200: { description: 'One page of the list.', schema: pageOf(jobTimesView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageSchema(jobTimesView) } },
 });
 
 export const getJob = endpoint({

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { identifier } from '../../base/fields.ts';
 import { poolName } from '../../pools/settings.ts';
-import { anyId, pageOf, pageQuery, readQuery } from '../fields/fields.ts';
+import { anyId, pageSchema, pageQuery, readQuery } from '../fields/fields.ts';
 import { loadHistoryView, loadView, toLoadView } from '../views/load-view.ts';
 import { runnerSummary, toRunnerSummary } from '../views/runner-summary.ts';
 import { endpoint } from './endpoint.ts';
@@ -41,7 +41,7 @@ export const listRunnerLoads = endpoint({
     limit: pageQuery.limit.unwrap().optional().describe('The size of the page. Default: all runners.'),
     cursor: anyId.optional().describe('The `nextCursor` of the previous page.'),
   }),
-  responses: { 200: { description: 'The runners.', schema: pageOf(runnerSummary) } },
+  responses: { 200: { description: 'The runners.', schema: pageSchema(runnerSummary) } },
   answer(state, { query: { limit = Infinity, cursor = '' } }) {
     const rest = [...state.runners.values()].filter(({ id }) => id > cursor).sort((a, b) => (a.id < b.id ? -1 : 1));
     const items = rest.slice(0, limit).map((runner) => toRunnerSummary(state, runner));

@@ -4,7 +4,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { parseName } from '../../content/cas/digest.ts';
 import { contentName, nameSpace, REGISTRY_SPACES } from '../../content/content-name.ts';
 import { labelsSchema } from '../../jobs/spec.ts';
-import { consistency, durationMs, pageOf, pageQuery, projectField as project, several } from '../fields/fields.ts';
+import { consistency, durationMs, pageSchema, pageQuery, projectField as project, several } from '../fields/fields.ts';
 import { contentNameView, toContentNameView } from '../views/content-name-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 
@@ -36,7 +36,7 @@ export const listNames = endpoint({
     prefix: contentName.optional().describe('Only names with this prefix.'),
     consistency,
   }),
-  responses: { 200: { description: 'One page of the list.', schema: pageOf(contentNameView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageSchema(contentNameView) } },
   answer({ names }, { query: { limit, cursor = '', prefix = '', ...group } }, { sees }) {
     const wanted = names
       .in(group.space, group.project)

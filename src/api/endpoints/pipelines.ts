@@ -12,7 +12,7 @@ import {
   consistency,
   groupParams,
   keyHeaders,
-  pageOf,
+  pageSchema,
   pageQuery,
   projectField,
   readQuery,
@@ -102,7 +102,7 @@ export const listPipelines = endpoint({
     job: jobReference.optional().describe('Only pipelines that this job has started.'),
     consistency,
   }),
-  responses: { 200: { description: 'One page of the list.', schema: pageOf(pipelineView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageSchema(pipelineView) } },
   answer({ pipelines }, { query: { limit, cursor, project, ref, commit, origin, status, job } }, { sees }) {
     const matches = (one: Pipeline): boolean =>
       (cursor === undefined || one.id < cursor) &&

@@ -5,7 +5,7 @@ import type { Pool } from '../../pools/pool.ts';
 import { checkPoolFile, poolFileSchema, poolName, toPoolSettings } from '../../pools/settings.ts';
 import { machinesOf } from '../../state/cluster/machines.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
-import { namesQuery, pageOf, pageOfNames, readQuery } from '../fields/fields.ts';
+import { namesQuery, pageSchema, paginateNames, readQuery } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 import {
   busyMachineView,
@@ -30,12 +30,12 @@ export const listPools = endpoint({
   own: 'project',
   summary: 'List the pools that serve the projects of the caller, by name',
   query: namesQuery,
-  responses: { 200: { description: 'The pools.', schema: pageOf(poolView) } },
+  responses: { 200: { description: 'The pools.', schema: pageSchema(poolView) } },
   answer(state, { query }, moment) {
     const { rights = NO_RIGHTS, now = 0 } = moment;
     const names = [...state.pools.values()].filter((one) => seesPool(rights, one)).map(({ name }) => name);
     const machines = Map.groupBy(state.machines.values(), (machine) => machine.pool);
-    return pageOfNames(names.sort(), query, (name) =>
+    return paginateNames(names.sort(), query, (name) =>
       toPoolView(find(state, name, rights), machines.get(name) ?? [], rights, now),
     );
   },
@@ -61,10 +61,10 @@ export const listMachines = endpoint({
   summary: 'List the machines of a pool, by name',
   params,
   query: namesQuery,
-  responses: { 200: { description: 'The machines.', schema: pageOf(busyMachineView) } },
+  responses: { 200: { description: 'The machines.', schema: pageSchema(busyMachineView) } },
   answer(state, { params: { name }, query }, { rights }) {
     const names = machinesOf(state, find(state, name, rights).name).map((machine) => machine.name);
-    const { items, nextCursor } = pageOfNames(names, query, (one) => state.machines.get(one));
+    const { items, nextCursor } = paginateNames(names, query, (one) => state.machines.get(one));
     return { items: items.flatMap((machine) => (machine ? [toMachineView(state, machine)] : [])), nextCursor };
   },
 });

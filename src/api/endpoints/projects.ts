@@ -4,7 +4,15 @@ import { LIMITS } from '../../base/limits.ts';
 import { parseSize } from '../../base/units.ts';
 import { resourcesSchema } from '../../jobs/spec.ts';
 import type { ProjectLimits } from '../../projects/project-settings.ts';
-import { limitsBody, nameParams, namesQuery, pageOf, pageOfNames, readQuery, toLimits } from '../fields/fields.ts';
+import {
+  limitsBody,
+  nameParams,
+  namesQuery,
+  pageSchema,
+  paginateNames,
+  readQuery,
+  toLimits,
+} from '../fields/fields.ts';
 import { projectNames, projectView, toProjectView } from '../views/project-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 
@@ -38,9 +46,9 @@ export const listProjects = endpoint({
   own: 'project',
   summary: 'List the projects that have settings or jobs that are not final, by name',
   query: namesQuery,
-  responses: { 200: { description: 'One page of the list.', schema: pageOf(projectView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageSchema(projectView) } },
   answer: (state, { query }, { sees }) =>
-    pageOfNames(projectNames(state).filter(sees), query, (name) => toProjectView(state, name)),
+    paginateNames(projectNames(state).filter(sees), query, (name) => toProjectView(state, name)),
 });
 
 export const getProject = endpoint({

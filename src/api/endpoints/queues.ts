@@ -2,7 +2,15 @@ import { z } from 'zod';
 import { LIMITS } from '../../base/limits.ts';
 import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { STRATEGIES } from '../../jobs/queue-settings.ts';
-import { limitsBody, nameParams, namesQuery, pageOf, pageOfNames, readQuery, toLimits } from '../fields/fields.ts';
+import {
+  limitsBody,
+  nameParams,
+  namesQuery,
+  pageSchema,
+  paginateNames,
+  readQuery,
+  toLimits,
+} from '../fields/fields.ts';
 import { queueNames, queueView, toQueueView } from '../views/queue-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 
@@ -50,8 +58,8 @@ export const listQueues = endpoint({
   scope: 'jobs:read',
   summary: 'List the queues that have settings, or queued or running jobs, by name',
   query: namesQuery,
-  responses: { 200: { description: 'One page of the list.', schema: pageOf(queueView) } },
-  answer: (state, { query }) => pageOfNames(queueNames(state), query, (name) => toQueueView(state, name)),
+  responses: { 200: { description: 'One page of the list.', schema: pageSchema(queueView) } },
+  answer: (state, { query }) => paginateNames(queueNames(state), query, (name) => toQueueView(state, name)),
 });
 
 export const getQueue = endpoint({

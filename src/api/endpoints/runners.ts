@@ -6,7 +6,7 @@ import { POOL_LABEL } from '../../matching/worker.ts';
 import type { RunnerRecord } from '../../state/tables/records.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { endpoint, type StateMoment } from './endpoint.ts';
-import { anyId, nodeId, nodeParams, pageOf, pageOfNames, pageQuery, readQuery } from '../fields/fields.ts';
+import { anyId, nodeId, nodeParams, pageSchema, paginateNames, pageQuery, readQuery } from '../fields/fields.ts';
 import { runnerView, type RunnerView, toRunnerView } from '../views/runner-view.ts';
 
 const runner = { 200: { description: 'The runner.', schema: runnerView } };
@@ -26,12 +26,12 @@ export const listRunners = endpoint({
     pool: anyId.optional().describe('Only runners with this value of the label `pool`.'),
     id: nodeId.optional().describe('Only this runner.'),
   }),
-  responses: { 200: { description: 'The runners.', schema: pageOf(runnerView) } },
+  responses: { 200: { description: 'The runners.', schema: pageSchema(runnerView) } },
   answer: (state, { query: { limit = Infinity, cursor, pool, id } }, moment) => {
     const isWanted = (one: RunnerRecord): boolean =>
       (pool === undefined || one.labels[POOL_LABEL] === pool) && (id === undefined || one.id === id);
     const ids = [...state.runners.values()].filter(isWanted).map((one) => one.id);
-    return pageOfNames(ids.sort(), { limit, cursor }, (one) => readRunner(state, one as NodeId, moment));
+    return paginateNames(ids.sort(), { limit, cursor }, (one) => readRunner(state, one as NodeId, moment));
   },
 });
 

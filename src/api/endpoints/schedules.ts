@@ -6,7 +6,15 @@ import { LIMITS } from '../../base/limits.ts';
 import { checkJobSpec } from '../../jobs/check-spec.ts';
 import { type JobSpec, jobSpecSchema } from '../../jobs/spec.ts';
 import { OVERLAPS, type ScheduleSettings } from '../../schedules/schedule.ts';
-import { durationMs, keyHeaders, nameParams, namesQuery, pageOf, projectOfName, readQuery } from '../fields/fields.ts';
+import {
+  durationMs,
+  keyHeaders,
+  nameParams,
+  namesQuery,
+  pageSchema,
+  projectOfName,
+  readQuery,
+} from '../fields/fields.ts';
 import { firingView, scheduleView } from '../views/schedule-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 
@@ -72,7 +80,7 @@ export const listSchedules = endpoint({
   project: 'each',
   summary: 'List the schedules, by name and project',
   query: namesQuery.extend({ cursor, project: identifier.optional() }),
-  responses: { 200: { description: 'One page of the list.', schema: pageOf(scheduleView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageSchema(scheduleView) } },
 });
 
 export const getSchedule = endpoint({

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { secretKey, secretName, secretValue } from '../../access/secret.ts';
 import { Rejection } from '../../base/errors.ts';
 import { identifier } from '../../base/fields.ts';
-import { consistency, pageOf, projectField as project } from '../fields/fields.ts';
+import { consistency, pageSchema, projectField as project } from '../fields/fields.ts';
 import { secretView, toSecretView } from '../views/secret-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 
@@ -14,7 +14,7 @@ export const listSecrets = endpoint({
   own: 'project',
   summary: 'List the names of secrets; only jobs get their values',
   query: z.strictObject({ project: identifier.optional(), consistency }),
-  responses: { 200: { description: 'The secrets, without their values.', schema: pageOf(secretView) } },
+  responses: { 200: { description: 'The secrets, without their values.', schema: pageSchema(secretView) } },
   answer({ secrets }, { query }, { sees }) {
     const ordinary = [...secrets].filter(([, { partOf }]) => partOf === undefined);
     const byKey = ordinary.toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, secret]) => secret);

@@ -11,7 +11,7 @@ import {
   consistency,
   count,
   numberIn,
-  pageOf,
+  pageSchema,
   pageQuery,
   projectField,
   readQuery,
@@ -102,7 +102,7 @@ export const listTestRuns = endpoint({
     pipeline: groupReference.optional(),
     consistency,
   }),
-  responses: { 200: { description: 'One page of the list.', schema: pageOf(testRunView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageSchema(testRunView) } },
   answer(state, { query }, { sees }) {
     const runs = testRunsMatching(state, query, sees);
     const items = runs.slice(0, query.limit).map(toTestRunView);
@@ -127,7 +127,7 @@ export const getTestHistory = endpoint({
     cursor: pageQuery.cursor,
     consistency,
   }),
-  responses: { 200: { description: 'One page of the list.', schema: pageOf(pastCaseView) } },
+  responses: { 200: { description: 'One page of the list.', schema: pageSchema(pastCaseView) } },
 });
 
 export const getTestRun = endpoint({
@@ -172,7 +172,10 @@ export const listTestCases = endpoint({
     consistency,
   }),
   responses: {
-    200: { description: 'One page, which may be short or empty although more follow.', schema: pageOf(testCaseView) },
+    200: {
+      description: 'One page, which may be short or empty although more follow.',
+      schema: pageSchema(testCaseView),
+    },
   },
 });
 

@@ -3,7 +3,7 @@ import { workerIdOf } from '../../access/worker-credential.ts';
 import { identifier, shortText, text } from '../../base/fields.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { anyId, lifetimeMs, nodeId, pageOf } from '../fields/fields.ts';
+import { anyId, lifetimeMs, nodeId, pageSchema } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 import {
   callerView,
@@ -33,7 +33,7 @@ export const listTokens = endpoint({
   path: '/v1/tokens',
   scope: 'tokens:write',
   summary: 'List tokens; their values are not stored',
-  responses: { 200: { description: 'All tokens, by name.', schema: pageOf(tokenView) } },
+  responses: { 200: { description: 'All tokens, by name.', schema: pageSchema(tokenView) } },
   answer: ({ tokens }) => ({ items: [...tokens.values()].toSorted(compareTokens).map(toTokenView), nextCursor: null }),
 });
 

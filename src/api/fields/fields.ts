@@ -75,7 +75,7 @@ export interface Page<Item> {
   readonly nextCursor: string | null;
 }
 
-export function pageOf<Item extends z.ZodType>(item: Item) {
+export function pageSchema<Item extends z.ZodType>(item: Item) {
   return z.object({ items: z.array(item), nextCursor: z.string().nullable() });
 }
 
@@ -83,7 +83,7 @@ export function pageOf<Item extends z.ZodType>(item: Item) {
 export const namesQuery = z.strictObject({ ...pageQuery, cursor: identifier.optional(), consistency });
 
 /** @param names in their order */
-export function pageOfNames<Item>(
+export function paginateNames<Item>(
   names: readonly string[],
   { limit, cursor }: { readonly limit: number; readonly cursor?: string | undefined },
   toItem: (name: string) => Item,

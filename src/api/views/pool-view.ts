@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { allows, allowsIn, isAmong, type Rights } from '../../access/grants.ts';
 import { type Machine, MACHINE_STATES } from '../../pools/machine.ts';
-import { ageOf, DRIVER_KINDS, type Pool, PROBLEM_KINDS } from '../../pools/pool.ts';
+import { machineAgeMs, DRIVER_KINDS, type Pool, PROBLEM_KINDS } from '../../pools/pool.ts';
 import { problemOf } from '../../pools/problem.ts';
 import { poolFileSchema, toPoolFile } from '../../pools/settings.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
@@ -110,7 +110,7 @@ export function toPoolView(pool: Pool, machines: readonly Machine[], rights: Rig
       : { driver: { kind, engine }, ...open, ...(projects && { projects: visibleOf(rights, projects) }) },
     machines: counts,
     startMs: pool.startMs,
-    machineHours: machines.reduce((sum, one) => sum + ageOf(one, now), pool.endedMachineMs ?? 0) / HOUR_MS,
+    machineHours: machines.reduce((sum, one) => sum + machineAgeMs(one, now), pool.endedMachineMs ?? 0) / HOUR_MS,
     projectHours: [],
   };
 }

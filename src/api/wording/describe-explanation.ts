@@ -153,7 +153,7 @@ function describeReason(reason: Reason): string {
     case 'paused':
       return `queue ${reason.queue} is paused`;
     case 'limit': {
-      const unit = unitOf(reason.limit);
+      const unit = resourceUnit(reason.limit);
       if (reason.wanted > reason.most) {
         return `the limit of ${reason.of} ${reason.name} is below what the job requests: ${unit.format(reason.most)} of ${unit.format(reason.wanted)} ${unit.name}; it cannot start until the limit is raised`;
       }
@@ -182,7 +182,7 @@ function describeExclusion(reason: Exclude<Reason, { readonly kind: 'paused' | '
     case 'constraint':
       return `not matching "${reason.constraint}"`;
     case 'resource': {
-      const unit = unitOf(reason.resource);
+      const unit = resourceUnit(reason.resource);
       return `with insufficient ${unit.name}: the job requests ${unit.format(reason.wanted)}, and no runner has more than ${unit.format(reason.mostFree)} of ${unit.format(reason.mostTotal)} free`;
     }
     default:
@@ -191,7 +191,7 @@ function describeExclusion(reason: Exclude<Reason, { readonly kind: 'paused' | '
 }
 
 /** Amounts arrive in their stored units. */
-export function unitOf(resource: string): { readonly name: string; readonly format: (amount: number) => string } {
+export function resourceUnit(resource: string): { readonly name: string; readonly format: (amount: number) => string } {
   switch (resource) {
     case 'running':
       return { name: 'jobs', format: String };

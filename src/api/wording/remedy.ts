@@ -1,5 +1,5 @@
 import type { ExplanationView } from '../views/views.ts';
-import { unitOf } from './describe-explanation.ts';
+import { resourceUnit } from './describe-explanation.ts';
 import { formatCommand } from './format.ts';
 
 /** The one change that would do most to start a job. */
@@ -76,7 +76,7 @@ function raise({ of, name, queues, limit, used, wanted }: Extract<Reason, { kind
     cpuMilli: ['max-cpu', String(needed / 1000)] as const,
     memoryBytes: ['max-memory', `${Math.ceil(needed / MEBIBYTE)}MiB`] as const,
   }[limit];
-  const unit = unitOf(limit);
+  const unit = resourceUnit(limit);
   const text = `raise the limit of ${of} ${name} to ${unit.format(needed)} ${unit.name}`;
   if (queues === 'all') {
     return { text, command: ['project', 'set', name, `--${flag}`, value], subject: { kind: 'project', name } };
@@ -128,7 +128,7 @@ function forRunners(queued: Queued): Remedy {
   const short = reasons.filter((reason) => reason.kind === 'resource');
   const tooLarge = able === 0 ? short.find(({ wanted, mostTotal }) => wanted > mostTotal) : undefined;
   if (tooLarge !== undefined) {
-    const { name, format } = unitOf(tooLarge.resource);
+    const { name, format } = resourceUnit(tooLarge.resource);
     const less = tooLarge.mostTotal === 0 ? '' : `request at most ${format(tooLarge.mostTotal)} ${name}, or `;
     return { text: `${less}add a machine with ${format(tooLarge.wanted)} ${name}`, ...RUNNERS };
   }

@@ -272,10 +272,11 @@ async function runJob(
   const { id } = await jobs.submit(spec, options);
   const follow = options.signal === undefined ? {} : { signal: options.signal };
   try {
-    let output = { stdout: new Output(maxOutputBytes), stderr: new Output(maxOutputBytes) };
+    let output = { stdout: new BoundedText(maxOutputBytes), stderr: new BoundedText(maxOutputBytes) };
     let last = 0;
     for await (const { stream, data, attempt } of jobs.logs(id, { follow: true, ...follow })) {
-      if (attempt !== last) output = { stdout: new Output(maxOutputBytes), stderr: new Output(maxOutputBytes) };
+      if (attempt !== last)
+        output = { stdout: new BoundedText(maxOutputBytes), stderr: new BoundedText(maxOutputBytes) };
       last = attempt;
       output[stream].add(data);
     }
@@ -288,7 +289,7 @@ async function runJob(
   }
 }
 
-class Output {
+class BoundedText {
   readonly #decoder = new TextDecoder();
   readonly #maxBytes: number;
   #bytes = 0;

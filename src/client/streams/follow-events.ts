@@ -34,14 +34,14 @@ export async function* followEvents(
   options: EventOptions,
 ): AsyncGenerator<Exclude<FeedItem, { readonly kind: 'alive' }>, void> {
   const { after = '', signal } = options;
-  const stream = { path: pathOf(options), name: 'the events', after, signal };
+  const stream = { path: eventsPath(options), name: 'the events', after, signal };
   for await (const { event, data } of followStream(source, stream)) {
     if (event === 'event') yield { kind: 'event', event: parseObject(data) as EventView };
     if (event === 'gap') yield { kind: 'gap', gap: parseObject(data) as EventGap };
   }
 }
 
-function pathOf({ kinds, states, labels, after: _after, signal: _signal, ...single }: EventOptions): string {
+function eventsPath({ kinds, states, labels, after: _after, signal: _signal, ...single }: EventOptions): string {
   const query = { ...single, kind: kinds, state: states, label: labelsIn(labels) };
   return toRequest('GET /v1/events', { query }).path;
 }

@@ -30,7 +30,7 @@ export class ManifestLinks {
   }
 
   add(name: ContentName): void {
-    const found = linksOf(name);
+    const found = findLinks(name);
     if (found === null || found.links.length === 0) return;
     const known = this.#repositories.get(found.repository) ?? noLinks();
     this.#repositories.set(found.repository, known);
@@ -38,7 +38,7 @@ export class ManifestLinks {
   }
 
   remove(name: ContentName): void {
-    const found = linksOf(name);
+    const found = findLinks(name);
     const known = found === null ? undefined : this.#repositories.get(found.repository);
     if (found === null || known === undefined) return;
     for (const { from, digest } of found.links) known[from].remove(digest, name.name);
@@ -88,7 +88,7 @@ interface Link {
 }
 
 /** Null: it is not the name of an image. */
-function linksOf(name: ContentName): { readonly repository: string; readonly links: readonly Link[] } | null {
+function findLinks(name: ContentName): { readonly repository: string; readonly links: readonly Link[] } | null {
   if (name.space !== IMAGE_SPACE) return null;
   // `PATH:TAG` or `PATH@DIGEST`, see `Repository`.
   const end = name.name.search(/[:@]/);

@@ -2,7 +2,7 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import { accepts, demandsOf, maxAttemptsOf, takesJobs } from '../../matching/feasibility.ts';
+import { accepts, demandsByResource, attemptLimit, takesJobs } from '../../matching/feasibility.ts';
 import { whyInfeasible } from '../../matching/infeasible.ts';
 import { declaredBy, jobsOnMachine, poolsFor, type WantedOfPool } from '../../matching/pool-fit.ts';
 import { hasTimeFor } from '../../matching/worker.ts';
@@ -53,12 +53,12 @@ export function capacityFor(
   if ('code' in plan) return plan;
   const infeasible = whyInfeasible(state.runners.values(), plan, state.pools.values()) ?? demandOverLimit(state, plan);
   if (infeasible !== null) return refuse('infeasible', infeasible.message, infeasible.field ?? undefined);
-  const demands = demandsOf(plan).filter(({ wanted }) => wanted > 0);
+  const demands = demandsByResource(plan).filter(({ wanted }) => wanted > 0);
   const platforms = new Map<string, PlatformCapacity>();
   for (const runner of state.runners.values()) {
     if (runner.hosted !== undefined || !accepts(runner, plan) || !hasTimeFor(runner, plan, now)) continue;
     const fitting = demands.map(({ of, wanted }) => Math.floor(of(runner.total) / wanted));
-    const held = Math.min(maxAttemptsOf(runner), ...fitting);
+    const held = Math.min(attemptLimit(runner), ...fitting);
     const { os = '', arch = '' } = runner.labels;
     const { runners = 0, jobs = 0 } = platforms.get(`${os} ${arch}`) ?? {};
     if (held > 0) platforms.set(`${os} ${arch}`, { os, arch, runners: runners + 1, jobs: jobs + held });

@@ -4,7 +4,7 @@ import {
   type Grant,
   isAmong,
   type JobLimits,
-  limitsOf,
+  grantedJobLimits,
   ROLES,
   scopeNotHeld,
   SEPARATED,
@@ -50,7 +50,7 @@ export function limitJob(caller: Caller, spec: JobSpec): LimitedJob | Refusal {
   const malformed = refuseMalformed(spec);
   if (malformed !== null) return malformed;
   const refusals = grants.map((grant) => refusalBy(grant, spec));
-  const [first, ...others] = grants.filter((_, at) => refusals[at] === null).map(limitsOf);
+  const [first, ...others] = grants.filter((_, at) => refusals[at] === null).map(grantedJobLimits);
   if (first === undefined) {
     return refusals[0] ?? refuse('forbidden', `this needs the scope jobs:write in the project ${project}`, 'project');
   }

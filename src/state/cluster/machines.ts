@@ -1,6 +1,6 @@
 import { isAmong } from '../../access/grants.ts';
 import type { NodeId } from '../../base/ids.ts';
-import { demandsOf } from '../../matching/feasibility.ts';
+import { demandsByResource } from '../../matching/feasibility.ts';
 import type { WorkerTerms } from '../../matching/worker.ts';
 import type { Machine } from '../../pools/machine.ts';
 import type { MachineSettings } from '../../pools/pool.ts';
@@ -100,7 +100,9 @@ function describeLack({ total, labels }: MachineSettings, runner: RunnerRecord):
     .filter((name) => runner.labels[name] !== labels[name])
     .sort();
   if (label !== undefined) return `the label ${label}=${labels[label]}`;
-  const short = demandsOf({ demand: { ...total, diskBytes: 0 } }).find(({ of, wanted }) => of(runner.total) < wanted);
+  const short = demandsByResource({ demand: { ...total, diskBytes: 0 } }).find(
+    ({ of, wanted }) => of(runner.total) < wanted,
+  );
   return short && `the declared amount of ${short.resource}`;
 }
 

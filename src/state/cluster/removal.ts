@@ -1,6 +1,6 @@
 import type { NodeId, TokenId } from '../../base/ids.ts';
 import type { Machine } from '../../pools/machine.ts';
-import { ageOf } from '../../pools/pool.ts';
+import { machineAgeMs } from '../../pools/pool.ts';
 import { handOverCreated } from '../access/tokens.ts';
 import { loseAllAttempts, type Requeue } from '../jobs/lost-attempts.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
@@ -73,7 +73,7 @@ export function removeMachine(changes: ChangeSet, machine: Machine): void {
   changes.put(machines, name, null);
   changes.events.push({ kind: 'machine', name, pool: machine.pool, machine: null });
   const pool = pools.get(machine.pool);
-  const ms = ageOf(machine, changes.now.at);
+  const ms = machineAgeMs(machine, changes.now.at);
   if (pool !== undefined && ms > 0)
     changes.put(pools, pool.name, { ...pool, endedMachineMs: (pool.endedMachineMs ?? 0) + ms });
 }

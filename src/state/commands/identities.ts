@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
-import { holderOf } from '../../access/auth.ts';
+import { shareHolder } from '../../access/auth.ts';
 import { SCOPES } from '../../access/grants.ts';
 import { type IdentityRule, LOGIN_FLOWS, type LoginSettings, rightsOf } from '../../access/identity-provider.ts';
 import { featuresOfGrants } from '../../access/job-access.ts';
@@ -161,7 +161,7 @@ export const exchangeToken = defineLogCommand({
     const token = deriveToken(changes, command);
     if ('code' in token) return token;
     const identity = hashIdentity(command);
-    const project = holderOf(token);
+    const project = shareHolder(token);
     const refusal = refuseOverShare(state, 'exchangedTokens', [project, 1]) ?? refuseSubject(state, identity);
     if (refusal !== null) return refusal;
     changes.put(tokens, id, { id, hash, ...token });

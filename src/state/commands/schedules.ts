@@ -14,7 +14,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import { featuresOfSpec } from '../../jobs/spec-level.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import { keyOfScoped, type ScopedName } from '../../projects/project-names.ts';
+import { scopedNameKey, type ScopedName } from '../../projects/project-names.ts';
 import {
   changeSchedule,
   createSchedule as newSchedule,
@@ -165,7 +165,7 @@ export function findSchedule({ schedules }: ClusterState, name: ScopedName): Sch
 
 /** What `Relations.scheduledBy` knows its jobs by. */
 export function jobsKeyOf(state: ClusterState, schedule: Schedule): string {
-  return keyOfScoped(nameAtLevel(state, nameOfSchedule(schedule)));
+  return scopedNameKey(nameAtLevel(state, nameOfSchedule(schedule)));
 }
 
 /** The number of its jobs that are not final. */
@@ -192,7 +192,7 @@ function withLimits(state: ClusterState, schedule: Schedule, limits: JobLimits |
 export function noteLimitsOfSchedules(changes: ChangeSet): void {
   const { state } = changes;
   // The order of the table may differ between replicas, and that of the events must not.
-  const sortKey = (schedule: Schedule): string => keyOfScoped(nameOfSchedule(schedule));
+  const sortKey = (schedule: Schedule): string => scopedNameKey(nameOfSchedule(schedule));
   for (const schedule of [...state.schedules.values()].toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))) {
     const owner = identify(state, schedule.owner, 0);
     const limited = 'code' in owner ? owner : limitJob(owner, schedule.spec);

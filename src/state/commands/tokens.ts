@@ -1,4 +1,4 @@
-import { holderOf } from '../../access/auth.ts';
+import { shareHolder } from '../../access/auth.ts';
 import { allows, SCOPES } from '../../access/grants.ts';
 import { featuresOfGrants } from '../../access/job-access.ts';
 import {
@@ -111,7 +111,7 @@ export const createToken = defineLogCommand({
     const projects = grants === undefined ? workers?.projects : projectsIn(grants);
     const similar = projects === undefined ? null : refuseSimilarProjects(changes.state, caller, projects);
     if (similar !== null) return similar;
-    const tooMany = refuseOverShare(changes.state, 'tokens', [holderOf({ scopes, grants: grants ?? [] }), 1]);
+    const tooMany = refuseOverShare(changes.state, 'tokens', [shareHolder({ scopes, grants: grants ?? [] }), 1]);
     if (tooMany !== null) return tooMany;
     const createdWith = clusterHas(changes.state, 'tokenCreators') && caller.kind === 'token' ? caller.token : null;
     const origin = {
@@ -215,7 +215,7 @@ export const rotateToken = defineLogCommand({
     const { expiresAt = old.expiresAt } = command;
     const refusal =
       refuseRotation(changes, caller, old, expiresAt) ??
-      (graceMs === undefined ? null : refuseOverShare(state, 'tokens', [holderOf(old), 1]));
+      (graceMs === undefined ? null : refuseOverShare(state, 'tokens', [shareHolder(old), 1]));
     if (refusal !== null) return refusal;
     const { createdWith: _, firstId = id, ...same } = old;
     const createdWith = chooseCreator(state, caller, old);

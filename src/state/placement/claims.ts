@@ -1,6 +1,6 @@
 import type { Claim, QueuedJob } from '../../jobs/job.ts';
 import { add, type Resources, subtract } from '../../resources/resources.ts';
-import { boundsOf } from '../../matching/feasibility.ts';
+import { resourceBounds } from '../../matching/feasibility.ts';
 import type { Allocation } from '../tables/state.ts';
 
 type Claimant = Pick<QueuedJob, 'claim' | 'id' | 'plan' | 'sequence'>;
@@ -14,7 +14,7 @@ export function roomFor(job: Claimant, allocation: Allocation): Resources {
 }
 
 function withoutClaims(job: Claimant, { record, free, claims }: Allocation): Resources {
-  if (record.hosted?.resources === 'uncounted') return boundsOf(record);
+  if (record.hosted?.resources === 'uncounted') return resourceBounds(record);
   if (claims === undefined) return free;
   let room = free;
   const own = job.claim?.runner === record.id ? job.claim : undefined;

@@ -4,7 +4,7 @@ import type { LiveJob, QueuedJob, WaitingJob } from '../../jobs/job.ts';
 import { depthOf } from '../../jobs/nesting.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
 import type { QueueLimits } from '../../jobs/queue-settings.ts';
-import { accepts, boundsOf, hasRoom, maxAttemptsOf } from '../../matching/feasibility.ts';
+import { accepts, resourceBounds, hasRoom, attemptLimit } from '../../matching/feasibility.ts';
 import { isInProject } from '../../projects/project-settings.ts';
 import { type LimitInTheWay, limitInTheWay, NO_USE, subtractUse, type Use, useOfOne } from '../../queue/use.ts';
 import { type Resources, ZERO } from '../../resources/resources.ts';
@@ -64,8 +64,8 @@ export function fitsWithLoan(
   lenders: readonly LiveJob[],
   plan: JobPlan,
 ): boolean {
-  if (attempts >= maxAttemptsOf(record)) return false;
-  if (boundsOf(record) !== record.total) return true;
+  if (attempts >= attemptLimit(record)) return false;
+  if (resourceBounds(record) !== record.total) return true;
   let { cpuMilli } = free;
   for (const { current, plan: own } of lenders)
     if (current.takesOverFrom === undefined) cpuMilli += own.demand.cpuMilli;

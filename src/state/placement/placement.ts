@@ -6,7 +6,7 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import { add, fits } from '../../resources/resources.ts';
 import { roomFor } from './claims.ts';
 import type { QueueOfLanes } from '../../queue/queue-order.ts';
-import { accepts, hasRoom, maxAttemptsOf } from '../../matching/feasibility.ts';
+import { accepts, hasRoom, attemptLimit } from '../../matching/feasibility.ts';
 import { meetsPrecautions } from '../../matching/precaution.ts';
 import { hasTimeFor } from '../../matching/worker.ts';
 import { isFull, limitInTheWay } from '../../queue/use.ts';
@@ -27,7 +27,7 @@ export function checkPlacement(state: ClusterState, job: QueuedJob, placement: P
   if ('code' in allocation) return allocation;
   const offer = { free: roomFor(job, allocation), attempts: allocation.jobs.size };
   if (!hasRoom(offer, plan)) return refuse('conflict', 'the runner does not have enough free resources');
-  if (offer.attempts >= maxAttemptsOf(allocation.record))
+  if (offer.attempts >= attemptLimit(allocation.record))
     return refuse('conflict', 'the runner has reached its limit of jobs');
   return checkQueue(state, plan);
 }

@@ -1,5 +1,5 @@
 import { AUDIT_CHAINS, type AuditAction, type AuditChain, ofEachChain } from '../../access/audit/entry.ts';
-import { holderOf } from '../../access/auth.ts';
+import { shareHolder } from '../../access/auth.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { NO_PROJECT, Shares, withReserve } from '../../base/shares.ts';
@@ -64,5 +64,5 @@ export function holderOfAction(
   if (project !== null) return project;
   const id = action === 'exchangeToken' ? (objects[0] as TokenId | undefined) : token;
   const rights = id === null || id === undefined ? undefined : tokens.get(id);
-  return rights === undefined ? NO_PROJECT : holderOf(rights);
+  return rights === undefined ? NO_PROJECT : shareHolder(rights);
 }

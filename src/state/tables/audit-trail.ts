@@ -1,4 +1,4 @@
-import { AUDIT_LIMITS, hashOf } from '../../access/audit/chain.ts';
+import { AUDIT_LIMITS, hashAuditEntry } from '../../access/audit/chain.ts';
 import {
   AUDIT_OBJECTS_MAX,
   type AuditAction,
@@ -85,7 +85,7 @@ export class AuditTrail {
         index: now.index,
         previous,
       };
-      const hash = hashOf(content);
+      const hash = hashAuditEntry(content);
       changes.putAudit(auditKey(chain, number), { ...content, hash });
       ends[chain] = { number, hash };
       const surplus = number - AUDIT_LIMITS[chain];

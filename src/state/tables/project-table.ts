@@ -1,5 +1,5 @@
 import type { UsedFeatures } from '../../base/features.ts';
-import { keyOfScoped, type ScopedName } from '../../projects/project-names.ts';
+import { scopedNameKey, type ScopedName } from '../../projects/project-names.ts';
 import { clusterHas, type ClusterPart } from './cluster-level.ts';
 import { Table, type TableOptions, type TableStorage } from './table.ts';
 
@@ -45,7 +45,7 @@ export class ProjectTable<Name extends string, Value> extends Table<Name, string
   /** The key that the record has, or gets if it is new. */
   keyOf(state: ClusterPart, value: Value): string {
     const name = nameAtLevel(state, this.nameOf(value));
-    return this.#storedKey(name) ?? keyOfScoped(name);
+    return this.#storedKey(name) ?? scopedNameKey(name);
   }
 
   override set(key: string, value: Value): this {

@@ -3,7 +3,7 @@ import type { GroupId, JobId } from '../../base/ids.ts';
 import type { Group } from '../../jobs/group.ts';
 import type { ScheduleOrigin, UnfinishedJob, UnmetJob, WaitingJob } from '../../jobs/job.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
-import { keyOfScoped } from '../../projects/project-names.ts';
+import { scopedNameKey } from '../../projects/project-names.ts';
 import { Semaphore } from '../../queue/semaphore.ts';
 import { SortedRun } from '../../queue/sorted-run.ts';
 import type { SemaphoreKey } from './records.ts';
@@ -60,7 +60,7 @@ export class Relations {
     return this.#members.get(group);
   }
 
-  /** Jobs that a schedule submitted. @param schedule `keyOfScoped` of its name: without a project, in all projects */
+  /** Jobs that a schedule submitted. @param schedule `scopedNameKey` of its name: without a project, in all projects */
   scheduledBy(schedule: string): JobsInOrder {
     return this.#scheduled.get(schedule);
   }
@@ -165,7 +165,7 @@ export class Relations {
 }
 
 function keysOfSchedule({ name }: ScheduleOrigin, { project }: JobPlan): readonly string[] {
-  return [name, keyOfScoped({ name, project })];
+  return [name, scopedNameKey({ name, project })];
 }
 
 function semaphoreKeyOf(job: WaitingJob, keys: readonly SemaphoreKey[]): SemaphoreKey | null {

@@ -6,7 +6,7 @@ import type { Timestamp } from '../../base/time.ts';
 import { nameKey } from '../../content/content-name.ts';
 import { INTERRUPTED_PER_MACHINE, isInterrupted } from '../../jobs/interruptions.ts';
 import type { Job, LiveJob } from '../../jobs/job.ts';
-import { shareOf } from '../../pools/pool.ts';
+import { machineShare } from '../../pools/pool.ts';
 import type { Resources } from '../../resources/resources.ts';
 import { asLost, nameOfResults, type TestRunRecord } from '../../test-runs/test-run.ts';
 import type { ChangeEvent } from './change-event.ts';
@@ -92,7 +92,7 @@ export class TableChanges {
       ...(isNoted && { interrupted: [...(machine.interrupted ?? []), after.id].slice(-INTERRUPTED_PER_MACHINE) }),
     });
     const { startedAt, endedAt } = ended;
-    const machineMs = shareOf(before.plan.demand, total) * (endedAt - (startedAt ?? endedAt));
+    const machineMs = machineShare(before.plan.demand, total) * (endedAt - (startedAt ?? endedAt));
     if (machineMs <= 0) return;
     const { pool } = machine;
     const hasRoom = poolUse.size < LIMITS.poolUseRecords || poolUse.has(`${pool} ${before.plan.project}`);

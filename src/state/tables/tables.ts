@@ -1,5 +1,5 @@
 import type { AuditEntry } from '../../access/audit/entry.ts';
-import { holderOf } from '../../access/auth.ts';
+import { shareHolder } from '../../access/auth.ts';
 import type { Exchange, IdentityProvider } from '../../access/identity-provider.ts';
 import type { Secret } from '../../access/secret.ts';
 import type { SigningKey } from '../../access/signing-key.ts';
@@ -85,7 +85,7 @@ export class Tables {
   });
   readonly tokens = new TokenTable('token', {
     letter: 't',
-    counts: [{ limit: 'tokens', projectOf: (token) => (token.provider === undefined ? holderOf(token) : null) }],
+    counts: [{ limit: 'tokens', projectOf: (token) => (token.provider === undefined ? shareHolder(token) : null) }],
     event: (id, token) => ({ kind: 'token', id, token }),
     // The token of a pool stays while it has workers, so that it can be revoked.
     expiresAt: ({ expiresAt, provider, workers }) =>

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { formsOf, IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../../node/platform/secret-mask.ts';
+import { encodedForms, IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../../node/platform/secret-mask.ts';
 import { MASKED_BYTES_MIN } from '../../../src/access/secret.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 
@@ -137,7 +137,7 @@ describe('the masked forms of a secret', () => {
   it('are short enough to hold back, and long enough not to match unrelated text', () => {
     const lengths = new Set<number>();
     for (let length = MASKED_BYTES_MIN; length < 9000; length += length < 300 ? 1 : 61) {
-      const { plain, base64 } = formsOf('k'.repeat(length));
+      const { plain, base64 } = encodedForms('k'.repeat(length));
       for (const text of [...plain, ...base64]) lengths.add(text.length);
     }
     expect(Math.min(...lengths)).toBeGreaterThanOrEqual(MASKED_BYTES_MIN);

@@ -6,7 +6,7 @@ import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { decide } from '../../../src/pools/decide.ts';
 import { explain } from '../../../src/scheduling/explain.ts';
 import { scheduleRound } from '../../../src/scheduling/place.ts';
-import { poolInputOf } from '../../../src/scheduling/pool-demand.ts';
+import { buildPoolInput } from '../../../src/scheduling/pool-demand.ts';
 import { decodeRecord, encodeRecord } from '../../../src/state/codec.ts';
 import type { MachineChange } from '../../../src/state/commands/machines.ts';
 import { amounts, ended, ending, I1, jobId, R1, submit, TestReplica } from '../builders.ts';
@@ -56,7 +56,7 @@ function withJobs(specs: Partial<JobSpec>[], level = 4) {
       end(n, how);
     }
   }
-  const requested = () => decide(poolInputOf(replica.state, replica.at)).pools.get('ci')?.request;
+  const requested = () => decide(buildPoolInput(replica.state, replica.at)).pools.get('ci')?.request;
   return { replica, join, end, endMachines, place, jobsAt, requested };
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { EndedAttempt } from '../../../src/jobs/job.ts';
 import { planOf } from '../../../src/jobs/plan.ts';
-import { allowsRetryOf, retryDelayMs, countRunnersLost, type RetryRules } from '../../../src/jobs/retry.ts';
+import { allowsAnotherAttempt, retryDelayMs, countRunnersLost, type RetryRules } from '../../../src/jobs/retry.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { ending, I1, jobId, R1, START } from '../builders.ts';
 
@@ -24,40 +24,40 @@ function past(...outcomes: readonly (EndedAttempt['outcome'] | number)[]): Ended
 describe('a retry', () => {
   it('is allowed after up to max failed or timed-out attempts, not counting lost ones', () => {
     const retry = retryOf({ max: 2 });
-    expect(allowsRetryOf(retry, past(1))).toBe(true);
-    expect(allowsRetryOf(retry, past('timedOut', 'lost', 1))).toBe(true);
-    expect(allowsRetryOf(retry, past(1, 'timedOut', 1))).toBe(false);
+    expect(allowsAnotherAttempt(retry, past(1))).toBe(true);
+    expect(allowsAnotherAttempt(retry, past('timedOut', 'lost', 1))).toBe(true);
+    expect(allowsAnotherAttempt(retry, past(1, 'timedOut', 1))).toBe(false);
   });
 
   it('is allowed after up to lostMax lost attempts, not counting failed ones', () => {
     const retry = retryOf({ max: 9, lostMax: 1 });
-    expect(allowsRetryOf(retry, past(1, 1, 'lost'))).toBe(true);
-    expect(allowsRetryOf(retry, past('lost', 1, 'lost'))).toBe(false);
+    expect(allowsAnotherAttempt(retry, past(1, 1, 'lost'))).toBe(true);
+    expect(allowsAnotherAttempt(retry, past('lost', 1, 'lost'))).toBe(false);
   });
 
   it('is allowed only after the outcomes and exit codes in the spec', () => {
-    expect(allowsRetryOf(retryOf({ max: 1, on: ['timedOut'] }), past(1))).toBe(false);
-    expect(allowsRetryOf(retryOf({ max: 1, on: ['timedOut'] }), past('timedOut'))).toBe(true);
+    expect(allowsAnotherAttempt(retryOf({ max: 1, on: ['timedOut'] }), past(1))).toBe(false);
+    expect(allowsAnotherAttempt(retryOf({ max: 1, on: ['timedOut'] }), past('timedOut'))).toBe(true);
     const coded = retryOf({ max: 1, exitCodes: [75] });
-    expect(allowsRetryOf(coded, past(75))).toBe(true);
-    expect(allowsRetryOf(coded, past(1))).toBe(false);
-    expect(allowsRetryOf(coded, past('failed'))).toBe(false);
-    expect(allowsRetryOf(coded, past('timedOut'))).toBe(true);
+    expect(allowsAnotherAttempt(coded, past(75))).toBe(true);
+    expect(allowsAnotherAttempt(coded, past(1))).toBe(false);
+    expect(allowsAnotherAttempt(coded, past('failed'))).toBe(false);
+    expect(allowsAnotherAttempt(coded, past('timedOut'))).toBe(true);
   });
 
   it('is allowed after a signal by the exit code that shells give it, from level 2 on', () => {
     const killed = past('failed').map((attempt) => ({ ...attempt, signal: 'SIGKILL' }));
-    expect(allowsRetryOf(retryOf({ max: 1, exitCodes: [137] }), killed)).toBe(true);
-    expect(allowsRetryOf(retryOf({ max: 1, exitCodes: [143] }), killed)).toBe(false);
-    expect(allowsRetryOf(retryOf({ max: 1, exitCodes: [137] }), killed, 'level1')).toBe(false);
+    expect(allowsAnotherAttempt(retryOf({ max: 1, exitCodes: [137] }), killed)).toBe(true);
+    expect(allowsAnotherAttempt(retryOf({ max: 1, exitCodes: [143] }), killed)).toBe(false);
+    expect(allowsAnotherAttempt(retryOf({ max: 1, exitCodes: [137] }), killed, 'level1')).toBe(false);
   });
 
   it('is never allowed after a success, a cancellation, or no attempt', () => {
     for (const attempts of [past('succeeded'), past('cancelled'), []]) {
-      expect(allowsRetryOf(retryOf({ max: 9 }), attempts)).toBe(false);
+      expect(allowsAnotherAttempt(retryOf({ max: 9 }), attempts)).toBe(false);
     }
-    expect(allowsRetryOf(retryOf('never'), past('lost'))).toBe(false);
-    expect(allowsRetryOf(retryOf(undefined), past(1))).toBe(false);
+    expect(allowsAnotherAttempt(retryOf('never'), past('lost'))).toBe(false);
+    expect(allowsAnotherAttempt(retryOf(undefined), past(1))).toBe(false);
   });
 
   it('waits longer after each failure, up to a limit', () => {

@@ -5,7 +5,7 @@ import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { decide } from '../../../src/pools/decide.ts';
 import type { PoolSettings } from '../../../src/pools/pool.ts';
 import { placeOne } from '../../../src/scheduling/place.ts';
-import { poolInputOf } from '../../../src/scheduling/pool-demand.ts';
+import { buildPoolInput } from '../../../src/scheduling/pool-demand.ts';
 import { PoolHistory } from '../../../src/scheduling/pool-history.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { allocate } from '../../../src/state/tables/derived.ts';
@@ -51,7 +51,7 @@ function join({ state }: TestReplica, name: string, some: Partial<RunnerRecord> 
 }
 
 function decideOn({ state }: TestReplica, history?: PoolHistory) {
-  return decide(poolInputOf(state, START, history)).pools.get('p');
+  return decide(buildPoolInput(state, START, history)).pools.get('p');
 }
 
 function jobs(count: number, spec: Partial<JobSpec> = {}, from = 1): Command[] {
@@ -100,7 +100,7 @@ function inputWithMachine({ state }: TestReplica, ms = 0, history?: PoolHistory)
     requestedAt: START,
     changedAt: START,
   });
-  const input = poolInputOf(state, START + ms, history);
+  const input = buildPoolInput(state, START + ms, history);
   state.machines.clear();
   return input;
 }
@@ -196,7 +196,7 @@ it.each<[Partial<RunnerRecord>, string]>([
   expect(decideOn(replica, history)).toMatchObject(refusal);
   replica.state.machines.clear();
   expect(decideOn(replica, history)).toMatchObject(refusal);
-  expect(poolInputOf(replica.state, START + 3_600_000, history).waiting).toMatchObject([{ pools: ['p'] }]);
+  expect(buildPoolInput(replica.state, START + 3_600_000, history).waiting).toMatchObject([{ pools: ['p'] }]);
   join(replica, 'n', offer);
   expect(decideOn(replica, history)).toMatchObject(refusal);
   replica.state.pools.set('p', { ...replica.state.pools.get('p')!, revision: 2 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { AUDIT_LIMITS, AuditCheck, hashOf } from '../../../src/access/audit/chain.ts';
+import { AUDIT_LIMITS, AuditCheck, hashAuditEntry } from '../../../src/access/audit/chain.ts';
 import type { AuditEntry } from '../../../src/access/audit/entry.ts';
 import { matchesAudit } from '../../../src/access/audit/filter.ts';
 import { jobPrincipal, type Principal } from '../../../src/access/auth.ts';
@@ -206,7 +206,7 @@ describe('the check of the audit log', () => {
     expect(alter({ previous: 'x' })).toEqual(altered);
     expect(alter({ hash: 'x' })).toEqual(altered);
     const forged = { ...newestFirst.find((entry) => entry.number === number)!, address: '10.0.0.8' };
-    expect(alter({ ...forged, hash: hashOf(forged) })).toEqual(altered);
+    expect(alter({ ...forged, hash: hashAuditEntry(forged) })).toEqual(altered);
     const removed = newestFirst.filter((entry) => entry.number !== number);
     expect(faultsOf(removed)).toEqual([{ chain: 'settings', number, fault: 'missing' }]);
   });

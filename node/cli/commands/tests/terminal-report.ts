@@ -4,12 +4,12 @@ import type { CaseResult } from '../../../../src/testing/test.ts';
 import { formatCount, formatDuration } from '../../../client/format.ts';
 import { jsonOf } from '../../../test-runs/reports/write-reports.ts';
 import {
-  failuresOf,
+  failedAttempts,
   ownAttempts,
-  reasonOf,
-  selectorOf,
-  textOf,
-  titleOf,
+  failureReason,
+  quotedSelector,
+  plainAttemptText,
+  caseTitle,
   VERDICT_WORDS,
 } from '../../../test-runs/results/describe-case.ts';
 import type { RunReport, TestRunEvent } from '../../../test-runs/results/run-report.ts';
@@ -115,9 +115,9 @@ export class TerminalReport implements Disposable {
   #showFailures({ worker }: Batch, failures: readonly CaseResult[]): void {
     const { stdout } = this.#context;
     for (const one of failures) {
-      const name = plain(titleOf({ ...one, pool: worker.pool }));
+      const name = plain(caseTitle({ ...one, pool: worker.pool }));
       if (this.#shown.has(name)) continue;
-      const lines = this.#shown.add(name).size > SHOWN.failures ? [] : linesOf(textOf(one).details);
+      const lines = this.#shown.add(name).size > SHOWN.failures ? [] : linesOf(plainAttemptText(one).details);
       if (lines.length > SHOWN.lines) lines.splice(SHOWN.lines / 2, lines.length - SHOWN.lines, '…');
       this.#print(stdout, [
         `${stdout.paint('red', 'FAIL')} ${name} on ${plain(worker.machine)}`,
@@ -181,10 +181,10 @@ export function summaryOf({ cases, batches, totalMs, lowerBoundMs, result }: Run
 function listOf(cases: readonly CaseReport[], verdict: Verdict): readonly string[] {
   const all = cases.filter((one) => one.verdict === verdict);
   const lines = all.slice(0, SHOWN.names).flatMap((one) => {
-    const [reason, selector] = [plain(reasonOf(one)), selectorOf(one)];
-    const runs = `${failuresOf(one).length} of ${formatCount(ownAttempts(one).length, 'run')} failed`;
+    const [reason, selector] = [plain(failureReason(one)), quotedSelector(one)];
+    const runs = `${failedAttempts(one).length} of ${formatCount(ownAttempts(one).length, 'run')} failed`;
     return [
-      `  ${plain(titleOf(one))}${one.test === null ? '' : ` (${runs})`}`,
+      `  ${plain(caseTitle(one))}${one.test === null ? '' : ` (${runs})`}`,
       ...(reason === '' ? [] : [`    ${reason}`]),
       ...(selector === null ? [] : [`    select with: ${selector}`]),
     ];

@@ -12,7 +12,7 @@ import { importResults } from '../../../test-runs/history/import-results.ts';
 import { locateHistory } from '../../../test-runs/history/open-history.ts';
 import { flakyTests, resultsOfTest, slowestTests } from '../../../test-runs/history/queries.ts';
 import type { StoredHistory } from '../../../test-runs/history/stored-history.ts';
-import { titleOf, VERDICT_WORDS, withPool } from '../../../test-runs/results/describe-case.ts';
+import { caseTitle, VERDICT_WORDS, withPool } from '../../../test-runs/results/describe-case.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { plain } from '../../terminal/plain-text.ts';
@@ -168,7 +168,7 @@ function describeRun(run: TestRunView): string {
 /** The verdict and title of a case, with the output of its first failure. */
 function caseLines(one: TestCaseView): readonly string[] {
   const failure = one.attempts.find(({ status }) => status === 'failed');
-  const title = `${VERDICT_WORDS[one.verdict]}: ${plain(titleOf(one))}`;
+  const title = `${VERDICT_WORDS[one.verdict]}: ${plain(caseTitle(one))}`;
   const details = (failure?.output ?? failure?.message ?? '').trimEnd();
   return details === '' ? [title] : ['', title, ...details.split('\n').map((line) => `    ${plain(line)}`)];
 }

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { type Duration, durationMs } from '@bufbuild/protobuf/wkt';
-import { holderOf } from '../../../../src/access/auth.ts';
+import { shareHolder } from '../../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { type Digest, type DigestFunction, formatDigest, parseDigest } from '../../../../src/content/cas/digest.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
@@ -61,7 +61,7 @@ function fetchHandlers({ host, hosts }: FetchDependencies): Handlers<typeof Fetc
       if (known !== null) return found(uris[0] ?? '', known);
       const late = AbortSignal.timeout(timeoutMs(timeout));
       const over = AbortSignal.any([signal, late]);
-      const store = (bytes: AsyncIterable<Uint8Array>) => files.store(wanted, bytes, holderOf(identity));
+      const store = (bytes: AsyncIterable<Uint8Array>) => files.store(wanted, bytes, shareHolder(identity));
       let failure: Error = new Rejection('invalidRequest', 'no URI was given', { field: 'uris' });
       for (const [at, uri] of uris.entries()) {
         try {

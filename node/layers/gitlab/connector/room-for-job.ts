@@ -2,13 +2,13 @@ import type { NodeId } from '../../../../src/base/ids.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import type { GitlabConnection } from '../../../../src/gitlab/connection.ts';
 import { type JobPlan, planOf } from '../../../../src/jobs/plan.ts';
-import { couldHold, maxAttemptsOf, takesJobs } from '../../../../src/matching/feasibility.ts';
+import { couldHold, attemptLimit, takesJobs } from '../../../../src/matching/feasibility.ts';
 import { poolsFor } from '../../../../src/matching/pool-fit.ts';
 import { decide } from '../../../../src/pools/decide.ts';
 import type { Outlook, PoolInput, WaitingClass } from '../../../../src/pools/decision.ts';
 import { problemOf } from '../../../../src/pools/problem.ts';
 import { withOneMore } from '../../../../src/queue/use.ts';
-import { poolInputOf, waitingKeyOf } from '../../../../src/scheduling/pool-demand.ts';
+import { buildPoolInput, waitingClassKey } from '../../../../src/scheduling/pool-demand.ts';
 import { machinesOf } from '../../../../src/state/cluster/machines.ts';
 import { findLimit } from '../../../../src/state/placement/lending.ts';
 import { nothingWaitsAhead } from '../../../../src/state/placement/placement.ts';
@@ -58,7 +58,7 @@ export function hasRoomForJob(
   const before = decide({ ...input, waiting: ahead }).waiting;
   const after = decide({ ...input, waiting: [...ahead, { ...next, pools }] }).waiting;
   // The next job is likely to be like those of the same server that find no room.
-  if (queued.some((job) => job.isOwn && !isServed(before.get(waitingKeyOf(state, job.plan))))) return false;
+  if (queued.some((job) => job.isOwn && !isServed(before.get(waitingClassKey(state, job.plan))))) return false;
   const outlook = after.get(next.key);
   const used = outlook?.kind === 'coming' ? outlook.coming.map(({ pool }) => pool) : pools;
   const isDisplaced = ({ key, jobs, pools: suitable }: WaitingClass): boolean =>
@@ -82,13 +82,13 @@ function isWithinLimits(state: ClusterState, plan: JobPlan, ahead: readonly JobP
   return limit === null && settingsOf(state, plan.queue).state !== 'paused';
 }
 
-/** `poolInputOf` leaves out the runners of a cluster without pools. */
+/** `buildPoolInput` leaves out the runners of a cluster without pools. */
 function inputOf(state: ClusterState, now: Timestamp): PoolInput {
-  const input = poolInputOf(state, now);
+  const input = buildPoolInput(state, now);
   if (input.pools.length > 0) return input;
   const runners = state.allocationList
     .filter(({ record }) => takesJobs(record))
-    .map(({ record, free, jobs }) => ({ id: record.id, free, attemptsLeft: maxAttemptsOf(record) - jobs.size }));
+    .map(({ record, free, jobs }) => ({ id: record.id, free, attemptsLeft: attemptLimit(record) - jobs.size }));
   return { ...input, runners };
 }
 

@@ -37,7 +37,7 @@ export interface WantedContainer {
 const CONFIG_BYTES_MAX = 2 * 1024 * 1024;
 
 /** The folder of the files from which a runtime starts the container. */
-export function bundleOf({ name }: Pick<WantedContainer, 'name'>): string {
+export function bundleFolder({ name }: Pick<WantedContainer, 'name'>): string {
   return `${MEMORY}/${name}`;
 }
 

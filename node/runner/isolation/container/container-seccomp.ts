@@ -55,7 +55,7 @@ const REFUSED_IN_SANDBOXES: readonly SeccompRule[] = [
   refuse(REFUSED_CALLS, EPERM),
   // Its flags are in memory, which a filter cannot read; libraries then use clone.
   refuse(['clone3'], ENOSYS),
-  ...bitsOf(NEW_NAMESPACES).map((flag) => refuseWith('clone', { index: 0, mask: flag, value: flag })),
+  ...splitFlags(NEW_NAMESPACES).map((flag) => refuseWith('clone', { index: 0, mask: flag, value: flag })),
   ...[TIOCSTI, TIOCLINUX].map((value) => refuseWith('ioctl', { index: 1, mask: LOWER_HALF, value })),
   refuseWith('socket', { index: 0, mask: LOWER_HALF, value: AF_VSOCK }),
 ];
@@ -71,7 +71,7 @@ function refuseWith(name: string, argument: { index: number; mask: number; value
   return { ...refuse([name], EPERM), args };
 }
 
-function bitsOf(flags: number): readonly number[] {
+function splitFlags(flags: number): readonly number[] {
   return Array.from({ length: 31 }, (_, bit) => 2 ** bit).filter((flag) => (flags & flag) !== 0);
 }
 

@@ -2,7 +2,7 @@ import { quote } from '../../../../src/base/quote.ts';
 import { aliasesOf } from '../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { ContainerImage } from '../../protocol/ports.ts';
-import { bundleOf, type WantedContainer } from './container-bundle.ts';
+import { bundleFolder, type WantedContainer } from './container-bundle.ts';
 
 type ServiceSpec = NonNullable<JobSpec['services']>[number];
 
@@ -67,7 +67,7 @@ for service in $services; do
   name=\${service%%:*}
   # In a subshell, because crun waits for all children that it finds when it becomes the job.
   (
-    setsid "$@" run --pid-file "$folder/$name.pid" --bundle "${bundleOf({ name: '$name' })}" "$name" \\
+    setsid "$@" run --pid-file "$folder/$name.pid" --bundle "${bundleFolder({ name: '$name' })}" "$name" \\
       </dev/null >"$folder/$name.log" 2>&1 &
     echo $! >"$folder/$name.runtime"
   )
@@ -99,7 +99,7 @@ export function startWithServices(
   { folder, runtime }: { readonly folder: string; readonly runtime: readonly string[] },
 ): readonly string[] {
   const job = ['--log', `${folder}/log`, '--log-format', 'json', 'run', '--pid-file', `${folder}/job.pid`];
-  job.push('--bundle', bundleOf({ name: 'job' }), 'job');
+  job.push('--bundle', bundleFolder({ name: 'job' }), 'job');
   if (services.length === 0) return [...runtime, ...job];
   const texts = services.map(({ container: { name, image, hostname } }) => {
     const port = image.ports.toSorted((a, b) => a - b)[0];

@@ -1,7 +1,7 @@
 import { chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { type AttemptLayout, FILE_MODE, OWN_FOLDER_MODE } from '../../../platform/attempts/attempt-layout.ts';
 import { giveFolders } from '../users/job-folders.ts';
-import { type Bundle, bundleOf, makeBundle, type WantedContainer } from './container-bundle.ts';
+import { type Bundle, bundleFolder, makeBundle, type WantedContainer } from './container-bundle.ts';
 import type { ContainerProcess } from './container-config.ts';
 import type { ContainerRuntime } from './container-programs.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
@@ -65,8 +65,8 @@ export function createRootStages(
       const system = { layers: [mountPoint(folder)] };
       const bundle = makeBundle(container, { folder, system, seccomp, deviceFiles: 'created' });
       for (const path of bundle.volumes) chownSync(path, bundle.process.user.uid, bundle.process.user.gid);
-      mkdirSync(bundleOf(container), OWN_FOLDER_MODE);
-      writeFileSync(`${bundleOf(container)}/config.json`, bundle.config, { mode: FILE_MODE });
+      mkdirSync(bundleFolder(container), OWN_FOLDER_MODE);
+      writeFileSync(`${bundleFolder(container)}/config.json`, bundle.config, { mode: FILE_MODE });
       return bundle;
     };
     try {

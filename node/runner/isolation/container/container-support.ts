@@ -13,7 +13,7 @@ import type { ContainerRoot } from './container-root.ts';
 import { prepareSeccomp } from './container-seccomp.ts';
 import { createRootStages, type MakeStage } from './container-stage.ts';
 import { type ContainerDependencies, createContainers } from './container.ts';
-import { GpuPool } from './gpu-devices.ts';
+import { GpuAllocator } from './gpu-devices.ts';
 import { createMountPrivately, MEMORY } from './mount-namespace.ts';
 import { sealProgram } from './sealed-program.ts';
 import { createUserNamespaceStages } from './user-namespace-stage.ts';
@@ -58,7 +58,7 @@ export async function detectContainers(
   if (folder.startsWith(`${MEMORY}/`)) return `the data folder must not be in ${MEMORY}`;
   if (typeof root === 'string') return root;
   const seccomp = await prepareSeccomp({ logger }, { capabilities: CAPABILITIES, runtime: runtime.kind });
-  const gpus = new GpuPool({ logger });
+  const gpus = new GpuAllocator({ logger });
   const program = await sealProgram(runtime.executable);
   const common = { runtime, program, remover, gpus };
   if (root === null) {

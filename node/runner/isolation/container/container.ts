@@ -24,7 +24,7 @@ import { commandVariables, type ContainerProcess, processConfig, type SharedPath
 import type { ContainerRuntime } from './container-programs.ts';
 import { hostsFileOf, type Service, servicesOf, startWithServices } from './container-services.ts';
 import { type ContainerStage, folderIn, type MakeStage } from './container-stage.ts';
-import { type GpuDevice, type GpuPool } from './gpu-devices.ts';
+import { type GpuDevice, type GpuAllocator } from './gpu-devices.ts';
 import { MEMORY } from './mount-namespace.ts';
 import type { SealedProgram } from './sealed-program.ts';
 
@@ -43,7 +43,7 @@ export interface ContainerDependencies {
   readonly makeStage: MakeStage;
   readonly networks: Pick<JobNetworks, 'take'>;
   readonly remover: Pick<Remover, 'remove'>;
-  readonly gpus: GpuPool;
+  readonly gpus: GpuAllocator;
 }
 
 /**
@@ -162,7 +162,7 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): Extract<Prep
  * @throws Rejection `invalidRequest`
  */
 function stopSignalFor({ spec }: Assignment, image: ContainerImage): StopSignal | null {
-  const first = stopSignalOf(image);
+  const first = imageStopSignal(image);
   if (first === null) return null;
   const hasEntrypoint = typeof spec.image === 'object' && spec.image.entrypoint !== undefined;
   return { first, others: spec.command.length > 0 || hasEntrypoint ? 'SIGTERM' : null };
@@ -291,16 +291,16 @@ const [RTMIN, RTMAX] = [34, 64];
  * The number of the signal that an image wants instead of TERM, or null.
  * @throws Rejection `invalidRequest`
  */
-export function stopSignalOf({ stopSignal = '' }: Pick<ContainerImage, 'stopSignal'>): number | null {
+export function imageStopSignal({ stopSignal = '' }: Pick<ContainerImage, 'stopSignal'>): number | null {
   if (stopSignal === '') return null;
-  const number = numberOf(stopSignal.toUpperCase().replace(/^SIG/, ''));
+  const number = signalNumber(stopSignal.toUpperCase().replace(/^SIG/, ''));
   if (number >= 1 && number <= RTMAX) return number === constants.signals.SIGTERM ? null : number;
   const text = `the StopSignal of the image, "${shorten(stopSignal)}", is not a signal`;
   throw new Rejection('invalidRequest', text, { field: 'image' });
 }
 
 /** NaN if the name is unknown. */
-function numberOf(name: string): number {
+function signalNumber(name: string): number {
   if (/^\d+$/.test(name)) return Number(name);
   if (/^RTMIN(\+\d+)?$/.test(name)) return RTMIN + Number(name.slice('RTMIN'.length));
   if (/^RTMAX(-\d+)?$/.test(name)) return RTMAX + Number(name.slice('RTMAX'.length));

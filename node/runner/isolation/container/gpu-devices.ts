@@ -94,7 +94,7 @@ function filesIn(folder: string): readonly string[] {
 }
 
 /** Gives each GPU to one container at a time, as the files describe it then: a driver update rewrites them. */
-export class GpuPool {
+export class GpuAllocator {
   readonly #dependencies: Dependencies;
   readonly #folders: readonly string[];
   readonly #taken = new Set<GpuDevice>();

@@ -104,11 +104,11 @@ function openOwners(inside: string, openOwner: OpenOwner): readonly OpenFile[] {
  * machine, as would others that enter its namespaces, and only then starts the job's program.
  */
 function firstInside(bwrap: number): string | null {
-  const first = childOf(bwrap);
-  return first === null || childOf(first) === null ? null : first;
+  const first = firstChild(bwrap);
+  return first === null || firstChild(first) === null ? null : first;
 }
 
-function childOf(pid: number | string): string | null {
+function firstChild(pid: number | string): string | null {
   return readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1').split(' ')[0] || null;
 }
 

@@ -69,7 +69,7 @@ export function giveFolders(
  * predicted, and nothing may be written through it, so `mktemp` makes the file. Only the job's own copies are writable:
  * its caches, and inputs that it may change.
  */
-const SCRIPT = `PATH=${DEFAULT_PATH}
+const GIVE_INPUTS_SCRIPT = `PATH=${DEFAULT_PATH}
 work=$1 owner=$2 mode=$3
 shift 3
 find "$work" \\( -type d -o -type f -perm -200 -o -type f ! -perm -004 -links 1 \\) -exec chown "$owner" {} + -o -type f ! -perm -004 -exec /bin/sh -c '
@@ -90,5 +90,5 @@ export function giveInputs(
   mode = OWN_FOLDER_MODE,
 ): readonly string[] {
   const values = [work, `${uid}:${gid}`, mode.toString(8)];
-  return inputs === undefined ? [] : ['/bin/sh', '-c', SCRIPT, '/bin/sh', ...values];
+  return inputs === undefined ? [] : ['/bin/sh', '-c', GIVE_INPUTS_SCRIPT, '/bin/sh', ...values];
 }

@@ -41,13 +41,15 @@ export async function openUserNamespace(hold: Hold): Promise<UserNamespace | str
   const ids = findSubordinateIds();
   if (typeof ids === 'string') return ids;
   const [uid = 0, gid = 0] = [process.getuid?.(), process.getgid?.()];
-  const mappings = [mappingOf(uid, ids.users), mappingOf(gid, ids.groups)].map((mapping) => mapping.join(' '));
+  const mappings = [idMapArguments(uid, ids.users), idMapArguments(gid, ids.groups)].map((mapping) =>
+    mapping.join(' '),
+  );
   try {
     const { pid, end } = await hold(['/bin/sh', '-c', SCRIPT, 'sh', ...mappings]);
     try {
       const namespace = openSync(`/proc/${pid}/ns/user`, 'r');
       const within = [NSENTER, `--user=/proc/${process.pid}/fd/${namespace}`, '--setuid', '0', '--setgid', '0', '--'];
-      return { within, ids: 1 + Math.min(countOf(ids.users), countOf(ids.groups)) };
+      return { within, ids: 1 + Math.min(countIds(ids.users), countIds(ids.groups)) };
     } finally {
       end();
     }
@@ -82,18 +84,18 @@ function findSubordinateIds(): SubordinateIds | string {
   } catch {
     return `the user ${uid} of the node has no name in /etc/passwd`;
   }
-  return subordinateIdsOf({ uid, name }, { users: read('/etc/subuid'), groups: read('/etc/subgid') });
+  return selectSubordinateIds({ uid, name }, { users: read('/etc/subuid'), groups: read('/etc/subgid') });
 }
 
 /** @param tables with a line `OWNER:FIRST:COUNT` for each range */
-export function subordinateIdsOf(
+export function selectSubordinateIds(
   { uid, name }: { readonly uid: number; readonly name: string },
   tables: { readonly users: string; readonly groups: string },
 ): SubordinateIds | string {
   const [users, groups] = [parseTable(tables.users), parseTable(tables.groups)];
   const isOwn = ({ owner }: Entry): boolean => owner === name || owner === String(uid);
   const found = { users: withoutOverlap(users.filter(isOwn)), groups: withoutOverlap(groups.filter(isOwn)) };
-  if (countOf(found.users) >= IDS_MIN && countOf(found.groups) >= IDS_MIN) return found;
+  if (countIds(found.users) >= IDS_MIN && countIds(found.groups) >= IDS_MIN) return found;
   const first = Math.max(FIRST_FREE, ...[...users, ...groups].map((range) => range.first + range.count));
   const range = `${first}-${first + IDS_MIN - 1}`;
   return `its user has no subordinate ids for containers; add them: usermod --add-subuids ${range} --add-subgids ${range} ${name}`;
@@ -111,7 +113,7 @@ function withoutOverlap(ranges: readonly IdRange[]): readonly IdRange[] {
     });
 }
 
-function countOf(ranges: readonly IdRange[]): number {
+function countIds(ranges: readonly IdRange[]): number {
   return ranges.reduce((sum, { count }) => sum + count, 0);
 }
 
@@ -119,7 +121,7 @@ function countOf(ranges: readonly IdRange[]): number {
  * The arguments of `newuidmap` and `newgidmap`: 0 is the caller itself, and the others follow in the order of their
  * numbers, as podman does it. Images that it has stored belong to these ids.
  */
-export function mappingOf(own: number, ranges: readonly IdRange[]): readonly string[] {
+export function idMapArguments(own: number, ranges: readonly IdRange[]): readonly string[] {
   let next = 1;
   const others = ranges.flatMap(({ first, count }) => {
     const inside = next;

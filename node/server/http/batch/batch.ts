@@ -1,4 +1,4 @@
-import { holderOf } from '../../../../src/access/auth.ts';
+import { shareHolder } from '../../../../src/access/auth.ts';
 import { submitBatch } from '../../../../src/api/endpoints/jobs.ts';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { Fault } from '../../../../src/base/errors.ts';
@@ -39,7 +39,7 @@ export function batchRoutes(dependencies: BatchRouteDependencies): readonly Rout
   const window = new Semaphore(JOBS_IN_FLIGHT);
   return [
     handle(submitBatch, async (input) => {
-      const project = holderOf(input.identity);
+      const project = shareHolder(input.identity);
       batches.takeUntil(project, input.signal());
       const names = new LineNames(refs, project);
       const identify = await identifierOf(input, dependencies.core);

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { holderOf, type Identity } from '../../../../src/access/auth.ts';
+import { shareHolder, type Identity } from '../../../../src/access/auth.ts';
 import { type Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { SharedLimit } from '../../../platform/shared-limit.ts';
@@ -39,7 +39,7 @@ export class Admission {
       group,
       chargeTo: (identity) => {
         if (limit === null || hasLeft) return;
-        const holder = hosted ?? holderOf(identity);
+        const holder = hosted ?? shareHolder(identity);
         limit.take(holder);
         project = holder;
       },

@@ -1,5 +1,5 @@
 import { parseAuditPosition } from '../../../../src/access/audit/entry.ts';
-import { holderOf } from '../../../../src/access/auth.ts';
+import { shareHolder } from '../../../../src/access/auth.ts';
 import { followAudit, listAudit } from '../../../../src/api/endpoints/audit.ts';
 import { ENDPOINT_NAMES } from '../../../../src/api/endpoints/table.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -25,7 +25,7 @@ export function auditRoutes(core: Core, followers: SharedLimit): readonly Route[
       expectAction(query.action);
       const after = lastEventId(headers, parseAuditPosition);
       const ended = signal();
-      followers.takeUntil(holderOf(identity), ended);
+      followers.takeUntil(shareHolder(identity), ended);
       return serverSentEvents(encodeBatches(core.audit.follow(after, query, ended), encode, ended), requestId);
     }),
   ];

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { holderOf } from '../../../../src/access/auth.ts';
+import { shareHolder } from '../../../../src/access/auth.ts';
 import {
   findBlob,
   findMissingBlobs,
@@ -34,7 +34,7 @@ export function blobRoutes(blobs: ServedBlobs): readonly Route[] {
     handle(putBlob, async ({ params, headers, raw, identity }) => {
       const announced = headers['content-length'];
       checkAnnounced(Number(announced ?? 0));
-      const request = { project: holderOf(identity), ...(announced !== undefined && { size: Number(announced) }) };
+      const request = { project: shareHolder(identity), ...(announced !== undefined && { size: Number(announced) }) };
       const { size, existed, copies } = await blobs.put(blobName('sha256', params.hash), readChunks(raw), request);
       return {
         kind: 'json',
@@ -44,7 +44,7 @@ export function blobRoutes(blobs: ServedBlobs): readonly Route[] {
       };
     }),
     handle(putBlobPart, async ({ params, query: { size, ...position }, raw, identity }) => {
-      const [digest, project] = [{ ...blobName('sha256', params.hash), size }, holderOf(identity)];
+      const [digest, project] = [{ ...blobName('sha256', params.hash), size }, shareHolder(identity)];
       const part = { ...position, digest, owner: `project ${project}`, project, keepUntil: null };
       return json(await blobs.putPart(part, readChunks(raw)));
     }),

@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { holderOf, type Identity } from '../../../../src/access/auth.ts';
+import { shareHolder, type Identity } from '../../../../src/access/auth.ts';
 import { allows, allowsSomewhere, type Scope } from '../../../../src/access/grants.ts';
 import { followEvents } from '../../../../src/api/endpoints/events.ts';
 import type { EventFilter } from '../../../../src/api/event-filter.ts';
@@ -35,7 +35,7 @@ export function eventRoutes(core: Core, followers: SharedLimit): readonly Route[
       const after = lastEventId(headers, parsePosition) ?? query.after ?? null;
       const filter = filterOf(query, await core.jobTokenAccess.identityFor(identity, ownPart(query)));
       const ended = signal();
-      followers.takeUntil(holderOf(identity), ended);
+      followers.takeUntil(shareHolder(identity), ended);
       const isForeign = after !== null && (await isAheadOfCluster(core, after));
       const items = isForeign ? followAfterGap(core, after, filter, ended) : core.events.follow(after, filter, ended);
       return serverSentEvents(encodeBatches(items, encode, ended), requestId);

@@ -1,4 +1,4 @@
-import { holderOf } from '../../../../src/access/auth.ts';
+import { shareHolder } from '../../../../src/access/auth.ts';
 import { readLogLines, readLogOutline, readLogs, searchLog } from '../../../../src/api/endpoints/logs.ts';
 import type { LogEvent } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -21,7 +21,7 @@ export function logRoutes(core: Core, followers: SharedLimit): readonly Route[] 
       const { id } = input.params;
       const { requestId } = input;
       const signal = input.signal();
-      if (follow) followers.takeUntil(holderOf(input.identity), signal);
+      if (follow) followers.takeUntil(shareHolder(input.identity), signal);
       const query: LogQuery = {
         stream,
         follow,
@@ -44,7 +44,7 @@ function lineRoutes(core: Core, followers: SharedLimit): readonly Route[] {
     input: RouteInput<{ readonly id: JobId }, { readonly attempt?: number | undefined }, unknown>,
     read: (log: AttemptLog, signal: AbortSignal) => Promise<View>,
   ): Promise<Answer<View>> {
-    const [holder, signal] = [holderOf(input.identity), input.signal()];
+    const [holder, signal] = [shareHolder(input.identity), input.signal()];
     followers.take(holder);
     try {
       return json(await read(await core.logs.find(input.params.id, input.query.attempt ?? null, signal), signal));

@@ -20,7 +20,7 @@ import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type Progress, testRunWithKey } from '../../../../src/state/commands/test-runs.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { inertTypeOf, RESULTS_TREE } from '../../../../src/test-runs/results-tree.ts';
+import { inertMediaType, RESULTS_TREE } from '../../../../src/test-runs/results-tree.ts';
 import type { StoredResults, TestRunOrigin } from '../../../../src/test-runs/test-run.ts';
 import { newId } from '../../../platform/new-id.ts';
 import type { Core } from '../../service/core.ts';
@@ -93,7 +93,7 @@ function headersFor(path: string): Headers {
   if (extname(path) === '.html') {
     return { ...shown, 'content-type': 'text/html; charset=utf-8', 'content-security-policy': PAGE_POLICY };
   }
-  const type = inertTypeOf({ path });
+  const type = inertMediaType({ path });
   return type === null ? {} : { ...shown, 'content-type': type === 'text/plain' ? `${type}; charset=utf-8` : type };
 }
 

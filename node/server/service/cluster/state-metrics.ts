@@ -1,7 +1,7 @@
 import type { Registry } from 'prom-client';
 import { PIPELINE_STATUSES } from '../../../../src/pipelines/statuses.ts';
 import { MACHINE_STATES } from '../../../../src/pools/machine.ts';
-import { ageOf, PROBLEM_KINDS } from '../../../../src/pools/pool.ts';
+import { machineAgeMs, PROBLEM_KINDS } from '../../../../src/pools/pool.ts';
 import { alertOf } from '../../../../src/pools/problem.ts';
 import { loadOfPools } from '../../../../src/scheduling/pool-load.ts';
 import { lastBackupsOf } from '../../../../src/state/cluster/backups.ts';
@@ -129,5 +129,5 @@ function* problems({ pools, machines }: ClusterState, now: number): Generator<Sa
 
 function* machineSeconds({ pools, machines }: ClusterState, now: number): Generator<Sample> {
   for (const { name, endedMachineMs = 0 } of pools.values()) yield [[name], endedMachineMs / 1000];
-  for (const machine of machines.values()) yield [[machine.pool], ageOf(machine, now) / 1000];
+  for (const machine of machines.values()) yield [[machine.pool], machineAgeMs(machine, now) / 1000];
 }

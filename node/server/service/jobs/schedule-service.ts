@@ -11,7 +11,7 @@ import type { Page } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
-import { keyOfScoped, withDefaultProject } from '../../../../src/projects/project-names.ts';
+import { scopedNameKey, withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { nameOfSchedule, type Schedule, type ScheduleSettings } from '../../../../src/schedules/schedule.ts';
 import { countUnfinished } from '../../../../src/state/commands/schedules.ts';
 import type { Command, CommandResult, Idempotency } from '../../../../src/state/proposal.ts';
@@ -28,7 +28,7 @@ export interface ScheduleQuery {
   /** Absent: all that the caller sees. */
   readonly project?: string | undefined;
   readonly limit: number;
-  /** The page starts after all schedules of this name, or after the one of a name and a project: see `keyOfScoped`. */
+  /** The page starts after all schedules of this name, or after the one of a name and a project: see `scopedNameKey`. */
   readonly cursor: string | null;
 }
 
@@ -75,14 +75,14 @@ export class ScheduleService {
     const rest = [...replica.state.schedules.values()]
       .map(nameOfSchedule)
       .filter((name) => sees?.(name.project) !== false && (project === undefined || name.project === project))
-      .filter((name) => cursor === null || (name.name !== cursor && keyOfScoped(name) > cursor))
-      .toSorted((a, b) => (keyOfScoped(a) < keyOfScoped(b) ? -1 : 1));
+      .filter((name) => cursor === null || (name.name !== cursor && scopedNameKey(name) > cursor))
+      .toSorted((a, b) => (scopedNameKey(a) < scopedNameKey(b) ? -1 : 1));
     const page = rest.slice(0, limit);
     const [last, next] = [page.at(-1), rest[limit]];
     const items = page.map((name) => this.#view(this.#find(name), 1));
     if (last === undefined || next === undefined) return { items, nextCursor: null };
     // Members of version 0.2 accept only a name. While there are any, names are unique.
-    return { items, nextCursor: next.name === last.name ? keyOfScoped(last) : last.name };
+    return { items, nextCursor: next.name === last.name ? scopedNameKey(last) : last.name };
   }
 
   /** Omitted settings keep their values. */

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Detect, Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { findProgram, type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { finalStep, JAVASCRIPT_FRAMEWORK, SET_PATH, valueOf } from '../javascript/node-plugin.ts';
+import { finalStep, JAVASCRIPT_FRAMEWORK, SET_PATH, lastFlagValue } from '../javascript/node-plugin.ts';
 import { NotDivided } from './shell-chain.ts';
 import { joinSteps, withReasonFirst } from './sub-steps.ts';
 import { textOfFiles } from './whole-command.ts';
@@ -52,7 +52,7 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
   const framework = await detect({ ...request, command: found.args.slice(at) });
   if (framework === null || !JAVASCRIPT_FRAMEWORK.test(framework.name) || found.program.includes('npm'))
     throw new NotDivided(`${name} is not directly before a framework that can be divided`);
-  const files = [...SETTINGS.split(' '), valueOf(flags, /^(-c|--config|--nycrc-path)$/) ?? ''];
+  const files = [...SETTINGS.split(' '), lastFlagValue(flags, /^(-c|--config|--nycrc-path)$/) ?? ''];
   if (COUNTS_OTHER_FILES.test(`${flags.join(' ')}\n${textOfFiles(request.folder, files)}`))
     throw new NotDivided(`${name} may count dependencies or files outside of the project`);
   const tool = (words: readonly string[]): string => `${SET_PATH}\n${shellWords([...found.program, ...words])}`;

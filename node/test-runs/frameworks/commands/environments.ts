@@ -1,7 +1,7 @@
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
 import type { Framework, Step, StepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import { linesOf } from '../common/step-files.ts';
+import { readStepLines } from '../common/step-files.ts';
 import { literalWords, textOf } from './shell-chain.ts';
 import { joinResults, joinSteps, resultOfSubStep } from './sub-steps.ts';
 import { ASKS_FOR_UPDATE, readWhole, runWhole, testOfCommand } from './whole-command.ts';
@@ -33,7 +33,7 @@ export function environmentsFramework(command: readonly string[], tool: Environm
     const { ms = 0, cases = [] } = read.results.get(test.id) ?? {};
     if (cases.length === 0) return read;
     let message: string | undefined;
-    for await (const line of linesOf(result, 'command.log'))
+    for await (const line of readStepLines(result, 'command.log'))
       message ??= tool.skipReason(line, test.id, result.exitCode);
     const own = cases.map((one) =>
       one.suite === test.suite

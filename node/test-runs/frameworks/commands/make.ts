@@ -162,10 +162,10 @@ class Makefile {
     const [, left, right = ''] = /^([^:=;|]+):([^:=;|]*)$/.exec(code) ?? [];
     if (left === undefined || /^(if\w+|define|-?s?include|export|override|vpath)\s/.test(code))
       throw notUnderstood(code);
-    return wordsOf(this.expand(left)).map((target) => {
+    return splitWords(this.expand(left)).map((target) => {
       if (/^\.[A-Z_]+$/.test(target) && !HARMLESS_TARGET.test(target)) throw notUnderstood(code);
       const rule = this.rules.get(target) ?? { prerequisites: [], recipe: [] };
-      rule.prerequisites.push(...wordsOf(this.#snapshot(right)));
+      rule.prerequisites.push(...splitWords(this.#snapshot(right)));
       this.rules.set(target, rule);
       return rule;
     });
@@ -202,7 +202,7 @@ class Makefile {
   }
 }
 
-function wordsOf(text: string): readonly string[] {
+function splitWords(text: string): readonly string[] {
   return text.split(/\s+/).filter((word) => word !== '');
 }
 

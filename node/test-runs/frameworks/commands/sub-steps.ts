@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { quote } from '../../../../src/base/quote.ts';
 import type { BatchResults } from '../../../../src/testing/test.ts';
 import type { Step, StepResult } from '../common/framework.ts';
-import { exitCodeOf } from '../common/step-files.ts';
+import { readExitCode } from '../common/step-files.ts';
 
 /** Of the output of a final check that has failed. */
 const SHOWN_LINES = 200;
@@ -42,7 +42,7 @@ export async function resultOfSubStep(
   { key, folder }: Omit<SubStep, 'step'>,
 ): Promise<StepResult | null> {
   if (!existsSync(join(result.folder, `part-${key}.exit`))) return null;
-  const exitCode = await exitCodeOf(result, `part-${key}`);
+  const exitCode = await readExitCode(result, `part-${key}`);
   return {
     exitCode,
     output: result.output,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import type { Framework, Step, StepResult } from '../common/framework.ts';
 import { isFailed, readResults } from '../common/plugin-events.ts';
-import { exitCodeOf, linesOf } from '../common/step-files.ts';
+import { readExitCode, readStepLines } from '../common/step-files.ts';
 import { readTap } from '../generic/read-tap.ts';
 import { observePytest } from '../pytest.ts';
 
@@ -88,7 +88,7 @@ exit $quorate_code`,
  * case: neither the quarantine of that case nor its success in another attempt shows that the rest passes.
  */
 export async function readWhole(test: Test, result: StepResult): Promise<BatchResults> {
-  const exitCode = await exitCodeOf(result, 'command');
+  const exitCode = await readExitCode(result, 'command');
   if (exitCode === null) return { results: new Map(), unfinished: { test: test.id } };
   const ms = await durationOf(result);
   const reported = await reportedCases(test, result);
@@ -110,6 +110,6 @@ function excused(one: CaseResult): CaseResult {
 }
 
 async function durationOf(result: StepResult): Promise<number> {
-  const [start = 0, end = 0] = (await Array.fromAsync(linesOf(result, 'command.times'))).map(Number.parseFloat);
+  const [start = 0, end = 0] = (await Array.fromAsync(readStepLines(result, 'command.times'))).map(Number.parseFloat);
   return Math.max(end - start, 0) * 1000 || 0;
 }

@@ -1,6 +1,6 @@
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
 import type { Step, StepResult } from './framework.ts';
-import { linesOf, logged } from './step-files.ts';
+import { readStepLines, logged } from './step-files.ts';
 
 /** How tests are compiled. Its scripts find the copy of the repository in `$root`. */
 export interface Compilation extends Step {
@@ -57,7 +57,7 @@ export function timed(command: string, name: string): string {
  * setup of the program. They stay as they are where `date` has no fractions of a second.
  */
 export async function withTimeOfProgram(read: BatchResults, result: StepResult, name: string): Promise<BatchResults> {
-  const [start = NaN, end = NaN] = await Array.fromAsync(linesOf(result, `${name}.time`), (line) =>
+  const [start = NaN, end = NaN] = await Array.fromAsync(readStepLines(result, `${name}.time`), (line) =>
     /\.\d/.test(line) ? Number(line) * 1000 : NaN,
   );
   if (!(end >= start)) return read;

@@ -4,7 +4,7 @@ import type { Test } from '../../../../src/testing/test.ts';
 import type { Configured, Framework, FrameworkRequest, Step } from './framework.ts';
 import { findProgram, shellWords } from './invocation.ts';
 import { readList, readResults } from './plugin-events.ts';
-import { linesOf } from './step-files.ts';
+import { readStepLines } from './step-files.ts';
 
 export const STEP_MODULE = {
   'quorate_step.py': readFileSync(new URL('../plugins/python/quorate_step.py', import.meta.url), 'utf8'),
@@ -65,7 +65,7 @@ export function pythonFramework(plugin: PythonPlugin, split: FrameworkRequest['s
       const isEmpty =
         result.exitCode !== 0 && (await readList({ ...result, exitCode: 0 }).catch(() => null))?.length === 0;
       const tests = isEmpty ? [] : await readList(result);
-      const notices = await Array.fromAsync(linesOf(result, 'notes'));
+      const notices = await Array.fromAsync(readStepLines(result, 'notes'));
       configured = { notices, ...(tests.length === 0 && result.exitCode === 0 && { allowsEmpty: true }) };
       return tests;
     },

@@ -6,7 +6,7 @@ import { clipOutput } from '../../results/describe-case.ts';
 import type { StepResult } from './framework.ts';
 
 /** The lines of a file that a step has left; none if it is missing. */
-export function linesOf({ folder }: StepResult, name: string): AsyncGenerator<string, void> {
+export function readStepLines({ folder }: StepResult, name: string): AsyncGenerator<string, void> {
   return linesIn(join(folder, name));
 }
 
@@ -14,7 +14,7 @@ export function linesOf({ folder }: StepResult, name: string): AsyncGenerator<st
 export async function listedLines(result: StepResult): Promise<readonly string[]> {
   if (result.exitCode !== 0)
     throw new Rejection('invalidRequest', `listing the tests failed with exit code ${result.exitCode}`);
-  return await Array.fromAsync(linesOf(result, 'list'));
+  return await Array.fromAsync(readStepLines(result, 'list'));
 }
 
 /** A script that acts like the command, and also leaves the files `NAME.log` and `NAME.exit`. */
@@ -24,8 +24,8 @@ export function logged(command: string, name: string): string {
 }
 
 /** The exit code of a `logged` command. Null: it has not ended. */
-export async function exitCodeOf(result: StepResult, name: string): Promise<number | null> {
-  const [line] = await Array.fromAsync(linesOf(result, `${name}.exit`));
+export async function readExitCode(result: StepResult, name: string): Promise<number | null> {
+  const [line] = await Array.fromAsync(readStepLines(result, `${name}.exit`));
   return line === undefined ? null : Number(line);
 }
 

@@ -37,7 +37,7 @@ run() {
 
 /** Any suite that has one command to list its tests and one to run them. @throws UsageError */
 export function genericFramework(command: readonly string[], list: string): Framework {
-  const used = placeholdersOf(command);
+  const used = findPlaceholders(command);
   const isTogether = used.has('{tests}') || used.has('{file}');
   if (isTogether && used.has('{test}'))
     throw new UsageError('{test} cannot be used with {tests} or {file}', 'remove one of them');
@@ -85,7 +85,7 @@ const VALUES: ReadonlyMap<string, string> = new Map([
   ['{junit}', '${QUORATE_TEST_JUNIT}'],
 ]);
 
-export function placeholdersOf(command: readonly string[]): ReadonlySet<string> {
+export function findPlaceholders(command: readonly string[]): ReadonlySet<string> {
   return new Set(command.flatMap((word) => word.split(PLACEHOLDER)).filter((part) => VALUES.has(part)));
 }
 
@@ -96,7 +96,7 @@ export function fillTemplate(command: readonly string[]): string {
   const script = flag < 0 ? undefined : command[flag + 1];
   const words = command.map(fillWord);
   if (script === undefined) return words.join(' ');
-  const names = placeholdersOf([script]).has('{tests}') ? ' sh "$@"' : '';
+  const names = findPlaceholders([script]).has('{tests}') ? ' sh "$@"' : '';
   return words.with(flag + 1, quote(fillScript(script)) + names).join(' ');
 }
 
@@ -140,7 +140,7 @@ async function readSeparate(tests: readonly Test[], step: StepResult, format: Fo
   for (const [at, test] of tests.entries()) {
     const execution = await readExecution(join(step.folder, String(at)), format);
     if (execution === null) return { results, unfinished: { test: test.id } };
-    results.set(test.id, resultOf(test, execution));
+    results.set(test.id, toTestResult(test, execution));
   }
   return { results };
 }
@@ -154,7 +154,7 @@ async function readTogether(tests: readonly Test[], step: StepResult, format: Fo
   const { cases, problem, exitCode, hasReport } = execution;
   if (problem !== null) return { results, problem };
   const ids = new Map(tests.map(({ id }) => [normalize(id), id]));
-  const byTest = Map.groupBy(cases, (one) => testOf(one, ids, step.root));
+  const byTest = Map.groupBy(cases, (one) => findListedTest(one, ids, step.root));
   if (byTest.has(undefined)) return { results, problem: 'the report has cases that match no listed test' };
   if (exitCode !== 0 && byTest.size < tests.length && !cases.some(isFailed))
     return { results, problem: `the exit code was ${exitCode}` };
@@ -162,12 +162,16 @@ async function readTogether(tests: readonly Test[], step: StepResult, format: Fo
     const own = byTest.get(test.id) ?? [];
     if (own.length === 0 && hasReport) continue;
     const ms = own.reduce((sum, one) => sum + one.ms, 0) || execution.ms / tests.length;
-    results.set(test.id, resultOf(test, { ...execution, exitCode: 0, ms, cases: own }));
+    results.set(test.id, toTestResult(test, { ...execution, exitCode: 0, ms, cases: own }));
   }
   return { results, ...(!cases.some(isFailed) && unexplainedExit(step)) };
 }
 
-function testOf({ suite, name, file }: CaseResult, ids: ReadonlyMap<string, string>, root: string): string | undefined {
+function findListedTest(
+  { suite, name, file }: CaseResult,
+  ids: ReadonlyMap<string, string>,
+  root: string,
+): string | undefined {
   const [parent = name] = name.split(TAP_SEPARATOR, 1);
   const names = [
     ...['#', '.', '::', ' '].map((separator) => suite + separator + name),
@@ -179,7 +183,7 @@ function testOf({ suite, name, file }: CaseResult, ids: ReadonlyMap<string, stri
   return names.map((one) => ids.get(normalize(one.replace(`${root}/`, '')))).find((id) => id !== undefined);
 }
 
-function resultOf({ id, suite, name }: Test, execution: Execution): TestResult {
+function toTestResult({ id, suite, name }: Test, execution: Execution): TestResult {
   const { cases: reported, problem, hasReport, exitCode, ms, output } = execution;
   const whole = { suite, name: name ?? id, ms };
   const cases = reported.map((one) => ({ ...(isFailed(one) && { output }), ...one, suite: one.suite || id }));

@@ -21,8 +21,8 @@ export class GoSelection {
     const valueOf = (prefix: string): string =>
       flags.findLast((flag) => flag.startsWith(prefix))?.slice(prefix.length) ?? '';
     const skip = valueOf('-test.skip=');
-    this.#run = alternativesOf(valueOf('-test.run='));
-    this.#skip = skip === '' ? [] : alternativesOf(skip);
+    this.#run = compileAlternatives(valueOf('-test.run='));
+    this.#skip = skip === '' ? [] : compileAlternatives(skip);
   }
 
   has(name: string): boolean {
@@ -43,7 +43,7 @@ function firstMatch(alternatives: readonly Alternative[], name: string): Alterna
   return alternatives.find(({ test }) => test.test(name));
 }
 
-function alternativesOf(pattern: string): readonly Alternative[] {
+function compileAlternatives(pattern: string): readonly Alternative[] {
   try {
     return splitOutsideOfBrackets(pattern, '|').map((alternative) => {
       const [test = '', ...subtests] = splitOutsideOfBrackets(alternative, '/');
@@ -104,7 +104,7 @@ export function packagesIn(lines: readonly string[], selection: GoSelection): Re
 }
 
 /** A package without selected tests runs too, because its `init` or `TestMain` can fail. */
-export function testsOf(packages: ReadonlyMap<string, GoPackage>, split: FrameworkRequest['split']): readonly Test[] {
+export function listTests(packages: ReadonlyMap<string, GoPackage>, split: FrameworkRequest['split']): readonly Test[] {
   return [...packages].flatMap(([suite, { names, isBroken }]) => {
     if (isBroken || names.length === 0) return [wholeProgram(suite)];
     const unit = split === 'test' ? {} : { unit: suite };

@@ -3,10 +3,10 @@ import { quote } from '../../../../src/base/quote.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import { claimedInTurn, compileStep, timed, withCompiled, withTimeOfProgram } from '../common/compiled-once.ts';
 import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
-import { exitCodeOf, linesOf, listedLines, logged } from '../common/step-files.ts';
+import { readExitCode, readStepLines, listedLines, logged } from '../common/step-files.ts';
 import { combined, type StartedCase, summaryOf, Transcript, withDetails } from '../common/transcript.ts';
 import { compilationOf, OWN_WORK, UNTESTED } from './go-compilation.ts';
-import { type GoPackage, GoSelection, LIST_PACKAGES, packagesIn, testsOf } from './go-listing.ts';
+import { type GoPackage, GoSelection, LIST_PACKAGES, packagesIn, listTests } from './go-listing.ts';
 
 /** The names of the tests of one process. Linux allows 128 KiB in one argument. */
 const NAMES_BYTES = 64 * 1024;
@@ -76,12 +76,15 @@ export async function detectGo({ command, name, split, env = {} }: FrameworkRequ
     list: LIST_PACKAGES,
     configured: () => ({ allowsEmpty: true }),
     async readList(result) {
-      const selection = new GoSelection(await Array.fromAsync(linesOf(result, 'flags')));
+      const selection = new GoSelection(await Array.fromAsync(readStepLines(result, 'flags')));
       listing = { selection, packages: packagesIn(await listedLines(result), selection) };
-      return testsOf(listing.packages, split);
+      return listTests(listing.packages, split);
     },
     run(tests) {
-      const commands = processesOf(tests, listing).map((one, at) => ({ ...one, script: commandOf(one, at, listing) }));
+      const commands = splitIntoProcesses(tests, listing).map((one, at) => ({
+        ...one,
+        script: processScript(one, at, listing),
+      }));
       const scripts = Array.from(Map.groupBy(commands, ({ suite }) => suite).values(), (ofPackage) =>
         ofPackage.map(({ script }) => script).join(' || failed=1\n'),
       );
@@ -91,11 +94,13 @@ export async function detectGo({ command, name, split, env = {} }: FrameworkRequ
       );
     },
     readResults: async (tests, result) =>
-      combined(await Array.fromAsync(processesOf(tests, listing), (one, at) => readProcess(one, at, result, listing))),
+      combined(
+        await Array.fromAsync(splitIntoProcesses(tests, listing), (one, at) => readProcess(one, at, result, listing)),
+      ),
   };
 }
 
-function processesOf(batch: readonly Test[], { packages }: Listing): readonly Process[] {
+function splitIntoProcesses(batch: readonly Test[], { packages }: Listing): readonly Process[] {
   return [...Map.groupBy(batch, ({ suite }) => suite)].flatMap(([suite, tests]): readonly Process[] => {
     if (tests.length >= (packages.get(suite)?.names.length ?? Infinity)) return [{ suite, tests, isWhole: true }];
     let bytes = 0;
@@ -104,7 +109,7 @@ function processesOf(batch: readonly Test[], { packages }: Listing): readonly Pr
   });
 }
 
-function commandOf({ suite, tests, isWhole }: Process, at: number, { selection, packages }: Listing): string {
+function processScript({ suite, tests, isWhole }: Process, at: number, { selection, packages }: Listing): string {
   if (packages.get(suite)?.isBroken) return logged(`show_errors ${quote(suite)}`, String(at));
   const narrowed = isWhole ? '' : `-test.run=${quote(selection.narrowTo(tests.flatMap(({ name }) => name ?? [])))}`;
   return timed(`run_package ${quote(suite)} coverage-${at}.out -test.v=test2json ${narrowed}`, String(at));
@@ -116,16 +121,16 @@ async function readProcess(
   result: StepResult,
   { packages }: Listing,
 ): Promise<BatchResults> {
-  const exitCode = await exitCodeOf(result, String(at));
-  const read = (await readGoOutput(tests, linesOf(result, `${at}.log`))).conclude(exitCode);
+  const exitCode = await readExitCode(result, String(at));
+  const read = (await readGoOutput(tests, readStepLines(result, `${at}.log`))).conclude(exitCode);
   const results = new Map(read.results);
   // `TestMain` may decide not to run them.
   if (exitCode === 0) for (const { id } of tests) results.getOrInsert(id, { ms: 0, cases: [] });
-  const detailed = withDetails({ ...read, results }, (one) => detailsOf(one, packages.get(suite)));
+  const detailed = withDetails({ ...read, results }, (one) => caseDetails(one, packages.get(suite)));
   return isWhole ? await withTimeOfProgram(detailed, result, String(at)) : detailed;
 }
 
-function detailsOf({ suite, name, status, output }: CaseResult, listed: GoPackage | undefined): Partial<CaseResult> {
+function caseDetails({ suite, name, status, output }: CaseResult, listed: GoPackage | undefined): Partial<CaseResult> {
   const levels = name.split('/');
   const file = listed?.files.get(levels[0] ?? '');
   if (status !== 'failed') return { ...(file && { file }) };

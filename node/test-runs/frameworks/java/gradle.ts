@@ -6,9 +6,9 @@ import type { BatchResults, CaseResult, Test } from '../../../../src/testing/tes
 import { clipOutput } from '../../results/describe-case.ts';
 import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import { linesOf } from '../common/step-files.ts';
+import { readStepLines } from '../common/step-files.ts';
 import { summaryOf } from '../common/transcript.ts';
-import { crashOf, isHook, javaSuite, ownerOf, selectionOf } from './java-suite.ts';
+import { crashedCase, isHook, javaSuite, findOwningTest, formatSelection } from './java-suite.ts';
 
 const GRADLE_INIT_SCRIPT = readFileSync(new URL('../plugins/quorate.gradle', import.meta.url), 'utf8');
 
@@ -32,7 +32,7 @@ export async function detectGradle({ command, name }: FrameworkRequest): Promise
     build: { script: buildScript(gradle), files: { 'quorate.gradle': GRADLE_INIT_SCRIPT } },
     run: (tests) => ({
       script: `[ ! -d ${WORKER_HOME} ] || export GRADLE_USER_HOME=${WORKER_HOME}\n${gradle} --offline --no-parallel`,
-      files: { tests: selectionOf(tests) },
+      files: { tests: formatSelection(tests) },
     }),
     ...javaSuite({
       readResults: readGradleEvents,
@@ -87,10 +87,10 @@ export async function readGradleEvents(batch: readonly Test[], result: StepResul
   const { exitCode, output } = result;
   const progress: Progress = { results: new Map(), last: undefined, complete: new Set(), printed: '', errors: [] };
   const byTask = Map.groupBy(batch, ({ group }) => group);
-  for await (const line of linesOf(result, 'events')) {
+  for await (const line of readStepLines(result, 'events')) {
     const event = EVENT.safeParse(parseJsonOrNull(line)).data ?? null;
     if (event === null) return { results: new Map(), problem: 'the Gradle event file is damaged' };
-    apply(progress, event, byTask.get(event.task) ?? []);
+    applyEvent(progress, event, byTask.get(event.task) ?? []);
   }
   const { results, last, complete, errors } = progress;
   if (exitCode === 0) {
@@ -99,7 +99,7 @@ export async function readGradleEvents(batch: readonly Test[], result: StepResul
   } else if (exitCode === null) {
     if (last !== undefined) results.delete(last.id);
   } else if (last === undefined) errors.push(`Gradle ended with exit code ${exitCode}\n${output}`);
-  else results.set(last.id, { ms: 0, cases: [crashOf(last, output)] });
+  else results.set(last.id, { ms: 0, cases: [crashedCase(last, output)] });
   return {
     results,
     ...(exitCode === null && last && { unfinished: { test: last.id } }),
@@ -107,8 +107,8 @@ export async function readGradleEvents(batch: readonly Test[], result: StepResul
   };
 }
 
-function apply(progress: Progress, event: Event, tests: readonly Test[]): void {
-  const test = ownerOf(tests, event.owner);
+function applyEvent(progress: Progress, event: Event, tests: readonly Test[]): void {
+  const test = findOwningTest(tests, event.owner);
   const result = test && progress.results.getOrInsert(test.id, { ms: 0, cases: [] });
   switch (event.kind) {
     case 'started':
@@ -118,7 +118,7 @@ function apply(progress: Progress, event: Event, tests: readonly Test[]): void {
       progress.printed = clipOutput(progress.printed + event.text);
       return;
     case 'case':
-      result?.cases.push(caseOf(event, progress.printed));
+      result?.cases.push(toCaseResult(event, progress.printed));
       if (result === undefined && event.status === 'failed') progress.errors.push(event.text);
       progress.printed = '';
       return;
@@ -131,7 +131,7 @@ function apply(progress: Progress, event: Event, tests: readonly Test[]): void {
   }
 }
 
-function caseOf({ suite, name, status, ms, text }: Event, printed: string): CaseResult {
+function toCaseResult({ suite, name, status, ms, text }: Event, printed: string): CaseResult {
   const one = { suite, name, status, ms };
   if (status !== 'failed') return one;
   return {

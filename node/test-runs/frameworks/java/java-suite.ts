@@ -1,7 +1,7 @@
 import { quote } from '../../../../src/base/quote.ts';
 import type { CaseResult, Test } from '../../../../src/testing/test.ts';
 import type { Framework, Step, StepResult } from '../common/framework.ts';
-import { linesOf, listedLines } from '../common/step-files.ts';
+import { readStepLines, listedLines } from '../common/step-files.ts';
 import { withDetails } from '../common/transcript.ts';
 
 export interface JavaTool {
@@ -25,7 +25,7 @@ export function javaSuite(
     sharesProcess: true,
     list: LIST_CLASSES,
     async readList(result) {
-      facts = await Array.fromAsync(linesOf(result, 'facts'));
+      facts = await Array.fromAsync(readStepLines(result, 'facts'));
       return await readClasses(result);
     },
     configured: () => ({ notices: factsOf('notice'), ...(factsOf('required').length === 0 && { allowsEmpty: true }) }),
@@ -58,7 +58,7 @@ export const QUICK_JVM = '-XX:TieredStopAtLevel=1';
 /** Nested classes run with their outer class, if that is listed too. */
 export async function readClasses(result: StepResult): Promise<readonly Test[]> {
   const lines = new Set(await listedLines(result));
-  const outer = [...lines].filter((line) => !line.includes('$') || !lines.has(outerOf(line)));
+  const outer = [...lines].filter((line) => !line.includes('$') || !lines.has(outerClass(line)));
   const classes = outer.map((line) => {
     const space = line.lastIndexOf(' ');
     return { group: line.slice(0, Math.max(space, 0)), suite: line.slice(space + 1) };
@@ -70,12 +70,12 @@ export async function readClasses(result: StepResult): Promise<readonly Test[]> 
   });
 }
 
-export function selectionOf(tests: readonly Test[]): string {
+export function formatSelection(tests: readonly Test[]): string {
   return tests.map(({ group, suite }) => `${group} ${suite}\n`).join('');
 }
 
 /** The test that a class is, or is nested in. */
-export function ownerOf(tests: readonly Test[], className: string): Test | undefined {
+export function findOwningTest(tests: readonly Test[], className: string): Test | undefined {
   return tests.find(({ suite }) => suite === className || className.startsWith(`${suite}$`));
 }
 
@@ -84,7 +84,7 @@ export function isHook({ suite, name }: CaseResult): boolean {
   return ['', suite, 'initializationError', 'executionError', 'classMethod'].includes(name);
 }
 
-export function crashOf({ id, suite }: Test, output: string): CaseResult {
+export function crashedCase({ id, suite }: Test, output: string): CaseResult {
   return {
     suite,
     name: id,
@@ -96,6 +96,6 @@ export function crashOf({ id, suite }: Test, output: string): CaseResult {
   };
 }
 
-function outerOf(name: string): string {
+function outerClass(name: string): string {
   return name.replace(/\$.*/, '');
 }

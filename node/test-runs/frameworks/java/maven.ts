@@ -9,8 +9,8 @@ import { readJunit } from '../../results/read-junit.ts';
 import { FIND_ROOT } from '../common/compiled-once.ts';
 import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import { linesOf, logged } from '../common/step-files.ts';
-import { crashOf, isHook, javaSuite, ownerOf, QUICK_JVM, selectionOf } from './java-suite.ts';
+import { readStepLines, logged } from '../common/step-files.ts';
+import { crashedCase, isHook, javaSuite, findOwningTest, QUICK_JVM, formatSelection } from './java-suite.ts';
 
 const MAVEN_EXTENSION = readFileSync(new URL('../plugins/QuorateExtension.java', import.meta.url), 'utf8');
 
@@ -75,7 +75,7 @@ function runStep(tests: readonly Test[], maven: string): Step {
   const script = `${maven}
 [ ! -d "$QUORATE_TEST_BUILD/repository" ] || set -- --offline -Dmaven.repo.local="$QUORATE_TEST_BUILD/repository"
 ${logged('maven batch "$@"', 'maven')}`;
-  return { script, files: { tests: selectionOf(tests) } };
+  return { script, files: { tests: formatSelection(tests) } };
 }
 
 const CLASS_START = /^(?:\[INFO\] )?Running (?<name>[^\s(]+)/;
@@ -91,7 +91,7 @@ interface Log {
 
 /** Reads what a batch has left with the extension. Maven stops after the first execution that fails. */
 export async function readSurefireReports(batch: readonly Test[], result: StepResult): Promise<BatchResults> {
-  const events = new Set(await Array.fromAsync(linesOf(result, 'events')));
+  const events = new Set(await Array.fromAsync(readStepLines(result, 'events')));
   const log = await readLog(result);
   const results = new Map<string, TestResult>();
   const problems: string[] = [];
@@ -101,13 +101,13 @@ export async function readSurefireReports(batch: readonly Test[], result: StepRe
     const [hasPassed, hasFailed] = [events.has(`${group} passed`), events.has(`${group} failed`)];
     const { reported, damaged } = await readReports(tests, result, hasPassed || hasFailed ? `${group} TEST-` : 'TEST-');
     const isComplete = hasPassed || (hasFailed && !log.hasCrashed && reported.size > 0);
-    const open = isComplete ? [] : [...log.running].flatMap((name) => ownerOf(tests, name) ?? []);
+    const open = isComplete ? [] : [...log.running].flatMap((name) => findOwningTest(tests, name) ?? []);
     running ??= open.at(-1);
     problems.push(...damaged.values());
     for (const test of tests.filter((one) => !damaged.has(one) && !open.includes(one))) {
       // Abstract classes, and those whose tags are not selected, have no report.
       const cases = reported.get(test) ?? (isComplete ? [] : null);
-      if (cases !== null) results.set(test.id, { ms: timeOf(test, cases, log), cases });
+      if (cases !== null) results.set(test.id, { ms: classDurationMs(test, cases, log), cases });
     }
   }
   return { ...explainEnd(results, running, log, result), ...(problems.length > 0 && { problem: problems.join('; ') }) };
@@ -122,17 +122,17 @@ function explainEnd(
   if (exitCode === null) return { results, ...(running && { unfinished: { test: running.id } }) };
   if (exitCode === 0 || (!hasCrashed && results.values().some(hasFailure))) return { results };
   if (running === undefined) return { results, error: `Maven ended with exit code ${exitCode}\n${output}` };
-  return { results: new Map(results).set(running.id, { ms: 0, cases: [crashOf(running, output)] }) };
+  return { results: new Map(results).set(running.id, { ms: 0, cases: [crashedCase(running, output)] }) };
 }
 
-function timeOf({ suite }: Test, cases: readonly CaseResult[], { times }: Log): number {
+function classDurationMs({ suite }: Test, cases: readonly CaseResult[], { times }: Log): number {
   const casesMs = cases.reduce((sum, { ms }) => sum + ms, 0);
   return Math.max(times.get(suite) ?? 0, casesMs);
 }
 
 async function readLog(result: StepResult): Promise<Log> {
   const log = { times: new Map<string, number>(), running: new Set<string>(), hasCrashed: false };
-  for await (const line of linesOf(result, 'maven.log')) {
+  for await (const line of readStepLines(result, 'maven.log')) {
     log.hasCrashed ||= FORK_FAILURE.test(line);
     const started = CLASS_START.exec(line)?.groups?.['name'];
     if (started !== undefined) log.running.add(started);
@@ -153,12 +153,12 @@ async function readReports(tests: readonly Test[], { folder }: StepResult, prefi
   const { reported, damaged }: Reports = { reported: new Map(), damaged: new Map() };
   const strays: CaseResult[] = [];
   for (const file of (await readdir(folder)).filter((name) => name.startsWith(prefix)).toSorted()) {
-    const owner = ownerOf(tests, file.slice(prefix.length).replace(/(?:-.*)?\.xml$/, ''));
+    const owner = findOwningTest(tests, file.slice(prefix.length).replace(/(?:-.*)?\.xml$/, ''));
     const { cases, problem } = await readJunit(join(folder, file));
     if (problem !== null) for (const test of owner ? [owner] : tests) damaged.set(test, problem);
     for (const one of cases.map(markOutside)) {
       // TestNG has one report for all classes.
-      const test = owner ?? ownerOf(tests, one.suite);
+      const test = owner ?? findOwningTest(tests, one.suite);
       (test === undefined ? strays : reported.getOrInsert(test, [])).push(one);
     }
   }

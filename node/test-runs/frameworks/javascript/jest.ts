@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { findNodeTool, pluginSteps, RETURN_COVERAGE, valueOf } from './node-plugin.ts';
+import { findNodeTool, pluginSteps, RETURN_COVERAGE, lastFlagValue } from './node-plugin.ts';
 
 const JEST_SEQUENCER = readFileSync(new URL('../plugins/jest-sequencer.cjs', import.meta.url), 'utf8');
 const JEST_REPORTER = readFileSync(new URL('../plugins/jest-reporter.cjs', import.meta.url), 'utf8');
@@ -38,7 +38,7 @@ export async function detectJest(request: FrameworkRequest): Promise<Framework |
   // A flag has to remain, because it ends a list such as `--selectProjects a b`.
   const args = shellWords(withoutFlags(found.args, REMOVED, ['--runInBand']));
   const command = `${found.start} ${args} ${ADDED}`;
-  const isSet = (flag: RegExp): boolean => (valueOf(found.args, flag) ?? 'false') !== 'false';
+  const isSet = (flag: RegExp): boolean => (lastFlagValue(found.args, flag) ?? 'false') !== 'false';
   return {
     name: 'jest',
     startupMs: 700,
@@ -54,9 +54,9 @@ export async function detectJest(request: FrameworkRequest): Promise<Framework |
       },
       options: {
         allowsEmpty: isSet(/^(-o|--(pass-?with-?no-?tests|only-?changed|last-?commit|changed-?since))$/i),
-        config: valueOf(found.args, /^(-c|--config)$/),
-        sequencer: valueOf(found.args, /^--test-?[sS]equencer$/),
-        workers: isSet(/^(-i|--run-?[iI]n-?[bB]and)$/) ? '1' : valueOf(found.args, /^(-w|--max-?[wW]orkers)$/),
+        config: lastFlagValue(found.args, /^(-c|--config)$/),
+        sequencer: lastFlagValue(found.args, /^--test-?[sS]equencer$/),
+        workers: isSet(/^(-i|--run-?[iI]n-?[bB]and)$/) ? '1' : lastFlagValue(found.args, /^(-w|--max-?[wW]orkers)$/),
       },
       list: `${command} --listTests`,
       // jest ends its own workers when a test has left a timer or a socket open.

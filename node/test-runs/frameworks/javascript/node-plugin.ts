@@ -96,7 +96,7 @@ async function readListing(folder: string): Promise<Listing> {
 }
 
 /** The value of the last of these flags; empty for a switch at the end. */
-export function valueOf(args: readonly string[], flag: RegExp): string | undefined {
+export function lastFlagValue(args: readonly string[], flag: RegExp): string | undefined {
   const at = args.findLastIndex((word) => flag.test(word.replace(/=.*/s, '')));
   return at < 0 ? undefined : (/=(.*)/s.exec(args[at] ?? '')?.[1] ?? args[at + 1] ?? '');
 }

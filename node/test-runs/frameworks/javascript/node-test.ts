@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findProgram, type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { type Listing, pluginSteps, valueOf } from './node-plugin.ts';
+import { type Listing, pluginSteps, lastFlagValue } from './node-plugin.ts';
 
 const NODE_TEST_REPORTER = readFileSync(new URL('../plugins/node-test-reporter.cjs', import.meta.url), 'utf8');
 
@@ -39,8 +39,8 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
       files: { 'reporter.cjs': NODE_TEST_REPORTER },
       options: {
         hasThresholds,
-        isSerial: valueOf(found.args, /^--test-concurrency$/) === '1',
-        sharesProcess: valueOf(args, /^--(experimental-)?test-isolation$/) === 'none',
+        isSerial: lastFlagValue(found.args, /^--test-concurrency$/) === '1',
+        sharesProcess: lastFlagValue(args, /^--(experimental-)?test-isolation$/) === 'none',
       },
       list: `${INSTALL}\n${node} ${shellWords(withoutFlags(args, { ...THRESHOLDS, ...OWN_PROCESS }))}`,
       run(tests, listing) {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { findNodeTool, pluginSteps, valueOf } from './node-plugin.ts';
+import { findNodeTool, pluginSteps, lastFlagValue } from './node-plugin.ts';
 
 const PLAYWRIGHT_REPORTER = readFileSync(new URL('../plugins/playwright-reporter.cjs', import.meta.url), 'utf8');
 const PLAYWRIGHT_LIST = readFileSync(new URL('../plugins/playwright-list.cjs', import.meta.url), 'utf8');
@@ -22,7 +22,7 @@ export async function detectPlaywright(request: FrameworkRequest): Promise<Frame
   if (found.args.includes('--last-failed'))
     throw new UsageError('--last-failed cannot be used', 'use `quorate test --failed-first`');
   const command = `${found.start} ${shellWords(withoutFlags(found.args, REMOVED))} ${REPORTER}`;
-  const updatesFiles = (valueOf(found.args, /^(-u|--update-snapshots)$/) ?? 'none') !== 'none';
+  const updatesFiles = (lastFlagValue(found.args, /^(-u|--update-snapshots)$/) ?? 'none') !== 'none';
   return {
     name: 'playwright',
     startupMs: 1500,
@@ -33,7 +33,7 @@ export async function detectPlaywright(request: FrameworkRequest): Promise<Frame
       files: { 'reporter.cjs': PLAYWRIGHT_REPORTER, 'playwright-list.cjs': PLAYWRIGHT_LIST },
       options: {
         updatesFiles,
-        workers: valueOf(found.args, /^(-j|--workers)$/) ?? (found.args.includes('-j1') ? '1' : undefined),
+        workers: lastFlagValue(found.args, /^(-j|--workers)$/) ?? (found.args.includes('-j1') ? '1' : undefined),
         allowsEmpty: found.args.some((word) => /^--(pass-with-no-tests|only-changed)/.test(word)),
       },
       list: `${command} --list --pass-with-no-tests`,

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { findNodeTool, pluginSteps, RETURN_COVERAGE, valueOf } from './node-plugin.ts';
+import { findNodeTool, pluginSteps, RETURN_COVERAGE, lastFlagValue } from './node-plugin.ts';
 
 const VITEST_REPORTER = readFileSync(new URL('../plugins/vitest-reporter.mjs', import.meta.url), 'utf8');
 const VITEST_RUN = readFileSync(new URL('../plugins/vitest-run.mjs', import.meta.url), 'utf8');
@@ -40,7 +40,7 @@ export async function detectVitest(request: FrameworkRequest): Promise<Framework
     // vitest does not accept the short form together with other options of the coverage.
     .map((word) => word.replace(/^--no-coverage$/, '--coverage=false').replace(/^--coverage(?==|$)/, '$&.enabled'));
   const script = `${found.start} ${shellWords(args)} ${ADDED}\n${RETURN_COVERAGE}`;
-  const updatesFiles = !['false', 'none'].includes(valueOf(args, /^(-u|--update)$/) ?? 'none');
+  const updatesFiles = !['false', 'none'].includes(lastFlagValue(args, /^(-u|--update)$/) ?? 'none');
   return {
     name: 'vitest',
     startupMs: 700,

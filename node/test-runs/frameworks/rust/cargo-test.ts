@@ -13,7 +13,7 @@ import {
 } from '../common/compiled-once.ts';
 import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import { exitCodeOf, linesOf, listedLines } from '../common/step-files.ts';
+import { readExitCode, readStepLines, listedLines } from '../common/step-files.ts';
 import { combined, withDetails } from '../common/transcript.ts';
 import { cargoCompilation, updatesSnapshots } from './cargo.ts';
 import { readLibtestOutput } from './libtest-output.ts';
@@ -119,7 +119,7 @@ function programsIn(lines: readonly string[]): ReadonlyMap<string, Program> {
 }
 
 async function readProgram({ id, suite }: Test, name: string, result: StepResult): Promise<BatchResults> {
-  const [exitCode, lines] = [await exitCodeOf(result, name), linesOf(result, `${name}.log`)];
+  const [exitCode, lines] = [await readExitCode(result, name), readStepLines(result, `${name}.log`)];
   if (exitCode !== null) {
     const results = new Map([[id, await readLibtestOutput(suite, lines, exitCode)]]);
     return await withTimeOfProgram({ results }, result, name);

@@ -8,7 +8,7 @@ import { UsageError } from '../../../client/usage-error.ts';
 import { compileStep, withCompiled } from '../common/compiled-once.ts';
 import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import { exitCodeOf, linesOf, listedLines, logged } from '../common/step-files.ts';
+import { readExitCode, readStepLines, listedLines, logged } from '../common/step-files.ts';
 import { type StartedCase, Transcript, withDetails } from '../common/transcript.ts';
 import { cargoCompilation, updatesSnapshots } from './cargo.ts';
 import { panicIn } from './libtest-output.ts';
@@ -50,14 +50,14 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
     name: 'nextest',
     startupMs: 200,
     batchTests: BATCH_TESTS,
-    notices: await noticesOf(flags, folder),
+    notices: await concurrencyNotices(flags, folder),
     ...((await updatesSnapshots(request)) && { updatesFiles: true }),
     build: compileStep(compilation),
     list: withCompiled(compilation, list),
     configured: () => (/--no-tests[ =](?:pass|warn)/.test(flags.replaced.join(' ')) ? { allowsEmpty: true } : {}),
     readList,
     run(tests) {
-      const args = shellWords([...flags.run, ...tests.flatMap((test) => ['-E', filterOf(test)])]);
+      const args = shellWords([...flags.run, ...tests.flatMap((test) => ['-E', exactFilter(test)])]);
       return withCompiled(compilation, logged(`${nextest} run ${COMPILED} ${RUN_FLAGS} ${args}`, 'nextest'));
     },
     readResults,
@@ -75,7 +75,7 @@ dirname "\${manifest#"$root"/}" >"$kept/workspace"`;
 }
 
 /** Limits that nextest applies to the tests of one process. */
-async function noticesOf({ replaced }: NextestFlags, folder: string): Promise<readonly string[]> {
+async function concurrencyNotices({ replaced }: NextestFlags, folder: string): Promise<readonly string[]> {
   const config = await readFile(join(folder, '.config/nextest.toml'), 'utf8').catch(() => '');
   const isSerial = /(?:^| )(?:-j|--jobs|--test-threads)[ =]?1(?: |$)/.test(replaced.join(' '));
   if (!isSerial && !/^[ \t]*(?:test-group|threads-required|test-threads *= *1\b)/m.test(config)) return [];
@@ -94,7 +94,7 @@ async function readList(result: StepResult): Promise<readonly Test[]> {
   );
 }
 
-function filterOf({ suite, name }: Pick<Test, 'suite' | 'name'>): string {
+function exactFilter({ suite, name }: Pick<Test, 'suite' | 'name'>): string {
   return `binary_id(=${suite}) & test(=${name?.replaceAll(/[\\),]/g, '\\$&')})`;
 }
 
@@ -103,7 +103,7 @@ async function readResults(tests: readonly Test[], result: StepResult): Promise<
   const transcript = new Transcript(tests);
   const byId = new Map(tests.map((test) => [test.id, test]));
   const started = new Map<Test, StartedCase>();
-  for await (const line of linesOf(result, 'nextest.log')) {
+  for await (const line of readStepLines(result, 'nextest.log')) {
     const { status = '', seconds, id = '' } = EVENT.exec(line)?.groups ?? {};
     const test = byId.get(id.replace(/ +/, ' '));
     if (test !== undefined && status === 'START') {
@@ -116,9 +116,9 @@ async function readResults(tests: readonly Test[], result: StepResult): Promise<
     if (test === transcript.current?.test && seconds !== undefined)
       transcript.end(PASSED.test(status) ? 'passed' : 'failed', Math.round(Number(seconds) * 1000));
   }
-  return withDetails(transcript.conclude(await exitCodeOf(result, 'nextest')), (one) => {
+  return withDetails(transcript.conclude(await readExitCode(result, 'nextest')), (one) => {
     const message = panicIn(one.output ?? '');
-    return one.status === 'failed' ? { selector: ['-E', filterOf(one)], ...(message && { message }) } : {};
+    return one.status === 'failed' ? { selector: ['-E', exactFilter(one)], ...(message && { message }) } : {};
   });
 }
 

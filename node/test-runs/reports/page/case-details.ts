@@ -3,15 +3,15 @@ import { formatCount, formatDuration } from '../../../client/format.ts';
 import { PROJECT } from '../../project/project-files.ts';
 import {
   clipOutput,
-  failuresOf,
+  failedAttempts,
   ownAttempts,
-  reasonOf,
-  selectorOf,
-  textOf,
-  titleOf,
+  failureReason,
+  quotedSelector,
+  plainAttemptText,
+  caseTitle,
 } from '../../results/describe-case.ts';
 import { type Content, element, type Markup } from '../../results/markup.ts';
-import { attachmentsOf } from '../../results/report-files.ts';
+import { safeAttachments } from '../../results/report-files.ts';
 import { withDifferences } from './differences.ts';
 import { fileLinks, gallery, leftOut } from './gallery.ts';
 
@@ -38,9 +38,9 @@ export class CaseDetails {
   constructor(report: Report) {
     this.#report = report;
     const shown = KINDS.flatMap((kind) => this.#casesOf(kind).slice(0, SHOWN.casesPerKind));
-    const outputs = shown.reduce((sum, one) => sum + Math.min(failuresOf(one).length, SHOWN.outputsPerStatus), 0);
+    const outputs = shown.reduce((sum, one) => sum + Math.min(failedAttempts(one).length, SHOWN.outputsPerStatus), 0);
     this.#anchors = new Map(shown.map((one, at) => [one, `case-${at + 1}`]));
-    this.#batchesWithFiles = report.batches.flatMap((batch, at) => (attachmentsOf(batch).length > 0 ? at : []));
+    this.#batchesWithFiles = report.batches.flatMap((batch, at) => (safeAttachments(batch).length > 0 ? at : []));
     this.#outputLength = Math.floor(SHOWN.totalOutputLength / outputs);
   }
 
@@ -59,7 +59,7 @@ export class CaseDetails {
   ofBatches(): Content {
     const shown = this.#batchesWithFiles.slice(0, SHOWN.batches).map((at) => {
       const batch = this.#report.batches[at];
-      const files = attachmentsOf(batch);
+      const files = safeAttachments(batch);
       return element('details', {}, [
         element('summary', {}, [
           element('b', {}, `Batch ${at + 1} on ${batch?.machine}`),
@@ -73,13 +73,13 @@ export class CaseDetails {
 
   #casesOf(kind: Kind): readonly CaseReport[] {
     const hasOnlyFiles = (one: CaseReport): boolean =>
-      failuresOf(one).length === 0 && attachmentsOf(ownAttempts(one)[0]).length > 0;
+      failedAttempts(one).length === 0 && safeAttachments(ownAttempts(one)[0]).length > 0;
     return this.#report.cases.filter((one) => (kind === 'attached' ? hasOnlyFiles(one) : one.verdict === kind));
   }
 
   #case(one: CaseReport, at: number): Markup {
     const { verdict } = one;
-    const [attempts, failed, selector] = [ownAttempts(one), failuresOf(one).length, selectorOf(one)];
+    const [attempts, failed, selector] = [ownAttempts(one), failedAttempts(one).length, quotedSelector(one)];
     const seen = { passed: 0, failed: 0, skipped: 0 };
     const shown = foldAttempts(attempts).filter(
       ([first]) => first && (seen[first.status] += 1) <= SHOWN.outputsPerStatus,
@@ -89,9 +89,9 @@ export class CaseDetails {
       { class: verdict, open: verdict === 'failed' && at < SHOWN.expandedCases ? '' : undefined },
       [
         element('summary', {}, [
-          element('b', {}, titleOf(one)),
+          element('b', {}, caseTitle(one)),
           element('small', {}, failed > 0 ? `${failed} of ${formatCount(attempts.length, 'attempt')} failed` : verdict),
-          element('span', {}, reasonOf(one)),
+          element('span', {}, failureReason(one)),
         ]),
         // Browsers expand the element for a link to its content, but not for a link to itself.
         element('div', { id: this.anchorOf(one) }, [
@@ -106,12 +106,12 @@ export class CaseDetails {
   #attempts(equal: readonly NumberedAttempt[]): Content {
     const [first, ...others] = equal.slice(0, SHOWN.foldedAttempts);
     if (first === undefined) return false;
-    const { details } = textOf(first);
-    const repeats = others.map((other) => [element('p', {}, this.#facts(other)), fileLinks(attachmentsOf(other))]);
+    const { details } = plainAttemptText(first);
+    const repeats = others.map((other) => [element('p', {}, this.#facts(other)), fileLinks(safeAttachments(other))]);
     return [
       element('p', {}, element('span', { class: `badge ${first.status}` }, first.status), ' ', this.#facts(first)),
       details !== '' && element('pre', { tabindex: 0 }, withDifferences(clipOutput(details, this.#outputLength))),
-      gallery(attachmentsOf(first)),
+      gallery(safeAttachments(first)),
       others.length > 0 &&
         element('details', { class: 'folded' }, [
           element('summary', {}, `${formatCount(equal.length - 1, 'more attempt')} ${first.status} in the same way`),
@@ -157,10 +157,10 @@ interface NumberedAttempt extends Attempt {
 /** Groups the attempts that are equal but for times, addresses and the folder of the worker. */
 export function foldAttempts(attempts: readonly Attempt[]): readonly (readonly NumberedAttempt[])[] {
   const numbered = attempts.map((attempt, at) => ({ ...attempt, number: at + 1 }));
-  return [...Map.groupBy(numbered, essenceOf).values()];
+  return [...Map.groupBy(numbered, withoutIncidentals).values()];
 }
 
-function essenceOf(attempt: Attempt): string {
-  const details = textOf(attempt).details.replaceAll(PATH, (path) => path.replace(WORKER_FOLDER, ''));
+function withoutIncidentals(attempt: Attempt): string {
+  const details = plainAttemptText(attempt).details.replaceAll(PATH, (path) => path.replace(WORKER_FOLDER, ''));
   return `${attempt.status} ${details.replaceAll(INCIDENTAL, '\0')}`;
 }

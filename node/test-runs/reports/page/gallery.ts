@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { inertTypeOf } from '../../../../src/test-runs/results-tree.ts';
+import { inertMediaType } from '../../../../src/test-runs/results-tree.ts';
 import type { Attachment } from '../../../../src/testing/test.ts';
 import { formatCount } from '../../../client/format.ts';
 import { type Content, element, type Markup, startTag } from '../../results/markup.ts';
@@ -14,10 +14,10 @@ const SIDE = /(?<![a-z])(expected|reference|baseline|actual|received|diff)(?:\.\
 export function gallery(attachments: readonly Attachment[]): Content {
   const shown = attachments.slice(0, FILES_SHOWN);
   const media = shown.filter((one) => isImage(one) || isVideo(one));
-  const comparisons = Map.groupBy(media.filter(isImage), (one) => sideOf(one)?.subject)
+  const comparisons = Map.groupBy(media.filter(isImage), (one) => comparisonSide(one)?.subject)
     .entries()
     .flatMap(([subject, images]) => (subject !== undefined && images.length > 1 ? [images] : []))
-    .map((images) => images.toSorted((a, b) => (sideOf(a)?.rank ?? 0) - (sideOf(b)?.rank ?? 0)))
+    .map((images) => images.toSorted((a, b) => (comparisonSide(a)?.rank ?? 0) - (comparisonSide(b)?.rank ?? 0)))
     .toArray();
   const single = media.filter((one) => !comparisons.some((images) => images.includes(one)));
   return [
@@ -29,45 +29,45 @@ export function gallery(attachments: readonly Attachment[]): Content {
 }
 
 export function fileLinks(attachments: readonly Attachment[]): Content {
-  const items = attachments.slice(0, FILES_SHOWN).map((one) => element('li', {}, link(one, labelOf(one))));
+  const items = attachments.slice(0, FILES_SHOWN).map((one) => element('li', {}, link(one, caption(one))));
   return items.length > 0 && element('ul', { class: 'files' }, items);
 }
 
 /** Browsers do not run the scripts of an SVG file in an `img`. */
 function isImage(one: Attachment): boolean {
-  return /\.svg$/i.test(one.path) || (inertTypeOf(one)?.startsWith('image/') ?? false);
+  return /\.svg$/i.test(one.path) || (inertMediaType(one)?.startsWith('image/') ?? false);
 }
 
 function isVideo(one: Attachment): boolean {
-  return inertTypeOf(one)?.startsWith('video/') ?? false;
+  return inertMediaType(one)?.startsWith('video/') ?? false;
 }
 
-function sideOf({ name }: Attachment): { readonly subject: string; readonly rank: number } | null {
+function comparisonSide({ name }: Attachment): { readonly subject: string; readonly rank: number } | null {
   const found = SIDE.exec(name);
   const word = found?.[1]?.toLowerCase() ?? '';
   return found && { subject: name.slice(0, found.index), rank: SIDES.indexOf(SYNONYMS[word] ?? word) };
 }
 
 function figure(one: Attachment): Markup {
-  const src = addressOf(one);
+  const src = relativeUrl(one);
   const content = isVideo(one)
     ? element('video', { src, controls: '', preload: 'none' })
-    : link(one, startTag('img', { src, alt: labelOf(one), loading: 'lazy' }));
-  return element('figure', {}, element('figcaption', {}, link(one, labelOf(one))), content);
+    : link(one, startTag('img', { src, alt: caption(one), loading: 'lazy' }));
+  return element('figure', {}, element('figcaption', {}, link(one, caption(one))), content);
 }
 
-function labelOf({ name, path }: Attachment): string {
+function caption({ name, path }: Attachment): string {
   return name || basename(path);
 }
 
 /** Browsers ignore `download` on a page from a local file. The new tab then has no access to the page. */
 function link(one: Attachment, content: Content): Markup {
-  const download = inertTypeOf(one) === null ? '' : undefined;
-  return element('a', { href: addressOf(one), target: '_blank', rel: 'noopener noreferrer', download }, content);
+  const download = inertMediaType(one) === null ? '' : undefined;
+  return element('a', { href: relativeUrl(one), target: '_blank', rel: 'noopener noreferrer', download }, content);
 }
 
 /** The encoding keeps a name such as `javascript:…` from becoming a scheme. */
-function addressOf({ path }: Attachment): string {
+function relativeUrl({ path }: Attachment): string {
   return path.toWellFormed().split('/').map(encodeURIComponent).join('/');
 }
 

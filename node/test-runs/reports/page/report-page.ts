@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { type CaseReport, countVerdicts, type Verdict } from '../../../../src/testing/report.ts';
 import { formatCommand, formatCount, formatDuration } from '../../../client/format.ts';
-import { durationOf, titleOf, VERDICT_WORDS } from '../../results/describe-case.ts';
+import { caseDurationMs, caseTitle, VERDICT_WORDS } from '../../results/describe-case.ts';
 import { type Content, element, type Markup, startTag } from '../../results/markup.ts';
 import type { RunReport } from '../../results/run-report.ts';
 import { CaseDetails } from './case-details.ts';
@@ -43,8 +43,8 @@ export function* reportPage(report: RunReport): Generator<string, void> {
 }
 
 function caseRow(one: CaseReport, details: CaseDetails): Row {
-  const time = one.verdict === 'notRun' ? '' : formatDuration(durationOf(one));
-  return [titleOf(one), one.verdict, time, details.anchorOf(one), one.test ?? ''];
+  const time = one.verdict === 'notRun' ? '' : formatDuration(caseDurationMs(one));
+  return [caseTitle(one), one.verdict, time, details.anchorOf(one), one.test ?? ''];
 }
 
 function headlineOf({ result, cases }: RunReport): string {
@@ -91,11 +91,11 @@ function section(title: string, content: Content): Content {
 }
 
 function slowest(cases: readonly CaseReport[]): Content {
-  const timed = cases.map((one) => ({ one, ms: durationOf(one) })).filter(({ ms }) => ms > 0);
+  const timed = cases.map((one) => ({ one, ms: caseDurationMs(one) })).filter(({ ms }) => ms > 0);
   const shown = timed.sort((a, b) => b.ms - a.ms).slice(0, SLOWEST_SHOWN);
   const rows = shown.map(({ one, ms }) =>
     element('tr', {}, [
-      element('td', {}, titleOf(one)),
+      element('td', {}, caseTitle(one)),
       element('td', {}, element('meter', { value: ms, max: shown[0]?.ms, 'aria-hidden': 'true' })),
       element('td', {}, formatDuration(ms)),
     ]),

@@ -154,11 +154,11 @@ function keepFiles(folder: string, { paths, exclude, untracked, when }: KeptFile
     '_variables',
     `PATH=$_tools _to="$_files/.kept"/${quote(folder)} _final="$_root"/${quote(folder)} _batch= _count=0 _parent=`,
     'mkdir -p "$_to" && cd "$_project" || exit',
-    ...paths.map((path) => `_keep_pattern ${wordOf(path)} || exit`),
+    ...paths.map((path) => `_keep_pattern ${quotePattern(path)} || exit`),
     ...(untracked ? ['_keep_untracked || exit'] : []),
     'cd "$_to" || exit',
     '_drop_special',
-    ...exclude.map((path) => `_drop_pattern ${wordOf(path)} || exit`),
+    ...exclude.map((path) => `_drop_pattern ${quotePattern(path)} || exit`),
     // Only a complete selection becomes an output: after a failure or a signal, it may still have excluded files.
     'cd "$_root" && rm -rf "$_final" && mkdir -p "${_final%/*}" || exit',
     'rmdir "$_to" 2>/dev/null || mv "$_to" "$_final"',
@@ -167,7 +167,7 @@ function keepFiles(folder: string, { paths, exclude, untracked, when }: KeptFile
 }
 
 /** POSIX shells negate a class of characters with `!`. */
-function wordOf(pattern: string): string {
+function quotePattern(pattern: string): string {
   const parts = pattern.replaceAll('[^', '[!').split(REFERENCE);
   return parts.map((part, at) => (at % 2 === 1 ? `"${part}"` : quote(part))).join('');
 }

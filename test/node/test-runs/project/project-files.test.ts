@@ -8,7 +8,7 @@ import { findProjectFiles } from '../../../../node/test-runs/project/project-fil
 import { relocationOf } from '../../../../node/test-runs/project/relocate.ts';
 import { ToolVersions } from '../../../../node/test-runs/project/tool-versions.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { workFolderOf } from '../../../../node/test-runs/project/upload-project.ts';
+import { listWorkFolder } from '../../../../node/test-runs/project/upload-project.ts';
 import type { WorkerSettings } from '../../../../node/test-runs/settings/settings.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 
@@ -38,7 +38,7 @@ async function machineWith(files: Readonly<Record<string, string>>, links: Reado
     const request = { ...location, folder, site: 'cluster', framework: { name, generated }, workers, signal } as const;
     const found = await findProjectFiles(request);
     const notices = [...noticesOf(request, found)];
-    const entries = await workFolderOf({
+    const entries = await listWorkFolder({
       files: found,
       signal,
       onEvent: (event) => void (event.kind === 'notice' && notices.push(event.text)),

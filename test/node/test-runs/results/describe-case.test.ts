@@ -1,19 +1,24 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { plain } from '../../../../node/cli/terminal/plain-text.ts';
-import { clipOutput, ownAttempts, reasonOf, selectorOf } from '../../../../node/test-runs/results/describe-case.ts';
+import {
+  clipOutput,
+  ownAttempts,
+  failureReason,
+  quotedSelector,
+} from '../../../../node/test-runs/results/describe-case.ts';
 import { caseOf, failure, PASS } from './report-builders.ts';
 
 it('quotes a selector so that a shell restores it, in printable characters', () => {
   const selector = ['a.py::t[ü  x]', '-t', `it's "$HOME" * \\ !`, '', "line\n'a\\b\x1b[31m\u202e1"];
-  const quoted = selectorOf({ ...caseOf('t', 'failed'), selector }) ?? '';
+  const quoted = quotedSelector({ ...caseOf('t', 'failed'), selector }) ?? '';
   const printed = execFileSync('bash', ['-c', `printf '%s\\0' ${plain(quoted)}`], { encoding: 'utf8' });
   expect(printed.split('\0').slice(0, -1)).toEqual(selector);
 });
 
 it('selects by the id of the test if there is no selector', () => {
   const one = caseOf('a b', 'failed');
-  expect([selectorOf(one), selectorOf({ ...one, test: null })]).toEqual(["'cart.py::a b'", null]);
+  expect([quotedSelector(one), quotedSelector({ ...one, test: null })]).toEqual(["'cart.py::a b'", null]);
 });
 
 it.each([
@@ -21,7 +26,7 @@ it.each([
   [failure('', '\nprinted\nmore'), 'printed'],
   [failure('x'.repeat(300)), `${'x'.repeat(200)}…`],
 ])('gives one short line as the reason', (attempt, reason) => {
-  expect(reasonOf(caseOf('t', 'flaky', PASS, attempt))).toBe(reason);
+  expect(failureReason(caseOf('t', 'flaky', PASS, attempt))).toBe(reason);
 });
 
 it.each([

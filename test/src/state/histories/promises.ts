@@ -1,7 +1,7 @@
 import { assert } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { FINAL_STATES, isFinal, type Job, type JobState, type LiveJob } from '../../../../src/jobs/job.ts';
-import { isOpenTo, maxAttemptsOf } from '../../../../src/matching/feasibility.ts';
+import { isOpenTo, attemptLimit } from '../../../../src/matching/feasibility.ts';
 import { projectAbove } from '../../../../src/projects/project-settings.ts';
 import { NOTHING_STORED, plus, storedBy, type StoredBytes } from '../../../../src/projects/stored-bytes.ts';
 import type { ChangeEvent } from '../../../../src/state/tables/change-event.ts';
@@ -132,7 +132,7 @@ function checkRoom(job: Job, { last, state }: TestReplica): void {
   if (allocation === undefined || last.changes.some(({ table, key }) => table === 'runner' && key === runner)) return;
   const { record } = allocation;
   assert(isOpenTo(record, job.plan), 'a hosted runner runs only jobs that ask for its executor');
-  assert(allocation.jobs.size <= maxAttemptsOf(record), 'no runner has more jobs than it may');
+  assert(allocation.jobs.size <= attemptLimit(record), 'no runner has more jobs than it may');
   if (record.hosted?.resources === 'uncounted') return;
   const { demand } = job.plan;
   const room = add(allocation.free, demand);

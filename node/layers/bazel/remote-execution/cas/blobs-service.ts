@@ -1,5 +1,5 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { holderOf } from '../../../../../src/access/auth.ts';
+import { shareHolder } from '../../../../../src/access/auth.ts';
 import { Semaphore } from '../../../../../src/async/semaphore.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
@@ -87,7 +87,7 @@ export function blobsService(store: CasStore): Handlers<Methods> {
       const whole = blobDigest === undefined ? null : readDigest(blobDigest, by, 'blob_digest');
       const chunks = chunkDigests.map((digest) => readDigest(digest, by, 'chunk_digests'));
       return {
-        blobDigest: toDigestMessage(await spliceBlob(store, chunks, whole, { by, project: holderOf(identity) })),
+        blobDigest: toDigestMessage(await spliceBlob(store, chunks, whole, { by, project: shareHolder(identity) })),
       };
     },
   };

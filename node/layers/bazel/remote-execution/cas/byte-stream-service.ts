@@ -1,4 +1,4 @@
-import { holderOf, type Identity } from '../../../../../src/access/auth.ts';
+import { shareHolder, type Identity } from '../../../../../src/access/auth.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import { SharedLimit } from '../../../../platform/shared-limit.ts';
@@ -111,7 +111,7 @@ async function receive(
   if (known === null && first.writeOffset !== 0n) {
     throw new Rejection('invalidRequest', 'this node has no such upload: start at offset 0', { field: 'write_offset' });
   }
-  const upload = known ?? uploads.begin(key, resource.digest, holderOf(identity));
+  const upload = known ?? uploads.begin(key, resource.digest, shareHolder(identity));
   const messages = async function* (): AsyncGenerator<WriteRequest, void> {
     yield first;
     for (let next = await more.next(); next.done !== true; next = await more.next()) {
@@ -149,7 +149,7 @@ export class LogStreams {
   async *read(name: LogStreamName, { start, length }: StreamRange, call: Call): AsyncGenerator<Uint8Array, void> {
     await this.#core.checkJob(call.identity, 'jobs:read', name.job);
     const over = new AbortController();
-    this.#followers.takeUntil(holderOf(call.identity), over.signal);
+    this.#followers.takeUntil(shareHolder(call.identity), over.signal);
     try {
       let left = length ?? Infinity;
       for await (const bytes of await this.#core.followOutput({ ...name, from: start }, call.signal)) {

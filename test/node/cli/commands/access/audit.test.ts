@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { hashOf } from '../../../../../src/access/audit/chain.ts';
+import { hashAuditEntry } from '../../../../../src/access/audit/chain.ts';
 import { type AuditEntry, NO_AUDIT } from '../../../../../src/access/audit/entry.ts';
 import { toAuditView } from '../../../../../src/api/views/audit-view.ts';
 import type { TokenId } from '../../../../../src/base/ids.ts';
@@ -16,7 +16,7 @@ function chainOf(count: number): readonly AuditEntry[] {
     const where = { chain: 'settings', number, at: Date.UTC(2030, 0, 1), index: number } as const;
     const content = { ...where, ...who, ...what, project: null, refused: null };
     const linked = { ...content, previous: entries.at(-1)?.hash ?? '' };
-    entries.push({ ...linked, hash: hashOf(linked) });
+    entries.push({ ...linked, hash: hashAuditEntry(linked) });
   }
   return entries;
 }

@@ -5,7 +5,7 @@ import {
   type ContainerDependencies,
   createContainers,
 } from '../../../../../node/runner/isolation/container/container.ts';
-import { findGpus, GpuPool } from '../../../../../node/runner/isolation/container/gpu-devices.ts';
+import { findGpus, GpuAllocator } from '../../../../../node/runner/isolation/container/gpu-devices.ts';
 import { configWithGpus, processWithGpus } from '../../../../../node/runner/isolation/container/gpu-edits.ts';
 import { tempFolder } from '../../../server/storage/temp-folder.ts';
 
@@ -30,7 +30,7 @@ async function setUp() {
     warnings,
     find,
     list: () => find().map(({ name, common }) => `${name.split('=')[1]} ${common.env?.[0]?.split('=')[1]}`),
-    pool: new GpuPool(dependencies, folders),
+    pool: new GpuAllocator(dependencies, folders),
     permanent: (text: string, name = 'gpus.yaml') => writeFileSync(join(permanent, name), text),
     generated: (text: string, name = 'gpus.yaml') => writeFileSync(join(generated, name), text),
   };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { stopSignalOf } from '../../../../../node/runner/isolation/container/container.ts';
+import { imageStopSignal } from '../../../../../node/runner/isolation/container/container.ts';
 
 test.each([
   ['', null],
@@ -11,9 +11,11 @@ test.each([
   ['RTMAX-1', 63],
   ['SIGRTMIN', 34],
 ])('the stop signal "%s" is %s', (stopSignal, number) => {
-  expect(stopSignalOf({ stopSignal })).toBe(number);
+  expect(imageStopSignal({ stopSignal })).toBe(number);
 });
 
 test.each(['0', '65', '-1', 'SIGNOPE', 'SIGRTMIN+31'])('the stop signal %s is refused', (stopSignal) => {
-  expect(() => stopSignalOf({ stopSignal })).toThrow(`the StopSignal of the image, "${stopSignal}", is not a signal`);
+  expect(() => imageStopSignal({ stopSignal })).toThrow(
+    `the StopSignal of the image, "${stopSignal}", is not a signal`,
+  );
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { clusterView } from '../../../../../src/api/views/cluster-view.ts';
-import { pageOf } from '../../../../../src/api/fields/fields.ts';
+import { pageSchema } from '../../../../../src/api/fields/fields.ts';
 import { jobView } from '../../../../../src/api/views/job-view.ts';
 import { runnerView } from '../../../../../src/api/views/runner-view.ts';
 import { createdJoinToken, createdToken, tokenView } from '../../../../../src/api/views/token-view.ts';
@@ -157,10 +157,10 @@ describe('tokens', () => {
 
 describe('the response schemas', () => {
   it.each([
-    ['GET', '/v1/jobs', undefined, pageOf(jobView)],
-    ['GET', '/v1/runners', undefined, pageOf(runnerView)],
+    ['GET', '/v1/jobs', undefined, pageSchema(jobView)],
+    ['GET', '/v1/runners', undefined, pageSchema(runnerView)],
     ['GET', '/v1/cluster', undefined, clusterView],
-    ['GET', '/v1/tokens', undefined, pageOf(tokenView)],
+    ['GET', '/v1/tokens', undefined, pageSchema(tokenView)],
     ['POST', '/v1/tokens', { name: 'n', scopes: ['admin'] }, createdToken],
     ['POST', '/v1/tokens/join', {}, createdJoinToken],
     ['POST', '/v1/jobs', { command: ['a'] }, jobView],
