@@ -7,13 +7,12 @@ import { AuditClient, SecretsClient, TokensClient } from './resources/access-cli
 import { BlobsClient } from './resources/blobs-client.ts';
 import { EventsClient } from './resources/events-client.ts';
 import { GroupsClient } from './resources/groups-client.ts';
-import { InvocationsClient } from './resources/invocations-client.ts';
 import { JobsClient } from './resources/jobs-client.ts';
 import { ClusterClient, PoolsClient, RunnersClient } from './resources/machine-clients.ts';
 import { NamesClient } from './resources/names-client.ts';
 import { PipelinesClient } from './resources/pipelines-client.ts';
+import { InvocationsClient, TestRunsClient } from './resources/result-clients.ts';
 import { ProjectsClient, QueuesClient, SchedulesClient } from './resources/scheduling-clients.ts';
-import { TestRunsClient } from './resources/test-runs-client.ts';
 
 export interface ClientOptions extends Omit<TransportOptions, 'urls'> {
   /**

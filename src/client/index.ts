@@ -75,7 +75,7 @@ export type {
   TestRunQuery,
   TestRunRequest,
   TestRunUpdate,
-} from './resources/test-runs-client.ts';
+} from './resources/result-clients.ts';
 export type { MapOptions } from './resources/map-jobs.ts';
 export type { EndedJob, MappedJob } from './resources/mapping.ts';
 export type { RanJob, RunOptions } from './resources/jobs-client.ts';

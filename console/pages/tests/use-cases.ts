@@ -1,6 +1,6 @@
 import type { TestCaseView, TestRunView } from '../../../src/api/views/test-run-view.ts';
 import type { Page } from '../../../src/api/views/views.ts';
-import type { TestCaseQuery } from '../../../src/client/resources/test-runs-client.ts';
+import type { TestCaseQuery } from '../../../src/client/resources/result-clients.ts';
 import { slowestCases } from '../../../src/test-runs/test-run.ts';
 import { client } from '../../api/client.ts';
 import { type Query, useQuery } from '../../api/use-query.ts';

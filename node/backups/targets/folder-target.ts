@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type FileHandle, link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { errorCode } from '../../../src/base/errors.ts';
-import { syncFolder } from '../../platform/fs/durable-file.ts';
+import { syncFolder } from '../../platform/fs/files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { type ByteRange, checkKey, type StoredObject, type Target } from './target.ts';
 

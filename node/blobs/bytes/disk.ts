@@ -3,7 +3,7 @@ import { type FileHandle, link, lstat, mkdir, open, readdir, rename, rm, rmdir, 
 import type { Semaphore } from '../../../src/async/semaphore.ts';
 import { errorCode } from '../../../src/base/errors.ts';
 import { type Room, roomNow, toRoom } from '../../platform/fs/disk-room.ts';
-import { syncFolder } from '../../platform/fs/durable-file.ts';
+import { syncFolder } from '../../platform/fs/files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 
 /** The file operations of the blob store. All of them throw Fault `diskFull`, `diskFailed`. */

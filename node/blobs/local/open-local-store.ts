@@ -1,5 +1,5 @@
 import { Semaphore } from '../../../src/async/semaphore.ts';
-import { createFolder } from '../../platform/fs/create-folder.ts';
+import { createFolder } from '../../platform/fs/files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { type Disk, systemDisk } from '../bytes/disk.ts';
 import { BLOB_LIMITS, type BlobLimits } from '../bytes/limits.ts';

@@ -47,7 +47,7 @@ function withoutAny(logins: readonly Login[], urls: readonly string[]): readonly
 /** Only the user may read it. */
 async function writeLogins(file: string, logins: readonly Login[]): Promise<void> {
   // Every command reads this file, and few write it.
-  const { writeDurably } = await import('../../platform/fs/durable-file.ts');
+  const { writeDurably } = await import('../../platform/fs/files.ts');
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
   await writeDurably(file, `${JSON.stringify(logins, null, 2)}\n`, 0o600);
 }

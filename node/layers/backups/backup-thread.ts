@@ -1,7 +1,7 @@
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { BACKUP_SECRETS_NAME, type BackupSchedule, type BackupSecrets } from '../../../src/backups/backups.ts';
 import { Fault } from '../../../src/base/errors.ts';
-import { createFolder } from '../../platform/fs/create-folder.ts';
+import { createFolder } from '../../platform/fs/files.ts';
 import { Thread, withoutProxies } from '../../platform/threads/thread.ts';
 import type { BackupContext } from '../../server/layer-port.ts';
 import type { BackupResult } from './backup-scheduler.ts';

@@ -1,9 +1,8 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
-import { createFolder } from './create-folder.ts';
 import { openDatabase } from './database.ts';
-import { readIfPresent } from './durable-file.ts';
+import { createFolder, readIfPresent } from './files.ts';
 
 export interface FolderLock {
   close(): Promise<void>;

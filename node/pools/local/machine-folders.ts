@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { sleep } from '../../../src/async/sleep.ts';
 import { errorCode } from '../../../src/base/errors.ts';
 import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
-import { readIfPresent } from '../../platform/fs/durable-file.ts';
+import { readIfPresent } from '../../platform/fs/files.ts';
 import { readRunnerFile } from '../../runner/folders/runner-file.ts';
 import { isAlive, type ProcessIdentity } from '../../runner/processes/process-identity.ts';
 import { removeFolder } from '../../worker/images/own-user-namespace.ts';

@@ -4,11 +4,11 @@ import type { PrivateKey } from '@libp2p/interface';
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
+import { syncFolder } from '../../platform/fs/files.ts';
+import { storageError } from '../../platform/fs/storage-error.ts';
 import { createNodeKey, decodeNodeKey, encodeNodeKey, nodeIdOf, signAs } from '../../platform/libp2p/identity.ts';
 import { decodeJoinToken, type JoinToken } from '../p2p/join-token.ts';
 import { type DataFolder, openNodeFolder } from '../storage/data-folder.ts';
-import { syncFolder } from '../../platform/fs/durable-file.ts';
-import { storageError } from '../../platform/fs/storage-error.ts';
 import { type Succession, successionText } from './succession.ts';
 
 /**

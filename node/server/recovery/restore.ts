@@ -5,7 +5,7 @@ import { errorCode, Fault, Rejection } from '../../../src/base/errors.ts';
 import { FEATURES, FIRST_LEVEL } from '../../../src/base/features.ts';
 import type { ContentSource } from '../../../src/content/cas/lost-content.ts';
 import type { Succession } from '../../../src/state/content/detach-original.ts';
-import { syncFolder } from '../../platform/fs/durable-file.ts';
+import { syncFolder } from '../../platform/fs/files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { createClusterKey } from '../../platform/libp2p/cluster-key.ts';
 import { loadNodeKey, nodeIdOf } from '../../platform/libp2p/identity.ts';

@@ -5,10 +5,10 @@ import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
+import { readIfPresent, removeTemporaryFiles, syncFolder, writeDurably } from '../../platform/fs/files.ts';
 import { type FolderLock, lockFolder } from '../../platform/fs/lock-folder.ts';
-import { readIfPresent, removeTemporaryFiles, syncFolder, writeDurably } from '../../platform/fs/durable-file.ts';
-import { NODE_FILE, type NodeFile, readNodeFile, readSecret, type SecretName } from './node-files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
+import { NODE_FILE, type NodeFile, readNodeFile, readSecret, type SecretName } from './node-files.ts';
 
 /**
  * The format version of the whole data folder is the highest level of a cluster (cluster-level.ts) whose data it may

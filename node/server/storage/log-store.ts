@@ -6,7 +6,7 @@ import type { SnapshotMeta } from '../../../raft/types.ts';
 import { Batcher, oldestWithin } from '../../../src/async/batcher.ts';
 import { AssertionError, Fault } from '../../../src/base/errors.ts';
 import { type Database, openDatabase } from '../../platform/fs/database.ts';
-import { removeTemporaryFiles, syncFolder } from '../../platform/fs/durable-file.ts';
+import { removeTemporaryFiles, syncFolder } from '../../platform/fs/files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { buildChange, type Log, type LogChange, settle } from './log-change.ts';
 import { type LoadedLog, loadLog } from './log-load.ts';

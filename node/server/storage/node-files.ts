@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import { Fault } from '../../../src/base/errors.ts';
-import { readIfPresent } from '../../platform/fs/durable-file.ts';
+import { readIfPresent } from '../../platform/fs/files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 
 /** Small files in a data folder, which the command line reads too while the node runs. */

@@ -2,7 +2,7 @@ import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Index } from '../../../raft/types.ts';
 import { Fault } from '../../../src/base/errors.ts';
-import { readIfPresent, removeTemporaryFiles, syncFolder, writeDurably } from '../../platform/fs/durable-file.ts';
+import { readIfPresent, removeTemporaryFiles, syncFolder, writeDurably } from '../../platform/fs/files.ts';
 
 /**
  * The state database lies in a folder `state-N` of its parent, and `state.current` names the live one: a received

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { NodeId, Term } from '../../../raft/types.ts';
-import { readIfPresent, writeDurably } from '../../platform/fs/durable-file.ts';
+import { readIfPresent, writeDurably } from '../../platform/fs/files.ts';
 import { seal, unseal } from './sealed.ts';
 
 /**

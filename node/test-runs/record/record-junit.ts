@@ -8,7 +8,7 @@ import { shorten } from '../../../src/base/shorten.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { CallOptions } from '../../../src/client/http/calls.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
-import type { TestRunRequest } from '../../../src/client/resources/test-runs-client.ts';
+import type { TestRunRequest } from '../../../src/client/resources/result-clients.ts';
 import type { TreeEntry } from '../../../src/content/cas/tree.ts';
 import { NO_PROGRESS, type TestRunResult } from '../../../src/test-runs/test-run.ts';
 import { numberRepeated } from '../../../src/testing/verdicts.ts';

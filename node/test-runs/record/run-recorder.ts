@@ -7,7 +7,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { CallOptions } from '../../../src/client/http/calls.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
-import type { TestRunRequest, TestRunUpdate } from '../../../src/client/resources/test-runs-client.ts';
+import type { TestRunRequest, TestRunUpdate } from '../../../src/client/resources/result-clients.ts';
 import { NO_PROGRESS, type TestRunResult } from '../../../src/test-runs/test-run.ts';
 import { type CaseReport, countVerdicts, type Report } from '../../../src/testing/report.ts';
 import type { Scheduler } from '../../../src/testing/scheduler.ts';

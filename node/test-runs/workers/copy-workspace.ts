@@ -20,7 +20,7 @@ import {
   type Listing,
   listingOf,
 } from './listing.ts';
-import { type Shell, supervise } from './run-step.ts';
+import { type Shell, type Sink, supervise } from './run-step.ts';
 import { type FinishedStep, type StepFiles, type StepLimits, WorkerLost, type Workspace } from './workspace.ts';
 
 /** The name of the listing among the files of a step. */
@@ -31,9 +31,6 @@ const TAR = 'COPYFILE_DISABLE=1 TAR_OPTIONS= tar -cf -';
 const UNCHANGED = 'unchanged';
 /** The files outside of the shared folders that may name the work folder. Correcting them searches all dependencies. */
 const RELOCATED = /(?:^|\/)\.?bin\/|(?:pyvenv\.cfg|\.pth|\.egg-link|direct_url\.json)$|__editable__/;
-
-/** Receives what a shell writes to standard error. It never rejects. */
-export type Sink = (chunk: Uint8Array) => Promise<void>;
 
 /** A work folder with the layout of job-layout.ts, on this machine or in a job. */
 export interface WorkerHost extends Pick<Workspace, 'machine' | 'pool' | 'mask'>, AsyncDisposable {

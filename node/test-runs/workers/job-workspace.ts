@@ -4,9 +4,9 @@ import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { ExecSession } from '../../../src/client/streams/exec-in-job.ts';
 import { HOLD } from '../../client/held-job.ts';
 import { exitCodeOfSignal } from '../../client/job-exit.ts';
-import { CopyWorkspace, type Sink, type WorkerHost } from './copy-workspace.ts';
+import { CopyWorkspace, type WorkerHost } from './copy-workspace.ts';
 import { fillFromInputs, scriptInJob } from './job-layout.ts';
-import type { Shell } from './run-step.ts';
+import type { Shell, Sink } from './run-step.ts';
 import type { SiteRequest } from './site-request.ts';
 import { lossOfAccess, WorkerLost, type Workspace } from './workspace.ts';
 

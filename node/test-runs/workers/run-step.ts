@@ -7,8 +7,10 @@ import { quote } from '../../../src/base/quote.ts';
 import { formatDuration } from '../../client/format.ts';
 import { exitCodeOfSignal } from '../../client/job-exit.ts';
 import type { Step } from '../frameworks/common/framework.ts';
-import type { Sink } from './copy-workspace.ts';
 import type { FinishedStep, StepLimits } from './workspace.ts';
+
+/** Receives what a shell writes to standard error. It never rejects. */
+export type Sink = (chunk: Uint8Array) => Promise<void>;
 
 /** A longer timer would expire at once. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorCode } from '../../../src/base/errors.ts';
-import { writeDurably } from '../../platform/fs/durable-file.ts';
+import { writeDurably } from '../../platform/fs/files.ts';
 import type { StoredImage } from './image-engine.ts';
 import type { ImageRecord, ImageRecords } from './image-records.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { parseWorkerCredential } from '../../../src/access/worker-credential.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { readIfPresent, removeTemporaryFiles, writeDurably } from '../../platform/fs/durable-file.ts';
+import { readIfPresent, removeTemporaryFiles, writeDurably } from '../../platform/fs/files.ts';
 import { lockFolder } from '../../platform/fs/lock-folder.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 

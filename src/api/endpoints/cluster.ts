@@ -1,14 +1,13 @@
 import { z } from 'zod';
-import type { Wire } from '../fields/wire.ts';
+import { checkInput } from '../../base/check-input.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { VOTER_COUNTS } from '../../state/cluster/policies.ts';
-import { checkInput } from '../../base/check-input.ts';
-import { issuer as issuerUrl } from '../views/identity-provider-view.ts';
-import { clusterView } from '../views/cluster-view.ts';
-import { endpoint, jsonBody } from './endpoint.ts';
 import { durationMs, nodeId, nodeParams, readQuery } from '../fields/fields.ts';
-import { statsView, toStatsView } from '../views/stats-view.ts';
+import type { Wire } from '../fields/wire.ts';
+import { clusterView, statsView, toStatsView } from '../views/cluster-view.ts';
+import { issuer as issuerUrl } from '../views/identity-provider-view.ts';
 import { invitation } from '../views/token-view.ts';
+import { endpoint, jsonBody } from './endpoint.ts';
 
 const DEFAULT_INVITATION_TTL_MS = 60 * 60 * 1000;
 

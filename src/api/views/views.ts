@@ -13,7 +13,7 @@ export type { BatchLine, Problem } from './problem.ts';
 export type { ProjectView } from './project-view.ts';
 export type { QueueLimitsView, QueueView } from './queue-view.ts';
 export type { RunnerView } from './runner-view.ts';
-export type { StatsView } from './stats-view.ts';
+export type { StatsView } from './cluster-view.ts';
 export type { CreatedJoinToken, CreatedToken, InvitationView, TokenUsesView, TokenView } from './token-view.ts';
 
 /** Part of a job's output. */

@@ -6,10 +6,9 @@ import { INVOCATION_ID } from '../../invocations/invocation.ts';
 import type { CallOptions } from '../http/calls.ts';
 import { ApiError } from '../http/client-error.ts';
 import type { GroupsClient } from '../resources/groups-client.ts';
-import type { InvocationsClient } from '../resources/invocations-client.ts';
 import type { JobQuery, JobsClient } from '../resources/jobs-client.ts';
 import type { PipelinesClient } from '../resources/pipelines-client.ts';
-import type { TestRunsClient } from '../resources/test-runs-client.ts';
+import type { InvocationsClient, TestRunsClient } from '../resources/result-clients.ts';
 import {
   BLANK,
   buildNode,

@@ -4,7 +4,7 @@ import { errorCode, Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { type DownloadedState, downloadState } from '../../../backups/engine/take-state.ts';
 import { formatCount, formatSize } from '../../../client/format.ts';
-import { syncFolder } from '../../../platform/fs/durable-file.ts';
+import { syncFolder } from '../../../platform/fs/files.ts';
 import type { Result } from '../../terminal/result.ts';
 
 /** Writes the state to a file, which appears only when it is complete, verified and synced. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { statsView } from '../../../../../src/api/views/stats-view.ts';
+import { statsView } from '../../../../../src/api/views/cluster-view.ts';
 import { serve } from '../serving.ts';
 
 describe('the stats', () => {

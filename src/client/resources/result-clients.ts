@@ -1,6 +1,7 @@
+import type { InvocationView } from '../../api/views/invocation-view.ts';
 import type { PastTestCaseView, TestCaseView, TestRunView } from '../../api/views/test-run-view.ts';
 import type { Page } from '../../api/views/views.ts';
-import type { BodyOf, CallOptions, Calls, QueryOf, ReadOptions } from '../http/calls.ts';
+import type { BodyOf, CallOptions, Calls, InProject, QueryOf, ReadOptions } from '../http/calls.ts';
 
 export type TestRunQuery = QueryOf<'GET /v1/test-runs'>;
 export type TestCaseQuery = QueryOf<'GET /v1/test-runs/:id/cases'>;
@@ -53,5 +54,28 @@ export class TestRunsClient {
   /** @param sequence higher than in the previous update */
   update(id: string, sequence: number, body: TestRunUpdate, { signal }: CallOptions = {}): Promise<TestRunView> {
     return this.#calls.call('PUT /v1/test-runs/:id/progress', { params: { id }, query: { sequence }, body, signal });
+  }
+}
+
+/** Builds, as reported by the tools that run them. Their actions are the jobs with the label `invocation`. */
+export class InvocationsClient {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+  }
+
+  /** One page, newest first. */
+  list(query: QueryOf<'GET /v1/invocations'> = {}, { signal }: CallOptions = {}): Promise<Page<InvocationView>> {
+    return this.#calls.call('GET /v1/invocations', { query, signal });
+  }
+
+  get(id: string, { project, signal }: CallOptions & InProject = {}): Promise<InvocationView> {
+    return this.#calls.call('GET /v1/invocations/:id', { params: { id }, query: { project }, signal });
+  }
+
+  /** The events so far, in the format of Bazel's binary event file. UnreachableError when the connection breaks. */
+  events(id: string, { project, signal }: CallOptions & InProject = {}): Promise<AsyncGenerator<Uint8Array, void>> {
+    return this.#calls.bytes('GET /v1/invocations/:id/events', { params: { id }, query: { project }, signal });
   }
 }

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { open, readFile, readdir, rename, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { errorCode } from '../../../src/base/errors.ts';
 
 const TEMPORARY = /\.[0-9a-f]{12}\.tmp$/;
 
@@ -45,4 +46,29 @@ export async function readIfPresent(path: string): Promise<Buffer | null> {
 /** Removes the files that an interrupted `writeDurably` left in a folder. */
 export async function removeTemporaryFiles(folder: string): Promise<void> {
   for (const name of await readdir(folder)) if (TEMPORARY.test(name)) await rm(join(folder, name), { force: true });
+}
+
+/**
+ * Creates a folder and its missing parents, like Node's recursive `mkdir`. That function never returns where the system
+ * answers ENOENT although the parent exists, for example below /proc.
+ * @throws a system error, for example `ENOENT`, `ENOTDIR`, `EACCES` or `EROFS`
+ */
+export async function createFolder(path: string, mode: number): Promise<void> {
+  const missing: string[] = [];
+  for (let at = resolve(path); !(await exists(at)); at = dirname(at)) missing.push(at);
+  for (const folder of missing.reverse()) {
+    await mkdir(folder, { mode }).catch((error: unknown) => {
+      if (errorCode(error) !== 'EEXIST') throw error;
+    });
+  }
+}
+
+async function exists(path: string): Promise<boolean> {
+  try {
+    if ((await stat(path)).isDirectory()) return true;
+    throw Object.assign(new Error(`ENOTDIR: ${path} is not a folder`), { code: 'ENOTDIR' });
+  } catch (error) {
+    if (errorCode(error) === 'ENOENT') return false;
+    throw error;
+  }
 }
