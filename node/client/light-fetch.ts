@@ -22,8 +22,8 @@ export interface Timeouts {
 }
 
 /**
- * Loading `fetch` takes a third of the time of a short command, so small requests and batches of blobs without TLS and
- * proxy use `node:http`. They fail with the codes of `fetch`, and refuse redirects.
+ * `fetch` is slow to load: with it, `quorate run -- true` takes 1.8 times as long. So small requests and batches of blobs
+ * without TLS and proxy use `node:http`. They fail with the codes of `fetch`, and refuse redirects.
  */
 export function createLightFetch(env: Readonly<Record<string, string | undefined>>, timeouts = TIMEOUTS): Fetch {
   const hasProxy = Boolean(env['http_proxy']) || Boolean(env['HTTP_PROXY']);
