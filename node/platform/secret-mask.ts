@@ -14,11 +14,82 @@ const PLACE_BITS_MIN = 8;
 /** 2^32 divided by the golden ratio, for multiplicative hashing (Knuth, vol. 3, 6.4). */
 const SPREAD = 0x9e3779b1;
 
+/** 1 for the characters of tokens. */
+const IN_TOKEN = Uint8Array.from({ length: 256 }, (_, byte) => Number(/[\w.-]/.test(String.fromCharCode(byte))));
+
+/** The number of leading bytes by which a form is looked up; each form is longer. */
+const KEY_BYTES = 4;
+/**
+ * Longer texts are searched for in parts. This limits how much is held back when the output pauses, and masks parts of
+ * a text too. Encoders of base64 write lines of at least this length, so a part has at most one line break.
+ */
+const PART_BYTES = 64;
+
 /** The texts with one key, in Latin-1. They are sorted at their first use, so that those which begin alike are neighbours. */
 interface Candidates {
   texts: string[];
   isSorted: boolean;
   hasBase64: boolean;
+}
+
+interface Forms {
+  readonly plain: readonly Buffer[];
+  /** These may have a line break at any place after their key. */
+  readonly base64: readonly Buffer[];
+}
+
+/** Masks one output that arrives in chunks. */
+export class SecretMask {
+  readonly #texts: MaskedTexts;
+  /** Bytes that may be the start of a secret and are held back. */
+  #held: Buffer = NOTHING;
+  /** The number of bytes at the start of `#held` that belong to a secret already masked. */
+  #heldMasked = 0;
+  /** Whether the last bytes returned were a mask: adjacent parts of a secret share one. */
+  #isMasking = false;
+
+  constructor(texts: MaskedTexts) {
+    this.#texts = texts;
+  }
+
+  /** Returns everything that can be released already; the result may share memory with the chunk. */
+  push(chunk: Buffer): Buffer {
+    return this.#mask(this.#held.length === 0 ? chunk : Buffer.concat([this.#held, chunk]), 'goesOn');
+  }
+
+  /** Returns the bytes that were held back. */
+  end(): Buffer {
+    return this.#mask(this.#held, 'ends');
+  }
+
+  /**
+   * Texts may overlap, for example parts of the same value with different line breaks; every byte of any match is
+   * masked.
+   */
+  #mask(output: Buffer, then: 'goesOn' | 'ends'): Buffer {
+    const released: Buffer[] = [];
+    let maskedTo = this.#heldMasked;
+    let at = this.#texts.nextStart(output, 0);
+    for (; at < output.length; at = this.#texts.nextStart(output, at + 1)) {
+      const length = this.#texts.lengthAt(output, at, then);
+      if (length === 'more') break;
+      if (length === 0) continue;
+      this.#release(released, output.subarray(maskedTo, at));
+      if (!this.#isMasking) released.push(MASK);
+      this.#isMasking = true;
+      maskedTo = Math.max(maskedTo, at + length);
+    }
+    this.#release(released, output.subarray(maskedTo, at));
+    this.#held = at < output.length ? Buffer.from(output.subarray(at)) : NOTHING;
+    this.#heldMasked = Math.max(0, maskedTo - at);
+    return released.length === 1 ? (released[0] as Buffer) : Buffer.concat(released);
+  }
+
+  #release(released: Buffer[], clear: Buffer): void {
+    if (clear.length === 0) return;
+    released.push(clear);
+    this.#isMasking = false;
+  }
 }
 
 /**
@@ -140,81 +211,10 @@ function firstFrom(byte: number, position: number, texts: readonly string[], fro
   return low;
 }
 
-/** 1 for the characters of tokens. */
-const IN_TOKEN = Uint8Array.from({ length: 256 }, (_, byte) => Number(/[\w.-]/.test(String.fromCharCode(byte))));
-
 function tokenLengthAt(output: Buffer, at: number, then: 'goesOn' | 'ends'): number | 'more' {
   const most = Math.min(output.length - at, LIMITS.identityTokenLength);
   for (let length = 0; length < most; length += 1) if (IN_TOKEN[output[at + length] as number] === 0) return length;
   return then === 'goesOn' && most < LIMITS.identityTokenLength ? 'more' : most;
-}
-
-/** Masks one output that arrives in chunks. */
-export class SecretMask {
-  readonly #texts: MaskedTexts;
-  /** Bytes that may be the start of a secret and are held back. */
-  #held: Buffer = NOTHING;
-  /** The number of bytes at the start of `#held` that belong to a secret already masked. */
-  #heldMasked = 0;
-  /** Whether the last bytes returned were a mask: adjacent parts of a secret share one. */
-  #isMasking = false;
-
-  constructor(texts: MaskedTexts) {
-    this.#texts = texts;
-  }
-
-  /** Returns everything that can be released already; the result may share memory with the chunk. */
-  push(chunk: Buffer): Buffer {
-    return this.#mask(this.#held.length === 0 ? chunk : Buffer.concat([this.#held, chunk]), 'goesOn');
-  }
-
-  /** Returns the bytes that were held back. */
-  end(): Buffer {
-    return this.#mask(this.#held, 'ends');
-  }
-
-  /**
-   * Texts may overlap, for example parts of the same value with different line breaks; every byte of any match is
-   * masked.
-   */
-  #mask(output: Buffer, then: 'goesOn' | 'ends'): Buffer {
-    const released: Buffer[] = [];
-    let maskedTo = this.#heldMasked;
-    let at = this.#texts.nextStart(output, 0);
-    for (; at < output.length; at = this.#texts.nextStart(output, at + 1)) {
-      const length = this.#texts.lengthAt(output, at, then);
-      if (length === 'more') break;
-      if (length === 0) continue;
-      this.#release(released, output.subarray(maskedTo, at));
-      if (!this.#isMasking) released.push(MASK);
-      this.#isMasking = true;
-      maskedTo = Math.max(maskedTo, at + length);
-    }
-    this.#release(released, output.subarray(maskedTo, at));
-    this.#held = at < output.length ? Buffer.from(output.subarray(at)) : NOTHING;
-    this.#heldMasked = Math.max(0, maskedTo - at);
-    return released.length === 1 ? (released[0] as Buffer) : Buffer.concat(released);
-  }
-
-  #release(released: Buffer[], clear: Buffer): void {
-    if (clear.length === 0) return;
-    released.push(clear);
-    this.#isMasking = false;
-  }
-}
-
-/** The number of leading bytes by which a form is looked up; each form is longer. */
-const KEY_BYTES = 4;
-/**
- * Longer texts are searched for in parts. This limits how much is held back when the output pauses, and masks parts of
- * a text too. Encoders of base64 write lines of at least this length, so a part has at most one line break.
- */
-const PART_BYTES = 64;
-
-interface Forms {
-  readonly plain: readonly Buffer[];
-  /** These may have a line break at any place after their key. */
-  readonly base64: readonly Buffer[];
 }
 
 /** The encodings in which a secret may appear in an output, divided into parts. */

@@ -2,6 +2,14 @@ import type { JobId, TokenId } from '../base/ids.ts';
 import { NO_PROJECT } from '../base/shares.ts';
 import { allows, type Grant, type Scope } from './grants.ts';
 
+/** The cluster itself: decisions of the leader and reports of runners. */
+export const SYSTEM: Principal = { id: 'system', token: null, kind: 'system' };
+
+export const LOCAL: Principal = { id: 'local', token: null, kind: 'local' };
+
+/** The scopes of the token in a job's environment. They apply only to its own children and groups. */
+export const JOB_SCOPES = ['jobs:read', 'jobs:write'] as const satisfies readonly Scope[];
+
 /**
  * The identity that a request is made as. It is forwarded with the request and stored in the log entry, and `apply`
  * checks it against the state.
@@ -28,33 +36,6 @@ export interface JobAttempt {
   readonly attempt: number;
 }
 
-export function jobPrincipal(job: JobAttempt): Principal {
-  return { id: jobPrincipalId(job.id), token: null, kind: 'job', job };
-}
-
-/** The id of the principal for submissions from a job. It is the same for all attempts. */
-export function jobPrincipalId(job: JobId): string {
-  return `job:${job}`;
-}
-
-/** Reverses `jobPrincipalId`. Null: it is the id of another kind of principal. */
-export function jobOfPrincipal(id: string): JobId | null {
-  return id.startsWith('job:') ? (id.slice('job:'.length) as JobId) : null;
-}
-
-/** The cluster itself: decisions of the leader and reports of runners. */
-export const SYSTEM: Principal = { id: 'system', token: null, kind: 'system' };
-
-export const LOCAL: Principal = { id: 'local', token: null, kind: 'local' };
-
-/** The cluster itself, for a client that has no token yet and has proved in another way who it is. */
-export function systemFor({ address }: Principal): Principal {
-  return address === undefined ? SYSTEM : { ...SYSTEM, address };
-}
-
-/** The scopes of the token in a job's environment. They apply only to its own children and groups. */
-export const JOB_SCOPES = ['jobs:read', 'jobs:write'] as const satisfies readonly Scope[];
-
 /** Of a job with `"access": "project"`. `ended`: the token of its submitter was revoked or has expired. */
 export type JobAccess = { readonly state: 'granted'; readonly submitter: Principal } | { readonly state: 'ended' };
 
@@ -71,6 +52,25 @@ export interface Identity {
   readonly access?: JobAccess;
   /** Only for such a job without limits: the scopes that it has for its own children and groups in all projects. */
   readonly ownScopes?: readonly Scope[];
+}
+
+export function jobPrincipal(job: JobAttempt): Principal {
+  return { id: jobPrincipalId(job.id), token: null, kind: 'job', job };
+}
+
+/** The id of the principal for submissions from a job. It is the same for all attempts. */
+export function jobPrincipalId(job: JobId): string {
+  return `job:${job}`;
+}
+
+/** Reverses `jobPrincipalId`. Null: it is the id of another kind of principal. */
+export function jobOfPrincipal(id: string): JobId | null {
+  return id.startsWith('job:') ? (id.slice('job:'.length) as JobId) : null;
+}
+
+/** The cluster itself, for a client that has no token yet and has proved in another way who it is. */
+export function systemFor({ address }: Principal): Principal {
+  return address === undefined ? SYSTEM : { ...SYSTEM, address };
 }
 
 /**

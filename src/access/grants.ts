@@ -1,5 +1,24 @@
 import { LIMITS } from '../base/limits.ts';
 
+/** The permissions of a request. Each route, RPC or command declares the scope that it needs; `admin` includes all. */
+export const SCOPES = [
+  'jobs:read',
+  'jobs:write',
+  'blobs:read',
+  'blobs:write',
+  'runners:read',
+  'runners:write',
+  'cluster:read',
+  'cluster:write',
+  'tokens:write',
+  'secrets:read',
+  'secrets:write',
+  'metrics:read',
+  'admin',
+] as const;
+
+export type Scope = (typeof SCOPES)[number];
+
 /** The scopes that a token can have in some projects only. The others concern the whole cluster. */
 export const PROJECT_SCOPES = [
   'jobs:read',
@@ -20,7 +39,7 @@ export interface Grant extends JobLimits {
 
 /**
  * What the jobs of a token that is limited to projects may use, and so may their children. The type checker asks for the
- * rules of a new field in all places that need one: `COVERS` here, `REFUSALS` in state/limited-jobs.ts, its check in the log
+ * rules of a new field in all places that need one: `COVERS` here, `REFUSALS` in limited-jobs.ts, its check in the log
  * and its schema in the API.
  */
 export interface JobLimits {
@@ -71,12 +90,32 @@ export const CLUSTER_ROLES = {
   admin: ['admin'],
 } as const satisfies Readonly<Record<string, readonly Scope[]>>;
 
+/** Whether one limit allows everything that the other allows. */
+const COVERS: { readonly [Name in keyof Required<JobLimits>]: Covers<JobLimits[Name]> } = {
+  queues: isNarrower,
+  priority: (held = Infinity, given = Infinity) => given <= held,
+  isolation: (held = SEPARATED, given = SEPARATED) => given.every((one) => held.includes(one)),
+  images: isNarrower,
+  secrets: isNarrower,
+  pools: isNarrower,
+  access: (held, given) => held === undefined || given === held,
+};
+
+type Covers<Limit> = (held: Limit | undefined, given: Limit | undefined) => boolean;
+
+/** Whether the caller may see what is in a project. */
+export type Sees = (project: string) => boolean;
+
 /** Whether a name is one of the patterns, or begins as one that ends with `*`. */
 export function isAmong(patterns: readonly string[], name: string): boolean {
   // Malformed commands in the log may have anything in its place.
   return patterns.some((pattern) =>
     pattern.endsWith('*') && typeof name === 'string' ? name.startsWith(pattern.slice(0, -1)) : pattern === name,
   );
+}
+
+export function allows(scopes: readonly Scope[], needed: Scope): boolean {
+  return scopes.includes('admin') || scopes.includes(needed);
 }
 
 export function allowsIn({ scopes, grants = [] }: Rights, needed: Scope, project: string): boolean {
@@ -129,19 +168,6 @@ function covers(held: Grant, given: Grant): boolean {
   return isNarrower(held.projects, given.projects) && areWithin(held, given);
 }
 
-type Covers<Limit> = (held: Limit | undefined, given: Limit | undefined) => boolean;
-
-/** Whether one limit allows everything that the other allows. */
-const COVERS: { readonly [Name in keyof Required<JobLimits>]: Covers<JobLimits[Name]> } = {
-  queues: isNarrower,
-  priority: (held = Infinity, given = Infinity) => given <= held,
-  isolation: (held = SEPARATED, given = SEPARATED) => given.every((one) => held.includes(one)),
-  images: isNarrower,
-  secrets: isNarrower,
-  pools: isNarrower,
-  access: (held, given) => held === undefined || given === held,
-};
-
 /** Whether jobs with the limits `given` may do nothing that those with the limits `held` may not. */
 export function areWithin(held: JobLimits, given: JobLimits): boolean {
   return Object.entries(COVERS).every(([name, covers]) =>
@@ -161,30 +187,4 @@ function isNarrower(wide: readonly string[] | undefined, narrow: readonly string
 
 function hasScope({ scopes }: Grant, needed: Scope): boolean {
   return (scopes as readonly Scope[]).includes(needed);
-}
-
-/** Whether the caller may see what is in a project. */
-export type Sees = (project: string) => boolean;
-
-/** The permissions of a request. Each route, RPC or command declares the scope that it needs; `admin` includes all. */
-export const SCOPES = [
-  'jobs:read',
-  'jobs:write',
-  'blobs:read',
-  'blobs:write',
-  'runners:read',
-  'runners:write',
-  'cluster:read',
-  'cluster:write',
-  'tokens:write',
-  'secrets:read',
-  'secrets:write',
-  'metrics:read',
-  'admin',
-] as const;
-
-export type Scope = (typeof SCOPES)[number];
-
-export function allows(scopes: readonly Scope[], needed: Scope): boolean {
-  return scopes.includes('admin') || scopes.includes(needed);
 }

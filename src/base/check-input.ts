@@ -17,6 +17,9 @@ const TYPE_NAMES: Readonly<Record<string, string>> = {
   record: 'an object',
 };
 
+/** Compiling takes as long as some thousand checks, so a command that checks a few values does not do it. */
+export const USES_BEFORE_COMPILING = 500;
+
 /**
  * Checks input from outside against a schema.
  * @param explain returns a better error than the general one, or null
@@ -82,7 +85,7 @@ function findProto(value: unknown, depthLeft: number): readonly PropertyKey[] | 
  * For `checkInput`: reports an unknown field before any other fault, which it may have caused, and names the field that
  * was probably meant.
  */
-export function misspeltField(schema: z.ZodType, issues: readonly z.core.$ZodIssue[]): Rejection | null {
+export function misspeltField(schema: z.ZodType, issues: readonly Issue[]): Rejection | null {
   const issue = issues.find((one) => one.code === 'unrecognized_keys');
   if (issue === undefined) return null;
   const [given = ''] = issue.keys;
@@ -120,9 +123,6 @@ function areSimilar(known: string, given: string): boolean {
 function plain(name: string): string {
   return name.toLowerCase().replaceAll(/[-_]/g, '');
 }
-
-/** Compiling takes as long as some thousand checks, so a command that checks a few values does not do it. */
-export const USES_BEFORE_COMPILING = 500;
 
 /**
  * Returns a function to call for each use of a schema. The compiled schema accepts valid input several times as fast,

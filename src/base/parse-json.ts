@@ -3,6 +3,14 @@ import { Rejection } from './errors.ts';
 /** Word processors and shells substitute these for the double quotes of JSON. */
 const OTHER_QUOTES = /[“”„‟«»‘’‚']/;
 
+const WORD_OR_NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
+const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y;
+
+interface End {
+  readonly ok: boolean;
+  readonly at: number;
+}
+
 /** @throws Rejection `invalidRequest` with the position where the text stops being JSON */
 export function parseJson(text: string): unknown {
   try {
@@ -71,11 +79,6 @@ export function jsonErrorPosition(text: string): number | null {
   }
 }
 
-interface End {
-  readonly ok: boolean;
-  readonly at: number;
-}
-
 function skipSpace(text: string, from: number): number {
   let at = from;
   while (at < text.length && ' \t\n\r'.includes(text[at] ?? '')) at += 1;
@@ -91,9 +94,6 @@ function keyEnd(text: string, from: number): End {
   if (text[colon] !== ':') return { ok: false, at: colon };
   return { ok: true, at: skipSpace(text, colon + 1) };
 }
-
-const WORD_OR_NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
-const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y;
 
 function scalarEnd(text: string, from: number): End {
   if (text[from] === '"') return stringEnd(text, from);

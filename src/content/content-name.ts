@@ -56,6 +56,20 @@ export const contentName = z
 
 export const nameSpace = identifier.refine((space) => !space.includes('/'), 'must be a name without "/"');
 
+/** Each use would cost a write to the log, so a use is recorded only when a tenth of the lifetime has passed. */
+const RENEWED_EVERY = 0.1;
+/** For names that do not expire. If there is no room for all, those that were used last stay. */
+const RECORDED_EVERY_MS = 24 * 60 * 60 * 1000;
+
+/** Jobs run what these names stand for. */
+const RUN_BY_JOBS: readonly string[] = [CACHE_SPACE, IMAGE_SPACE];
+
+export interface WantedName {
+  readonly name: string;
+  /** Prefixes to try, in order, if the exact name does not exist. */
+  readonly fallbacks: readonly string[];
+}
+
 /** The parts before the name contain no blank. */
 export function nameKey({ space, project, name }: NameReference): string {
   return `${space} ${project} ${name}`;
@@ -65,20 +79,9 @@ export function expiryOfName({ ttlMs, usedAt }: Pick<ContentName, 'ttlMs' | 'use
   return ttlMs === null ? null : usedAt + ttlMs;
 }
 
-/** Each use would cost a write to the log, so a use is recorded only when a tenth of the lifetime has passed. */
-const RENEWED_EVERY = 0.1;
-/** For names that do not expire. If there is no room for all, those that were used last stay. */
-const RECORDED_EVERY_MS = 24 * 60 * 60 * 1000;
-
 /** Whether a use of the name has to be recorded. */
 export function needsRenewal({ ttlMs, usedAt }: Pick<ContentName, 'ttlMs' | 'usedAt'>, now: Timestamp): boolean {
   return now - usedAt > (ttlMs === null ? RECORDED_EVERY_MS : ttlMs * RENEWED_EVERY);
-}
-
-export interface WantedName {
-  readonly name: string;
-  /** Prefixes to try, in order, if the exact name does not exist. */
-  readonly fallbacks: readonly string[];
 }
 
 /**
@@ -102,9 +105,6 @@ export function findName(names: ReadonlyMap<string, ContentName>, { name, fallba
 function isNewer(one: ContentName, other: ContentName): boolean {
   return one.changedAt - other.changedAt > 0 || (one.changedAt === other.changedAt && one.name > other.name);
 }
-
-/** Jobs run what these names stand for. */
-const RUN_BY_JOBS: readonly string[] = [CACHE_SPACE, IMAGE_SPACE];
 
 /**
  * Anyone who changes a cache or an image decides what the jobs of others run, so the permission to store blobs is not

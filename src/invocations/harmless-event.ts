@@ -10,6 +10,12 @@ import {
   isHarmlessEntry,
 } from './harmless-text.ts';
 
+/**
+ * The fields of Bazel's events that are known to hold no credentials, by their numbers in build_event_stream.proto and
+ * command_line.proto of Bazel 9. Numbers, flags and enums are always kept. A text, or a message, that is not listed
+ * here is left out, and so is everything that later versions add.
+ */
+
 /** Returns what is kept of the content of a field, or null to leave the field out. */
 type Copy = (content: Uint8Array) => Uint8Array | null;
 
@@ -20,55 +26,6 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const encoder = new TextEncoder();
 
 const whole: Copy = (content) => content;
-
-/**
- * Copies a protobuf message with its numbers, and with only those texts, bytes and messages that are listed. The order
- * of the fields is unchanged. The returned function throws if the message is malformed.
- * @param others for the fields that are not listed
- */
-export function message(fields: Fields, others: Copy = () => null): (content: Uint8Array) => Uint8Array {
-  return (content) => {
-    const reader = new BinaryReader(content);
-    const writer = new BinaryWriter();
-    while (reader.pos < reader.len) {
-      const start = reader.pos;
-      const [field, type] = reader.tag();
-      if (type === WireType.LengthDelimited) {
-        const kept = (fields[field] ?? others)(reader.bytes());
-        if (kept !== null) writer.tag(field, type).bytes(kept);
-      } else {
-        if (type === WireType.StartGroup) throw new RangeError('a message of proto3 has no groups');
-        reader.skip(type, field);
-        writer.raw(content.subarray(start, reader.pos));
-      }
-    }
-    return writer.finish();
-  };
-}
-
-export function text(change: (text: string) => string | null): Copy {
-  return (content) => {
-    const changed = change(decoder.decode(content));
-    return changed === null ? null : encoder.encode(changed);
-  };
-}
-
-/** The value of a text field of a message; empty if it is not set. */
-function textIn(content: Uint8Array, field: number): string {
-  let found = '';
-  const note: Copy = (value) => {
-    found = decoder.decode(value);
-    return null;
-  };
-  message({ [field]: note })(content);
-  return found;
-}
-
-/**
- * The fields of Bazel's events that are known to hold no credentials, by their numbers in build_event_stream.proto and
- * command_line.proto of Bazel 9. Numbers, flags and enums are always kept. A text, or a message, that is not listed
- * here is left out, and so is everything that later versions add.
- */
 
 const kept = (...fields: readonly number[]): Fields => Object.fromEntries(fields.map((field) => [field, whole]));
 const numbers = message({});
@@ -176,4 +133,47 @@ function option(content: Uint8Array, allowed: readonly string[]): Uint8Array | n
   const combined = (written: string) =>
     value === given && harmlessWord(written, allowed) === written ? written : `--${name}=${value}`;
   return message({ ...kept(2, 4, 5), 1: text(combined), 3: text(() => value) })(content);
+}
+
+/**
+ * Copies a protobuf message with its numbers, and with only those texts, bytes and messages that are listed. The order
+ * of the fields is unchanged. The returned function throws if the message is malformed.
+ * @param others for the fields that are not listed
+ */
+function message(fields: Fields, others: Copy = () => null): (content: Uint8Array) => Uint8Array {
+  return (content) => {
+    const reader = new BinaryReader(content);
+    const writer = new BinaryWriter();
+    while (reader.pos < reader.len) {
+      const start = reader.pos;
+      const [field, type] = reader.tag();
+      if (type === WireType.LengthDelimited) {
+        const kept = (fields[field] ?? others)(reader.bytes());
+        if (kept !== null) writer.tag(field, type).bytes(kept);
+      } else {
+        if (type === WireType.StartGroup) throw new RangeError('a message of proto3 has no groups');
+        reader.skip(type, field);
+        writer.raw(content.subarray(start, reader.pos));
+      }
+    }
+    return writer.finish();
+  };
+}
+
+function text(change: (text: string) => string | null): Copy {
+  return (content) => {
+    const changed = change(decoder.decode(content));
+    return changed === null ? null : encoder.encode(changed);
+  };
+}
+
+/** The value of a text field of a message; empty if it is not set. */
+function textIn(content: Uint8Array, field: number): string {
+  let found = '';
+  const note: Copy = (value) => {
+    found = decoder.decode(value);
+    return null;
+  };
+  message({ [field]: note })(content);
+  return found;
 }

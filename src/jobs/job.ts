@@ -231,6 +231,11 @@ export type UnfinishedJob = Exclude<Job, FinalJob>;
 
 const FINAL: ReadonlySet<JobState> = new Set(FINAL_STATES);
 
+/**
+ * How long a claim lasts. After this time it is dropped, unless attempts that were preempted for it are still stopping.
+ */
+export const CLAIM_MS = 60_000;
+
 export function isFinalState(state: JobState): state is FinalState {
   return FINAL.has(state);
 }
@@ -242,11 +247,6 @@ export function isFinal(job: Job): job is FinalJob {
 export function isUnmet(job: Job): job is UnmetJob {
   return job.state === 'waiting' && job.why === 'dependencies';
 }
-
-/**
- * How long a claim lasts. After this time it is dropped, unless attempts that were preempted for it are still stopping.
- */
-export const CLAIM_MS = 60_000;
 
 /** When to check whether the claim is still needed. */
 export function claimReviewAt({ at, reviewAt = at + CLAIM_MS }: Claim): Timestamp {

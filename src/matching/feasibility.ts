@@ -5,6 +5,13 @@ import { amountOf, fits, PLENTY, type Resources } from '../resources/resources.t
 import { EXECUTOR_LABEL, type HostedRunner } from './hosted-runner.ts';
 import { servesProject, type WorkerRunner } from './worker.ts';
 
+const BUILT_IN_RESOURCES = [
+  { resource: 'cpuMilli', field: 'resources.cpu', perUnit: 1000 },
+  { resource: 'memoryBytes', field: 'resources.memory', perUnit: 1 },
+  { resource: 'gpu', field: 'resources.gpu', perUnit: 1 },
+  { resource: 'diskBytes', field: 'resources.disk', perUnit: 1 },
+] as const;
+
 /** The resources and labels of a runner. */
 export interface Capacity {
   readonly total: Resources;
@@ -21,6 +28,18 @@ interface Readiness {
 
 /** The requirements of a job. Without a project, as for a class of jobs, the projects of workers are not compared. */
 export type Wanted = Pick<JobPlan, 'demand' | 'constraints'> & { readonly project?: string };
+
+/** The demand of a job for one resource. */
+export interface Demand {
+  /** A field of `Resources`, or the name of a custom resource. */
+  readonly resource: string;
+  /** The amount in the units of `Resources`, and how many of these make one unit in a spec. */
+  readonly wanted: number;
+  readonly perUnit: number;
+  /** The path of the field in a spec. */
+  readonly field: string;
+  readonly of: (resources: Resources) => number;
+}
 
 /** Whether a runner gets jobs at all. */
 export function takesJobs({ state, paused, stopped }: Readiness): boolean {
@@ -62,25 +81,6 @@ export function couldHold(runner: Capacity, wanted: Wanted): boolean {
 export function hasRoom(offer: { readonly free: Resources; readonly attempts: number }, { demand }: Wanted): boolean {
   return offer.attempts < LIMITS.runnerAttempts && fits(demand, offer.free);
 }
-
-/** The demand of a job for one resource. */
-export interface Demand {
-  /** A field of `Resources`, or the name of a custom resource. */
-  readonly resource: string;
-  /** The amount in the units of `Resources`, and how many of these make one unit in a spec. */
-  readonly wanted: number;
-  readonly perUnit: number;
-  /** The path of the field in a spec. */
-  readonly field: string;
-  readonly of: (resources: Resources) => number;
-}
-
-const BUILT_IN_RESOURCES = [
-  { resource: 'cpuMilli', field: 'resources.cpu', perUnit: 1000 },
-  { resource: 'memoryBytes', field: 'resources.memory', perUnit: 1 },
-  { resource: 'gpu', field: 'resources.gpu', perUnit: 1 },
-  { resource: 'diskBytes', field: 'resources.disk', perUnit: 1 },
-] as const;
 
 export function demandsByResource({ demand }: Pick<Wanted, 'demand'>): Demand[] {
   const demands: Demand[] = BUILT_IN_RESOURCES.map(({ resource, field, perUnit }) => ({

@@ -3,6 +3,8 @@ import { secretName } from '../access/secret.ts';
 import { identifier, shortText, text } from '../base/fields.ts';
 import { DRIVER_KINDS, type DriverKind, type DriverSettings } from './pool.ts';
 
+/** The field `driver` of a pool: the options of each kind of driver, and at the end `driverSchema`, their union. */
+
 export const commandOptions = z.strictObject({
   parameters: z
     .record(identifier, z.union([text, z.number(), z.boolean()]))

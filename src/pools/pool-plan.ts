@@ -12,6 +12,8 @@ const MINUTE_MS = 60_000;
 const SMALL_LOAD = 2;
 const OUTDATED = 'the settings of the pool have changed';
 
+const DAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
+
 /** The room on a runner, or on a machine that will have one, while waiting jobs are packed into it. */
 export interface Bin {
   readonly plan: PoolPlan | null;
@@ -241,8 +243,6 @@ function compareWorth(a: MachineInput, b: MachineInput, isTrusted: (machine: Mac
     (a.name < b.name ? -1 : 1)
   );
 }
-
-const DAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
 
 /** The idle machines that a pool keeps at this time. Periods follow the local clock, also across summer time. */
 export function spareAt({ spare, periods }: Pick<PoolSettings, 'spare' | 'periods'>, now: Timestamp): number {

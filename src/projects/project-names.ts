@@ -5,6 +5,13 @@ import { DEFAULT_NAME } from '../jobs/plan.ts';
 /** The scopes of requests that may leave out their project. Lists that name none show all that the caller may read. */
 const NAMING_SCOPES: readonly Scope[] = ['jobs:write', 'blobs:read', 'blobs:write', 'secrets:write'];
 
+/** The name of something that belongs to a project. Other projects may use the same name. */
+export interface ScopedName {
+  readonly name: string;
+  /** Absent: the only one with this name, in whichever project. */
+  readonly project?: string | undefined;
+}
+
 /**
  * The project of a request that names none: that of the calling job, or the only one that the token names. It is the same
  * for all requests of a token, so that the token finds what it has stored.
@@ -23,13 +30,6 @@ export function withDefaultProject<Given extends { readonly project?: string | u
   if (given.project !== undefined) return given;
   const project = defaultProject(identity);
   return project === DEFAULT_NAME ? given : { ...given, project };
-}
-
-/** The name of something that belongs to a project. Other projects may use the same name. */
-export interface ScopedName {
-  readonly name: string;
-  /** Absent: the only one with this name, in whichever project. */
-  readonly project?: string | undefined;
 }
 
 /** Keys sort by name first, because a blank comes before all characters of a name. */

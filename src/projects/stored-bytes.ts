@@ -11,6 +11,9 @@ export interface StoredBytes {
 
 export const NOTHING_STORED: StoredBytes = { files: 0, logs: 0 };
 
+/** Content to which names refer. */
+type Named = Pick<ContentName, 'project' | 'digest' | 'bytes'>;
+
 export function plus(a: StoredBytes, b: StoredBytes): StoredBytes {
   return { files: a.files + b.files, logs: a.logs + b.logs };
 }
@@ -25,9 +28,6 @@ export function storedBy(attempts: readonly EndedAttempt[]): StoredBytes {
   }
   return { files, logs };
 }
-
-/** Content to which names refer. */
-type Named = Pick<ContentName, 'project' | 'digest' | 'bytes'>;
 
 /**
  * The size of what the names of each project refer to, with those of everything below it. Content counts once for each

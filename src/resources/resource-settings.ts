@@ -46,5 +46,3 @@ function parseDevice(given: string): Device | null {
   }
   return identifier.safeParse(kind).success && Object.keys(env).length > 0 ? { kind, labels, env } : null;
 }
-
-/** What a worker needs of its machine besides what it offers to jobs. */

@@ -1,6 +1,8 @@
 import { LIMITS } from '../base/limits.ts';
 import type { Resources } from './resources.ts';
 
+/** What a worker needs of its machine besides what it offers to jobs. */
+
 /** The disk space, as a size, above which the machine of a worker is ended although its file system has more. */
 export const DISK_LIMIT_VARIABLE = 'QUORATE_DISK_LIMIT';
 

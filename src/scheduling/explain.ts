@@ -138,6 +138,17 @@ export type Reason =
       readonly runners: number;
     };
 
+/** Live attempts with a lower priority than a job, by whether they may be preempted for it. */
+interface LowerPriority {
+  /** The number that may be preempted. */
+  readonly preemptible: number;
+  /**
+   * The others, by the reason: preemption is off in their queue, `retry: never`, they were preempted as often as
+   * allowed, or they are already ending.
+   */
+  readonly spared: Readonly<Record<Spared, number>>;
+}
+
 /** @returns null for a job that is final or unknown */
 export function explain(
   state: ClusterState,
@@ -330,17 +341,6 @@ function resourceReasons(plan: JobPlan, ready: readonly Allocation[]): Reason[] 
     mostTotal: Math.max(0, ...counted.map(({ record }) => of(record.total))),
     runners: ready.filter(({ free }) => of(free) < wanted).length,
   }));
-}
-
-/** Live attempts with a lower priority than a job, by whether they may be preempted for it. */
-interface LowerPriority {
-  /** The number that may be preempted. */
-  readonly preemptible: number;
-  /**
-   * The others, by the reason: preemption is off in their queue, `retry: never`, they were preempted as often as
-   * allowed, or they are already ending.
-   */
-  readonly spared: Readonly<Record<Spared, number>>;
 }
 
 function lowerPriority(state: ClusterState, plan: JobPlan): LowerPriority {

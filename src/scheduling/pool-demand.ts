@@ -28,6 +28,21 @@ const TIMED_JOBS = 256;
 /** A machine must outlast a job by this much when it joins, because the job is not placed in the same instant. */
 const PLACING_MS = 1000;
 
+interface Borrower {
+  readonly job: QueuedJob;
+  readonly runner: NodeId;
+}
+
+type Room = RunnerRoom & { readonly jobs: number };
+
+/** Queued jobs of one lane, class, timeout and depth. Depths differ in what they may borrow of a limit. */
+interface QueuedGroup {
+  /** It may be of another depth, if no job of this one was among those that were read. */
+  readonly first: QueuedJob;
+  readonly depth: number;
+  size: number;
+}
+
 /**
  * The input of `decide`. Its cost depends on the machines and on the classes of queued jobs, not on their number.
  * @param history a manager passes the same one in each round, and this call updates it. Without one, no
@@ -95,19 +110,12 @@ function timeoutsMatter({ pools, runnerIndex }: ClusterState): boolean {
   return runnerIndex.hasEnds || pools.values().some(({ settings }) => settings.lifetimeMs !== undefined);
 }
 
-interface Borrower {
-  readonly job: QueuedJob;
-  readonly runner: NodeId;
-}
-
 function findBorrowers(state: ClusterState): Borrower[] {
   return lendProcessors(state, { runners: state.allocationList, assigned: [], reserved: [] }).flatMap((loan) => {
     const job = state.jobs.get(loan.job);
     return job?.state === 'queued' ? [{ job, runner: loan.placement.runner }] : [];
   });
 }
-
-type Room = RunnerRoom & { readonly jobs: number };
 
 function roomAfterLoans({ record, free, jobs: own }: Allocation, borrowers: readonly Borrower[]): Room {
   const left = borrowers.reduce((rest, { job }) => subtract(rest, job.plan.demand), free);
@@ -202,14 +210,6 @@ function whyUnlike({ total, labels, worker, registeredAt }: RunnerRecord, plan: 
   const lifeMs = (worker?.endsAt ?? Infinity) - registeredAt;
   if (plan.timeoutMs === null || plan.timeoutMs + PLACING_MS <= lifeMs) return null;
   return `they end ${Math.floor(lifeMs / 1000)}s after they join, which is before the timeout of a job`;
-}
-
-/** Queued jobs of one lane, class, timeout and depth. Depths differ in what they may borrow of a limit. */
-interface QueuedGroup {
-  /** It may be of another depth, if no job of this one was among those that were read. */
-  readonly first: QueuedJob;
-  readonly depth: number;
-  size: number;
 }
 
 /**

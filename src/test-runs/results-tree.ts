@@ -25,6 +25,21 @@ const INDEX_ENTRY_BYTES = 8;
 /** A test may have several cases. */
 export const INDEX_BYTES_MAX = 4 * LIMITS.tests * INDEX_ENTRY_BYTES;
 
+/** Only formats that cannot contain scripts. HTML and SVG are therefore missing. */
+const INERT_TYPES: Readonly<Record<string, string>> = {
+  '.png': 'image/png',
+  '.jpg': 'image/jpeg',
+  '.jpeg': 'image/jpeg',
+  '.gif': 'image/gif',
+  '.webp': 'image/webp',
+  '.webm': 'video/webm',
+  '.mp4': 'video/mp4',
+  '.json': 'application/json',
+  '.txt': 'text/plain',
+  '.log': 'text/plain',
+  '.md': 'text/plain',
+};
+
 export function chunkName({ verdict, number }: ChunkPlace): string {
   return `${verdict}-${String(number).padStart(NUMBER_DIGITS, '0')}`;
 }
@@ -54,21 +69,6 @@ export function findInIndex(index: Uint8Array, name: string, limit: number): Rea
     }),
   );
 }
-
-/** Only formats that cannot contain scripts. HTML and SVG are therefore missing. */
-const INERT_TYPES: Readonly<Record<string, string>> = {
-  '.png': 'image/png',
-  '.jpg': 'image/jpeg',
-  '.jpeg': 'image/jpeg',
-  '.gif': 'image/gif',
-  '.webp': 'image/webp',
-  '.webm': 'video/webm',
-  '.mp4': 'video/mp4',
-  '.json': 'application/json',
-  '.txt': 'text/plain',
-  '.log': 'text/plain',
-  '.md': 'text/plain',
-};
 
 /** Null: the file must be offered as a download. */
 export function inertMediaType({ path }: Pick<Attachment, 'path'>): string | null {

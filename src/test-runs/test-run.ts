@@ -76,6 +76,10 @@ export const NO_PROGRESS: TestRunProgress = {
   problem: null,
 };
 
+interface Timed {
+  readonly attempts: readonly { readonly ms: number }[];
+}
+
 /** The name that keeps the results from eviction and charges them. Clients cannot use a space with a slash. */
 export function nameOfResults({ id, project }: Pick<TestRunRecord, 'id' | 'project'>): NameReference {
   return { space: 'test/run', project, name: id };
@@ -89,10 +93,6 @@ export function dueTimeOf({ state, changedAt }: TestRunRecord): Timestamp {
 /** One that is not running stays as it is. */
 export function asLost(run: TestRunRecord, problem: string, at: Timestamp): TestRunRecord {
   return run.state === 'running' ? { ...run, state: 'lost', problem, changedAt: at, finishedAt: at } : run;
-}
-
-interface Timed {
-  readonly attempts: readonly { readonly ms: number }[];
 }
 
 /** The duration of its longest attempt. */

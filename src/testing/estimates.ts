@@ -21,6 +21,17 @@ interface Sum {
 
 const NONE: Sum = { count: 0, ms: 0 };
 
+/** Which samples count. */
+export interface Period {
+  /** In milliseconds since 1970. Absent: all. */
+  readonly since?: number;
+}
+
+export interface DurationEstimate extends Period {
+  /** From 0 to 100; the median when left out. */
+  readonly percentile?: number;
+}
+
 /** Corrects expected durations with those of the current run, whose machines may be faster or slower. */
 export class Estimates {
   readonly #known = { expectedMs: HISTORY_WEIGHT_MS, measuredMs: HISTORY_WEIGHT_MS };
@@ -65,17 +76,6 @@ export class Estimates {
     this.#all = plus(this.#all);
     this.#groups.set(group, plus(this.#groups.get(group)));
   }
-}
-
-/** Which samples count. */
-export interface Period {
-  /** In milliseconds since 1970. Absent: all. */
-  readonly since?: number;
-}
-
-export interface DurationEstimate extends Period {
-  /** From 0 to 100; the median when left out. */
-  readonly percentile?: number;
 }
 
 /** Failures end early or by a timeout, so they count only for a test that never passed. Null without samples. */

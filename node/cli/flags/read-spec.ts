@@ -1,3 +1,4 @@
+import { isObject } from '../../../src/base/checks.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { LimitName } from '../../../src/base/limits.ts';
 import { parseJson } from '../../../src/base/parse-json.ts';
@@ -8,7 +9,7 @@ import { UsageError } from '../../client/usage-error.ts';
 /** One job spec as JSON, which the node checks; `-` reads standard input. @throws UsageError */
 export async function readSpec(context: CommandContext, file: string): Promise<object> {
   const value = await readJson(context, file, 'specBytes');
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value;
+  if (isObject(value)) return value;
   throw new UsageError(`${nameOf(file)} must contain one job spec`, `to submit several: quorate batch ${file}`);
 }
 

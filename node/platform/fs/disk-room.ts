@@ -26,6 +26,11 @@ export const NEARLY_FULL: DiskShare = { part: 0.025, bytes: 256 * MIB };
 /** A machine that has run out of space removes cached input files until this is free. */
 export const AMPLE: DiskShare = { part: 0.1, bytes: 2048 * MIB };
 
+/** Synchronous calls are many times faster. They are interrupted after this time. */
+const TURN_MS = 2;
+
+export type DiskUnit = 'bytes' | 'inodes';
+
 export function toRoom({ bavail, blocks, bsize }: StatsFs): Room {
   return { free: bavail * bsize, total: blocks * bsize };
 }
@@ -57,11 +62,6 @@ export function isFreeBelow({ free, total }: Room, share: DiskShare): boolean {
 export function shareInBytes(total: number, { part, bytes }: DiskShare): number {
   return Math.min(total * part, bytes);
 }
-
-export type DiskUnit = 'bytes' | 'inodes';
-
-/** Synchronous calls are many times faster. They are interrupted after this time. */
-const TURN_MS = 2;
 
 /**
  * What the files of a folder occupy, as far as they were found before the deadline.

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { errorCode } from '../../../src/base/errors.ts';
@@ -41,6 +42,23 @@ export async function readIfPresent(path: string): Promise<Buffer | null> {
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;
     throw error;
   }
+}
+
+/** Empty if the file cannot be read for any reason. */
+export function readTextOrEmpty(path: string, encoding: BufferEncoding = 'utf8'): string {
+  try {
+    return readFileSync(path, encoding);
+  } catch {
+    return '';
+  }
+}
+
+/**
+ * The trimmed text of a file below /proc or /sys. Empty on other systems than Linux.
+ * @param root another folder than `/` in tests
+ */
+export function readSystemFile(root: string, path: string): string {
+  return readTextOrEmpty(join(root, path)).trim();
 }
 
 /** Removes the files that an interrupted `writeDurably` left in a folder. */

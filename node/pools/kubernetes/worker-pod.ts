@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { isObject } from '../../../src/base/checks.ts';
 import type { KubernetesOptions } from '../../../src/pools/driver-settings.ts';
 import { formatSources, SOURCES_VARIABLE, type VariableSources } from '../../../src/pools/job-variables.ts';
 import { FAIL_IF_INTERRUPTED_VARIABLE } from '../../../src/pools/machine.ts';
@@ -159,10 +160,6 @@ function merge(base: object, patch: object): Record<string, unknown> {
     else merged.set(key, isObject(previous) && isObject(value) ? merge(previous, value) : value);
   }
   return Object.fromEntries(merged);
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function joinByName(first: readonly Named[], winning: readonly Named[] = []): Named[] {

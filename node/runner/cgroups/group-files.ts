@@ -12,6 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { errorCode } from '../../../src/base/errors.ts';
+import { readSystemFile } from '../../platform/fs/files.ts';
 
 /** The file system of control groups, or a model of it in tests. All functions throw system errors. */
 export interface GroupFiles {
@@ -48,15 +49,6 @@ export const GROUP_FILES: GroupFiles = {
   },
 };
 
-/** Does nothing if the process has ended. */
-export function moveProcess(files: GroupFiles, pid: number, folder: string): void {
-  try {
-    files.write(`${folder}/cgroup.procs`, String(pid));
-  } catch (error) {
-    if (errorCode(error) !== 'ESRCH') throw error;
-  }
-}
-
 /** The folders of the control groups that a process belongs to. */
 export interface ProcessGroups {
   /** Version 2, one group for all controllers; null where it is not mounted. */
@@ -73,12 +65,21 @@ interface Mount {
   readonly options: readonly string[];
 }
 
+/** Does nothing if the process has ended. */
+export function moveProcess(files: GroupFiles, pid: number, folder: string): void {
+  try {
+    files.write(`${folder}/cgroup.procs`, String(pid));
+  } catch (error) {
+    if (errorCode(error) !== 'ESRCH') throw error;
+  }
+}
+
 /** @param root another folder than `/` in tests */
 export function findGroups(pid: number | 'self', root = '/'): ProcessGroups {
-  const mounts = read(root, 'proc/self/mountinfo').split('\n').flatMap(parseMount);
+  const mounts = readSystemFile(root, 'proc/self/mountinfo').split('\n').flatMap(parseMount);
   let unified: string | null = null;
   const byController = new Map<string, string>();
-  for (const line of read(root, `proc/${pid}/cgroup`).split('\n')) {
+  for (const line of readSystemFile(root, `proc/${pid}/cgroup`).split('\n')) {
     const [, hierarchy, controllers = '', path] = /^(\d+):([^:]*):(\/.*)$/.exec(line) ?? [];
     if (path === undefined) continue;
     if (hierarchy === '0') {
@@ -111,13 +112,4 @@ function unescape(path: string): string {
 function groupFolder({ root, point }: Mount, path: string): string {
   const inside = root !== '/' && (path === root || path.startsWith(`${root}/`)) ? path.slice(root.length) : path;
   return inside === '/' ? point : join(point, inside);
-}
-
-/** Other systems than Linux do not have these files. */
-function read(root: string, path: string): string {
-  try {
-    return readFileSync(join(root, path), 'utf8').trim();
-  } catch {
-    return '';
-  }
 }

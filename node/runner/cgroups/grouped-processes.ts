@@ -12,6 +12,15 @@ import { exceededLimit } from './measure-processes.ts';
 /** Most short jobs end before this delay. Without limits of their own, one hierarchy is enough for them. */
 const SETTLE_DELAY_MS = 100;
 
+const SHELL = '/bin/sh';
+/** The files, `--`, then the program and its arguments. 126 is the exit code of shells for what cannot be started. */
+const JOIN_SCRIPT = `until [ "$1" = -- ]; do
+  { echo 0 > "$1"; } 2> /dev/null || { echo 'quorate: the command cannot enter the control group of the job' >&2; exit 126; }
+  shift
+done
+shift
+exec "$@"`;
+
 export interface GroupedProcessesDependencies {
   readonly logger: Logger;
   readonly group: ControlGroup;
@@ -266,15 +275,6 @@ function usedBetween(before: Counters, after: Counters): CombinedUsage {
 function difference(after: number | null, before: number | null): number | null {
   return after === null ? null : after - (before ?? 0);
 }
-
-const SHELL = '/bin/sh';
-/** The files, `--`, then the program and its arguments. 126 is the exit code of shells for what cannot be started. */
-const JOIN_SCRIPT = `until [ "$1" = -- ]; do
-  { echo 0 > "$1"; } 2> /dev/null || { echo 'quorate: the command cannot enter the control group of the job' >&2; exit 126; }
-  shift
-done
-shift
-exec "$@"`;
 
 /**
  * Starts a process that moves itself into control groups before it becomes the wanted program. So this process does not

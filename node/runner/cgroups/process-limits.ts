@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
+import { readSystemFile } from '../../platform/fs/files.ts';
 import { GROUP_FILES } from './group-files.ts';
 import { sumOfFields } from './measure-processes.ts';
 
@@ -39,7 +39,7 @@ const NO_LIMITS: ProcessLimits = { cpus: Number.POSITIVE_INFINITY, memoryBytes: 
  */
 export function readProcessLimits(root = '/'): ProcessLimits {
   const found = groupLimits(root);
-  const affinity = countCpus(read(root, 'proc/self/status'));
+  const affinity = countCpus(readSystemFile(root, 'proc/self/status'));
   return {
     cpus: Math.min(affinity, ...found.map(({ cpus }) => cpus)),
     memoryBytes: Math.min(...found.map(({ memoryBytes }) => memoryBytes), NO_LIMITS.memoryBytes),
@@ -65,14 +65,14 @@ export function findSharedMemory(root = '/'): SharedMemory | null {
  * the processes of others. @param root another folder than `/` in tests
  */
 export function hasOwnCpuGroup(root = '/'): boolean {
-  const groups = read(root, 'proc/self/cgroup');
+  const groups = readSystemFile(root, 'proc/self/cgroup');
   const pathOf = (controller: string) => new RegExp(`[:,]${controller}(?:,[^:]*)?:(/.*)`).exec(groups)?.[1];
   if (pathOf('cpu') !== undefined) return pathOf('cpu') === pathOf('memory');
-  return read(root, join('sys/fs/cgroup', pathOf('') ?? '/', 'cpu.weight')) !== '';
+  return readSystemFile(root, join('sys/fs/cgroup', pathOf('') ?? '/', 'cpu.weight')) !== '';
 }
 
 function groupLimits(root: string): readonly GroupLimits[] {
-  const groups = read(root, 'proc/self/cgroup').split('\n');
+  const groups = readSystemFile(root, 'proc/self/cgroup').split('\n');
   return groups.flatMap((line) => {
     const [, controllers = '', path = ''] = /^\d+:([^:]*):(\/.*)$/.exec(line) ?? [];
     return path === '' ? [] : withParents(path).map((folder) => limitsOf(root, controllers.split(','), folder));
@@ -85,7 +85,7 @@ function withParents(path: string): readonly string[] {
 }
 
 function limitsOf(root: string, controllers: readonly string[], folder: string): GroupLimits {
-  const value = (path: string): string => read(root, join('sys/fs/cgroup', path));
+  const value = (path: string): string => readSystemFile(root, join('sys/fs/cgroup', path));
   if (controllers.includes('')) {
     const [quota, period] = value(join(folder, 'cpu.max')).split(' ');
     const memoryBytes = limitOf(value(join(folder, 'memory.max')));
@@ -121,13 +121,4 @@ function countCpus(status: string): number {
     return last - first + 1;
   });
   return sizes.reduce((sum, size) => sum + size, 0);
-}
-
-/** Other systems than Linux do not have these files. */
-function read(root: string, path: string): string {
-  try {
-    return readFileSync(join(root, path), 'utf8').trim();
-  } catch {
-    return '';
-  }
 }

@@ -1,4 +1,5 @@
 import { existsSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { readTextOrEmpty } from '../../platform/fs/files.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { signalProcess } from './process-group.ts';
 import { allPidsIfReadable } from './process-identity.ts';
@@ -45,7 +46,7 @@ export function jobInContainer(all: JobProcesses, files: RuntimeFiles, stop: Sto
   function signal(first: number, name: NodeJS.Signals): void {
     const inside = processesInNamespaceOf(files.pid);
     if (inside.length === 0) all.signal(first, name);
-    else if (name === 'SIGTERM' && stop !== null) sendStop(stop, Number(readPid(files.pid)), inside);
+    else if (name === 'SIGTERM' && stop !== null) sendStop(stop, Number(readTextOrEmpty(files.pid).trim()), inside);
     else for (const pid of inside) signalProcess(pid, name);
   }
 
@@ -86,17 +87,9 @@ function isStarting({ log, pid }: RuntimeFiles): boolean {
 
 /** The processes in the same pid namespace; none if the container has not started or its files cannot be read. */
 function processesInNamespaceOf(pidFile: string): readonly number[] {
-  const own = namespaceOf(readPid(pidFile));
+  const own = namespaceOf(readTextOrEmpty(pidFile).trim());
   if (own === null || own === namespaceOf('self')) return [];
   return allPidsIfReadable().filter((pid) => namespaceOf(pid) === own);
-}
-
-function readPid(path: string): string {
-  try {
-    return readFileSync(path, 'utf8').trim();
-  } catch {
-    return '';
-  }
 }
 
 function namespaceOf(pid: number | string): string | null {

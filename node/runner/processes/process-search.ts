@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { type LimitName, limitNames, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
+import { readTextOrEmpty } from '../../platform/fs/files.ts';
 import type { JobProcesses, JobProcessesFactory, ProcessesReport } from '../launch/job-processes.ts';
 import type { EnteringRequest, Launcher } from '../launch/launcher.ts';
 import { isInContainer } from './container-processes.ts';
@@ -175,18 +176,10 @@ export function belongsToFolder(pid: number, folder: string): boolean {
   const mark = `QUORATE_OUTPUTS=${folder}/`;
   try {
     if (readlinkSync(`/proc/${pid}/cwd`).startsWith(`${folder}/`)) return true;
-    const environment = environmentOf(pid);
+    // The environment may be unreadable, because the users of a container are other users to the machine.
+    const environment = readTextOrEmpty(`/proc/${pid}/environ`, 'latin1');
     return environment.startsWith(mark) || environment.includes(`\0${mark}`) || isInContainer(pid, folder);
   } catch {
     return false;
-  }
-}
-
-/** Empty if this process may not read it: users of a container are others to the machine. */
-function environmentOf(pid: number): string {
-  try {
-    return readFileSync(`/proc/${pid}/environ`, 'latin1');
-  } catch {
-    return '';
   }
 }

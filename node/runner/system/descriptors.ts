@@ -1,6 +1,9 @@
 import { closeSync, readdirSync, readFileSync } from 'node:fs';
 import { type Libc, type Memory, O_CLOEXEC, RLIMIT_NOFILE } from './libc.ts';
 
+/** The default of Linux, and the most that programs which call `select` can handle. */
+const SOFT_LIMIT = 1024n;
+
 /**
  * Closes file descriptors that this process inherited, so that jobs do not inherit them in turn. Everything that
  * Node.js opens is marked close-on-exec, so any other descriptor was inherited. This is not needed on macOS, where
@@ -23,9 +26,6 @@ function isCloseOnExec(fd: number): boolean {
     return true;
   }
 }
-
-/** The default of Linux, and the most that programs which call `select` can handle. */
-const SOFT_LIMIT = 1024n;
 
 /**
  * Node.js raises its own soft limit for open files to the hard one, and processes inherit it. Returns a function that

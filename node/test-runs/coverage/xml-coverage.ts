@@ -14,6 +14,11 @@ import {
 /** Each becomes a record of LCOV, so a damaged count could fill the memory. */
 const BRANCHES_PER_LINE_MAX = 65_536;
 
+interface Totals {
+  readonly lines: Tally;
+  readonly branches: Tally;
+}
+
 /** Reads Cobertura or JaCoCo XML. @throws Error if the file is damaged or has another format */
 export async function readXmlCoverage(file: string): Promise<LineCoverage> {
   const coverage: LineCoverage = new Map();
@@ -78,11 +83,6 @@ function jacocoReader(coverage: LineCoverage): XmlReader {
 function checkedBranches(covered: number, total: number): Tally {
   if (total > BRANCHES_PER_LINE_MAX) throw new Error(`a line has more than ${BRANCHES_PER_LINE_MAX} branches`);
   return { covered, total };
-}
-
-interface Totals {
-  readonly lines: Tally;
-  readonly branches: Tally;
 }
 
 /** Each folder is a package, and each file a class. */

@@ -26,6 +26,20 @@ const TICKS_PER_MS = 10;
 /** With the result, they fit into 32 bits. That is 59 hours. */
 const MAX_TICKS = 2 ** 31 - 1;
 
+/** Part of the name of each segment, so that no version reads or removes those of another. */
+export const FORMAT = 'v1';
+
+const UNCOMPRESSED_BYTES = 8 * LIMITS.testHistoryBytes;
+/** The range of `Date`. */
+const LAST_TIME = 8.64e15;
+
+const storedSegment = z.object({
+  runs: z.array(z.object({ id: z.string(), at: z.number().min(-LAST_TIME).max(LAST_TIME), pool: z.string() })),
+  keys: z.array(z.string()),
+  // A schema for each of millions of numbers would take longer than all the rest.
+  samples: z.array(z.custom<readonly number[]>((value) => Array.isArray(value) && value.every(Number.isInteger))),
+});
+
 /** @param entries each key once, with its samples in their order. Only the newest are kept */
 export function buildSegment(entries: Iterable<readonly [key: string, samples: readonly RunSample[]]>): Segment {
   const runs: Run[] = [];
@@ -77,20 +91,6 @@ function withoutOldestRuns(segment: Segment): Segment {
   const kept = new Set(runs.toSorted(compareRuns).slice(Math.ceil(runs.length / 4)));
   return buildSegment(series.keys().map((key) => [key, samplesIn(segment, key).filter(({ run }) => kept.has(run))]));
 }
-
-/** Part of the name of each segment, so that no version reads or removes those of another. */
-export const FORMAT = 'v1';
-
-const UNCOMPRESSED_BYTES = 8 * LIMITS.testHistoryBytes;
-/** The range of `Date`. */
-const LAST_TIME = 8.64e15;
-
-const storedSegment = z.object({
-  runs: z.array(z.object({ id: z.string(), at: z.number().min(-LAST_TIME).max(LAST_TIME), pool: z.string() })),
-  keys: z.array(z.string()),
-  // A schema for each of millions of numbers would take longer than all the rest.
-  samples: z.array(z.custom<readonly number[]>((value) => Array.isArray(value) && value.every(Number.isInteger))),
-});
 
 /** The oldest runs are left out until it fits. */
 export function encodeSegment(segment: Segment, maxBytes: number = LIMITS.testHistoryBytes): Uint8Array<ArrayBuffer> {

@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { MASKED_VARIABLES } from '../../../src/gitlab/job/stored-values.ts';
+import { readTextOrEmpty } from '../../platform/fs/files.ts';
 import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/secret-mask.ts';
 
 /** The secrets that tests may print: those of the workers, and those of the job in which the run was started. */
@@ -15,7 +15,10 @@ export class RunSecrets {
     const listed = (env[MASKED_VARIABLES] ?? '').split(' ').filter((word) => word !== '');
     const words = [...(job?.spec.secrets ?? []), ...listed].map((word) => word.split(':'));
     this.names = words.map(([name = '']) => name);
-    this.add(words.map(([name = '', kind]) => (kind === 'file' ? contentOf(env[name]) : (env[name] ?? ''))));
+    // The script of the job may have removed the file, and then no test can read it either.
+    this.add(
+      words.map(([name = '', kind]) => (kind === 'file' ? readTextOrEmpty(env[name] ?? '') : (env[name] ?? ''))),
+    );
     if (env['QUORATE_JOB_ID']) this.add([env['QUORATE_TOKEN'] ?? '']);
   }
 
@@ -34,14 +37,5 @@ export class RunSecrets {
 
   areIn(text: string): boolean {
     return this.mask(text) !== text.toWellFormed() && this.#values.size > 0;
-  }
-}
-
-/** The script of the job may have removed the file, and then no test can read it either. */
-function contentOf(path = ''): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
   }
 }

@@ -30,6 +30,10 @@ const FILES_PER_EVENT = 256;
 const PRIVATE = /^(?:pip\.conf|bin\/(?:pre|post)(?:de)?activate)$/;
 const SETS_SECRET = /(?:KEY|TOKEN|SECRET|PASSW)\w*[= ]|:\/\/[^/\s]*:[^/\s]*@/;
 
+/** More than the coarsest clock of a file system, which counts in steps of two seconds. */
+const TICK_MS = 3_000;
+const CACHE_LINE = /^([\d:-]+) ([\da-f]{64})$/gm;
+
 /** Uploads what the cluster lacks of a work folder. @returns the digest of its root */
 export async function uploadProject(client: QuorateClient, request: UploadRequest): Promise<string> {
   const { files, env, signal, onEvent } = request;
@@ -104,10 +108,6 @@ function isPrivate(entry: ScannedEntry): boolean {
   const isActivation = entry.kind === 'file' && /^bin\/activate(?:\.\w+)?$/.test(entry.path);
   return PRIVATE.test(entry.path) || (isActivation && SETS_SECRET.test(readFileSync(entry.source, 'latin1')));
 }
-
-/** More than the coarsest clock of a file system, which counts in steps of two seconds. */
-const TICK_MS = 3_000;
-const CACHE_LINE = /^([\d:-]+) ([\da-f]{64})$/gm;
 
 /**
  * The SHA-256 of the files of one project, by their device, inode, size and times. A file that changed during the last

@@ -4,7 +4,18 @@ import type { RunSecrets } from '../project/run-secrets.ts';
 import { type Attributes, readXml, type XmlReader } from '../results/read-xml.ts';
 import type { RunReport } from '../results/run-report.ts';
 
+const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
+/** The output is kept in buffers of about this size, outside the limited heap of the thread. */
+const PIECE_BYTES = 64 * 1024;
+
 type Secrets = Pick<RunSecrets, 'mask' | 'areIn'>;
+
+export interface MaskedXml {
+  /** Null: the file is intact and contains no secret. */
+  readonly bytes: Buffer<ArrayBuffer> | null;
+  /** Why the rest of the file is left out. */
+  readonly damage: string | null;
+}
 
 /** Masks what does not come from the output of batches, which is masked as it arrives. */
 export function maskReport(report: RunReport, secrets: Secrets): RunReport {
@@ -30,17 +41,6 @@ export function maskNames(one: CaseReport, secrets: Secrets): CaseReport {
     ...(file && { file: mask(file) }),
     ...(selector && { selector: selector.map(mask) }),
   };
-}
-
-const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
-/** The output is kept in buffers of about this size, outside the limited heap of the thread. */
-const PIECE_BYTES = 64 * 1024;
-
-export interface MaskedXml {
-  /** Null: the file is intact and contains no secret. */
-  readonly bytes: Buffer<ArrayBuffer> | null;
-  /** Why the rest of the file is left out. */
-  readonly damage: string | null;
 }
 
 /** Masks texts and attributes after decoding them, so that no escape or encoding hides a secret. Comments are dropped. */

@@ -19,6 +19,10 @@ export const VERDICT_WORDS: Readonly<Record<Verdict, string>> = {
   skipped: 'skipped',
 };
 
+const GAP = '\n[… output left out …]\n';
+
+const PATHS_NAMED = 10;
+
 export function withPool(name: string, pool: string): string {
   return pool === '' ? name : `${name} [${pool}]`;
 }
@@ -86,8 +90,6 @@ export function plainAttemptText(attempt: Pick<Attempt, 'message' | 'output'> | 
   return { message, details: output.includes(message) ? output : `${message}\n${output}`.trimEnd() };
 }
 
-const GAP = '\n[… output left out …]\n';
-
 /**
  * Keeps the beginning and the end of a text that is longer than the limit. Clipping a text after each piece that is
  * appended gives the same as clipping it once.
@@ -98,8 +100,6 @@ export function clipOutput(text: string, limit: number = LIMITS.testOutputLength
   const tail = limit - GAP.length - head;
   return `${text.slice(0, head)}${GAP}${text.slice(-tail)}`.toWellFormed();
 }
-
-const PATHS_NAMED = 10;
 
 /** The first paths of a list, for a notice. */
 export function nameSome(paths: Iterable<string>): string {

@@ -22,29 +22,6 @@ export interface RunReport extends Report {
   readonly result: Conclusion | 'interrupted';
 }
 
-/** The highest of the lower bounds of the pools. */
-export function shortestPossibleMs({ tests, batches }: Report): number {
-  const bounds = Array.from(
-    Map.groupBy(tests, ({ pool }) => pool),
-    ([pool, own]) => {
-      const durations = own.flatMap(({ runs }) => runs.map(({ ms }) => ms));
-      return lowerBoundMs(durations, mostAtOnce(batches.filter((batch) => batch.pool === pool)));
-    },
-  );
-  return Math.max(0, ...bounds);
-}
-
-function mostAtOnce(batches: readonly BatchReport[]): number {
-  const changes = batches.flatMap(({ startMs, endMs }) => [
-    { at: startMs, by: 1 },
-    { at: endMs, by: -1 },
-  ]);
-  let running = 0;
-  return changes
-    .sort((a, b) => a.at - b.at || a.by - b.by)
-    .reduce((most, { by }) => Math.max(most, (running += by)), 0);
-}
-
 /** What a test run reports while it runs. Text in an event may come from the tests, so it needs escaping. */
 export type TestRunEvent =
   /** All jobs of the run are in this group. Local runs have none. */
@@ -100,3 +77,26 @@ export type BuildStep = 'preparing' | 'compiling' | 'running the commands before
 
 /** It must not throw. */
 export type TestRunListener = (event: TestRunEvent) => void;
+
+/** The highest of the lower bounds of the pools. */
+export function shortestPossibleMs({ tests, batches }: Report): number {
+  const bounds = Array.from(
+    Map.groupBy(tests, ({ pool }) => pool),
+    ([pool, own]) => {
+      const durations = own.flatMap(({ runs }) => runs.map(({ ms }) => ms));
+      return lowerBoundMs(durations, mostAtOnce(batches.filter((batch) => batch.pool === pool)));
+    },
+  );
+  return Math.max(0, ...bounds);
+}
+
+function mostAtOnce(batches: readonly BatchReport[]): number {
+  const changes = batches.flatMap(({ startMs, endMs }) => [
+    { at: startMs, by: 1 },
+    { at: endMs, by: -1 },
+  ]);
+  let running = 0;
+  return changes
+    .sort((a, b) => a.at - b.at || a.by - b.by)
+    .reduce((most, { by }) => Math.max(most, (running += by)), 0);
+}

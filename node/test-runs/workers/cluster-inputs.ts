@@ -121,8 +121,6 @@ function nullIfMissing(error: unknown): null {
   throw error;
 }
 
-/** Combines trees of the cluster, given by their root digests. Only folders that both have are read. */
-
 /** What `after` has at paths that `before` does not have. */
 function addedTo(client: QuorateClient, before: string, after: string): Promise<string> {
   return combineTrees(client, after, before, 'leaveOut');
@@ -133,7 +131,10 @@ function overlayTrees(client: QuorateClient, lower: string, upper: string): Prom
   return combineTrees(client, lower, upper, 'keep');
 }
 
-/** @param rule for the entries of `upper`, which hide those of `lower` in both cases */
+/**
+ * Combines trees of the cluster, given by their root digests. Only folders that both have are read.
+ * @param rule for the entries of `upper`, which hide those of `lower` in both cases
+ */
 async function combineTrees(
   client: QuorateClient,
   lower: string,

@@ -16,12 +16,26 @@ export type Sink = (chunk: Uint8Array) => Promise<void>;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const EXCEEDED = { duration: 'did not end within', silence: 'printed nothing for' } as const;
 
+/** How long a daemon that has left the process group may keep the output open. */
+const LINGER_MS = 1000;
+
+/** Descriptor 3 closes when this process exits, even if it is killed. The guard then kills the processes of the step. */
+const GUARDED_SHELL = '({ read -r _ <&3; kill -KILL 0; } >/dev/null 2>&1 &); exec /bin/sh -s 3<&-';
+
 /** The folders of a step, quoted for a shell. */
 export interface StepFolders {
   readonly project: string;
   readonly build: string;
   readonly in: string;
   readonly out: string;
+}
+
+/** A shell that runs a step. */
+export interface Shell {
+  /** Returns its exit code; null if it was stopped. */
+  readonly output: AsyncGenerator<Uint8Array, number | null>;
+  /** Kills all its processes. */
+  stop(): void;
 }
 
 /** The variables that number the workers of a run. @param at counts from 0 */
@@ -41,14 +55,6 @@ export function scriptOf({ script, files = {} }: Step, folders: StepFolders): st
     `eval ${quote(script)} </dev/null`,
     '',
   ].join('\n');
-}
-
-/** A shell that runs a step. */
-export interface Shell {
-  /** Returns its exit code; null if it was stopped. */
-  readonly output: AsyncGenerator<Uint8Array, number | null>;
-  /** Kills all its processes. */
-  stop(): void;
 }
 
 /** Waits for the end of a shell, and stops it at its limits. */
@@ -78,12 +84,6 @@ export async function supervise(
     output = (output + decoder.decode(next.value, { stream: true })).slice(-LIMITS.testOutputLength);
   }
 }
-
-/** How long a daemon that has left the process group may keep the output open. */
-const LINGER_MS = 1000;
-
-/** Descriptor 3 closes when this process exits, even if it is killed. The guard then kills the processes of the step. */
-const GUARDED_SHELL = '({ read -r _ <&3; kill -KILL 0; } >/dev/null 2>&1 &); exec /bin/sh -s 3<&-';
 
 /** Runs a script on this machine. Its processes end with it. */
 export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string, sink?: Sink): Shell {

@@ -7,6 +7,15 @@ import { OPEN_FOLDER_MODE, OWN_FOLDER_MODE, runnerRoot } from '../../platform/at
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { readTool } from '../../platform/run-tool.ts';
 
+/** A single executable runs a file instead of unpacking itself if it is below `quorate/BUILD/lib` (`executable.ts`). */
+const BUILDS = 'quorate';
+const BUILD_DIGITS = 16;
+const BUNDLE_TIMEOUT_MS = 120_000;
+const [READABLE, EXECUTABLE] = [0o644, 0o755];
+/** Jobs need no console. In a bundle, `node_modules` has only Node's cache of compiled code. */
+const LEFT_OUT: ReadonlySet<string> = new Set(['console.json', 'node_modules']);
+const WITH_CONTENTS = { recursive: true, force: true } as const;
+
 export interface JobCommandLineDependencies {
   /** As `installCommandLine`. */
   readonly install: (folder: string) => Promise<void>;
@@ -51,15 +60,6 @@ export class JobCommandLine {
     }
   }
 }
-
-/** A single executable runs a file instead of unpacking itself if it is below `quorate/BUILD/lib` (`executable.ts`). */
-const BUILDS = 'quorate';
-const BUILD_DIGITS = 16;
-const BUNDLE_TIMEOUT_MS = 120_000;
-const [READABLE, EXECUTABLE] = [0o644, 0o755];
-/** Jobs need no console. In a bundle, `node_modules` has only Node's cache of compiled code. */
-const LEFT_OUT: ReadonlySet<string> = new Set(['console.json', 'node_modules']);
-const WITH_CONTENTS = { recursive: true, force: true } as const;
 
 /**
  * Fills a folder with `bin/quorate`, this program and its Node. Any user can run the command, under any path of the

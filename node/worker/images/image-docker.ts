@@ -20,6 +20,10 @@ const HUB = 'https://index.docker.io/v1/';
 /** The storage driver whose layers need no copy. */
 const MOUNTABLE = 'overlay2';
 
+/** In the folder of each storage driver: the names of the images, and a folder with a file for each image. */
+const NAMES = 'repositories.json';
+const IMAGES = 'imagedb/content/sha256';
+
 /** The docker daemon of the machine, whose images are shared with its other users. */
 export async function openDocker(options: EngineOptions): Promise<ImageEngine> {
   const call = bindEngineCall(options, []);
@@ -67,10 +71,6 @@ export async function openDocker(options: EngineOptions): Promise<ImageEngine> {
     version: () => records.version(),
   };
 }
-
-/** In the folder of each storage driver: the names of the images, and a folder with a file for each image. */
-const NAMES = 'repositories.json';
-const IMAGES = 'imagedb/content/sha256';
 
 /** The files in which a docker daemon of this machine records its images. They show when these have changed. */
 class DockerRecords {

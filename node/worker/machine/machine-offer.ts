@@ -23,6 +23,11 @@ export interface MachineOfferDependencies {
 
 export type MachineOfferOptions = Pick<RunnerConfig, 'isolations' | 'namedIsolations'>;
 
+export interface DeclaredResources {
+  readonly total: Resources;
+  readonly devices: readonly Device[];
+}
+
 /**
  * Combines the configuration with the trials of the runner process and of the node. A machine offers what is allowed and
  * has worked, and warns about what is less than its operator asked for.
@@ -80,11 +85,6 @@ export class MachineOffer {
 
 function describe(isolation: Isolation, reason: string): string {
   return `--isolation ${isolation} is not offered: ${reason}`;
-}
-
-export interface DeclaredResources {
-  readonly total: Resources;
-  readonly devices: readonly Device[];
 }
 
 /** Why a job cannot get its GPUs or custom resources after a restart of the node. @param level that of the runner process */

@@ -1,5 +1,6 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { readSystemFile } from '../../platform/fs/files.ts';
 import { runTool } from '../../platform/run-tool.ts';
 
 /** Programs that start one command as the first process of a container, and exit with it. */
@@ -32,13 +33,13 @@ export async function whyJobsEnd(
 function endsContainer({ pid, root }: Surroundings): boolean {
   if (pid === 1) return true;
   // The further children of an init are orphans that it has adopted.
-  const [command] = read(root, 'proc/1/task/1/children').split(' ');
-  return command === String(pid) && CONTAINER_INITS.test(read(root, 'proc/1/comm'));
+  const [command] = readSystemFile(root, 'proc/1/task/1/children').split(' ');
+  return command === String(pid) && CONTAINER_INITS.test(readSystemFile(root, 'proc/1/comm'));
 }
 
 /** The systemd unit of this process, if it is ending and kills its whole control group. */
 async function killingUnit(surroundings: Surroundings): Promise<string | null> {
-  const path = /^\d+:(?:name=systemd)?:(\/.*)$/m.exec(read(surroundings.root, 'proc/self/cgroup'))?.[1] ?? '';
+  const path = /^\d+:(?:name=systemd)?:(\/.*)$/m.exec(readSystemFile(surroundings.root, 'proc/self/cgroup'))?.[1] ?? '';
   const units = path.split('/').filter((name) => /\.(service|scope)$/.test(name));
   const unit = units.at(-1);
   if (unit === undefined) return null;
@@ -52,13 +53,4 @@ async function killingUnit(surroundings: Surroundings): Promise<string | null> {
 /** The exit code is ignored: `is-system-running` answers with 1 while the system stops. */
 async function systemctl(...args: readonly string[]): Promise<string> {
   return (await runTool(['systemctl', ...args], { timeoutMs: SYSTEMCTL_MS, stop: 'killGroup' })).stdout.toString();
-}
-
-/** Other systems than Linux do not have these files. */
-function read(root: string, path: string): string {
-  try {
-    return readFileSync(join(root, path), 'utf8').trim();
-  } catch {
-    return '';
-  }
 }

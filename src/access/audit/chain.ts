@@ -3,6 +3,22 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { LIMITS } from '../../base/limits.ts';
 import { AUDIT_CHAINS, type AuditChain, type AuditEnd, type AuditEnds, type AuditEntry, ofEachChain } from './entry.ts';
 
+export const AUDIT_LIMITS: Readonly<Record<AuditChain, number>> = {
+  settings: LIMITS.auditSettings,
+  access: LIMITS.auditAccess,
+  secrets: LIMITS.auditSecrets,
+  activity: LIMITS.auditActivity,
+  refused: LIMITS.auditRefused,
+};
+
+export interface AuditFault {
+  readonly chain: AuditChain;
+  readonly number: number;
+  readonly fault: 'altered' | 'missing';
+}
+
+type ChainFault = Omit<AuditFault, 'chain'>;
+
 /**
  * The SHA-256 of an entry with the hash of the one before it, in hex. The bytes are a JSON array without white space, in
  * UTF-8. Its order must never change.
@@ -14,20 +30,6 @@ export function hashAuditEntry(entry: Omit<AuditEntry, 'hash'>): string {
   const what = [action, kind, objects, through, count, project, refused];
   return bytesToHex(sha256(utf8ToBytes(JSON.stringify([previous, chain, number, at, index, ...who, ...what]))));
 }
-
-export interface AuditFault {
-  readonly chain: AuditChain;
-  readonly number: number;
-  readonly fault: 'altered' | 'missing';
-}
-
-export const AUDIT_LIMITS: Readonly<Record<AuditChain, number>> = {
-  settings: LIMITS.auditSettings,
-  access: LIMITS.auditAccess,
-  secrets: LIMITS.auditSecrets,
-  activity: LIMITS.auditActivity,
-  refused: LIMITS.auditRefused,
-};
 
 /**
  * Checks all chains from their ends to their beginnings, so that entries which are added or removed meanwhile do not
@@ -60,8 +62,6 @@ export class AuditCheck {
     });
   }
 }
-
-type ChainFault = Omit<AuditFault, 'chain'>;
 
 class ChainCheck {
   checked = 0;

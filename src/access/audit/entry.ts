@@ -14,9 +14,71 @@ import type { Timestamp } from '../../base/time.ts';
 export const AUDIT_CHAINS = ['settings', 'access', 'secrets', 'activity', 'refused'] as const;
 export type AuditChain = (typeof AUDIT_CHAINS)[number];
 
-export function ofEachChain<Value>(valueOf: (chain: AuditChain) => Value): Record<AuditChain, Value> {
-  return Object.fromEntries(AUDIT_CHAINS.map((chain) => [chain, valueOf(chain)])) as Record<AuditChain, Value>;
-}
+export const AUDIT_OBJECTS_MAX = 64;
+
+const NONE: AuditEnd = { number: 0, hash: '' };
+export const NO_AUDIT: AuditEnds = ofEachChain(() => NONE);
+
+/** The entry of a refused request has a word of its path as its kind. These words differ from the kind itself. */
+const KINDS_OF_WORDS: ReadonlyMap<string, AuditKind> = new Map([
+  ['*', 'name'],
+  ['_catalog', 'name'],
+  ['capacity', 'job'],
+  ['gitlab-connection', 'gitlabConnection'],
+  ['identity-provider', 'identityProvider'],
+  ['identity-token', 'audience'],
+  ['job-time', 'job'],
+  ['load', 'cluster'],
+  ['login', 'token'],
+  ['pipeline-setting', 'pipelineSettings'],
+  ['session', 'token'],
+  ['sha256', 'blob'],
+  ['stat', 'cluster'],
+  ['test-run', 'testRun'],
+  ['v4', 'runner'],
+  ['worker', 'runner'],
+]);
+
+/** The codes for a caller that lacks permission. They are answered with 401 or 403. */
+const DENIALS: readonly RejectionCode[] = [
+  'unauthenticated',
+  'identityRefused',
+  'tokenExpired',
+  'forbidden',
+  'joinRefused',
+  'tokenUsedUp',
+];
+
+const NUMBER = /^\d{1,15}$/;
+
+/** The kinds of objects that entries of the audit log concern. `service` is one of gRPC. */
+export const AUDIT_KINDS = [
+  'audience',
+  'audit',
+  'blob',
+  'cluster',
+  'event',
+  'gitlabConnection',
+  'group',
+  'identityProvider',
+  'invocation',
+  'job',
+  'joinToken',
+  'member',
+  'name',
+  'pipeline',
+  'pipelineSettings',
+  'pool',
+  'project',
+  'queue',
+  'runner',
+  'schedule',
+  'secret',
+  'service',
+  'testRun',
+  'token',
+] as const;
+export type AuditKind = (typeof AUDIT_KINDS)[number];
 
 /** Who did what, from where, and whether it was allowed. It never contains a value of a secret, a token or a variable. */
 export interface AuditAction {
@@ -50,11 +112,9 @@ export interface AuditEntry extends AuditAction {
   readonly index: number;
   /** The hash of the entry before it in its chain. Empty: it is the first one. */
   readonly previous: string;
-  /** See `hashOf`. */
+  /** See `hashAuditEntry`. */
   readonly hash: string;
 }
-
-export const AUDIT_OBJECTS_MAX = 64;
 
 /** The end of a chain. */
 export interface AuditEnd {
@@ -64,87 +124,27 @@ export interface AuditEnd {
 }
 export type AuditEnds = { readonly [Chain in AuditChain]: AuditEnd };
 
-const NONE: AuditEnd = { number: 0, hash: '' };
-export const NO_AUDIT: AuditEnds = ofEachChain(() => NONE);
+/** A place in all chains: the number of an entry in each, as text with dots between them, in the order of `AUDIT_CHAINS`. */
+export type AuditPosition = Readonly<Record<AuditChain, number>>;
+
+export function ofEachChain<Value>(valueOf: (chain: AuditChain) => Value): Record<AuditChain, Value> {
+  return Object.fromEntries(AUDIT_CHAINS.map((chain) => [chain, valueOf(chain)])) as Record<AuditChain, Value>;
+}
 
 /** Orders the entries of all chains as they were written. */
 export function compareEntries(a: AuditEntry, b: AuditEntry): number {
   return a.index - b.index || AUDIT_CHAINS.indexOf(a.chain) - AUDIT_CHAINS.indexOf(b.chain) || a.number - b.number;
 }
 
-/** The kinds of objects that entries of the audit log concern. `service` is one of gRPC. */
-export const AUDIT_KINDS = [
-  'audience',
-  'audit',
-  'blob',
-  'cluster',
-  'event',
-  'gitlabConnection',
-  'group',
-  'identityProvider',
-  'invocation',
-  'job',
-  'joinToken',
-  'member',
-  'name',
-  'pipeline',
-  'pipelineSettings',
-  'pool',
-  'project',
-  'queue',
-  'runner',
-  'schedule',
-  'secret',
-  'service',
-  'testRun',
-  'token',
-] as const;
-export type AuditKind = (typeof AUDIT_KINDS)[number];
-
-/** The entry of a refused request has a word of its path as its kind. These words differ from the kind itself. */
-const KINDS_OF_WORDS: ReadonlyMap<string, AuditKind> = new Map([
-  ['*', 'name'],
-  ['_catalog', 'name'],
-  ['capacity', 'job'],
-  ['gitlab-connection', 'gitlabConnection'],
-  ['identity-provider', 'identityProvider'],
-  ['identity-token', 'audience'],
-  ['job-time', 'job'],
-  ['load', 'cluster'],
-  ['login', 'token'],
-  ['pipeline-setting', 'pipelineSettings'],
-  ['session', 'token'],
-  ['sha256', 'blob'],
-  ['stat', 'cluster'],
-  ['test-run', 'testRun'],
-  ['v4', 'runner'],
-  ['worker', 'runner'],
-]);
-
 /** The same text for allowed and for refused requests that concern one kind of object. */
 export function canonicalKind(kind: string): string {
   return KINDS_OF_WORDS.get(kind) ?? kind;
 }
 
-/** The codes for a caller that lacks permission. They are answered with 401 or 403. */
-const DENIALS: readonly RejectionCode[] = [
-  'unauthenticated',
-  'identityRefused',
-  'tokenExpired',
-  'forbidden',
-  'joinRefused',
-  'tokenUsedUp',
-];
-
 /** Whether a request failed for lack of permission. Other failures change nothing and are not in the audit log. */
 export function isDenial(error: unknown): error is Rejection {
   return error instanceof Rejection && DENIALS.includes(error.code);
 }
-
-/** A place in all chains: the number of an entry in each, as text with dots between them, in the order of `AUDIT_CHAINS`. */
-export type AuditPosition = Readonly<Record<AuditChain, number>>;
-
-const NUMBER = /^\d{1,15}$/;
 
 export function parseAuditPosition(text: string): AuditPosition | null {
   const numbers = text.split('.');

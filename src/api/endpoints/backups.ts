@@ -83,12 +83,6 @@ export const deleteBackupSchedule = endpoint({
   command: () => ({ kind: 'deleteBackupSchedule' }),
 });
 
-export function backupScheduleIn(state: ClusterState): BackupScheduleView {
-  const view = toBackupScheduleView(state);
-  if (view === null) throw new Rejection('notFound', 'the cluster has no schedule for backups');
-  return view;
-}
-
 export const exportBlobs = endpoint({
   method: 'POST',
   path: '/v1/cluster/backup/blobs',
@@ -127,3 +121,9 @@ export const exportKeys = endpoint({
     },
   },
 });
+
+export function backupScheduleIn(state: ClusterState): BackupScheduleView {
+  const view = toBackupScheduleView(state);
+  if (view === null) throw new Rejection('notFound', 'the cluster has no schedule for backups');
+  return view;
+}

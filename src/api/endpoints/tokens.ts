@@ -219,7 +219,7 @@ export const admitWorker = endpoint({
           .describe("The SHA-256 of the worker's own token, which is `qw_` and 64 random hexadecimal digits."),
         name: shortText
           .min(1)
-          .regex(/^\P{Cc}*$/u, 'must not contain control characters')
+          .regex(PRINTABLE, 'must not contain control characters')
           .describe('Its name for users, such as its host name.'),
         addresses: z
           .exactOptional(z.array(z.union([z.ipv4(), z.ipv6()])).max(LIMITS.machineAddresses))

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { Identity } from '../../access/auth.ts';
+import { isObject } from '../../base/checks.ts';
 import { Rejection } from '../../base/errors.ts';
 import { identifier, labelValue, shortText } from '../../base/fields.ts';
 import { type GroupId, isGroupId, isJobId, type JobId, type NodeId } from '../../base/ids.ts';
@@ -153,8 +154,7 @@ export const projectField = identifier
 /** Fills in the `projectField` of a query or body that is not validated yet, if its schema has one. */
 export function fillProjectField(schema: z.ZodType, value: unknown, identity: Identity): unknown {
   const hasField = schema instanceof z.ZodObject && schema.shape['project'] === projectField;
-  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
-  return hasField && isObject ? withDefaultProject(identity, value) : value;
+  return hasField && isObject(value) ? withDefaultProject(identity, value) : value;
 }
 
 /** The field `project` of a query about an object whose name other projects may use too. */

@@ -3,7 +3,15 @@ import type { JobView } from './job-view.ts';
 
 /** The types of the answers of the HTTP API, collected from beside their schemas. Times are RFC 3339 in UTC. */
 
-export type { AdviceView, ClusterView, MemberView, NodeWarningView, Readiness, WarningView } from './cluster-view.ts';
+export type {
+  AdviceView,
+  ClusterView,
+  MemberView,
+  NodeWarningView,
+  Readiness,
+  StatsView,
+  WarningView,
+} from './cluster-view.ts';
 export type { ExplanationView } from './explanation-view.ts';
 export type { Page } from '../fields/fields.ts';
 export type { GroupView } from './group-view.ts';
@@ -13,7 +21,6 @@ export type { BatchLine, Problem } from './problem.ts';
 export type { ProjectView } from './project-view.ts';
 export type { QueueLimitsView, QueueView } from './queue-view.ts';
 export type { RunnerView } from './runner-view.ts';
-export type { StatsView } from './cluster-view.ts';
 export type { CreatedJoinToken, CreatedToken, InvitationView, TokenUsesView, TokenView } from './token-view.ts';
 
 /** Part of a job's output. */

@@ -5,6 +5,24 @@ import { formatCount, formatShare, formatSize } from './format.ts';
 
 const JOBS_NAMED = 10;
 
+const OUTLOOKS: Readonly<Record<PoolOutlook['outlook'], string>> = {
+  unsuitable: 'does not suit it',
+  held: 'starts no machine for a job that is held back',
+  paused: 'is paused',
+  unmanaged: 'has no manager: no live member has its engine',
+  backingOff: 'requests no machines',
+  full: 'has its maximum of machines',
+  notNeeded: 'is not needed: there is or will be room elsewhere',
+  open: 'grows as far as such jobs need',
+};
+
+type Live = Extract<ExplanationView, { state: 'assigned' | 'running' }>;
+
+type Queued = Extract<ExplanationView, { state: 'queued' }>;
+type Reason = Queued['reasons'][number];
+
+type PoolOutlook = NonNullable<Queued['pools']>[number];
+
 /** A summary, followed by lines of details with two spaces of indentation for each level. */
 export function describeExplanation(explanation: ExplanationView): readonly string[] {
   switch (explanation.state) {
@@ -24,11 +42,29 @@ export function describeExplanation(explanation: ExplanationView): readonly stri
   }
 }
 
+/** Continues the word "waiting". */
+export function describeWait(wait: WaitView): string {
+  switch (wait.why) {
+    case 'dependencies': {
+      const more = wait.missing.length > JOBS_NAMED ? ` and ${wait.missing.length - JOBS_NAMED} more` : '';
+      return `for ${wait.missing.slice(0, JOBS_NAMED).join(', ')}${more} to end`;
+    }
+    case 'notBefore':
+      return `until ${wait.until}, its earliest start time`;
+    case 'backoff':
+      return `until ${wait.until} before a retry`;
+    case 'resourceGroup':
+      return 'for its turn in its resource group';
+    case 'group':
+      return 'for its turn in its group';
+    default:
+      return unreachable(wait);
+  }
+}
+
 function describeDeadlock({ deadlock }: { readonly deadlock?: string }): readonly string[] {
   return deadlock === undefined ? [] : [`  deadlock: ${deadlock}`];
 }
-
-type Live = Extract<ExplanationView, { state: 'assigned' | 'running' }>;
 
 function describeLive({
   state,
@@ -55,9 +91,6 @@ function describeLive({
 function describePreempted({ times, most }: Live['preempted']): readonly string[] {
   return times === 0 ? [] : [`  preempted ${times} of at most ${most} times`];
 }
-
-type Queued = Extract<ExplanationView, { state: 'queued' }>;
-type Reason = Queued['reasons'][number];
 
 function describeTurn({ inside, ahead }: { readonly inside?: number; readonly ahead?: number }): string {
   if (inside === undefined || ahead === undefined) return '';
@@ -94,19 +127,6 @@ function describeWorkers({ otherProjects = 0, endingSoon = 0, precaution = 0 }: 
         ]),
   ];
 }
-
-type PoolOutlook = NonNullable<Queued['pools']>[number];
-
-const OUTLOOKS: Readonly<Record<PoolOutlook['outlook'], string>> = {
-  unsuitable: 'does not suit it',
-  held: 'starts no machine for a job that is held back',
-  paused: 'is paused',
-  unmanaged: 'has no manager: no live member has its engine',
-  backingOff: 'requests no machines',
-  full: 'has its maximum of machines',
-  notNeeded: 'is not needed: there is or will be room elsewhere',
-  open: 'grows as far as such jobs need',
-};
 
 function describePool({ name, outlook, reason, starting, problem }: PoolOutlook): readonly string[] {
   const until = outlook === 'backingOff' ? ` until ${problem?.retryAt}` : '';
@@ -205,25 +225,5 @@ export function resourceUnit(resource: string): { readonly name: string; readonl
       return { name: 'CPUs', format: (milli) => String(milli / 1000) };
     default:
       return { name: resource, format: (milli) => String(milli / 1000) };
-  }
-}
-
-/** Continues the word "waiting". */
-export function describeWait(wait: WaitView): string {
-  switch (wait.why) {
-    case 'dependencies': {
-      const more = wait.missing.length > JOBS_NAMED ? ` and ${wait.missing.length - JOBS_NAMED} more` : '';
-      return `for ${wait.missing.slice(0, JOBS_NAMED).join(', ')}${more} to end`;
-    }
-    case 'notBefore':
-      return `until ${wait.until}, its earliest start time`;
-    case 'backoff':
-      return `until ${wait.until} before a retry`;
-    case 'resourceGroup':
-      return 'for its turn in its resource group';
-    case 'group':
-      return 'for its turn in its group';
-    default:
-      return unreachable(wait);
   }
 }

@@ -1,3 +1,4 @@
+import { isObject } from '../../base/checks.ts';
 import { errorMessage } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
 import type { JobSpec } from '../fields/job-spec.ts';
@@ -114,10 +115,6 @@ function objectOf(json: string): Partial<JobSpec> {
   const wrong = ['env', 'resources'].find((name) => name in value && !isObject(value[name]));
   if (wrong !== undefined) throw new Error(`"${wrong}" must be a JSON object.`);
   return value;
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function fitsLine(text: string): boolean {

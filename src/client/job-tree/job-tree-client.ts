@@ -39,6 +39,8 @@ export interface JobTreeDependencies {
 const { countedItems, levelNodes, expandedNodes, expandedAtOnce } = JOB_TREE_LIMITS;
 const NOTHING: Page<never> = { items: [], nextCursor: null };
 
+const STATUS_ORDER = ['running', 'ready', 'failed', 'canceled', 'manual', 'blocked', 'success'] as const;
+
 /** The job tree: pipelines with their stages and jobs, and what these have started. It is not one snapshot. */
 export class JobTreeClient {
   readonly #clients: JobTreeDependencies;
@@ -258,8 +260,6 @@ function pipelineLevel(project: string, { stages, items }: Pick<PipelineJobsView
 function stageKey(triggers: readonly string[], stage: string): string {
   return JSON.stringify([triggers, stage]);
 }
-
-const STATUS_ORDER = ['running', 'ready', 'failed', 'canceled', 'manual', 'blocked', 'success'] as const;
 
 /** The API has the status only for the stages of the pipeline itself, not for those of its children. */
 function statusOf(jobs: readonly PipelineJobView[]): string {

@@ -44,6 +44,29 @@ export const NO_CHILDREN: TreeLevel = { nodes: [], folded: null };
 /** The fields that only some kinds have. */
 export const BLANK = { detail: null, startedAt: null, finishedAt: null, counts: {}, group: null, children: null };
 
+/** How much of its command names a job without a name. */
+const COMMAND_LENGTH = 60;
+
+export const JOB_TREE_LIMITS = {
+  /** A level with more nodes is folded, and then shows at most this many. */
+  levelNodes: 30,
+  /** How many items of one list are read to count them. */
+  countedItems: 1000,
+  /** The number of nodes whose children are loaded for a whole tree. A job takes five requests. */
+  expandedNodes: 500,
+  /** How many of them are loaded at a time. */
+  expandedAtOnce: 4,
+} as const;
+
+export const FAILED_JOB_STATES = ['failed', 'timedOut', 'lost', 'expired'] as const;
+export const RUNNING_JOB_STATES = ['assigned', 'running'] as const;
+
+const FAILED: readonly string[] = [...FAILED_JOB_STATES, 'incomplete'];
+const RUNNING: readonly string[] = RUNNING_JOB_STATES;
+
+/** What is known of the nodes that were not read: there are none, there are some, or the counts of all by state. */
+export type Unread = 'none' | 'some' | Counts;
+
 export function jobNode(job: JobView): TreeNode {
   const { id, project, spec, state, attempts, exitCode, signal, reason, group, finalAt } = job;
   const end = finalAt === null ? [] : [signal ?? describeExit(exitCode), reason];
@@ -60,9 +83,6 @@ export function jobNode(job: JobView): TreeNode {
     finishedAt: finalAt,
   };
 }
-
-/** How much of its command names a job without a name. */
-const COMMAND_LENGTH = 60;
 
 export function groupNode({
   id,
@@ -152,26 +172,6 @@ export function joinDetails(details: readonly (string | null)[]): string | null 
 function withoutZeros(counts: Counts): Counts {
   return Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
 }
-
-export const JOB_TREE_LIMITS = {
-  /** A level with more nodes is folded, and then shows at most this many. */
-  levelNodes: 30,
-  /** How many items of one list are read to count them. */
-  countedItems: 1000,
-  /** The number of nodes whose children are loaded for a whole tree. A job takes five requests. */
-  expandedNodes: 500,
-  /** How many of them are loaded at a time. */
-  expandedAtOnce: 4,
-} as const;
-
-export const FAILED_JOB_STATES = ['failed', 'timedOut', 'lost', 'expired'] as const;
-export const RUNNING_JOB_STATES = ['assigned', 'running'] as const;
-
-const FAILED: readonly string[] = [...FAILED_JOB_STATES, 'incomplete'];
-const RUNNING: readonly string[] = RUNNING_JOB_STATES;
-
-/** What is known of the nodes that were not read: there are none, there are some, or the counts of all by state. */
-export type Unread = 'none' | 'some' | Counts;
 
 /** Of a large level, keeps what has failed, then what runs, then what is not a job, in the given order. */
 export function foldLevel(all: readonly TreeNode[], unread: Unread = 'none'): TreeLevel {

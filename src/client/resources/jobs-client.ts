@@ -28,6 +28,8 @@ import { type BatchOptions, submitLines } from './submit-batch.ts';
 /** The default `limit` of a search in a log. */
 const LOG_MATCHES = 1000;
 
+const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
+
 export interface SubmitOptions extends CallOptions {
   /**
    * Submissions with the same key create one job. By default the client generates a key, so that it can repeat the
@@ -61,6 +63,18 @@ export interface JobsClientOptions {
   readonly silentMs: number;
 }
 
+export interface RunOptions extends SubmitOptions {
+  /** Bytes that are kept of stdout and of stderr: 16 MiB when left out. */
+  readonly maxOutputBytes?: number;
+}
+
+/** A job that is final, with what its last attempt wrote. */
+export interface RanJob {
+  readonly job: JobView;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
 /** Jobs: each is a command that runs on a machine with enough free resources. */
 export class JobsClient {
   readonly #calls: Calls;
@@ -86,8 +100,25 @@ export class JobsClient {
    * it.
    * @throws RangeError when it writes more than `maxOutputBytes`
    */
-  run(spec: JobSpec, options: RunOptions = {}): Promise<RanJob> {
-    return runJob(this, spec, options);
+  async run(spec: JobSpec, { maxOutputBytes = MAX_OUTPUT_BYTES, ...options }: RunOptions = {}): Promise<RanJob> {
+    const { id } = await this.submit(spec, options);
+    const follow = options.signal === undefined ? {} : { signal: options.signal };
+    try {
+      let output = { stdout: new BoundedText(maxOutputBytes), stderr: new BoundedText(maxOutputBytes) };
+      let last = 0;
+      for await (const { stream, data, attempt } of this.logs(id, { follow: true, ...follow })) {
+        if (attempt !== last)
+          output = { stdout: new BoundedText(maxOutputBytes), stderr: new BoundedText(maxOutputBytes) };
+        last = attempt;
+        output[stream].add(data);
+      }
+      const job = await this.wait(id, follow);
+      return { job, stdout: output.stdout.end(), stderr: output.stderr.end() };
+    } catch (error) {
+      // Nothing waits for the job any more. Cancelling fails when it is final or no node is reachable.
+      await this.cancel(id).catch(() => undefined);
+      throw error;
+    }
   }
 
   /** Submits any number of jobs; the answers come in order while the jobs are still being sent. */
@@ -247,46 +278,6 @@ export class JobsClient {
 
 async function* toLines(specs: AsyncIterable<BatchJobSpec>): AsyncGenerator<string, void> {
   for await (const spec of specs) yield JSON.stringify(spec);
-}
-
-export interface RunOptions extends SubmitOptions {
-  /** Bytes that are kept of stdout and of stderr: 16 MiB when left out. */
-  readonly maxOutputBytes?: number;
-}
-
-/** A job that is final, with what its last attempt wrote. */
-export interface RanJob {
-  readonly job: JobView;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
-
-/** See `JobsClient.run`. */
-async function runJob(
-  jobs: JobsClient,
-  spec: JobSpec,
-  { maxOutputBytes = MAX_OUTPUT_BYTES, ...options }: RunOptions,
-): Promise<RanJob> {
-  const { id } = await jobs.submit(spec, options);
-  const follow = options.signal === undefined ? {} : { signal: options.signal };
-  try {
-    let output = { stdout: new BoundedText(maxOutputBytes), stderr: new BoundedText(maxOutputBytes) };
-    let last = 0;
-    for await (const { stream, data, attempt } of jobs.logs(id, { follow: true, ...follow })) {
-      if (attempt !== last)
-        output = { stdout: new BoundedText(maxOutputBytes), stderr: new BoundedText(maxOutputBytes) };
-      last = attempt;
-      output[stream].add(data);
-    }
-    const job = await jobs.wait(id, follow);
-    return { job, stdout: output.stdout.end(), stderr: output.stderr.end() };
-  } catch (error) {
-    // Nothing waits for the job any more. Cancelling fails when it is final or no node is reachable.
-    await jobs.cancel(id).catch(() => undefined);
-    throw error;
-  }
 }
 
 class BoundedText {

@@ -24,6 +24,15 @@ export interface EventOptions {
   readonly signal?: AbortSignal;
 }
 
+export interface FollowedStream {
+  readonly path: string;
+  /** For errors, such as `the events`. */
+  readonly name: string;
+  /** The id of the last event that the caller has; empty: it starts now. */
+  readonly after: string;
+  readonly signal: AbortSignal | undefined;
+}
+
 /**
  * Yields each change once, over as many connections to any nodes as needed. A `gap` means that some are lost, so that
  * the current state has to be read again. Ends with the signal.
@@ -44,15 +53,6 @@ export async function* followEvents(
 function eventsPath({ kinds, states, labels, after: _after, signal: _signal, ...single }: EventOptions): string {
   const query = { ...single, kind: kinds, state: states, label: labelsIn(labels) };
   return toRequest('GET /v1/events', { query }).path;
-}
-
-export interface FollowedStream {
-  readonly path: string;
-  /** For errors, such as `the events`. */
-  readonly name: string;
-  /** The id of the last event that the caller has; empty: it starts now. */
-  readonly after: string;
-  readonly signal: AbortSignal | undefined;
 }
 
 /**

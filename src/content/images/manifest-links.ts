@@ -4,9 +4,7 @@ import { prefixesOf } from './repository.ts';
 /** The attribute of manifests that list other manifests. */
 export const INDEX_ATTRIBUTE = { lists: 'manifests' } as const;
 
-export function isIndex({ attributes }: ContentName): boolean {
-  return attributes['lists'] === INDEX_ATTRIBUTE.lists;
-}
+const NONE: ReadonlySet<string> = new Set();
 
 /** The names of a repository that refer to its manifests, by the digest of the manifest. */
 interface RepositoryLinks {
@@ -15,6 +13,21 @@ interface RepositoryLinks {
   readonly indexes: NamesByDigest;
   /** The manifests with it as their subject, such as signatures. */
   readonly referrers: NamesByDigest;
+}
+
+interface Link {
+  readonly from: keyof RepositoryLinks;
+  readonly digest: string;
+}
+
+export type ManifestDeletion =
+  | { readonly kind: 'possible'; readonly names: readonly ContentName[] }
+  | { readonly kind: 'unknown' }
+  /** The index would be incomplete. */
+  | { readonly kind: 'listed'; readonly index: string };
+
+export function isIndex({ attributes }: ContentName): boolean {
+  return attributes['lists'] === INDEX_ATTRIBUTE.lists;
 }
 
 /**
@@ -76,15 +89,8 @@ class NamesByDigest {
   }
 }
 
-const NONE: ReadonlySet<string> = new Set();
-
 function noLinks(): RepositoryLinks {
   return { tags: new NamesByDigest(), indexes: new NamesByDigest(), referrers: new NamesByDigest() };
-}
-
-interface Link {
-  readonly from: keyof RepositoryLinks;
-  readonly digest: string;
 }
 
 /** Null: it is not the name of an image. */
@@ -104,12 +110,6 @@ function findLinks(name: ContentName): { readonly repository: string; readonly l
 function repositoryKey(project: string, path: string): string {
   return `${project} ${path}`;
 }
-
-export type ManifestDeletion =
-  | { readonly kind: 'possible'; readonly names: readonly ContentName[] }
-  | { readonly kind: 'unknown' }
-  /** The index would be incomplete. */
-  | { readonly kind: 'listed'; readonly index: string };
 
 /**
  * The names that a repository loses with a manifest: it and its tags, and what has no other use: manifests that only it

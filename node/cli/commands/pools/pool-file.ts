@@ -1,4 +1,5 @@
 import { type ErrorCode, isMap, isScalar, LineCounter, parseDocument, visit } from 'yaml';
+import { isObject } from '../../../../src/base/checks.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
 import { UsageError } from '../../../client/usage-error.ts';
@@ -20,7 +21,7 @@ export function parsePoolFile(written: string, file: string): object {
   // YAML would read a mistake in JSON, such as a missing quote or a comment, as a part of a key or value.
   if (/^\s*(?:\{\s*["“”„«]|\/[/*])/.test(text)) checkJson(text, file);
   const value = readYaml(text, file);
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value;
+  if (isObject(value)) return value;
   throw new UsageError(`${file} must contain the settings of one pool`, 'quorate pool set --help');
 }
 

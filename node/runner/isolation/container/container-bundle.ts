@@ -36,10 +36,10 @@ export interface WantedContainer {
 /** Linux accepts no more than this as the arguments and the environment of a process. */
 const CONFIG_BYTES_MAX = 2 * 1024 * 1024;
 
-/** The folder of the files from which a runtime starts the container. */
-export function bundleFolder({ name }: Pick<WantedContainer, 'name'>): string {
-  return `${MEMORY}/${name}`;
-}
+/** The runner process handles nothing else while it makes their folders. */
+const VOLUMES_MAX = 256;
+/** A container has these from its runtime and from its job. */
+const PROVIDED = /^\/(dev|proc|sys|quorate)(\/|$)/;
 
 export interface Bundle {
   readonly process: ContainerProcess;
@@ -56,6 +56,11 @@ export interface BundleOptions {
   readonly system: SystemFiles;
   readonly seccomp: ContainerSeccomp;
   readonly deviceFiles: DeviceFiles;
+}
+
+/** The folder of the files from which a runtime starts the container. */
+export function bundleFolder({ name }: Pick<WantedContainer, 'name'>): string {
+  return `${MEMORY}/${name}`;
 }
 
 /** @throws Rejection `invalidRequest` or a system error */
@@ -89,11 +94,6 @@ function processIn(
     user: found,
   };
 }
-
-/** The runner process handles nothing else while it makes their folders. */
-const VOLUMES_MAX = 256;
-/** A container has these from its runtime and from its job. */
-const PROVIDED = /^\/(dev|proc|sys|quorate)(\/|$)/;
 
 /**
  * Makes an empty folder for each volume that an image declares but does not contain. The others need nothing: as an

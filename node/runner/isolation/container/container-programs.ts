@@ -15,6 +15,12 @@ export interface ContainerRuntime {
 /** With a version 2 hierarchy beside those of version 1, crun refuses to start anything. */
 const SECOND_HIERARCHY = '/sys/fs/cgroup/unified';
 
+/** The program that pulls and stores images. */
+export interface EngineProgram {
+  readonly kind: 'podman' | 'docker';
+  readonly executable: string;
+}
+
 /**
  * The groups of the job are made by the runner, and a container sees them read-only. `--rootless` makes runc accept that.
  * Prefers crun, which starts a container in a fraction of the time. Null: neither is installed, or no `nsenter`.
@@ -31,12 +37,6 @@ export function findRuntime(path: string): ContainerRuntime | null {
   const runc = findCommand('runc', { path, cwd: '/' });
   if (runc.kind !== 'found') return null;
   return { kind: 'runc', executable: runc.executable, options: ['--rootless=true'], enterMounts, hidden: [] };
-}
-
-/** The program that pulls and stores images. */
-export interface EngineProgram {
-  readonly kind: 'podman' | 'docker';
-  readonly executable: string;
 }
 
 export function findEngine(path: string): EngineProgram | null {

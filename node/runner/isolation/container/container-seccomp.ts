@@ -60,21 +60,6 @@ const REFUSED_IN_SANDBOXES: readonly SeccompRule[] = [
   refuseWith('socket', { index: 0, mask: LOWER_HALF, value: AF_VSOCK }),
 ];
 
-function refuse(names: readonly string[], errnoRet: number): SeccompRule {
-  return { names, action: 'SCMP_ACT_ERRNO', errnoRet };
-}
-
-/** Refuses calls with an argument whose bits in the mask have this value. */
-function refuseWith(name: string, argument: { index: number; mask: number; value: number }): SeccompRule {
-  const { index, mask, value } = argument;
-  const args = [{ index, value: mask, valueTwo: value, op: 'SCMP_CMP_MASKED_EQ' }];
-  return { ...refuse([name], EPERM), args };
-}
-
-function splitFlags(flags: number): readonly number[] {
-  return Array.from({ length: 31 }, (_, bit) => 2 ** bit).filter((flag) => (flags & flag) !== 0);
-}
-
 /** Compiles the profile once. Otherwise crun needs half of its time for it at each start of a container. */
 export async function prepareSeccomp(
   { logger }: { readonly logger: Logger },
@@ -125,4 +110,19 @@ function readProfile(path: string): Profile | null {
   } catch {
     return null;
   }
+}
+
+function refuse(names: readonly string[], errnoRet: number): SeccompRule {
+  return { names, action: 'SCMP_ACT_ERRNO', errnoRet };
+}
+
+/** Refuses calls with an argument whose bits in the mask have this value. */
+function refuseWith(name: string, argument: { index: number; mask: number; value: number }): SeccompRule {
+  const { index, mask, value } = argument;
+  const args = [{ index, value: mask, valueTwo: value, op: 'SCMP_CMP_MASKED_EQ' }];
+  return { ...refuse([name], EPERM), args };
+}
+
+function splitFlags(flags: number): readonly number[] {
+  return Array.from({ length: 31 }, (_, bit) => 2 ** bit).filter((flag) => (flags & flag) !== 0);
 }

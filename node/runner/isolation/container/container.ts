@@ -37,6 +37,9 @@ const NO_GPUS = 'this machine does not have enough GPUs for containers: /etc/cdi
 /** The descriptor of the first of `LaunchRequest.files`. */
 const FIRST_FILE = 3;
 
+/** As glibc and container engines number the real-time signals. */
+const [RTMIN, RTMAX] = [34, 64];
+
 export interface ContainerDependencies {
   readonly runtime: ContainerRuntime;
   readonly program: SealedProgram;
@@ -44,6 +47,20 @@ export interface ContainerDependencies {
   readonly networks: Pick<JobNetworks, 'take'>;
   readonly remover: Pick<Remover, 'remove'>;
   readonly gpus: GpuAllocator;
+}
+
+interface Wanted {
+  readonly assignment: Assignment;
+  readonly layout: AttemptLayout;
+  readonly wanted: WantedProcess;
+  readonly images: ContainerImages;
+  readonly network: JobNetwork;
+  readonly gpus: readonly GpuDevice[];
+}
+
+interface LogLine {
+  readonly level: string;
+  readonly msg: string;
 }
 
 /**
@@ -84,15 +101,6 @@ function ignoredFields(
     ignored.length === 0 ? [] : `the image ${names[at]} has fields without effect: ${ignored.join(', ')}`,
   );
   return [...new Set(notes)];
-}
-
-interface Wanted {
-  readonly assignment: Assignment;
-  readonly layout: AttemptLayout;
-  readonly wanted: WantedProcess;
-  readonly images: ContainerImages;
-  readonly network: JobNetwork;
-  readonly gpus: readonly GpuDevice[];
 }
 
 /** @throws Rejection `invalidRequest` or a system error */
@@ -253,11 +261,6 @@ function hasTerminal({ env }: Pick<EnteringProcess, 'env'>): boolean {
   return 'TERM' in env;
 }
 
-interface LogLine {
-  readonly level: string;
-  readonly msg: string;
-}
-
 /** Why the container of the job could not be started; null if it was. An end if that is the fault of the machine. */
 export function failureIn(folder: string, network: Pick<JobNetwork, 'problem'>): string | AttemptEnd | null {
   const [unprepared, failure, log] = [`${folder}/unprepared`, `${folder}/failure`, `${folder}/log`];
@@ -283,9 +286,6 @@ function readLogLine(text: string): readonly LogLine[] {
     return [];
   }
 }
-
-/** As glibc and container engines number the real-time signals. */
-const [RTMIN, RTMAX] = [34, 64];
 
 /**
  * The number of the signal that an image wants instead of TERM, or null.

@@ -7,11 +7,29 @@ import { loadLibc } from '../../system/libc.ts';
 
 const CLONE_NEWNET = 0x40000000;
 
+/** Debian's pasta does not know its version. This option was added a few months after the filter. */
+const LATER_OPTION = '--map-host-loopback';
+
+/** pasta's interface is the one with the type `tun`. It has no address of version 6 where that is disabled. */
+const ADD_ROUTES = `set -e
+PATH=${DEFAULT_PATH}
+link=$(ip -brief link show type tun)
+name=\${link%% *}
+ip route add local 127.0.0.0/8 dev "$name" metric 1
+ip route add local ::1 dev "$name" metric 1 || ! grep -qsw -- "$name" /proc/net/if_inet6`;
+
 /**
  * Calls `launch`, which must be synchronous, and the process that it starts is in the network of another process.
  * @throws Fault or a system error if that one has ended, or is in the network of this process
  */
 export type InNetworkOf = <Result>(pid: number, launch: () => Result) => Result;
+
+/**
+ * Keeps packets for loopback addresses inside a network.
+ * @param enter the beginning of a command that runs the rest there
+ * @returns why it failed, or null
+ */
+export type LoopbackGuard = (enter: readonly string[]) => Promise<string | null>;
 
 /**
  * For a process of root. This thread itself enters the network for a moment, which saves a program in front of each job.
@@ -39,24 +57,6 @@ export async function createInNetworkOf(): Promise<InNetworkOf> {
     }
   };
 }
-
-/** Debian's pasta does not know its version. This option was added a few months after the filter. */
-const LATER_OPTION = '--map-host-loopback';
-
-/** pasta's interface is the one with the type `tun`. It has no address of version 6 where that is disabled. */
-const ADD_ROUTES = `set -e
-PATH=${DEFAULT_PATH}
-link=$(ip -brief link show type tun)
-name=\${link%% *}
-ip route add local 127.0.0.0/8 dev "$name" metric 1
-ip route add local ::1 dev "$name" metric 1 || ! grep -qsw -- "$name" /proc/net/if_inet6`;
-
-/**
- * Keeps packets for loopback addresses inside a network.
- * @param enter the beginning of a command that runs the rest there
- * @returns why it failed, or null
- */
-export type LoopbackGuard = (enter: readonly string[]) => Promise<string | null>;
 
 /**
  * Before March 2024, pasta delivers such packets to the machine if a job sends them through pasta's interface, which

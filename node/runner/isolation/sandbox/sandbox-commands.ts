@@ -10,6 +10,30 @@ const SHELL = '/bin/sh';
 /** The descriptors of the files that the launcher opens. */
 const [SECCOMP, NETWORK_FD, SANDBOX_FD, JOB_FD] = ['3', '4', '5', '6'];
 
+/**
+ * Comes after the filter of system calls: in its own user namespace the job could otherwise trace a process that has none
+ * yet. bwrap has left the descriptors open.
+ */
+const BECOME_JOB = [
+  NSENTER,
+  `--user=/proc/self/fd/${JOB_FD}`,
+  '--preserve-credentials',
+  '--',
+  SHELL,
+  '-c',
+  `exec "$@" ${NETWORK_FD}<&- ${SANDBOX_FD}<&- ${JOB_FD}<&-`,
+  SHELL,
+];
+
+/** Capabilities that `setpriv` needs to become the user of the job. It keeps none. */
+const CAPABILITIES_TO_SWITCH = ['CAP_SETUID', 'CAP_SETGID', 'CAP_SETPCAP'].flatMap((name) => ['--cap-add', name]);
+
+/** A request of ioctl_ns(2), the same on x64 and arm64. */
+const NS_GET_USERNS = 0xb701n;
+
+/** The user of the job; null for that of this process, which is not root. */
+export type SandboxAccount = JobAccount | null;
+
 export interface EnteredSandbox {
   /** The path of bwrap. */
   readonly executable: string;
@@ -22,6 +46,43 @@ export interface EnteringProgram {
   readonly command: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   readonly cwd: string;
+}
+
+interface JobProgram {
+  readonly command: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  /** The descriptors that become its standard streams. */
+  readonly outputs: { readonly stdout: number; readonly stderr: number };
+}
+
+interface OpenFile {
+  /** The path at which a started process opens it, until `close` is called. */
+  readonly path: string;
+  close(): void;
+}
+
+/**
+ * Opens the user namespace that owns another namespace.
+ * @param namespace its path in /proc
+ * @throws Fault or a system error
+ */
+export type OpenOwner = (namespace: string) => OpenFile;
+
+/** What bwrap starts: it becomes the user of the job and starts its program, with `signals: 'blocked'` undone. */
+export function startCommand(
+  account: SandboxAccount,
+  { command, env, outputs: { stdout, stderr } }: JobProgram,
+): { readonly options: readonly string[]; readonly argv: readonly string[] } {
+  const { variables, argv } = withVariables(command, env, 'reset');
+  const options = Object.entries(variables).flatMap(([name, value]) => ['--setenv', name, value]);
+  const redirect = [SHELL, '-c', `exec "$@" >&${stdout} 2>&${stderr} ${stdout}>&- ${stderr}>&-`, SHELL];
+  return { options, argv: [...(account === null ? [] : becomeUser(account, 'none')), ...redirect, ...argv] };
+}
+
+export function capabilityOptions(account: SandboxAccount): readonly string[] {
+  if (account !== null) return ['--cap-drop', 'ALL', ...CAPABILITIES_TO_SWITCH];
+  // In the network of a job the user of this process is called root.
+  return ['--unshare-user', '--uid', String(process.getuid?.()), '--gid', String(process.getgid?.())];
 }
 
 /**
@@ -74,21 +135,6 @@ function enterAsOwner(inside: string): readonly string[] {
   return [...enter(NETWORK_FD, ['--net']), ...enter(SANDBOX_FD, INSIDE)];
 }
 
-/**
- * Comes after the filter of system calls: in its own user namespace the job could otherwise trace a process that has none
- * yet. bwrap has left the descriptors open.
- */
-const BECOME_JOB = [
-  NSENTER,
-  `--user=/proc/self/fd/${JOB_FD}`,
-  '--preserve-credentials',
-  '--',
-  SHELL,
-  '-c',
-  `exec "$@" ${NETWORK_FD}<&- ${SANDBOX_FD}<&- ${JOB_FD}<&-`,
-  SHELL,
-];
-
 function openOwners(inside: string, openOwner: OpenOwner): readonly OpenFile[] {
   const network = openOwner(`/proc/${inside}/ns/net`);
   try {
@@ -111,52 +157,6 @@ function firstInside(bwrap: number): string | null {
 function firstChild(pid: number | string): string | null {
   return readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1').split(' ')[0] || null;
 }
-
-/** Capabilities that `setpriv` needs to become the user of the job. It keeps none. */
-const CAPABILITIES_TO_SWITCH = ['CAP_SETUID', 'CAP_SETGID', 'CAP_SETPCAP'].flatMap((name) => ['--cap-add', name]);
-
-/** The user of the job; null for that of this process, which is not root. */
-export type SandboxAccount = JobAccount | null;
-
-export function capabilityOptions(account: SandboxAccount): readonly string[] {
-  if (account !== null) return ['--cap-drop', 'ALL', ...CAPABILITIES_TO_SWITCH];
-  // In the network of a job the user of this process is called root.
-  return ['--unshare-user', '--uid', String(process.getuid?.()), '--gid', String(process.getgid?.())];
-}
-
-interface JobProgram {
-  readonly command: readonly string[];
-  readonly env: Readonly<Record<string, string>>;
-  /** The descriptors that become its standard streams. */
-  readonly outputs: { readonly stdout: number; readonly stderr: number };
-}
-
-/** What bwrap starts: it becomes the user of the job and starts its program, with `signals: 'blocked'` undone. */
-export function startCommand(
-  account: SandboxAccount,
-  { command, env, outputs: { stdout, stderr } }: JobProgram,
-): { readonly options: readonly string[]; readonly argv: readonly string[] } {
-  const { variables, argv } = withVariables(command, env, 'reset');
-  const options = Object.entries(variables).flatMap(([name, value]) => ['--setenv', name, value]);
-  const redirect = [SHELL, '-c', `exec "$@" >&${stdout} 2>&${stderr} ${stdout}>&- ${stderr}>&-`, SHELL];
-  return { options, argv: [...(account === null ? [] : becomeUser(account, 'none')), ...redirect, ...argv] };
-}
-
-/** A request of ioctl_ns(2), the same on x64 and arm64. */
-const NS_GET_USERNS = 0xb701n;
-
-interface OpenFile {
-  /** The path at which a started process opens it, until `close` is called. */
-  readonly path: string;
-  close(): void;
-}
-
-/**
- * Opens the user namespace that owns another namespace.
- * @param namespace its path in /proc
- * @throws Fault or a system error
- */
-export type OpenOwner = (namespace: string) => OpenFile;
 
 /** @throws Error where the call is not available */
 export async function createOpenOwner(): Promise<OpenOwner> {

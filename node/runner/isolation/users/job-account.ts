@@ -2,6 +2,13 @@ import { existsSync } from 'node:fs';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { type ContainerUser, findUser } from './container-user.ts';
 
+/** Since 25.10, Ubuntu's `env` is that of uutils, which does not unblock signals, and in some versions ignores `-S`. */
+const GNU_ENV = '/usr/bin/gnuenv';
+export const ENV = existsSync(GNU_ENV) ? GNU_ENV : '/usr/bin/env';
+export const NSENTER = '/usr/bin/nsenter';
+export const SETPRIV = '/usr/bin/setpriv';
+const SHELL = '/bin/sh';
+
 /** The user as which jobs run, if that is not the user of this process. */
 export type JobAccount = Omit<ContainerUser, 'home'>;
 
@@ -28,13 +35,6 @@ export function findJobAccount(user: string): JobAccount {
 export function accountVariables({ name }: JobAccount): Readonly<Record<string, string>> {
   return name === null ? {} : { USER: name, LOGNAME: name };
 }
-
-/** Since 25.10, Ubuntu's `env` is that of uutils, which does not unblock signals, and in some versions ignores `-S`. */
-const GNU_ENV = '/usr/bin/gnuenv';
-export const ENV = existsSync(GNU_ENV) ? GNU_ENV : '/usr/bin/env';
-export const NSENTER = '/usr/bin/nsenter';
-export const SETPRIV = '/usr/bin/setpriv';
-const SHELL = '/bin/sh';
 
 /**
  * The beginning of a command that runs the rest as another user.

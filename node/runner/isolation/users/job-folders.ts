@@ -10,6 +10,22 @@ export const PASSAGE_MODE = 0o711;
 const OTHERS = 0o077;
 
 /**
+ * Input files stay what they are, links to files that other jobs use too, unless the user could not read them: then it
+ * gets the file if that has no other link, and otherwise a copy. The inputs may contain a link with any name that can be
+ * predicted, and nothing may be written through it, so `mktemp` makes the file. Only the job's own copies are writable:
+ * its caches, and inputs that it may change.
+ */
+const GIVE_INPUTS_SCRIPT = `PATH=${DEFAULT_PATH}
+work=$1 owner=$2 mode=$3
+shift 3
+find "$work" \\( -type d -o -type f -perm -200 -o -type f ! -perm -004 -links 1 \\) -exec chown "$owner" {} + -o -type f ! -perm -004 -exec /bin/sh -c '
+  for path do
+    copy=$(mktemp "\${path%/*}/XXXXXXXXXXXX") && cp -p "$path" "$copy" && chown "$0" "$copy" && mv -f "$copy" "$path" || exit
+  done' "$owner" {} + && chmod "$mode" "$work/.." && exec "$@"`;
+
+type Owner = Pick<JobAccount, 'uid' | 'gid'>;
+
+/**
  * Lets other users pass through the data folder of the node to those folders of attempts that are open to them.
  * @throws a system error
  */
@@ -41,13 +57,11 @@ export function closeAttempt({ root }: Pick<AttemptLayout, 'root'>): void {
 export function giveStreams(
   { tmp, stdin }: Pick<AttemptLayout, 'tmp' | 'stdin'>,
   usedStdin: string,
-  { uid, gid }: Pick<JobAccount, 'uid' | 'gid'>,
+  { uid, gid }: Owner,
 ): void {
   chownSync(tmp, uid, gid);
   if (usedStdin === stdin) chownSync(stdin, uid, gid);
 }
-
-type Owner = Pick<JobAccount, 'uid' | 'gid'>;
 
 /**
  * Gives the folders of a job to its user, except for what `giveInputs` does.
@@ -62,20 +76,6 @@ export function giveFolders(
   for (const path of [work, outputs]) chownSync(path, uid, gid);
   for (let folder = cwd; folder !== work; folder = dirname(folder)) chownSync(folder, uid, gid);
 }
-
-/**
- * Input files stay what they are, links to files that other jobs use too, unless the user could not read them: then it
- * gets the file if that has no other link, and otherwise a copy. The inputs may contain a link with any name that can be
- * predicted, and nothing may be written through it, so `mktemp` makes the file. Only the job's own copies are writable:
- * its caches, and inputs that it may change.
- */
-const GIVE_INPUTS_SCRIPT = `PATH=${DEFAULT_PATH}
-work=$1 owner=$2 mode=$3
-shift 3
-find "$work" \\( -type d -o -type f -perm -200 -o -type f ! -perm -004 -links 1 \\) -exec chown "$owner" {} + -o -type f ! -perm -004 -exec /bin/sh -c '
-  for path do
-    copy=$(mktemp "\${path%/*}/XXXXXXXXXXXX") && cp -p "$path" "$copy" && chown "$0" "$copy" && mv -f "$copy" "$path" || exit
-  done' "$owner" {} + && chmod "$mode" "$work/.." && exec "$@"`;
 
 /**
  * The beginning of a command that gives the folders and files of the inputs to the user of a job, as root, and then runs

@@ -1,6 +1,7 @@
-import { openSync, readFileSync } from 'node:fs';
+import { openSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { errorMessage } from '../../../../src/base/errors.ts';
+import { readTextOrEmpty } from '../../../platform/fs/files.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import { findCommand } from '../../system/find-command.ts';
 import { NSENTER } from './job-account.ts';
@@ -14,6 +15,11 @@ const SCRIPT = `unshare --user /bin/sh -c 'echo $$; exec cat' | {
   newuidmap "$pid" $1 && newgidmap "$pid" $2 && echo "$pid" || kill "$pid"
 }`;
 
+/** Images use ids up to 65534. */
+const IDS_MIN = 65_536;
+/** Below are the ids that systems give to users. */
+const FIRST_FREE = 100_000;
+
 /**
  * Starts a command that writes a pid and continues until its input is closed.
  * @throws Error with what it wrote to its standard error if it ended before
@@ -25,6 +31,21 @@ export interface UserNamespace {
   readonly within: readonly string[];
   /** How many users and groups it has. */
   readonly ids: number;
+}
+
+/** Ids that a user may give to processes in its user namespaces, besides its own. */
+export interface IdRange {
+  readonly first: number;
+  readonly count: number;
+}
+
+export interface SubordinateIds {
+  readonly users: readonly IdRange[];
+  readonly groups: readonly IdRange[];
+}
+
+interface Entry extends IdRange {
+  readonly owner: string;
 }
 
 /**
@@ -59,22 +80,6 @@ export async function openUserNamespace(hold: Hold): Promise<UserNamespace | str
   }
 }
 
-/** Ids that a user may give to processes in its user namespaces, besides its own. */
-export interface IdRange {
-  readonly first: number;
-  readonly count: number;
-}
-
-export interface SubordinateIds {
-  readonly users: readonly IdRange[];
-  readonly groups: readonly IdRange[];
-}
-
-/** Images use ids up to 65534. */
-const IDS_MIN = 65_536;
-/** Below are the ids that systems give to users. */
-const FIRST_FREE = 100_000;
-
 /** Those of the user of this process; a string describes what is missing. */
 function findSubordinateIds(): SubordinateIds | string {
   const uid = process.getuid?.() ?? 0;
@@ -84,7 +89,10 @@ function findSubordinateIds(): SubordinateIds | string {
   } catch {
     return `the user ${uid} of the node has no name in /etc/passwd`;
   }
-  return selectSubordinateIds({ uid, name }, { users: read('/etc/subuid'), groups: read('/etc/subgid') });
+  return selectSubordinateIds(
+    { uid, name },
+    { users: readTextOrEmpty('/etc/subuid'), groups: readTextOrEmpty('/etc/subgid') },
+  );
 }
 
 /** @param tables with a line `OWNER:FIRST:COUNT` for each range */
@@ -131,22 +139,9 @@ export function idMapArguments(own: number, ranges: readonly IdRange[]): readonl
   return [0, own, 1, ...others].map(String);
 }
 
-interface Entry extends IdRange {
-  readonly owner: string;
-}
-
 function parseTable(text: string): readonly Entry[] {
   return text.split('\n').flatMap((line) => {
     const [, owner = '', first, count] = /^([^:#]+):(\d+):(\d+)\s*$/.exec(line) ?? [];
     return first === undefined ? [] : [{ owner, first: Number(first), count: Number(count) }];
   });
-}
-
-/** Empty for a system without the file. */
-function read(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
 }

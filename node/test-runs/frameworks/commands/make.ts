@@ -7,6 +7,20 @@ import { textOfFiles } from './whole-command.ts';
 export const MAKEFILES = ['GNUmakefile', 'makefile', 'Makefile'];
 const IGNORED_FLAG = /^(-[sk]|-j\d+|--jobs=\d+|--silent|--keep-going|--no-print-directory)$/;
 
+const ASSIGNMENT = /^(export\s+)?([\w.-]+)\s*(::?=|\?=|\+=|!=|=)\s*(.*)$/s;
+const REFERENCE = /\$(?:\(([\w.-]+)\)|\{([\w.-]+)\}|([^]?))/g;
+const HARMLESS_TARGET = /^\.(PHONY|SUFFIXES|DELETE_ON_ERROR|SILENT|PRECIOUS|SECONDARY|NOTPARALLEL)$/;
+/** Their values differ on workers, or make defines them itself. */
+const UNKNOWN_VALUE = /^(PATH|HOME|PWD|CURDIR|SHELL|MAKE\w+|CC|CXX|CPP|AR|AS|LD|RM)$/;
+/** These functions can stop make or change its rules, even if their value is not used. */
+const HAS_EFFECT = /\$[({](error|eval|file)\s/;
+const SHELL_OUTPUT = '$(shell)';
+
+interface Rule {
+  readonly prerequisites: string[];
+  recipe: readonly string[];
+}
+
 /** The Makefile is only read, because even `make -n` runs some of its commands. */
 export const readMake: Reader = async (words, outer, divide) => {
   const [program = '', ...args] = words.map(({ value }) => value);
@@ -84,20 +98,6 @@ function matchesPattern(target: string, pattern: string): boolean {
   const name = pattern.includes('/') ? target : basename(target);
   return name.startsWith(start) && name.endsWith(end);
 }
-
-export interface Rule {
-  readonly prerequisites: string[];
-  recipe: readonly string[];
-}
-
-const ASSIGNMENT = /^(export\s+)?([\w.-]+)\s*(::?=|\?=|\+=|!=|=)\s*(.*)$/s;
-const REFERENCE = /\$(?:\(([\w.-]+)\)|\{([\w.-]+)\}|([^]?))/g;
-const HARMLESS_TARGET = /^\.(PHONY|SUFFIXES|DELETE_ON_ERROR|SILENT|PRECIOUS|SECONDARY|NOTPARALLEL)$/;
-/** Their values differ on workers, or make defines them itself. */
-const UNKNOWN_VALUE = /^(PATH|HOME|PWD|CURDIR|SHELL|MAKE\w+|CC|CXX|CPP|AR|AS|LD|RM)$/;
-/** These functions can stop make or change its rules, even if their value is not used. */
-const HAS_EFFECT = /\$[({](error|eval|file)\s/;
-const SHELL_OUTPUT = '$(shell)';
 
 /** The rules and variables of a Makefile without directives. Functions are not evaluated. All methods throw NotDivided. */
 class Makefile {

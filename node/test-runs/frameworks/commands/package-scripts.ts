@@ -30,6 +30,12 @@ const RUNS_WITH_PNP = /^(\w+=\S* |cross-env )*(vitest|jest|playwright|yarn)\b[^&
 const RUNNER_FLAG =
   /^(-s|-l|-n|-c|--silent|--serial|--sequential|--print-label|--print-name|--continue-on-error|--aggregate-output)$/;
 
+const SETTINGS_FILES = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml'];
+const CHANGES_SCRIPTS =
+  /^["-]*(script.?shell|shell.?emulator|node.?options|include.?workspace.?root|workspaces?|use.?node.?version|injectEnvironmentFiles)\b/im;
+const CHANGES_HOOKS = /^["-]*(ignore.?scripts\W+true|enable.?pre.?post.?scripts\W+false)/im;
+const EXPORTED_FIELDS = ['name', 'version', 'config', 'engines', 'bin'];
+
 interface Caller {
   readonly manager: Manager;
   readonly divide: Divide;
@@ -175,12 +181,6 @@ function arranged(
   };
   return [{ ...call, role: 'tests', framework: wholeCommand(whole, `in ${call.scope.folder}, ${reason}`) }];
 }
-
-const SETTINGS_FILES = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml'];
-const CHANGES_SCRIPTS =
-  /^["-]*(script.?shell|shell.?emulator|node.?options|include.?workspace.?root|workspaces?|use.?node.?version|injectEnvironmentFiles)\b/im;
-const CHANGES_HOOKS = /^["-]*(ignore.?scripts\W+true|enable.?pre.?post.?scripts\W+false)/im;
-const EXPORTED_FIELDS = ['name', 'version', 'config', 'engines', 'bin'];
 
 /** The variables with which the manager runs a script of the package in the folder of the scope. */
 function scopeOfScript(scope: Scope, manager: Manager, manifest: Manifest, name: string): Scope {

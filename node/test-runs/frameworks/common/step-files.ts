@@ -5,6 +5,9 @@ import { splitLines } from '../../../../src/base/line-splitter.ts';
 import { clipOutput } from '../../results/describe-case.ts';
 import type { StepResult } from './framework.ts';
 
+/** One line may list all tests of a suite. Twice as much must still fit into a string. */
+const LINE_MAX_LENGTH = 200 * 1024 * 1024;
+
 /** The lines of a file that a step has left; none if it is missing. */
 export function readStepLines({ folder }: StepResult, name: string): AsyncGenerator<string, void> {
   return linesIn(join(folder, name));
@@ -28,9 +31,6 @@ export async function readExitCode(result: StepResult, name: string): Promise<nu
   const [line] = await Array.fromAsync(readStepLines(result, `${name}.exit`));
   return line === undefined ? null : Number(line);
 }
-
-/** One line may list all tests of a suite. Twice as much must still fit into a string. */
-const LINE_MAX_LENGTH = 200 * 1024 * 1024;
 
 /**
  * The lines of a file that tests have written; none if it is missing. A longer line than `maxLength` loses its middle,

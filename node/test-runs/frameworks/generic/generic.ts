@@ -14,8 +14,32 @@ import { readTap, type ReportedCases, TAP_SEPARATOR } from './read-tap.ts';
 /** This many names of the length of a path fit into the arguments of a process, and their results into a folder. */
 const BATCH_TESTS = 200;
 
+/** `${test}` is a variable of the user's script. */
+const PLACEHOLDER = /(?<!\$)(\{(?:tests?|file|junit)\})/;
+const SCRIPT_TOKEN = new RegExp(String.raw`${PLACEHOLDER.source}|\\.|\$\(|['"()]`, 'g');
+const SHELL = /^(ba|da|a|k|z)?sh$/;
+
+/** Names reach the command only through variables and arguments, so that no shell reads them as code. */
+const VALUES: ReadonlyMap<string, string> = new Map([
+  ['{test}', '${QUORATE_TEST_NAME}'],
+  ['{tests}', '$@'],
+  ['{file}', '${QUORATE_TEST_IN}/tests'],
+  ['{junit}', '${QUORATE_TEST_JUNIT}'],
+]);
+
+type Format = 'junit' | 'tap';
+
+/** One run of the user's command that has ended. */
+interface Execution extends ReportedCases {
+  /** False: only the exit code shows the result. */
+  readonly hasReport: boolean;
+  readonly exitCode: number;
+  readonly ms: number;
+  readonly output: string;
+}
+
 /**
- * `run N NAME...` runs the command, shows its output, and leaves the files that generic-results.ts reads. The `date`
+ * `run N NAME...` runs the command, shows its output, and leaves the files that `readExecution` reads. The `date`
  * of some systems has no fractions of a second.
  */
 function runFunction(command: readonly string[]): string {
@@ -72,19 +96,6 @@ export function testOfLine(id: string): Test {
   return { id, suite, name, group: id };
 }
 
-/** `${test}` is a variable of the user's script. */
-const PLACEHOLDER = /(?<!\$)(\{(?:tests?|file|junit)\})/;
-const SCRIPT_TOKEN = new RegExp(String.raw`${PLACEHOLDER.source}|\\.|\$\(|['"()]`, 'g');
-const SHELL = /^(ba|da|a|k|z)?sh$/;
-
-/** Names reach the command only through variables and arguments, so that no shell reads them as code. */
-const VALUES: ReadonlyMap<string, string> = new Map([
-  ['{test}', '${QUORATE_TEST_NAME}'],
-  ['{tests}', '$@'],
-  ['{file}', '${QUORATE_TEST_IN}/tests'],
-  ['{junit}', '${QUORATE_TEST_JUNIT}'],
-]);
-
 export function findPlaceholders(command: readonly string[]): ReadonlySet<string> {
   return new Set(command.flatMap((word) => word.split(PLACEHOLDER)).filter((part) => VALUES.has(part)));
 }
@@ -121,17 +132,6 @@ function fillScript(script: string): string {
     else if (closer !== '"' && (token === '"' || token === "'")) closers.push(token);
     return token;
   });
-}
-
-type Format = 'junit' | 'tap';
-
-/** One run of the user's command that has ended. */
-interface Execution extends ReportedCases {
-  /** False: only the exit code shows the result. */
-  readonly hasReport: boolean;
-  readonly exitCode: number;
-  readonly ms: number;
-  readonly output: string;
 }
 
 /** The results of one process for each test. */

@@ -42,6 +42,17 @@ const SHOW_ERRORS = `show_errors() {
   return 1
 }`;
 
+/** With `-test.v=test2json`, this character distinguishes the lines of the package `testing` from those of tests. */
+const MARKER = '\u0016';
+const EVENT = /^\s*(?:===|---) (?<action>[A-Z]+):? *(?<name>\S*)(?: \((?<seconds>[\d.]+)s\))?/;
+const STATUSES: Readonly<Record<string, StartedCase['status']>> = {
+  PAUSE: 'paused',
+  CONT: 'running',
+  PASS: 'passed',
+  FAIL: 'failed',
+  SKIP: 'skipped',
+};
+
 /** One run of the binary of a package. */
 interface Process {
   readonly suite: string;
@@ -142,17 +153,6 @@ function caseDetails({ suite, name, status, output }: CaseResult, listed: GoPack
     ...(name === suite ? { selector: [suite], outside: true } : { selector: [suite, '-run', pattern] }),
   };
 }
-
-/** With `-test.v=test2json`, this character distinguishes the lines of the package `testing` from those of tests. */
-const MARKER = '\u0016';
-const EVENT = /^\s*(?:===|---) (?<action>[A-Z]+):? *(?<name>\S*)(?: \((?<seconds>[\d.]+)s\))?/;
-const STATUSES: Readonly<Record<string, StartedCase['status']>> = {
-  PAUSE: 'paused',
-  CONT: 'running',
-  PASS: 'passed',
-  FAIL: 'failed',
-  SKIP: 'skipped',
-};
 
 /** Reads what a test binary has printed. `go tool test2json` does the same, but workers need not have Go. */
 export async function readGoOutput(tests: readonly Test[], lines: AsyncIterable<string>): Promise<Transcript> {

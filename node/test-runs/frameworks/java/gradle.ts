@@ -22,6 +22,32 @@ const FLAGS = [
 ].join(' ');
 const WORKER_HOME = '"$QUORATE_TEST_BUILD/gradle"';
 
+const EVENT = z.object({
+  kind: z.enum(['started', 'output', 'case', 'ended', 'complete']),
+  task: z.string(),
+  /** The outermost class. */
+  owner: z.string(),
+  suite: z.string().default(''),
+  name: z.string().default(''),
+  status: z.enum(['passed', 'failed', 'skipped']).default('passed'),
+  ms: z.number().default(0),
+  text: z.string().default(''),
+});
+
+type Event = z.infer<typeof EVENT>;
+
+interface Progress {
+  readonly results: Map<string, { ms: number; readonly cases: CaseResult[] }>;
+  /** The class that has started last, until its task is complete. */
+  last: Test | undefined;
+  /** The tasks that have run to their end. Gradle also succeeds if it skips one, as when its classes are missing. */
+  readonly complete: Set<string>;
+  /** Since the last case. */
+  printed: string;
+  /** Failures that belong to no test. */
+  readonly errors: string[];
+}
+
 export async function detectGradle({ command, name }: FrameworkRequest): Promise<Framework | null> {
   if (name !== 'gradle' && !/^gradlew?$/.test(basename(command[0] ?? ''))) return null;
   const words = command.filter((word) => !/^(?:-q|--quiet|--configuration-cache|--console=.*)$/.test(word));
@@ -54,32 +80,6 @@ mkdir -p ${WORKER_HOME}/caches
 for part in caches/modules-2 wrapper jdks; do
   [ ! -d "$QUORATE_TEST_CACHE/$part" ] || cp -R "$QUORATE_TEST_CACHE/$part" ${WORKER_HOME}/$part
 done`;
-}
-
-const EVENT = z.object({
-  kind: z.enum(['started', 'output', 'case', 'ended', 'complete']),
-  task: z.string(),
-  /** The outermost class. */
-  owner: z.string(),
-  suite: z.string().default(''),
-  name: z.string().default(''),
-  status: z.enum(['passed', 'failed', 'skipped']).default('passed'),
-  ms: z.number().default(0),
-  text: z.string().default(''),
-});
-
-type Event = z.infer<typeof EVENT>;
-
-interface Progress {
-  readonly results: Map<string, { ms: number; readonly cases: CaseResult[] }>;
-  /** The class that has started last, until its task is complete. */
-  last: Test | undefined;
-  /** The tasks that have run to their end. Gradle also succeeds if it skips one, as when its classes are missing. */
-  readonly complete: Set<string>;
-  /** Since the last case. */
-  printed: string;
-  /** Failures that belong to no test. */
-  readonly errors: string[];
 }
 
 /** Reads what the init script has recorded. Failed tests do not change the exit code of such a run. */

@@ -4,6 +4,17 @@ import type { Framework, Step, StepResult } from '../common/framework.ts';
 import { readStepLines, listedLines } from '../common/step-files.ts';
 import { withDetails } from '../common/transcript.ts';
 
+/**
+ * Maven and Gradle list their tests while they compile, as lines `GROUP CLASS`. A group is an execution of Surefire
+ * in a module, or a task.
+ */
+const LIST_CLASSES: Step = {
+  script: 'cd "$QUORATE_TEST_BUILD" && cp facts "$QUORATE_TEST_OUT" && sort list >"$QUORATE_TEST_OUT/list"',
+};
+
+/** A build tool ends before the optimizing compiler pays off. Tests run in another process, without this flag. */
+export const QUICK_JVM = '-XX:TieredStopAtLevel=1';
+
 export interface JavaTool {
   readonly readResults: Framework['readResults'];
   /** @param method null for the whole class */
@@ -43,17 +54,6 @@ export function javaSuite(
     },
   };
 }
-
-/**
- * Maven and Gradle list their tests while they compile, as lines `GROUP CLASS`. A group is an execution of Surefire
- * in a module, or a task.
- */
-const LIST_CLASSES: Step = {
-  script: 'cd "$QUORATE_TEST_BUILD" && cp facts "$QUORATE_TEST_OUT" && sort list >"$QUORATE_TEST_OUT/list"',
-};
-
-/** A build tool ends before the optimizing compiler pays off. Tests run in another process, without this flag. */
-export const QUICK_JVM = '-XX:TieredStopAtLevel=1';
 
 /** Nested classes run with their outer class, if that is listed too. */
 export async function readClasses(result: StepResult): Promise<readonly Test[]> {

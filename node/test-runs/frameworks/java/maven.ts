@@ -17,6 +17,22 @@ const MAVEN_EXTENSION = readFileSync(new URL('../plugins/QuorateExtension.java',
 const LATER_GOAL = /^(?:package|integration-test|verify|install|deploy|failsafe:.*)$/;
 const FLAG_WITH_VALUE = /^(?:-P|-pl|-rf|-f|--activate-profiles|--projects|--resume-from|--file)$/;
 
+const CLASS_START = /^(?:\[INFO\] )?Running (?<name>[^\s(]+)/;
+const CLASS_END = /Tests run: .* Time elapsed: (?<seconds>[\d.]+)?.* in (?<name>[^\s(]+)/;
+const FORK_FAILURE = /^\[ERROR\].*(?:forked VM terminated|in the fork|in starting fork)/;
+
+interface Log {
+  /** The time of each class, which unlike that of its cases includes `@BeforeAll`. */
+  readonly times: ReadonlyMap<string, number>;
+  readonly running: ReadonlySet<string>;
+  readonly hasCrashed: boolean;
+}
+
+interface Reports {
+  readonly reported: Map<Test, CaseResult[]>;
+  readonly damaged: Map<Test, string>;
+}
+
 export async function detectMaven({ command, name }: FrameworkRequest): Promise<Framework | null> {
   const [program = '', ...args] = command;
   if (name !== 'maven' && !/^mvnw?$/.test(basename(program))) return null;
@@ -78,17 +94,6 @@ ${logged('maven batch "$@"', 'maven')}`;
   return { script, files: { tests: formatSelection(tests) } };
 }
 
-const CLASS_START = /^(?:\[INFO\] )?Running (?<name>[^\s(]+)/;
-const CLASS_END = /Tests run: .* Time elapsed: (?<seconds>[\d.]+)?.* in (?<name>[^\s(]+)/;
-const FORK_FAILURE = /^\[ERROR\].*(?:forked VM terminated|in the fork|in starting fork)/;
-
-interface Log {
-  /** The time of each class, which unlike that of its cases includes `@BeforeAll`. */
-  readonly times: ReadonlyMap<string, number>;
-  readonly running: ReadonlySet<string>;
-  readonly hasCrashed: boolean;
-}
-
 /** Reads what a batch has left with the extension. Maven stops after the first execution that fails. */
 export async function readSurefireReports(batch: readonly Test[], result: StepResult): Promise<BatchResults> {
   const events = new Set(await Array.fromAsync(readStepLines(result, 'events')));
@@ -142,11 +147,6 @@ async function readLog(result: StepResult): Promise<Log> {
     log.times.set(name, Math.round(Number(seconds) * 1000));
   }
   return log;
-}
-
-interface Reports {
-  readonly reported: Map<Test, CaseResult[]>;
-  readonly damaged: Map<Test, string>;
 }
 
 async function readReports(tests: readonly Test[], { folder }: StepResult, prefix: string): Promise<Reports> {

@@ -28,6 +28,11 @@ const Listing = z.object({
 });
 export type Listing = z.infer<typeof Listing>;
 
+/** As in the scripts of a package, the programs of the workspaces above it are found too. */
+export const SET_PATH = `folder=$PWD programs=
+while [ -n "$folder" ]; do programs=$programs$folder/node_modules/.bin: folder=\${folder%/*}; done
+export PATH="$programs$PATH"`;
+
 export interface NodePlugin {
   readonly split: FrameworkRequest['split'];
   /** The sources of the plugin. */
@@ -41,6 +46,15 @@ export interface NodePlugin {
 }
 
 type PluginSteps = Pick<Framework, 'list' | 'readList' | 'configured' | 'run' | 'readResults' | 'conclude'>;
+
+type Settings = Pick<NodePlugin, 'split' | 'options'>;
+
+export interface NodeInvocation {
+  /** A script that starts the framework. Its arguments may be appended. */
+  readonly start: string;
+  readonly args: readonly string[];
+  readonly needs: Pick<Framework, 'installed'>;
+}
 
 /** The steps of a framework whose plugin uses batch.cjs. */
 export function pluginSteps(plugin: NodePlugin): PluginSteps {
@@ -71,8 +85,6 @@ export function pluginSteps(plugin: NodePlugin): PluginSteps {
   };
 }
 
-type Settings = Pick<NodePlugin, 'split' | 'options'>;
-
 /** A step that finds what the batches have saved in `batch.savedCoverage`. */
 export function finalStep(
   { script, files }: Step,
@@ -99,18 +111,6 @@ async function readListing(folder: string): Promise<Listing> {
 export function lastFlagValue(args: readonly string[], flag: RegExp): string | undefined {
   const at = args.findLastIndex((word) => flag.test(word.replace(/=.*/s, '')));
   return at < 0 ? undefined : (/=(.*)/s.exec(args[at] ?? '')?.[1] ?? args[at + 1] ?? '');
-}
-
-/** As in the scripts of a package, the programs of the workspaces above it are found too. */
-export const SET_PATH = `folder=$PWD programs=
-while [ -n "$folder" ]; do programs=$programs$folder/node_modules/.bin: folder=\${folder%/*}; done
-export PATH="$programs$PATH"`;
-
-export interface NodeInvocation {
-  /** A script that starts the framework. Its arguments may be appended. */
-  readonly start: string;
-  readonly args: readonly string[];
-  readonly needs: Pick<Framework, 'installed'>;
 }
 
 /** Finds a tool of JavaScript in a command. @throws UsageError */

@@ -39,6 +39,17 @@ if find "$CARGO_TARGET_DIR" -name '*.d' -exec grep -h '^# env-dep:' {} + | grep 
   printf '%s\\n' "$root" >>"$kept/places"
 fi`;
 
+/** The values with which insta, expect-test, trybuild, trycmd, snapbox and goldenfile write their expected results. */
+const UPDATING: Readonly<Record<string, RegExp>> = {
+  INSTA_UPDATE: /^(?:always|1|new|unseen|force)$/,
+  INSTA_FORCE_UPDATE: /^1$/,
+  UPDATE_EXPECT: /./,
+  TRYBUILD: /^overwrite$/,
+  TRYCMD: /^overwrite$/,
+  SNAPSHOTS: /^overwrite$/,
+  UPDATE_GOLDENFILES: /^1$/,
+};
+
 /**
  * Runs a command of Cargo with the target folder `$kept/target`, and leaves its output in `$kept/build.log`.
  * @param folder of the command on this machine
@@ -56,17 +67,6 @@ ${SAVE_DEPENDENCIES}
 ${FIND_PLACES}`;
   return { prelude: PRELUDE, script, files };
 }
-
-/** The values with which insta, expect-test, trybuild, trycmd, snapbox and goldenfile write their expected results. */
-const UPDATING: Readonly<Record<string, RegExp>> = {
-  INSTA_UPDATE: /^(?:always|1|new|unseen|force)$/,
-  INSTA_FORCE_UPDATE: /^1$/,
-  UPDATE_EXPECT: /./,
-  TRYBUILD: /^overwrite$/,
-  TRYCMD: /^overwrite$/,
-  SNAPSHOTS: /^overwrite$/,
-  UPDATE_GOLDENFILES: /^1$/,
-};
 
 export async function updatesSnapshots({ command, folder, env = {} }: FrameworkRequest): Promise<boolean> {
   if (command.includes('--bless')) return true;

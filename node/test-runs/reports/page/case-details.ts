@@ -28,6 +28,29 @@ const SHOWN = {
 const KINDS = ['failed', 'flaky', 'quarantined', 'attached'] as const;
 type Kind = (typeof KINDS)[number];
 
+/** What differs between two executions that end in the same way. */
+const INCIDENTAL = new RegExp(
+  [
+    String.raw`\b\d{4}[-/]\d\d[-/]\d\d(?=[T ]\d\d:)`,
+    String.raw`(?<!\d)\d\d:\d\d:\d\d(?:[.,]\d+)?`,
+    String.raw`(?<![\w.])\d+(?:\.\d+)? ?(?:[nµum]?s|seconds?)\b`,
+    String.raw`(?<=duration_ms:? )[\d.]+`,
+    String.raw`\b0x[\da-f]{6,}`,
+    String.raw`(?<=\w@)[\da-f]{6,8}\b`,
+    String.raw`(?<=localhost:|127\.0\.0\.1:|goroutine |\(node:|/pytest-|/batch-)\d+`,
+    String.raw`(?<=' )\(\d+\)(?= panicked)`,
+  ].join('|'),
+  'g',
+);
+const PATH = /\/[^\s'"():]*/g;
+/** Everything up to the copy of the project, in a job or on this machine. */
+const WORKER_FOLDER = new RegExp(String.raw`^.*/${PROJECT}(?=/|$)`);
+
+/** `number` counts from 1. */
+interface NumberedAttempt extends Attempt {
+  readonly number: number;
+}
+
 /** The cases that failed at least once or have attachments, with the output and the files of their attempts. */
 export class CaseDetails {
   readonly #report: Report;
@@ -129,29 +152,6 @@ export class CaseDetails {
       hasFiles && [' · ', element('a', { href: `#batch-${batch + 1}` }, 'files of its batch')],
     ];
   }
-}
-
-/** What differs between two executions that end in the same way. */
-const INCIDENTAL = new RegExp(
-  [
-    String.raw`\b\d{4}[-/]\d\d[-/]\d\d(?=[T ]\d\d:)`,
-    String.raw`(?<!\d)\d\d:\d\d:\d\d(?:[.,]\d+)?`,
-    String.raw`(?<![\w.])\d+(?:\.\d+)? ?(?:[nµum]?s|seconds?)\b`,
-    String.raw`(?<=duration_ms:? )[\d.]+`,
-    String.raw`\b0x[\da-f]{6,}`,
-    String.raw`(?<=\w@)[\da-f]{6,8}\b`,
-    String.raw`(?<=localhost:|127\.0\.0\.1:|goroutine |\(node:|/pytest-|/batch-)\d+`,
-    String.raw`(?<=' )\(\d+\)(?= panicked)`,
-  ].join('|'),
-  'g',
-);
-const PATH = /\/[^\s'"():]*/g;
-/** Everything up to the copy of the project, in a job or on this machine. */
-const WORKER_FOLDER = new RegExp(String.raw`^.*/${PROJECT}(?=/|$)`);
-
-/** `number` counts from 1. */
-interface NumberedAttempt extends Attempt {
-  readonly number: number;
 }
 
 /** Groups the attempts that are equal but for times, addresses and the folder of the worker. */

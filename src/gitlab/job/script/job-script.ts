@@ -9,6 +9,59 @@ import { FILE_FUNCTIONS } from './file-functions.ts';
 import { getSources } from './get-sources.ts';
 import { printWarning, RUN_STEP, shownCommands, wholeScript } from './shell.ts';
 
+/** Commands that succeed if nothing is to be kept. */
+const SKIPS = { on_success: '! _continues', on_failure: '_continues', always: 'false' } as const;
+/** References to variables, with the forms for defaults, prefixes and suffixes. Nothing in them runs a command. */
+const REFERENCE = /(\$[A-Za-z_]\w*|\$\{[A-Za-z_]\w*(?:(?::?[-+]|##?|%%?)(?:[^{}$`"'\\]|\$[A-Za-z_])*)?\})/;
+
+/** How long a step may take to end after TERM. */
+const KILL_AFTER_S = 10;
+
+/**
+ * `_start_timer SECONDS` ends all processes below the script after that time. `_stop_timer` fails if that has happened.
+ * Steps stay in the foreground and in the process group of the job, so that they get its signals. Most images have no
+ * `ps`, so parents are read from /proc where it exists. The timer closes its output with `exec`: for a redirected
+ * function, dash and BusyBox keep a copy of the pipe, and `_start_timer` would wait for its end. The step may end before the
+ * timer has signalled all its processes, so `_stop_timer` repeats the signal.
+ */
+const TIMER_FUNCTIONS = `_parents() {
+  if [ ! -d /proc/self ]; then ps -A -o pid= -o ppid=; return; fi
+  for _stat in /proc/[0-9]*/stat; do
+    read -r _line 2>/dev/null <"$_stat" || continue
+    set -- \${_line##*") "}
+    echo "\${_line%% *} $2"
+  done
+}
+_below() {
+  _all=$(_parents) _known=" $1 " _before=
+  while [ "$_known" != "$_before" ]; do
+    _before=$_known
+    set -- $_all
+    while [ $# -ge 2 ]; do
+      case $_known in *" $1 "*) ;; *" $2 "*) [ "$1" = "$_self" ] || _known="$_known$1 " ;; esac
+      shift 2
+    done
+  done
+  echo "\${_known# * }"
+}
+_expire() {
+  exec >/dev/null 2>&1
+  _self=$(exec sh -c 'echo $PPID')
+  sleep "$1" || return
+  _late=$(_below $$)
+  echo "$_late" >"$_files/.expired"
+  kill -TERM $_late
+  sleep ${KILL_AFTER_S} && kill -KILL $(_below $$)
+}
+_start_timer() { _timer=$(_expire "$1" & echo $!); }
+_stop_timer() {
+  kill -STOP "$_timer" 2>/dev/null && kill -KILL $(_below "$_timer") "$_timer" 2>/dev/null
+  [ -e "$_files/.expired" ] || return 0
+  read -r _late <"$_files/.expired" && kill -TERM $_late 2>/dev/null
+  rm -f "$_files/.expired"
+  return 1
+}`;
+
 export interface ScriptContents {
   readonly variables: Variables;
   readonly names: Variables;
@@ -138,11 +191,6 @@ function startTimer(ms: number): string {
   return `_start_timer ${Math.ceil(ms / 1000)}`;
 }
 
-/** Commands that succeed if nothing is to be kept. */
-const SKIPS = { on_success: '! _continues', on_failure: '_continues', always: 'false' } as const;
-/** References to variables, with the forms for defaults, prefixes and suffixes. Nothing in them runs a command. */
-const REFERENCE = /(\$[A-Za-z_]\w*|\$\{[A-Za-z_]\w*(?:(?::?[-+]|##?|%%?)(?:[^{}$`"'\\]|\$[A-Za-z_])*)?\})/;
-
 /**
  * A command that copies files of the project to a folder, which stays absent if there are none. It fails if a file
  * cannot be copied. As with gitlab-runner, paths are expanded only now, so they see the variables of the image and those
@@ -171,51 +219,3 @@ function quotePattern(pattern: string): string {
   const parts = pattern.replaceAll('[^', '[!').split(REFERENCE);
   return parts.map((part, at) => (at % 2 === 1 ? `"${part}"` : quote(part))).join('');
 }
-
-/** How long a step may take to end after TERM. */
-const KILL_AFTER_S = 10;
-
-/**
- * `_start_timer SECONDS` ends all processes below the script after that time. `_stop_timer` fails if that has happened.
- * Steps stay in the foreground and in the process group of the job, so that they get its signals. Most images have no
- * `ps`, so parents are read from /proc where it exists. The timer closes its output with `exec`: for a redirected
- * function, dash and BusyBox keep a copy of the pipe, and `_start_timer` would wait for its end. The step may end before the
- * timer has signalled all its processes, so `_stop_timer` repeats the signal.
- */
-const TIMER_FUNCTIONS = `_parents() {
-  if [ ! -d /proc/self ]; then ps -A -o pid= -o ppid=; return; fi
-  for _stat in /proc/[0-9]*/stat; do
-    read -r _line 2>/dev/null <"$_stat" || continue
-    set -- \${_line##*") "}
-    echo "\${_line%% *} $2"
-  done
-}
-_below() {
-  _all=$(_parents) _known=" $1 " _before=
-  while [ "$_known" != "$_before" ]; do
-    _before=$_known
-    set -- $_all
-    while [ $# -ge 2 ]; do
-      case $_known in *" $1 "*) ;; *" $2 "*) [ "$1" = "$_self" ] || _known="$_known$1 " ;; esac
-      shift 2
-    done
-  done
-  echo "\${_known# * }"
-}
-_expire() {
-  exec >/dev/null 2>&1
-  _self=$(exec sh -c 'echo $PPID')
-  sleep "$1" || return
-  _late=$(_below $$)
-  echo "$_late" >"$_files/.expired"
-  kill -TERM $_late
-  sleep ${KILL_AFTER_S} && kill -KILL $(_below $$)
-}
-_start_timer() { _timer=$(_expire "$1" & echo $!); }
-_stop_timer() {
-  kill -STOP "$_timer" 2>/dev/null && kill -KILL $(_below "$_timer") "$_timer" 2>/dev/null
-  [ -e "$_files/.expired" ] || return 0
-  read -r _late <"$_files/.expired" && kill -TERM $_late 2>/dev/null
-  rm -f "$_files/.expired"
-  return 1
-}`;

@@ -30,7 +30,7 @@ async function setUp() {
     warnings,
     find,
     list: () => find().map(({ name, common }) => `${name.split('=')[1]} ${common.env?.[0]?.split('=')[1]}`),
-    pool: new GpuAllocator(dependencies, folders),
+    allocator: new GpuAllocator(dependencies, folders),
     permanent: (text: string, name = 'gpus.yaml') => writeFileSync(join(permanent, name), text),
     generated: (text: string, name = 'gpus.yaml') => writeFileSync(join(generated, name), text),
   };
@@ -76,29 +76,31 @@ test.each<[string, object]>([
 });
 
 test('each GPU is given to one container at a time, also when its description changes', async () => {
-  const { permanent, generated, pool } = await setUp();
-  expect([pool.take(0), pool.take(1)]).toEqual([[], null]);
+  const { permanent, generated, allocator } = await setUp();
+  expect([allocator.take(0), allocator.take(1)]).toEqual([[], null]);
   permanent(described('old', { 0: ['/dev/a'], 1: ['/dev/b'] }));
-  const first = pool.take(1) ?? [];
+  const first = allocator.take(1) ?? [];
   generated(described('new', { 0: ['/dev/b'], 1: ['/dev/a'] }));
-  expect(pool.take(2)).toBeNull();
-  expect(pool.take(1)).toMatchObject([{ common: { env: ['DRIVER=new'] }, own: { deviceNodes: [{ path: '/dev/b' }] } }]);
-  pool.release(first);
-  expect(pool.take(1)).toMatchObject([{ name: 'example.com/gpu=1' }]);
+  expect(allocator.take(2)).toBeNull();
+  expect(allocator.take(1)).toMatchObject([
+    { common: { env: ['DRIVER=new'] }, own: { deviceNodes: [{ path: '/dev/b' }] } },
+  ]);
+  allocator.release(first);
+  expect(allocator.take(1)).toMatchObject([{ name: 'example.com/gpu=1' }]);
 });
 
 test('the reason of a job with an older description, or no GPU, names the unused file and the cause', async () => {
-  const { permanent, generated, pool } = await setUp();
+  const { permanent, generated, allocator } = await setUp();
   permanent(described('old', { 0: ['/dev/a'] }));
   generated(JSON.stringify({ ...HEAD, devices: [{ name: '0', containerEdits: { intelRdt: {} } }] }));
   generated('kind: a\nkind: quoted\n', 'other.yaml');
-  expect(pool.take(1)).toMatchObject([{ common: { env: ['DRIVER=old'] } }]);
-  expect(pool.problems).toEqual([
+  expect(allocator.take(1)).toMatchObject([{ common: { env: ['DRIVER=old'] } }]);
+  expect(allocator.problems).toEqual([
     expect.stringMatching(/\/gpus.yaml is not used: .*intelRdt: is not supported$/),
     expect.stringMatching(/\/other.yaml is not used: .* at line 2, column 1$/),
   ]);
   const assignment = { spec: { command: [], resources: { gpu: 1 } }, images: {} };
-  const enclose = createContainers({ gpus: pool } as ContainerDependencies);
+  const enclose = createContainers({ gpus: allocator } as ContainerDependencies);
   expect(enclose(assignment as never, {} as never, {} as never)).toMatchObject({
     end: { reason: expect.stringMatching(/not have enough GPUs.*intelRdt/) },
   });
@@ -151,8 +153,8 @@ test('a container gets all edits of its GPUs', async () => {
 });
 
 test('a container gets only an allocated GPU, under any of its names', async () => {
-  const { permanent, pool } = await setUp();
+  const { permanent, allocator } = await setUp();
   permanent(described('new', { 0: ['/dev/a'], 1: ['/dev/b'], 'GPU-b': ['/dev/b'] }));
-  const taken = ['GPU-b', '1', '7', 0].map((id) => pool.take(1, [id])?.[0]?.name.split('=')[1]);
+  const taken = ['GPU-b', '1', '7', 0].map((id) => allocator.take(1, [id])?.[0]?.name.split('=')[1]);
   expect(taken).toEqual(['GPU-b', undefined, undefined, '0']);
 });
