@@ -13,9 +13,10 @@ import type { JobOutput } from '../output/job-output.ts';
 import type { ExecRequest, FromProcess, Terminal, ToProcess } from '../protocol/exec-messages.ts';
 import { encodeFrame } from '../protocol/frames.ts';
 import { type ExecProcess, type ExecProcessDependencies, startExec } from './exec-process.ts';
-import { EXEC_LIMITS, refusal } from './limits.ts';
+import { EXEC_LIMITS } from './limits.ts';
 import type { OpenTerminal } from './open-terminal.ts';
 import { type Pipes, pipeStreams, type ProcessStreams, type StreamOwner, terminalStreams } from './process-streams.ts';
+import { refusal } from './refusal.ts';
 
 /** The exit code of a shell for a command that exists and does not start. */
 const CANNOT_START = 126;

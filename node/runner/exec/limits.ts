@@ -1,7 +1,3 @@
-import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { systemCode } from '../launch/launch-failure.ts';
-import type { FromProcess } from '../protocol/exec-messages.ts';
-
 /** Internal limits of processes that are started in running attempts. */
 export const EXEC_LIMITS = {
   /** Input that a process has not read yet. Above it, no more is accepted from the client. */
@@ -18,14 +14,3 @@ export const EXEC_LIMITS = {
   /** How often input is offered again to a terminal whose process does not read. */
   retryInputMs: 10,
 } as const;
-
-/** The message for a client whose process cannot be started. */
-export function refusal(error: unknown): FromProcess {
-  if (error instanceof Rejection) {
-    const { code, message, details } = error;
-    return { kind: 'refused', error: { kind: 'rejection', code, message, details } };
-  }
-  const isKnown = error instanceof Fault && error.code !== 'diskFailed';
-  const message = isKnown ? error.message : `the machine of the job cannot start the command: ${systemCode(error)}`;
-  return { kind: 'refused', error: { kind: 'fault', code: isKnown ? error.code : 'overloaded', message } };
-}

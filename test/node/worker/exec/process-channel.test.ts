@@ -1,6 +1,6 @@
 import { duplexPair } from 'node:stream';
 import { expect, test } from 'vitest';
-import { refusal } from '../../../../node/runner/exec/limits.ts';
+import { refusal } from '../../../../node/runner/exec/refusal.ts';
 import { encodeFrame } from '../../../../node/runner/protocol/frames.ts';
 import { processChannel } from '../../../../node/worker/exec/process-channel.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
