@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type DescMessage, fromBinary, type MessageShape } from '@bufbuild/protobuf';
+import { Batcher, oldestWithin } from '../../../../../src/async/batcher.ts';
 import { errorMessage, Fault, Rejection } from '../../../../../src/base/errors.ts';
 import {
   type BlobName,
@@ -34,12 +35,6 @@ export interface CasStore {
   readFolder(name: BlobName): Promise<Uint8Array>;
 }
 
-interface SmallBatch {
-  readonly blobs: HeldBlob[];
-  readonly stored: Promise<unknown>;
-  bytes: number;
-}
-
 /** Clients keep their copies and are notified when a blob is missing, so `written` is sufficient. */
 const PUT = { keepUntil: null, acknowledge: 'written' } as const;
 
@@ -48,7 +43,14 @@ const PUT = { keepUntil: null, acknowledge: 'written' } as const;
  * exist.
  */
 export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'missing' | 'folders'>): CasStore {
-  const putSmall = smallPuts((blobs) => host.putMany(blobs, PUT));
+  // Small blobs that arrive in one turn of the event loop are stored together, whichever calls they come from. Without
+  // this, 16 clients write 14 % fewer blobs of 1 kB per second.
+  const smallPuts = new Batcher((blobs: readonly HeldBlob[]) => host.putMany(blobs, PUT), {
+    gather: nextTurn,
+    select: oldestWithin({ items: BLOB_LIMITS.batchBlobs, bytes: BLOB_LIMITS.batchBytes }, ({ bytes }) => bytes.length),
+    // A member that is slow to accept one batch must not delay the next.
+    atOnce: Infinity,
+  });
 
   /**
    * Clients expect that a blob is either missing or readable. They upload missing ones again, so none has to wait for the
@@ -83,7 +85,7 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
       const name = toBlobName(digest);
       if (isEmptyBlob(digest)) for await (const _ of bytes);
       else if (digest.size <= BLOB_LIMITS.shortBytes && project === undefined) {
-        await putSmall({ name, bytes: await gather(name, bytes, digest.size) });
+        await smallPuts.add({ name, bytes: await gather(name, bytes, digest.size) });
       }
       // Space is reserved for the bytes that arrive, not for the announced size.
       else await host.put(name, bytes, { ...PUT, size: sizeToReserve(digest), project });
@@ -127,31 +129,6 @@ async function* exactly(digest: Digest, source: AsyncIterable<Uint8Array>): Asyn
       `received ${size > digest.size ? 'more' : 'fewer'} bytes than ${formatDigest(digest)} has`,
     );
   }
-}
-
-/**
- * Stores the small blobs that arrive in one turn of the event loop together, whichever calls they come from. Batches do
- * not wait for each other, so a member that is slow to accept one does not delay the next.
- * @returns a function that accepts a verified blob and throws the error of its batch
- */
-function smallPuts(putMany: (blobs: readonly HeldBlob[]) => Promise<unknown>): (blob: HeldBlob) => Promise<void> {
-  const { batchBlobs, batchBytes } = BLOB_LIMITS;
-  let open: SmallBatch | null = null;
-  function begin(): SmallBatch {
-    const blobs: HeldBlob[] = [];
-    const stored = nextTurn().then(() => {
-      if (open?.blobs === blobs) open = null;
-      return putMany(blobs);
-    });
-    return { blobs, stored, bytes: 0 };
-  }
-  return async (blob) => {
-    const { length } = blob.bytes;
-    if (open === null || open.blobs.length === batchBlobs || open.bytes + length > batchBytes) open = begin();
-    open.blobs.push(blob);
-    open.bytes += length;
-    await open.stored;
-  };
 }
 
 /** The name without the size, as the store uses it. */
