@@ -1,6 +1,4 @@
 import { InvalidArgumentError } from 'commander';
-import { parseDuration } from '../../../src/base/units.ts';
-import { UsageError } from '../../client/usage-error.ts';
 import { defineFlags, type FlagValues } from './define-flags.ts';
 
 export const JSON_FLAG = defineFlags({ '--json': 'print the output as JSON' });
@@ -122,20 +120,4 @@ function amounts(text: string, previous: Readonly<Record<string, number>> | unde
 
 function retryCount(text: string): number | 'never' {
   return text === 'never' ? text : wholeNumber(text);
-}
-
-/** In milliseconds. @throws UsageError */
-export function readDurationFlag(flag: string, text: string): number {
-  try {
-    return parseDuration(text);
-  } catch {
-    throw new UsageError(`${flag} must be a duration such as 90s, 10m or 1h, not ${text}`);
-  }
-}
-
-type Defined<Fields> = { [Name in keyof Fields]?: Exclude<Fields[Name], undefined> };
-
-/** Drops the fields whose flags were not given, so that the defaults of the node apply. */
-export function omitUndefined<Fields extends object>(fields: Fields): Defined<Fields> {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Defined<Fields>;
 }

@@ -5,7 +5,8 @@ import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { readExactText } from '../../client/read-input.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
-import { omitUndefined, type SpecOptions } from './options.ts';
+import { omitUndefined } from './flag-values.ts';
+import type { SpecOptions } from './options.ts';
 import { expectUtf8Variable } from './raw-arguments.ts';
 import { resolveGroupId, resolveJobId } from './resolve-id.ts';
 

@@ -5,7 +5,7 @@ import { auditPages, verifyAudit } from '../../../../src/client/resources/verify
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { readDurationFlag } from '../../flags/options.ts';
+import { readDurationFlag } from '../../flags/flag-values.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { printStream } from '../../terminal/print-stream.ts';
 import { EXIT } from '../../terminal/result.ts';

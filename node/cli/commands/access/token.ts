@@ -15,7 +15,7 @@ import { formatCount } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { nodeAddresses, connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { readDurationFlag, omitUndefined } from '../../flags/options.ts';
+import { omitUndefined, readDurationFlag } from '../../flags/flag-values.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import { EXIT, type Result } from '../../terminal/result.ts';
 import { listResult } from '../../terminal/table.ts';

@@ -4,7 +4,7 @@ import { formatCount } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { omitUndefined } from '../../flags/options.ts';
+import { omitUndefined } from '../../flags/flag-values.ts';
 import { formatAge } from '../../terminal/format-values.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';

@@ -8,7 +8,7 @@ import { formatCount, formatSize } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { readDurationFlag } from '../../flags/options.ts';
+import { readDurationFlag } from '../../flags/flag-values.ts';
 import { formatRunnerLabels } from '../../terminal/format-values.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { printReport } from '../../terminal/report-error.ts';

@@ -7,7 +7,7 @@ import { formatSize } from '../../../client/format.ts';
 import { StoredFolder } from '../../../client/stored-folder.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { readDurationFlag } from '../../flags/options.ts';
+import { readDurationFlag } from '../../flags/flag-values.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { printReport } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';

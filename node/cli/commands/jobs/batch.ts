@@ -12,7 +12,7 @@ import { UsageError } from '../../../client/usage-error.ts';
 import { awaitedHere } from '../../../client/waiting-job.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { omitUndefined } from '../../flags/options.ts';
+import { omitUndefined } from '../../flags/flag-values.ts';
 import { printConsoleLink } from '../../terminal/console-link.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';

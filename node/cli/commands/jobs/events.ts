@@ -7,7 +7,7 @@ import {
 import type { EventOptions } from '../../../../src/client/streams/follow-events.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { omitUndefined } from '../../flags/options.ts';
+import { omitUndefined } from '../../flags/flag-values.ts';
 import { withIds } from '../../flags/resolve-id.ts';
 import { wantedLabelsOf } from '../../flags/spec-from-flags.ts';
 import { formatCounts } from '../../terminal/format-values.ts';

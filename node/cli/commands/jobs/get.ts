@@ -12,7 +12,7 @@ import { modeOf, type Outputs, readOutput, writeOutputs } from '../../../client/
 import { writeWhole } from '../../../client/write-whole.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { omitUndefined } from '../../flags/options.ts';
+import { omitUndefined } from '../../flags/flag-values.ts';
 import { resolveJobId } from '../../flags/resolve-id.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';

@@ -4,7 +4,7 @@ import { JOB_STATES } from '../../../../src/jobs/job.ts';
 import { awaitedGroup } from '../../../client/watch-waits.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { readDurationFlag, omitUndefined } from '../../flags/options.ts';
+import { omitUndefined, readDurationFlag } from '../../flags/flag-values.ts';
 import { resolveGroupId } from '../../flags/resolve-id.ts';
 import { labelsOf } from '../../flags/spec-from-flags.ts';
 import { printConsoleLink } from '../../terminal/console-link.ts';

@@ -4,7 +4,7 @@ import type { JobQuery } from '../../../../src/client/resources/jobs-client.ts';
 import { formatCommand, formatDuration } from '../../../client/format.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { omitUndefined } from '../../flags/options.ts';
+import { omitUndefined } from '../../flags/flag-values.ts';
 import { withIds } from '../../flags/resolve-id.ts';
 import { wantedLabelsOf } from '../../flags/spec-from-flags.ts';
 import { plain } from '../../terminal/plain-text.ts';

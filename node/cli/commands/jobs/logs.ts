@@ -4,7 +4,7 @@ import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { awaitedGroup, awaitedJobs } from '../../../client/watch-waits.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { omitUndefined } from '../../flags/options.ts';
+import { omitUndefined } from '../../flags/flag-values.ts';
 import { resolveGroupId, resolveJobId } from '../../flags/resolve-id.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import type { Output } from '../../terminal/output.ts';

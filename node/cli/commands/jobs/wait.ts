@@ -6,7 +6,7 @@ import { describeEnd } from '../../../client/job-exit.ts';
 import { awaitedJobs } from '../../../client/watch-waits.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { readDurationFlag } from '../../flags/options.ts';
+import { readDurationFlag } from '../../flags/flag-values.ts';
 import { resolveJobId } from '../../flags/resolve-id.ts';
 import { formatCounts } from '../../terminal/format-values.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';

@@ -21,7 +21,7 @@ import {
 } from '../../../server/config/sources.ts';
 import type { SpotSource } from '../../../worker/remote/spot-notice.ts';
 import { DEADLINE_MARGIN_MS, type WorkerConfig } from '../../../worker/remote/worker-config.ts';
-import { readDurationFlag, omitUndefined } from '../../flags/options.ts';
+import { omitUndefined, readDurationFlag } from '../../flags/flag-values.ts';
 import { readValue } from '../../flags/read-value.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import type { WorkerOptions } from './node-commands.ts';

@@ -3,7 +3,7 @@ import { readText } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { omitUndefined } from '../../flags/options.ts';
+import { omitUndefined } from '../../flags/flag-values.ts';
 import { readValue } from '../../flags/read-value.ts';
 import { pageResult } from '../../terminal/table.ts';
 import type { GITLAB } from './pipeline-commands.ts';

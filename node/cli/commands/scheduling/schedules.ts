@@ -6,7 +6,7 @@ import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { filesFromFlags, withFiles } from '../../flags/files-from-flags.ts';
-import { omitUndefined } from '../../flags/options.ts';
+import { omitUndefined } from '../../flags/flag-values.ts';
 import { readSpec } from '../../flags/read-spec.ts';
 import { specFromFlags } from '../../flags/spec-from-flags.ts';
 import type { Result } from '../../terminal/result.ts';

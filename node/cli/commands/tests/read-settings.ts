@@ -6,7 +6,7 @@ import { qualifiedName, type Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Settings, TestRunSettings, WorkerSettings } from '../../../test-runs/settings/settings.ts';
 import type { OptionsOf } from '../../flags/define-command.ts';
-import { readDurationFlag } from '../../flags/options.ts';
+import { readDurationFlag } from '../../flags/flag-values.ts';
 import { variablesOf } from '../../flags/spec-from-flags.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import type { TEST } from './test-commands.ts';

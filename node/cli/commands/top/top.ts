@@ -3,7 +3,7 @@ import { ApiError, isClientError } from '../../../../src/client/http/client-erro
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { readDurationFlag } from '../../flags/options.ts';
+import { readDurationFlag } from '../../flags/flag-values.ts';
 import type { StopSignal } from '../../terminal/command-context.ts';
 import { interruptExitCode } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
