@@ -16,7 +16,7 @@ const COUNTED = {
   execProcesses: 'commands running in its jobs',
 } as const satisfies Partial<Record<LimitName, string>>;
 
-/** Enforces a limit of this node that all projects share. For the project of a request, see `holderOf`. */
+/** Enforces a limit of this node that all projects share. For the project of a request, see `shareHolder`. */
 export class SharedLimit {
   readonly #name: keyof typeof COUNTED;
   readonly #value: number;

@@ -3,7 +3,7 @@ import type { Resources } from '../resources/resources.ts';
 import type { Machine } from './machine.ts';
 import type { Pool, PoolProblem } from './pool.ts';
 
-/** All that `decide` knows. `poolInputOf` builds it from the state. */
+/** All that `decide` knows. `buildPoolInput` builds it from the state. */
 export interface PoolInput {
   readonly now: Timestamp;
   readonly pools: readonly Pool[];

@@ -121,7 +121,7 @@ export interface PutRequest {
    * first. Blobs that unfinished jobs need are never evicted, with or without this.
    */
   readonly keepUntil?: number;
-  /** The project that keeps the blob until then, or whose token uploads it: see `holderOf`. */
+  /** The project that keeps the blob until then, or whose token uploads it: see `shareHolder`. */
   readonly project?: string;
 }
 

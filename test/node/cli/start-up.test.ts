@@ -43,7 +43,7 @@ const PARSER = [
   /^node\/cli\/flags\/(add-command|define-command|define-flags|hide-tokens|options|raw-arguments)\.ts$/,
   /^node\/cli\/terminal\/(command-context|exit-codes|output|pipe-reader|result)\.ts$/,
   /^node\/(client\/usage-error|server\/config\/config)\.ts$/,
-  /^src\/(api\/views\/event-view|jobs\/(job|queue-settings)|pipelines\/statuses|state\/cluster\/voter-policy)\.ts$/,
+  /^src\/(api\/views\/event-view|jobs\/(job|queue-settings)|pipelines\/statuses|state\/cluster\/policies)\.ts$/,
 ];
 
 describe('the help', () => {
