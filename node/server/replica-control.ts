@@ -15,7 +15,7 @@ import type { TimingConfig } from './config/config.ts';
 import type { DurableEnds } from './logs/durable-ends.ts';
 import { type Renewal, renewAtLeader } from './p2p/dispatch-messages.ts';
 import type { PeerNetwork } from './p2p/network.ts';
-import { AttemptReports, proposeDirectly } from './replica/attempt-reports.ts';
+import { AttemptReports, type EndReport, proposeDirectly } from './replica/attempt-reports.ts';
 import { NameUses } from './replica/name-uses.ts';
 import type { Replica } from './replica/replica.ts';
 import type { StateAccess } from './replica/state-access.ts';
@@ -70,15 +70,21 @@ export function reportsTo(
         await propose([{ kind: 'registerRunner', runner, incarnation, total: ZERO, labels: known.labels }]);
       }
     },
-    started: (starts) => attempts.started(starts),
+    started: (starts) =>
+      attempts.started(starts.map(({ job, attempt, incarnation, at }) => ({ job, attempt, incarnation, at }))),
     ended(ends, wanted) {
       const ahead = wanted === 'some' && meanDurationMs(ends) <= VERY_SHORT_MS ? 'many' : wanted;
-      return attempts.ended(ends, { runner, ahead, random: Math.random });
+      return attempts.ended(ends.map(toEndReport), { runner, ahead, random: Math.random });
     },
     async handBack(jobs) {
       await attempts.handBack(jobs.map(({ id, index }) => ({ job: id, index })));
     },
   };
+}
+
+/** An event may come from an outcome file, which is read unchecked, so further fields such as `via` are dropped. */
+function toEndReport({ job, attempt, incarnation, startedAt, endedAt, end }: EndedEvent): EndReport {
+  return { job, attempt, incarnation, startedAt, endedAt, end };
 }
 
 function meanDurationMs(ends: readonly EndedEvent[]): number {

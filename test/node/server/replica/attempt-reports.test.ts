@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest';
+import { DEFAULT_TIMING } from '../../../../node/server/config/config.ts';
+import { reportsTo } from '../../../../node/server/replica-control.ts';
 import { AttemptReports, proposeDirectly } from '../../../../node/server/replica/attempt-reports.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
@@ -51,4 +53,19 @@ it('names the reporting runner, so that a report on the attempt of another is re
   const { reports } = setUp();
   expect(await reports.started([{ ...START_1, runner: OTHER }])).toMatchObject([{ ok: false }]);
   expect(await reports.ended([{ ...END_1, runner: OTHER }])).toMatchObject([{ ok: false }]);
+});
+
+it("ignores further fields in the events of a member's runner process", async () => {
+  const { replica } = setUp();
+  const sink = reportsTo(
+    { state: replica.state, propose: async (principal, commands) => replica.propose(principal, commands) },
+    R1,
+    DEFAULT_TIMING,
+  );
+  const further = { via: OTHER, outputs: { rootDigest: `sha256:${'a'.repeat(64)}`, entries: 1, bytes: 1 } };
+  await sink.started([{ ...START_1, ...further }]);
+  await sink.ended([{ kind: 'ended', ...END_1, ...further }], 'none');
+  expect(replica.job(1).past.map(({ outcome, via, outputs }) => ({ outcome, via, outputs }))).toEqual([
+    { outcome: 'succeeded' },
+  ]);
 });
