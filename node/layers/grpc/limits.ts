@@ -57,7 +57,4 @@ export const GRPC_LIMITS = {
    * character takes up to 9 bytes, and many clients accept no more than 8 KiB of headers.
    */
   detailChars: 800,
-  /** How long the identity of a token is cached. */
-  identityMs: 1000,
-  identities: 1024,
 } as const;

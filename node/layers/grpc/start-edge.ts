@@ -4,8 +4,6 @@ import { ThreadConnection } from '../../platform/threads/thread-calls.ts';
 import type { RefusedRequest } from '../../server/identity/access-notes.ts';
 import type { CoreCalls, EdgeCalls } from './core-calls.ts';
 import { createCallGuard } from './guard.ts';
-import { rememberIdentities } from './identity-cache.ts';
-import { GRPC_LIMITS } from './limits.ts';
 import { limitToProjects } from './projects.ts';
 import { type GrpcServer, startGrpcServer } from './server.ts';
 import type { GrpcContext, ServiceRegistration } from './service-registration.ts';
@@ -21,12 +19,7 @@ export async function startGrpcEdge(
   options: GrpcEdgeOptions,
 ): Promise<GrpcServer> {
   const core = new ThreadConnection<EdgeCalls>(port).remote;
-  const { identityMs: forMs, identities: max } = GRPC_LIMITS;
-  const authenticate = rememberIdentities((bearer) => core.authenticate(bearer), {
-    forMs,
-    max,
-    clock: () => performance.now(),
-  });
+  const authenticate: CoreCalls['authenticate'] = (bearer) => core.authenticate(bearer);
   const services = await layerServices({ host, core, logger, settings: options });
   // The call is refused in any case.
   const noteRefusal = (request: RefusedRequest): void => void core.noteRefusal(request).catch(() => undefined);
