@@ -45,11 +45,6 @@ export class Thread<Remote extends object> extends ThreadConnection<Remote> {
     await this.#handle.terminate();
   }
 
-  /** Lets the process exit while the thread runs. */
-  unref(): void {
-    this.#handle.unref();
-  }
-
   /** The bytes of its heap and buffers; null while it is not running. */
   async measureMemory(): Promise<number | null> {
     const heap = await this.#handle.getHeapStatistics().catch(() => null);

@@ -1,10 +1,10 @@
 import type { Dirent } from 'node:fs';
 import { readdirSync, rmdirSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { errorCode } from '../../../src/base/errors.ts';
-import { connectToParent } from '../../platform/threads/thread-calls.ts';
+import { parentPort } from 'node:worker_threads';
+import { assert, errorCode } from '../../../src/base/errors.ts';
 import { removeReadOnly } from './remove-read-only.ts';
-import type { RemoverCalls } from './remover.ts';
+import type { Removed } from './remover.ts';
 
 const FILES_TRIES = 100;
 const FILES_PAUSE_MS = 5;
@@ -21,6 +21,7 @@ function retryOnEmfile<Result>(action: () => Result): Result {
   }
 }
 
+/** An uncaught error would end the thread, and the queued removals would be lost. */
 function tryRemove(folder: string): readonly Error[] {
   try {
     return removeGathered(folder);
@@ -55,4 +56,8 @@ function removeEntry(folder: string, entry: Dirent): void {
   rmdirSync(path);
 }
 
-connectToParent().serve<RemoverCalls>({ remove: async (folder) => tryRemove(folder) });
+const port = parentPort;
+assert(port !== null, 'this module is the entry file of a thread');
+port.on('message', (folder: string) => {
+  port.postMessage({ folder, errors: tryRemove(folder) } satisfies Removed);
+});

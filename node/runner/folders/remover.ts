@@ -1,9 +1,9 @@
 import { chmodSync, lstatSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { randomBytes } from 'node:crypto';
+import { Worker } from 'node:worker_threads';
 import type { Logger } from 'pino';
 import { errorCode } from '../../../src/base/errors.ts';
 import { OWN_FOLDER_MODE } from '../../platform/attempts/attempt-layout.ts';
-import { Thread } from '../../platform/threads/thread.ts';
 import { removeReadOnly } from './remove-read-only.ts';
 
 /** Maximum number of pending removals. Beyond it, folders are removed synchronously, which slows down the caller. */
@@ -22,9 +22,11 @@ export interface Remover {
   remove(path: string): boolean;
 }
 
-export interface RemoverCalls {
-  /** @returns the errors of the entries that could not be removed; the folder stays if there are any */
-  remove(folder: string): Promise<readonly Error[]>;
+/** The answer of the thread for one folder: the errors of all entries that could not be removed. */
+export interface Removed {
+  /** It is left if there are errors. */
+  readonly folder: string;
+  readonly errors: readonly Error[];
 }
 
 interface Gathered {
@@ -32,8 +34,12 @@ interface Gathered {
   entries: number;
 }
 
-function createThread(): Thread<RemoverCalls> {
-  return new Thread(new URL('./remover-thread.ts', import.meta.url), { name: 'remover' });
+/**
+ * A runner process outlives an upgrade or a downgrade, and then loads the thread's file from the other version. So its path and
+ * its messages must not change, which is why this is not a `Thread`.
+ */
+function createThread(): Worker {
+  return new Worker(new URL('./remover-thread.ts', import.meta.url), { name: 'remover' });
 }
 
 interface RemoverDependencies {
@@ -44,7 +50,7 @@ interface RemoverDependencies {
    */
   readonly removeForeign?: (folder: string) => Promise<string | null>;
   /** By default it runs `remover-thread.ts`. @throws Error when the system has no free thread */
-  readonly createThread?: () => Thread<RemoverCalls>;
+  readonly createThread?: () => Worker;
 }
 
 /** @param folder an otherwise unused folder on the file system of the jobs' folders @throws a system error */
@@ -53,25 +59,35 @@ export function createRemover(
   { folder, threadIdleMs = THREAD_IDLE_MS }: { readonly folder: string; readonly threadIdleMs?: number },
 ): Remover {
   const prefix = randomBytes(4).toString('hex');
+  const underWay: number[] = [];
   /** Those that the thread did not get yet; empty while it runs. */
   const waiting: Gathered[] = [];
-  let thread: Thread<RemoverCalls> | null = null;
+  let thread: Worker | null = null;
   let gathered: Gathered | null = null;
   let made = 0;
-  let underWay = 0;
   let backlog = 0;
   let idle: NodeJS.Timeout | undefined;
 
-  async function removeInThread({ remote }: Thread<RemoverCalls>, { path, entries }: Gathered): Promise<void> {
-    underWay += 1;
-    const errors = await remote.remove(path).catch((err: unknown) => {
-      logger.error({ err }, 'the thread that removes folders has failed; it is restarted for the next removal');
-      return [];
+  function startThread(): Worker {
+    const started = create();
+    started.unref();
+    started.on('message', ({ folder: left, errors }: Removed) => {
+      backlog -= underWay.shift() ?? 0;
+      if (underWay.length === 0) idle = setTimeout(endThread, threadIdleMs).unref();
+      void finish(left, errors);
     });
-    backlog -= entries;
-    underWay -= 1;
-    if (underWay === 0) idle = setTimeout(() => void thread?.stop(), threadIdleMs).unref();
-    await finish(path, errors);
+    started.on('error', (err) => {
+      logger.error({ err }, 'the thread that removes folders has failed; it is restarted for the next removal');
+      underWay.length = 0;
+      backlog = gathered?.entries ?? 0;
+      thread = null;
+    });
+    return started;
+  }
+
+  function endThread(): void {
+    void thread?.terminate();
+    thread = null;
   }
 
   async function finish(left: string, errors: readonly Error[]): Promise<void> {
@@ -85,13 +101,15 @@ export function createRemover(
     if (waiting.length === 0) return;
     clearTimeout(idle);
     try {
-      if (thread === null || thread.isClosed) thread = create();
+      thread ??= startThread();
     } catch (err) {
       logger.error({ err }, 'the thread that removes folders could not be started; the next removal will retry');
       return;
     }
-    thread.unref();
-    for (const batch of waiting.splice(0)) void removeInThread(thread, batch);
+    for (const { path, entries } of waiting.splice(0)) {
+      underWay.push(entries);
+      thread.postMessage(path);
+    }
   }
 
   function gather(): Gathered {
