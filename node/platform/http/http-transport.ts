@@ -79,13 +79,21 @@ function exchange(
     request.destroy();
   };
   const abort = addAbortListener(signal, () => fail(signal.reason));
+  // The socket's timeout is not enough: each byte of an endless head would restart it.
+  let headTimer: NodeJS.Timeout | undefined;
+  request.once('finish', () => {
+    if (response === undefined && !request.destroyed) headTimer = setTimeout(() => fail(stallError()), stallMs);
+  });
   request.once('close', () => {
+    clearTimeout(headTimer);
     abort[Symbol.dispose]();
     if (response === undefined) reject(new Error('the connection was closed'));
   });
   request.on('error', (error: NodeJS.ErrnoException) => {
     // Some servers end a body without a length by a reset. Node itself reports any other body that a reset cuts.
-    if (response === undefined || !(response.complete || error.code === 'ECONNRESET')) fail(error);
+    // The bytes that still wait in the socket are lost, though.
+    const mayEndBody = error.code === 'ECONNRESET' && request.socket?.readableLength === 0;
+    if (response === undefined || !(response.complete || mayEndBody)) fail(error);
   });
   request.once('socket', (socket) => {
     const onSilence = (): void => {
@@ -98,6 +106,7 @@ function exchange(
     request.once('close', () => socket.off('timeout', onSilence));
   });
   request.once('response', (message) => {
+    clearTimeout(headTimer);
     response = message;
     // A host that has answered needs no more of the body.
     message.once('close', () => request.writableFinished || request.destroy());
@@ -108,18 +117,24 @@ function exchange(
 }
 
 async function writeBody(request: ClientRequest, body: HttpRequest['body']): Promise<void> {
-  // With a wrong length, the host would misread the next request on this connection.
-  Object.assign(request, { strictContentLength: true });
   if (body instanceof Uint8Array) request.setHeader('content-length', body.length);
   else if (body === undefined && request.hasHeader('content-length')) request.setHeader('content-length', 0);
+  // With a wrong length, the host would accept a part of the body, or misread the next request on this connection.
+  const length = request.hasHeader('content-length') ? Number(request.getHeader('content-length')) : null;
+  let size = 0;
   let resume = (): void => {};
   request.on('drain', () => resume()).once('close', () => resume());
   for await (const chunk of body instanceof Uint8Array ? [body] : (body ?? [])) {
+    size += chunk.length;
+    if (length !== null && size > length) throw new Error('the body is longer than its content-length');
+    // Node does not choose chunks by itself for GET and DELETE.
+    if (length === null && !request.headersSent) request.setHeader('transfer-encoding', 'chunked');
     for (let at = 0; at < chunk.length; at += WRITE_BYTES_MAX) {
       if (request.writableNeedDrain) await new Promise<void>((resolve) => (resume = resolve));
       if (request.destroyed) return;
       request.write(chunk.subarray(at, at + WRITE_BYTES_MAX));
     }
   }
+  if (length !== null && size !== length) throw new Error('the body is shorter than its content-length');
   request.end();
 }

@@ -127,6 +127,44 @@ describe('a request', () => {
     }
   });
 
+  it('sends nothing beyond the announced length, which the host would take for the whole body', async () => {
+    const { url } = await listen((request, answer) => request.resume().on('end', () => answer.end()));
+    async function* tooLong(): AsyncGenerator<Uint8Array> {
+      yield Buffer.from('abc');
+      await new Promise(() => {});
+    }
+    const request = { method: 'PUT', headers: { 'content-length': '2' }, body: tooLong(), signal } as const;
+    await expect(clientWith().send(url, request)).rejects.toThrow('content-length');
+  });
+
+  it('sends a body of unknown length in chunks, whatever its method', async () => {
+    const { url } = await listen((request, answer) => request.pipe(answer));
+    const answer = await clientWith().send(url, { method: 'DELETE', body: singleChunk(Buffer.from('abc')), signal });
+    expect(String(await answer.bytes(3))).toBe('abc');
+  });
+
+  it('fails if the host keeps sending, but never completes the head of its answer', async () => {
+    const { url } = await listen((_, answer) => {
+      const timer = setInterval(() => answer.writeProcessing(), 5);
+      onTestFinished(() => clearInterval(timer));
+    });
+    await expect(clientWith({ stallMs: 300 }).send(url, { signal })).rejects.toThrow('in time');
+  });
+
+  it('fails if a reset drops received bytes of an answer without a length', async () => {
+    const end = vi.spyOn(ClientRequest.prototype, 'end');
+    onTestFinished(() => end.mockRestore());
+    const { url, sockets } = await listen(({ socket }) => socket.write(`HTTP/1.1 200 OK\r\n\r\n${'a'.repeat(70_000)}`));
+    const answer = await clientWith().send(url, { signal });
+    const { socket } = end.mock.contexts[0] as ClientRequest;
+    await expect.poll(() => socket?.isPaused()).toBe(true);
+    sockets[0]?.write('rest');
+    await expect.poll(() => socket?.readableLength).toBeGreaterThan(0);
+    sockets[0]?.resetAndDestroy();
+    await expect.poll(() => socket?.closed).toBe(true);
+    await expect(answer.bytes(100_000).then(({ length }) => length)).rejects.toThrow('ECONNRESET');
+  });
+
   it('stops its upload when the host refuses it or stops reading', async () => {
     const refusal = 'HTTP/1.1 413 No\r\ncontent-length: 2\r\n\r\nno';
     const { url } = await listen(({ url: path, socket }) => path === '/' && socket.write(refusal));
