@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { wantedHolders } from '../../../../src/content/cas/placement.ts';
 import { digestOf } from '../../../support/digest-of.ts';
@@ -86,4 +86,16 @@ describe('costs', () => {
     await there.put(key, Uint8Array.of(1));
     expect([(await here.get(key))?.[0], (await here.get(key, 'again'))?.[0]]).toEqual([1, 1]);
   });
+});
+
+test('the other members are asked again for a result that was missing long ago', async () => {
+  const { a, b } = await startMembers();
+  const [here, there] = [await a.results(), await b.results()];
+  const key = blobsOf('bc', 1)[0]?.name.hash ?? '';
+  await here.get(key);
+  await there.put(key, Uint8Array.of(1));
+  expect(await here.get(key, 'again')).toBeNull();
+  const later = performance.now() + 600_000;
+  using _ = vi.spyOn(performance, 'now').mockReturnValue(later);
+  expect((await here.get(key, 'again'))?.[0]).toBe(1);
 });
