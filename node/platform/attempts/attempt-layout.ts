@@ -46,8 +46,6 @@ export interface AttemptLayout {
   readonly meta: string;
   /** What a container needs besides the folders above; see `isolation/container.ts`. */
   readonly container: string;
-  /** In a folder that was created before its attempt: the file that will become the outcome. */
-  readonly unused: string;
 }
 
 export function runnerLayout(root: string): RunnerLayout {
@@ -82,7 +80,6 @@ export function attemptLayout(attempts: string, key: AttemptKey): AttemptLayout 
     forgotten: `${root}/forgotten`,
     meta: `${root}/meta`,
     container: `${root}/container`,
-    unused: `${root}/unused`,
   };
 }
 

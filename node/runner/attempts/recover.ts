@@ -61,7 +61,7 @@ function settle({ remover }: RecoverDependencies, layout: AttemptLayout, name: s
   if (!existsSync(layout.forgotten)) {
     markForgotten(layout);
     for (const path of [layout.work, layout.outputs, layout.tmp, layout.container]) remover.remove(path);
-    for (const path of [layout.stdin, layout.meta, layout.unused]) rmSync(path, { force: true });
+    for (const path of [layout.stdin, layout.meta]) rmSync(path, { force: true });
   }
   return { name, endedAt: statSync(layout.forgotten).mtimeMs, bytes: outputBytes(layout), hasFolder: true };
 }

@@ -127,11 +127,12 @@ export class AttemptStore {
     const { launcher, spares, silentList, slots, logger } = this.#dependencies;
     if (launcher.leftBehind() !== 'nothing') return false;
     try {
-      if (!spares.restore(layout, 'elsewhere')) return false;
+      const content = spares.restore(layout);
+      if (content === null) return false;
       silentList.add({ name: attemptName(key), endedAt: ending.endedAt });
       const slot = slots.write(key, ending);
       if (slot === null) return false;
-      spares.passOn(layout);
+      spares.add(layout, content);
       this.#unconfirmed.set(attemptName(key), { key, layout, ending, bytes: 0, allExited: true, slot });
       return true;
     } catch (err) {
@@ -204,10 +205,11 @@ export class AttemptStore {
     const { spares, silentList, logger } = this.#dependencies;
     if (!allExited || bytes > 0) return false;
     try {
-      if (!spares.restore(layout, 'inFolder')) return false;
+      const content = spares.restore(layout);
+      if (content === null) return false;
       // The list is written first, because a reader that finds no folder looks there.
       silentList.add({ name: attemptName(key), endedAt: ending.endedAt });
-      spares.add(layout);
+      spares.add(layout, content);
       return true;
     } catch (err) {
       logger.warn({ err, path: layout.root }, 'the folder of an attempt could not be reused');

@@ -1,4 +1,4 @@
-import { closeSync, existsSync, openSync, readFileSync, renameSync, writeFileSync, writeSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { errorCode } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
@@ -26,35 +26,12 @@ interface StoredEnding extends Ending {
 }
 
 /**
- * Shorter outcomes are padded with spaces to this size, so that one can be overwritten by another without truncating
- * the file.
- */
-export const OUTCOME_BYTES = 1024;
-
-/**
  * Not synced: the file must survive the processes, but not a power failure. That also ends the runner process, and its
  * attempts count as lost. A crash during the write leaves no outcome file or an invalid one.
  * @throws a system error, for example when the disk is full
  */
 export function writeOutcome(layout: AttemptLayout, ending: Ending): void {
-  const bytes = Buffer.from(JSON.stringify({ version: VERSION, boot: THIS_BOOT, ...ending }).padEnd(OUTCOME_BYTES));
-  const unused = bytes.length === OUTCOME_BYTES ? openUnused(layout) : null;
-  if (unused === null) return writeFileSync(layout.outcome, bytes, { mode: FILE_MODE });
-  try {
-    writeSync(unused, bytes, 0, bytes.length, 0);
-  } finally {
-    closeSync(unused);
-  }
-  renameSync(layout.unused, layout.outcome);
-}
-
-function openUnused(layout: AttemptLayout): number | null {
-  try {
-    return openSync(layout.unused, 'r+');
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return null;
-    throw error;
-  }
+  writeFileSync(layout.outcome, JSON.stringify({ version: VERSION, boot: THIS_BOOT, ...ending }), { mode: FILE_MODE });
 }
 
 /** Null when the file is missing or was written only partially. */

@@ -16,7 +16,8 @@ export interface SlotOutcome {
 
 /**
  * One file with the unconfirmed outcomes of attempts that have given up their folder. Each is a line of JSON, padded to
- * the size of a slot. Like the outcome in a folder, it is not synced.
+ * the size of a slot. Like the outcome in a folder, it is not synced. Without slots, 11 % fewer `true` jobs run per
+ * second.
  */
 export class OutcomeSlots {
   /** What earlier runner processes have left. These slots stay in use until they are freed. */

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { lstatSync, readdirSync, renameSync, unlinkSync } from 'node:fs';
 import type { Stats } from 'node:fs';
-import { assert, errorCode } from '../../../src/base/errors.ts';
+import { errorCode } from '../../../src/base/errors.ts';
 import {
   FILE_MODE,
   OPEN_FOLDER_MODE,
@@ -9,25 +9,17 @@ import {
   type AttemptLayout,
 } from '../../platform/attempts/attempt-layout.ts';
 import type { FolderContent, WorkFolder } from './attempt-folder.ts';
-import { OUTCOME_BYTES } from './outcome-file.ts';
 import type { Remover } from './remover.ts';
 
 /** As many as may be needed at once. */
 const SPARES_MAX = 256;
 /** Folders whose names start with it are removed when the next runner process starts. */
 export const SPARE_PREFIX = 'spare-';
-/**
- * File system timestamps may lag by ten milliseconds. If a folder changed more recently than this, a later change might
- * get the same timestamp.
- */
-const SETTLED_MS = 50;
-
-type OutcomePlace = 'inFolder' | 'elsewhere';
 
 /**
  * Reuses the complete folders of attempts that wrote nothing. A rename costs a tenth of creating a folder with its
  * files, and much less on file systems that are slow to reuse recently freed space. The caller must ensure that no
- * process still uses the folder.
+ * process still uses the folder. Without reuse, 27 % fewer `true` jobs run per second.
  */
 export interface SpareFolders {
   /**
@@ -36,121 +28,64 @@ export interface SpareFolders {
    */
   take(layout: AttemptLayout, work: WorkFolder): FolderContent | null;
   /**
-   * Restores the initial state of a folder, except for the outcome and possibly without a work folder.
-   * @param outcome whether the folder must contain one
-   * @returns false when it contains other files or there are enough spare folders
+   * Restores the initial state of a folder, possibly without a work folder. That removes its outcome.
+   * @returns null when it contains other files or there are enough spare folders
    * @throws a system error
    */
-  restore(layout: AttemptLayout, outcome: OutcomePlace): boolean;
-  /** Makes a restored folder with an outcome available again. @throws a system error */
-  add(layout: AttemptLayout): void;
-  /**
-   * Makes a restored folder without an outcome available. It keeps its name for the rest of this turn of the event
-   * loop, so that a successor takes it with a single rename.
-   */
-  passOn(layout: AttemptLayout): void;
+  restore(layout: AttemptLayout): SpareContent | null;
+  /** Takes a restored folder from its attempt. Readers of the log treat the absence of the folder as its end. */
+  add(layout: AttemptLayout, content: SpareContent): void;
 }
 
-/** The ctime of a folder when it was known to be empty; NaN when the change was too recent to rely on it. */
-type EmptySince = number;
-
-interface Emptied {
-  /** Null when the work folder was removed because it contained files. */
-  readonly work: EmptySince | null;
-  readonly outputs: EmptySince;
-  readonly tmp: EmptySince;
-}
-
-interface Spare {
-  path: string;
-  readonly emptied: Emptied;
-}
+type SpareContent = Exclude<FolderContent, 'bare'>;
 
 export function createSpareFolders(
   { remover }: { readonly remover: Remover },
   { folder }: { readonly folder: string },
 ): SpareFolders {
-  const whole: Spare[] = [];
-  const withoutWork: Spare[] = [];
-  const emptied = new WeakMap<AttemptLayout, Emptied>();
+  const paths: Record<SpareContent, string[]> = { complete: [], withoutWork: [] };
   /** A random part, because spare folders of an earlier runner process may not be removed yet. */
   const prefix = `${SPARE_PREFIX}${randomBytes(4).toString('hex')}`;
-  /** Those that still have the name of their last attempt. */
-  const named = new Set<Spare>();
   let made = 0;
 
-  function next(work: WorkFolder): Spare | undefined {
-    return work === 'wanted' ? (whole.pop() ?? withoutWork.pop()) : (withoutWork.pop() ?? whole.pop());
-  }
-
-  function keep(spare: Spare): void {
-    (spare.emptied.work === null ? withoutWork : whole).push(spare);
-  }
-
-  function newPath(): string {
-    made += 1;
-    return `${folder}/${prefix}-${made}`;
-  }
-
-  function emptiedOf(layout: AttemptLayout): Emptied {
-    const state = emptied.get(layout);
-    assert(state !== undefined, 'a folder is restored before it is released');
-    return state;
-  }
-
-  /** Readers of a log take the absence of its folder as its end. */
-  function renameNamed(): void {
-    for (const spare of named) {
-      const { path } = spare;
-      spare.path = newPath();
+  function takeWith(content: SpareContent, { root }: AttemptLayout): SpareContent | null {
+    for (let path = paths[content].pop(); path !== undefined; path = paths[content].pop()) {
       try {
-        renameSync(path, spare.path);
-      } catch {
-        // `take` skips it.
-        remover.remove(path);
+        renameSync(path, root);
+        return content;
+      } catch (error) {
+        // Any other error means that this spare folder is unusable: it was removed, or its disk fails.
+        if (!alreadyExists(error)) continue;
+        paths[content].push(path);
+        throw error;
       }
     }
-    named.clear();
+    return null;
   }
 
   return {
-    take(layout, work) {
-      for (let spare = next(work); spare !== undefined; spare = next(work)) {
-        try {
-          renameSync(spare.path, layout.root);
-          named.delete(spare);
-          emptied.set(layout, spare.emptied);
-          return spare.emptied.work === null ? 'withoutWork' : 'complete';
-        } catch (error) {
-          // Any other error means that this spare folder is unusable: it was removed, or its disk fails.
-          if (!alreadyExists(error)) continue;
-          keep(spare);
-          throw error;
-        }
+    take: (layout, work) =>
+      work === 'wanted'
+        ? (takeWith('complete', layout) ?? takeWith('withoutWork', layout))
+        : (takeWith('withoutWork', layout) ?? takeWith('complete', layout)),
+    restore(layout) {
+      if (paths.complete.length + paths.withoutWork.length >= SPARES_MAX) return null;
+      const names = readdirSync(layout.root);
+      if (!isUnchanged(layout, names)) return null;
+      const hasWork = isUnusedFolder(layout.work, OPEN_FOLDER_MODE);
+      if (!hasWork && !remover.remove(layout.work)) return null;
+      for (const name of names) if (TRANSIENT_NAMES.has(name)) unlinkSync(`${layout.root}/${name}`);
+      return hasWork ? 'complete' : 'withoutWork';
+    },
+    add({ root }, content) {
+      made += 1;
+      const path = `${folder}/${prefix}-${made}`;
+      try {
+        renameSync(root, path);
+        paths[content].push(path);
+      } catch {
+        remover.remove(root);
       }
-      return null;
-    },
-    restore(layout, outcome) {
-      if (whole.length + withoutWork.length >= SPARES_MAX || !hasUsualFiles(layout, outcome)) return false;
-      const before = emptied.get(layout);
-      const outputs = emptySince(layout.outputs, OPEN_FOLDER_MODE, before?.outputs);
-      const tmp = emptySince(layout.tmp, OWN_FOLDER_MODE, before?.tmp);
-      if (outputs === null || tmp === null) return false;
-      const work = emptySince(layout.work, OPEN_FOLDER_MODE, before?.work);
-      if (work === null && !remover.remove(layout.work)) return false;
-      emptied.set(layout, { work, outputs, tmp });
-      return true;
-    },
-    add(layout) {
-      const path = newPath();
-      renameSync(layout.root, path);
-      renameSync(`${path}/outcome`, `${path}/unused`);
-      keep({ path, emptied: emptiedOf(layout) });
-    },
-    passOn(layout) {
-      const spare = { path: layout.root, emptied: emptiedOf(layout) };
-      keep(spare);
-      if (named.add(spare).size === 1) setImmediate(renameNamed);
     },
   };
 }
@@ -168,39 +103,28 @@ export function alreadyExists(error: unknown): boolean {
 
 const NAMES = new Set(['outputs', 'stderr', 'stdout', 'tmp', 'work']);
 /** Files that only some attempts have; the next attempt must not find them. */
-const TRANSIENT_NAMES = new Set(['meta', 'stdin', 'unused']);
+const TRANSIENT_NAMES = new Set(['meta', 'outcome', 'stdin']);
 
-/** Removes the optional files. @returns false when there are other files, or expected ones have changed */
-function hasUsualFiles({ root, stdout, stderr, outcome }: AttemptLayout, place: OutcomePlace): boolean {
-  const names = readdirSync(root).filter((name) => place === 'elsewhere' || name !== 'outcome');
-  const transient = names.filter((name) => TRANSIENT_NAMES.has(name));
-  if (names.length - transient.length !== NAMES.size) return false;
-  if (!names.every((name) => NAMES.has(name) || TRANSIENT_NAMES.has(name))) return false;
-  if (!isFile(stdout, 0) || !isFile(stderr, 0)) return false;
-  if (place === 'inFolder' && !isFile(outcome, OUTCOME_BYTES)) return false;
-  for (const name of transient) unlinkSync(`${root}/${name}`);
-  return true;
+/** Whether everything outside the work folder is as it was created. @param names the entries of the folder */
+function isUnchanged({ stdout, stderr, outputs, tmp }: AttemptLayout, names: readonly string[]): boolean {
+  const lasting = names.filter((name) => !TRANSIENT_NAMES.has(name));
+  if (lasting.length !== NAMES.size || !lasting.every((name) => NAMES.has(name))) return false;
+  if (!isUnusedFile(stdout) || !isUnusedFile(stderr)) return false;
+  return isUnusedFolder(outputs, OPEN_FOLDER_MODE) && isUnusedFolder(tmp, OWN_FOLDER_MODE);
 }
 
-/**
- * The ctime of a folder cannot be set by users, so a folder with the same ctime as when it was empty is still empty.
- * @returns null when the folder is not in its initial state
- */
-function emptySince(path: string, mode: number, before: EmptySince | null = null): EmptySince | null {
+function isUnusedFolder(path: string, mode: number): boolean {
   const stats = lstatSync(path, { throwIfNoEntry: false });
-  if (!stats?.isDirectory() || modeOf(stats) !== mode) return null;
-  if (stats.ctimeMs === before) return before;
-  // Another user had it, as which the next job need not run.
-  if (stats.uid !== process.getuid?.()) return null;
-  if (readdirSync(path).length > 0) return null;
-  return Date.now() - stats.ctimeMs > SETTLED_MS ? stats.ctimeMs : Number.NaN;
+  if (!stats?.isDirectory() || permissions(stats) !== mode) return false;
+  // A folder that was given to the user of one job may not suit the next.
+  return stats.uid === process.getuid?.() && readdirSync(path).length === 0;
 }
 
-function isFile(path: string, size: number): boolean {
+function isUnusedFile(path: string): boolean {
   const stats = lstatSync(path, { throwIfNoEntry: false });
-  return stats?.isFile() === true && modeOf(stats) === FILE_MODE && stats.size === size && stats.nlink === 1;
+  return stats?.isFile() === true && permissions(stats) === FILE_MODE && stats.size === 0 && stats.nlink === 1;
 }
 
-function modeOf({ mode }: Stats): number {
+function permissions({ mode }: Stats): number {
   return mode & 0o7777;
 }
