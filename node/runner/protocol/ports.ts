@@ -108,8 +108,8 @@ export interface RunnerSupervisor {
   /**
    * Idempotent by (job, attempt), even after the attempt has ended. Starts between a `gone` and the next connection are
    * dropped, since they were meant for the previous runner process.
-   * @param after from `FEATURES.runnerSuccessors` on: the attempt waits in the runner process until the process of that one has
-   * run and ended, or until this is called without `after`. It must have no inputs and no devices.
+   * @param after from `FEATURES.runnerSuccessors` on: the attempt waits in the runner process until the process of
+   * that one has run and ended, or until this is called without `after`. It must have no inputs and no devices.
    * @throws Fault `runnerUnavailable` before the first connection
    */
   start(assignment: Assignment, after?: AttemptKey): void;

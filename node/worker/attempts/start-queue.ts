@@ -96,8 +96,8 @@ export class StartQueue {
     void this.#handBack([job]);
   }
 
-  /** Handles the end of an attempt. @returns `passedOn` if a successor started on its capacity */
-  ended(attempt: AttemptKey & { readonly startedAt: Timestamp | null }): 'passedOn' | 'free' {
+  /** Passes the capacity of an attempt on to its successor. */
+  ended(attempt: AttemptKey & { readonly startedAt: Timestamp | null }): void {
     const name = attemptName(attempt);
     const isStarted = this.#started.has(name);
     if (isStarted) this.#ended.add(name);
@@ -106,14 +106,12 @@ export class StartQueue {
       // The runner process has started it, or `withdrawn` follows.
       this.#remove(sent.job.id);
       this.#started.add(attemptName(attemptOf(sent.job)));
-      return 'passedOn';
+      return;
     }
-    if (!isStarted) return 'free';
+    if (!isStarted) return;
     const next = this.#dependencies.assignments.successorOf(attempt.job);
     const waiting = next === undefined ? undefined : this.#waiting.get(next);
-    if (waiting === undefined) return 'free';
-    this.#begin(waiting.job);
-    return 'passedOn';
+    if (waiting !== undefined) this.#begin(waiting.job);
   }
 
   /** The runner process has confirmed that the attempt does not start there. */
