@@ -75,13 +75,10 @@ export class PrivateConnection extends AbstractMessageStream {
   }
 
   override sendData(data: Parameters<MessageStream['send']>[0]): SendResult {
-    try {
-      return { sentBytes: data.byteLength, canSendMore: this.#transport.send(this.#encrypt(data.subarray())) };
-    } catch (error) {
-      // A transport that is closing refuses further bytes, but must still deliver the earlier ones.
-      if (this.#transport.status === 'open') this.abort(asError(error));
-      throw error;
-    }
+    const sentBytes = data.byteLength;
+    // A transport that is closing would throw, and the library would reset it before it has delivered the earlier bytes.
+    if (this.#transport.status === 'closing') return { sentBytes, canSendMore: true };
+    return { sentBytes, canSendMore: this.#transport.send(this.#encrypt(data.subarray())) };
   }
 
   override sendReset(error: Error): void {

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import type { Connection, PrivateKey, Stream } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
@@ -278,10 +279,25 @@ class Libp2pNetwork implements PeerNetwork {
     // peers.
     const signal = AbortSignal.timeout(this.#limits.closeTimeoutMs);
     const closing = this.#host.getConnections().map(async (connection) => {
+      await this.#closeAcceptedStreams(connection, signal);
       await connection.close({ signal }).catch((error: unknown) => connection.abort(asError(error)));
     });
     await Promise.all(closing);
     await this.#host.stop();
+  }
+
+  /**
+   * Waits until the peer has closed its ends too, and so has read all responses. It answers each frame with a window
+   * update. If the socket were closed already, that would reset the connection and discard the unread frames.
+   */
+  async #closeAcceptedStreams(connection: Connection, signal: AbortSignal): Promise<void> {
+    const protocols = [this.#protocols.raft, ...Object.values(this.#protocols.channels)];
+    const accepted = connection.streams.filter(
+      ({ direction, protocol }) => direction === 'inbound' && protocols.includes(protocol),
+    );
+    await Promise.allSettled(
+      accepted.flatMap((stream) => [once(stream, 'close', { signal }), stream.close({ signal })]),
+    );
   }
 
   #createLink(peer: NodeId): PeerLink {

@@ -127,6 +127,15 @@ describe('a connection between members', () => {
     await eventually(() => connection.status !== 'open');
   });
 
+  it('is not reset by a write while it closes', async () => {
+    const [transport, listener] = await streamPair();
+    listener.send(randomBytes(24));
+    const connection = await enterPrivateNetwork(transport, [KEY]);
+    Object.assign(transport, { status: 'closing', writeStatus: 'closing' });
+    connection.send(Buffer.from('late'));
+    expect(transport.status).toBe('closing');
+  });
+
   it('delivers what was sent just before it is closed', async () => {
     const { connection, received, open } = await connect(current(), current());
     (await open()).send(Buffer.from('last'));

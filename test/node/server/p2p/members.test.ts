@@ -250,6 +250,27 @@ describe('two members', () => {
   });
 });
 
+describe('a member that stops', () => {
+  test('delivers the responses that it has sent', async () => {
+    const { first, second } = await pair({ closeTimeoutMs: 30_000 });
+    const response = Promise.withResolvers<Uint8Array>();
+    let waiting = 0;
+    second.handle('control', () => {
+      waiting += 1;
+      return response.promise;
+    });
+    const failures = Array.from({ length: 20 }, () =>
+      failureOf(first.request(second.self, 'control', bytes('a'), { timeoutMs: 30_000 })),
+    );
+    await eventually(() => waiting === failures.length);
+    response.resolve(new Uint8Array(10_000));
+    // The responses are written by then, but the peer has not read them.
+    await new Promise((resolve) => process.nextTick(resolve));
+    await second.close();
+    expect((await Promise.all(failures)).filter((failure) => failure !== null)).toHaveLength(0);
+  });
+});
+
 describe('a network with a single node', () => {
   test('does not contain itself as a member', async () => {
     const alone = await cluster.start();
