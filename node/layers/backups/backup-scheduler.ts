@@ -37,7 +37,7 @@ export interface SchedulerDependencies extends Pick<BackupContext, 'self' | 'rep
 
 /** Makes the scheduled backups while this node leads, one at a time. Without a schedule it has no timer. */
 export class BackupScheduler implements BackupLayer {
-  readonly #parts: SchedulerDependencies;
+  readonly #dependencies: SchedulerDependencies;
   readonly #lines = new CronLines();
   #serving: { readonly revision: number; readonly ending: AbortController } | null = null;
   #served: Promise<void> = Promise.resolve();
@@ -46,11 +46,11 @@ export class BackupScheduler implements BackupLayer {
   #isStopped = false;
 
   constructor(dependencies: SchedulerDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   review(): void {
-    const { replica } = this.#parts;
+    const { replica } = this.#dependencies;
     const revision = replica.isLeader && !this.#isStopped ? activeBackupSchedule(replica.state)?.revision : undefined;
     if (revision === this.#serving?.revision) return;
     this.#serving?.ending.abort();
@@ -68,7 +68,7 @@ export class BackupScheduler implements BackupLayer {
   }
 
   async #serve(signal: AbortSignal): Promise<void> {
-    const { replica, logger } = this.#parts;
+    const { replica, logger } = this.#dependencies;
     while (!signal.aborted) {
       try {
         // A new leader may not have applied yet how the backup of its predecessor ended.
@@ -84,7 +84,7 @@ export class BackupScheduler implements BackupLayer {
   }
 
   async #startWhenDue(schedule: BackupSchedule, signal: AbortSignal): Promise<void> {
-    const { self, replica, logger, backUp } = this.#parts;
+    const { self, replica, logger, backUp } = this.#dependencies;
     const { revision, dueAt, target } = schedule;
     const now = this.#now();
     if (dueAt === null) return await sleepOrAbort(SLEEP_MAX_MS, { signal });
@@ -124,7 +124,7 @@ export class BackupScheduler implements BackupLayer {
     const dueAt = id === null ? Math.min(next ?? Infinity, this.#now() + delayMs) : next;
     const text = error?.slice(0, BACKUP_ERROR_LENGTH).toWellFormed() ?? null;
     const command = { kind: 'endBackup', run: run.id, id, error: text, dueAt } as const;
-    throwIfRefused(await this.#parts.replica.propose(SYSTEM, [command]));
+    throwIfRefused(await this.#dependencies.replica.propose(SYSTEM, [command]));
   }
 
   #nextTime({ cron, timeZone }: BackupSchedule): Timestamp | null {
@@ -133,6 +133,6 @@ export class BackupScheduler implements BackupLayer {
 
   /** The clock of the state stands still while nothing happens, and may be ahead of this node's. */
   #now(): Timestamp {
-    return Math.max(this.#parts.replica.state.cluster?.clock ?? 0, this.#parts.now());
+    return Math.max(this.#dependencies.replica.state.cluster?.clock ?? 0, this.#dependencies.now());
   }
 }

@@ -27,7 +27,7 @@ export interface ControllerDependencies extends PipelineContext {
 /** The main thread's side of one pipeline, for one epoch. Without an owner, and after a cancellation, it only reads. */
 export class PipelineController {
   readonly pipeline: Pipeline;
-  readonly #parts: ControllerDependencies;
+  readonly #dependencies: ControllerDependencies;
   readonly #stop = new AbortController();
   readonly #activity: Activity = { isWaiting: false, onWaiting() {} };
   /** Null while no thread works on it. */
@@ -39,10 +39,10 @@ export class PipelineController {
   /** What is known of it while it runs. */
   #latest: Progress | null = null;
 
-  constructor(parts: ControllerDependencies, pipeline: Pipeline) {
-    this.#parts = parts;
+  constructor(dependencies: ControllerDependencies, pipeline: Pipeline) {
+    this.#dependencies = dependencies;
     this.pipeline = pipeline;
-    this.#isOpen = parts.replica.state.groups.get(pipeline.id)?.state === 'open';
+    this.#isOpen = dependencies.replica.state.groups.get(pipeline.id)?.state === 'open';
   }
 
   start(): void {
@@ -127,7 +127,7 @@ export class PipelineController {
 
   /** If the result is stored, the controller is stopped. Otherwise a job has changed meanwhile. */
   async #driveToEnd(): Promise<void> {
-    const { threads, replica } = this.#parts;
+    const { threads, replica } = this.#dependencies;
     const work = { pipeline: this.pipeline.id, activity: this.#activity, run: this.#runIn.bind(this) };
     const last = await threads.run(work, this.#stop.signal);
     this.#latest = null;
@@ -138,8 +138,8 @@ export class PipelineController {
 
   async #runIn(calls: ThreadCalls, signal: AbortSignal): Promise<Progress> {
     const { id: pipeline, project, owner, job } = this.pipeline;
-    const [{ tokens }, observes] = [this.#parts, this.#observes];
-    using registered = this.#parts.register(this);
+    const [{ tokens }, observes] = [this.#dependencies, this.#observes];
+    using registered = this.#dependencies.register(this);
     using lent = observes === undefined ? tokens.lend(owner) : tokens.lendReader(project);
     const task = { calls, number: registered.number, end: new AbortController() };
     const ended = AbortSignal.any([signal, task.end.signal]);
@@ -150,7 +150,7 @@ export class PipelineController {
       const driving = {
         number: task.number,
         job,
-        index: this.#parts.replica.applier.applied,
+        index: this.#dependencies.replica.applier.applied,
         ...(observes && { observes }),
       };
       return await calls.drive({ pipeline, token: lent.token }, driving, ended);
@@ -165,7 +165,7 @@ export class PipelineController {
 
   #reportProblem(problem: string): void {
     const { counts } = this.#latest ?? this.#stored();
-    this.report({ status: 'running', counts, problem, asOf: this.#parts.replica.applier.applied });
+    this.report({ status: 'running', counts, problem, asOf: this.#dependencies.replica.applier.applied });
   }
 
   #hasLostOwner(): boolean {
@@ -173,7 +173,7 @@ export class PipelineController {
   }
 
   #ownerProblem(): string | null {
-    const { state } = this.#parts.replica;
+    const { state } = this.#dependencies.replica;
     const { owner } = this.pipeline;
     // The clock of the state stands still while nothing happens.
     const caller = identify(state, owner, Math.max(state.cluster?.clock ?? 0, Date.now()));
@@ -182,7 +182,7 @@ export class PipelineController {
   }
 
   #stored(): Pipeline {
-    return this.#parts.replica.state.pipelines.get(this.pipeline.id) ?? this.pipeline;
+    return this.#dependencies.replica.state.pipelines.get(this.pipeline.id) ?? this.pipeline;
   }
 
   #noteOf({ status, counts, problem, asOf }: Progress): NotePipelineCommand {
@@ -192,7 +192,7 @@ export class PipelineController {
 
   /** A summary that is refused is outdated, and one that is lost is written again. */
   async #write(command: NotePipelineCommand): Promise<void> {
-    await this.#parts.replica.propose(SYSTEM, [command]).catch(() => undefined);
+    await this.#dependencies.replica.propose(SYSTEM, [command]).catch(() => undefined);
   }
 }
 

@@ -25,10 +25,10 @@ export class PipelineControllers {
     jobSecrets: async (task, names, since) => this.#jobSecrets(task, names, since),
     warn: async (task, job, reason) => {
       const pipeline = this.#tasks.get(task)?.pipeline.id;
-      this.#parts.logger.warn({ pipeline, job, reason }, 'a JUnit report could not be recorded');
+      this.#dependencies.logger.warn({ pipeline, job, reason }, 'a JUnit report could not be recorded');
     },
   };
-  readonly #parts: ControllerDependencies;
+  readonly #dependencies: ControllerDependencies;
   /** Those whose summary was written longest ago come first. */
   readonly #controllers = new Map<GroupId, PipelineController>();
   readonly #tasks = new Map<number, PipelineController>();
@@ -37,7 +37,7 @@ export class PipelineControllers {
   #lastTask = 0;
 
   constructor(context: PipelineContext & Pick<ControllerDependencies, 'threads'>) {
-    this.#parts = { ...context, register: (controller) => this.#register(controller) };
+    this.#dependencies = { ...context, register: (controller) => this.#register(controller) };
     this.#timer = every(REVIEW_MS, () => this.#review());
   }
 
@@ -48,7 +48,7 @@ export class PipelineControllers {
 
   roleChanged(): void {
     if (this.#role === 'stopped') return;
-    if (!this.#parts.replica.isLeader) this.#stopDriving('follows');
+    if (!this.#dependencies.replica.isLeader) this.#stopDriving('follows');
     else if (this.#role === 'follows') void this.#takeOver();
   }
 
@@ -64,7 +64,7 @@ export class PipelineControllers {
   }
 
   async #takeOver(): Promise<void> {
-    const { replica } = this.#parts;
+    const { replica } = this.#dependencies;
     this.#role = 'catchesUp';
     // A new leader may not have applied yet what its predecessor has written. The next review tries again.
     const hasCaughtUp = await replica.barrier().then(
@@ -83,14 +83,14 @@ export class PipelineControllers {
   }
 
   #follow(id: GroupId): void {
-    const pipeline = this.#parts.replica.state.pipelines.get(id);
+    const pipeline = this.#dependencies.replica.state.pipelines.get(id);
     const known = this.#controllers.get(id);
     const needsController = pipeline !== undefined && (pipeline.status === 'running' || pipeline.isEstimate === true);
     if (needsController && known?.pipeline.epoch === pipeline.epoch) return;
     known?.stop();
     this.#controllers.delete(id);
     if (!needsController) return;
-    const controller = new PipelineController(this.#parts, pipeline);
+    const controller = new PipelineController(this.#dependencies, pipeline);
     this.#controllers.set(id, controller);
     // Starting a thread takes too long for the application of an entry.
     setImmediate(() => controller.start());
@@ -108,7 +108,7 @@ export class PipelineControllers {
       this.#controllers.set(id, controller);
     }
     // A summary that is lost is written at a later review.
-    if (summaries.length > 0) this.#parts.replica.propose(SYSTEM, summaries).catch(() => undefined);
+    if (summaries.length > 0) this.#dependencies.replica.propose(SYSTEM, summaries).catch(() => undefined);
   }
 
   #register(controller: PipelineController): ReturnType<ControllerDependencies['register']> {
@@ -128,7 +128,7 @@ export class PipelineControllers {
     const {
       replica: { state },
       sealer,
-    } = this.#parts;
+    } = this.#dependencies;
     const values = names.flatMap((name) => {
       const { changedAt = Infinity } = state.secrets.get(secretKey({ project, name })) ?? {};
       const secret = changedAt > since ? null : revealSecret({ state, sealer }, { project, name });
@@ -140,7 +140,7 @@ export class PipelineControllers {
   /** Only the secrets that the state lists for the pipeline: its record could name any. */
   #childSources(task: number): ChildSources {
     const pipeline = this.#pipelineOf(task);
-    const { replica, sealer } = this.#parts;
+    const { replica, sealer } = this.#dependencies;
     const { project } = pipeline;
     const secrets = pipeline.secrets.flatMap((name) => {
       const secret = revealSecret({ state: replica.state, sealer }, { project, name });

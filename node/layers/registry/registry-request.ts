@@ -2,7 +2,7 @@ import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import type { MirroredImages } from '../../server/blobs/mirrored-images.ts';
 import type { RouteInput } from '../../server/http/requests/route.ts';
 import type { Core } from '../../server/service/core.ts';
-import { BlobFinder } from './repository.ts';
+import type { BlobFinder } from './repository.ts';
 
 /** What the registry needs of the node. */
 export interface RegistryDependencies {

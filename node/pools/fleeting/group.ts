@@ -41,7 +41,7 @@ type Outcome =
  * a list refreshes. So lists and changes take turns, and each increase follows a list.
  */
 export class Group {
-  readonly #parts: GroupDependencies;
+  readonly #dependencies: GroupDependencies;
   readonly #turns = new Semaphore(1);
   readonly #closed = new AbortController();
   readonly #outcomes = new LRUCache<string, Outcome>({ max: LIMITS.machines });
@@ -55,7 +55,7 @@ export class Group {
   #batch: { readonly signals: Map<string, AbortSignal>; readonly done: Promise<string> } | null = null;
 
   constructor(dependencies: GroupDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   isRemoved(id: string): boolean {
@@ -79,7 +79,7 @@ export class Group {
 
   /** An increase has no idempotency key, so one that had no answer is never sent again. */
   async grow({ name, isRepeated }: MachineRequest, caller: Caller): Promise<void> {
-    const now = this.#parts.now();
+    const now = this.#dependencies.now();
     const unknown = { kind: 'unknown', at: now, message: `an earlier request for ${name} had no answer` } as const;
     const earlier: Outcome = this.#outcomes.get(name) ?? (isRepeated ? unknown : { kind: 'notSent' });
     this.#outcomes.set(name, earlier);
@@ -97,7 +97,7 @@ export class Group {
   }
 
   async remove(id: string, caller: Caller): Promise<void> {
-    const { now } = this.#parts;
+    const { now } = this.#dependencies;
     if (now() - (this.#removedAt.get(id) ?? -Infinity) < LISTED_WITHIN_MS) return;
     const isDeleted = this.#instances.some((instance) => instance.id === id && instance.state === DELETED);
     if (!isDeleted) await this.#turns.run(async () => this.#decrease(await this.#connect(caller), id));
@@ -125,7 +125,7 @@ export class Group {
     signal.throwIfAborted();
     if (this.#running !== null && this.#running.credentials === credentials) return this.#running;
     await this.#session?.plugin.kill();
-    this.#session = await this.#parts.startPlugin(credentials, this.#closed.signal);
+    this.#session = await this.#dependencies.startPlugin(credentials, this.#closed.signal);
     return this.#session;
   }
 
@@ -157,7 +157,7 @@ export class Group {
     const full = `the group ${id} has its largest size, ${maxSize}`;
     if (names.length === 0) return full;
     const doubt = (kind: 'failed' | 'unknown', message: string): void => {
-      for (const name of names) this.#outcomes.set(name, { kind, at: this.#parts.now(), message });
+      for (const name of names) this.#outcomes.set(name, { kind, at: this.#dependencies.now(), message });
     };
     doubt('unknown', 'Increase of the plugin has not answered');
     this.#isGrowing = true;

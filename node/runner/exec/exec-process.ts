@@ -66,7 +66,7 @@ export function startExec(dependencies: ExecProcessDependencies, request: Enteri
  * its session end with it.
  */
 export class ExecProcess {
-  readonly #parts: ExecProcessDependencies;
+  readonly #dependencies: ExecProcessDependencies;
   readonly #pid: number;
   readonly #log: JoinedOutput | null;
   readonly #startedAt = performance.now();
@@ -83,7 +83,7 @@ export class ExecProcess {
 
   constructor(dependencies: ExecProcessDependencies, pid: number) {
     const { streams, client } = dependencies;
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#pid = pid;
     this.#log = dependencies.joinLog?.() ?? null;
     this.#openOutputs = streams.outputs.length;
@@ -104,7 +104,7 @@ export class ExecProcess {
   }
 
   receive(message: ToProcess): void {
-    const { streams } = this.#parts;
+    const { streams } = this.#dependencies;
     if (this.#isOver) return;
     switch (message.kind) {
       case 'input':
@@ -126,8 +126,8 @@ export class ExecProcess {
     this.#signal('SIGHUP');
     // A stopped process handles HUP only after it continues.
     this.#signal('SIGCONT');
-    this.#parts.streams.close();
-    this.#check(this.#parts.graceMs);
+    this.#dependencies.streams.close();
+    this.#check(this.#dependencies.graceMs);
   }
 
   /** The attempt has ended, and its folder is removed soon. */
@@ -140,7 +140,7 @@ export class ExecProcess {
 
   exited(exit: ProcessExit): void {
     this.#exit = exit;
-    if (this.#parts.jobEnding() !== null) this.#endCause ??= 'jobEnded';
+    if (this.#dependencies.jobEnding() !== null) this.#endCause ??= 'jobEnded';
     // It has exited before the KILL of `jobEnded` arrived.
     else if (this.#endCause === 'jobEnded' && exit.exitCode === 0) this.#endCause = null;
     if (this.#endCause === null) this.#hold(exit);
@@ -151,9 +151,9 @@ export class ExecProcess {
   /** The exit may be the answer to a TERM that also ends the job, and then says nothing about the command's work. */
   #hold(exit: ProcessExit): void {
     this.#isExitHeld = true;
-    holdExit(exit, performance.now() - this.#startedAt, this.#parts, () => {
+    holdExit(exit, performance.now() - this.#startedAt, this.#dependencies, () => {
       this.#isExitHeld = false;
-      if (this.#parts.jobEnding()?.causedBy === 'stoppedRunner') this.#endCause ??= 'jobEnded';
+      if (this.#dependencies.jobEnding()?.causedBy === 'stoppedRunner') this.#endCause ??= 'jobEnded';
       this.#finishIfOver();
     });
   }
@@ -164,17 +164,17 @@ export class ExecProcess {
     for (let at = 0; at < data.length; at += EXEC_LIMITS.chunkBytes)
       this.#send({ kind: 'output', stream, data: data.subarray(at, at + EXEC_LIMITS.chunkBytes) });
     if (!this.#isClientSlow) return;
-    for (const output of this.#parts.streams.outputs) output.stream.pause();
+    for (const output of this.#dependencies.streams.outputs) output.stream.pause();
   }
 
   #send(message: FromProcess): void {
-    const { client } = this.#parts;
+    const { client } = this.#dependencies;
     if (client.writable && !client.write(encodeFrame(message))) this.#isClientSlow = true;
   }
 
   /** Nothing is read from a paused connection, not even its end. It is noticed when something is written. */
   #pauseClient(): void {
-    const { client } = this.#parts;
+    const { client } = this.#dependencies;
     client.pause();
     this.#probe ??= setInterval(() => {
       if (!client.writableNeedDrain) this.#send({ kind: 'output', stream: 'stdout', data: NOTHING });
@@ -184,12 +184,12 @@ export class ExecProcess {
   #resumeClient(): void {
     if (this.#probe !== null) clearInterval(this.#probe);
     this.#probe = null;
-    this.#parts.client.resume();
+    this.#dependencies.client.resume();
   }
 
   #signal(name: NodeJS.Signals): void {
     // The search for them reads the state of every process of the machine.
-    if (this.#exit !== null && this.#parts.launcher.leftBehind() === 'nothing') return;
+    if (this.#exit !== null && this.#dependencies.launcher.leftBehind() === 'nothing') return;
     signalSession(this.#pid, name, this.#exit === null ? 'runs' : 'ended');
   }
 
@@ -202,7 +202,7 @@ export class ExecProcess {
       const isBusy = this.#hasWritten || this.#isClientSlow;
       this.#hasWritten = false;
       if (this.#endCause === null && isBusy) return;
-      if (isKilled) this.#parts.streams.close();
+      if (isKilled) this.#dependencies.streams.close();
       this.#signal('SIGKILL');
       isKilled = true;
       this.#finishIfOver();
@@ -211,7 +211,7 @@ export class ExecProcess {
 
   #finishIfOver(): void {
     if (this.#isOver || this.#exit === null || this.#isExitHeld || this.#openOutputs > 0) return;
-    const { client, streams, done } = this.#parts;
+    const { client, streams, done } = this.#dependencies;
     this.#isOver = true;
     this.#resumeClient();
     if (this.#timer !== null) clearInterval(this.#timer);

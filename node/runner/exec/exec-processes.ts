@@ -57,14 +57,14 @@ export interface ExecConnection {
 
 /** The processes that clients have started in running attempts. */
 export class ExecProcesses {
-  readonly #parts: ExecDependencies;
+  readonly #dependencies: ExecDependencies;
   readonly #options: ExecOptions;
   readonly #running = new Map<string, Set<ExecProcess>>();
   readonly #count = new SharedLimit('execProcesses');
   #made = 0;
 
   constructor(dependencies: ExecDependencies, options: ExecOptions) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#options = options;
   }
 
@@ -113,7 +113,7 @@ export class ExecProcesses {
 
   /** Null: the job cannot be entered yet. @throws Rejection, Fault or a system error */
   #start({ key, command, terminal, role }: ExecRequest, client: Duplex): ExecProcess | null {
-    const entrance = this.#parts.entranceOf(key);
+    const entrance = this.#dependencies.entranceOf(key);
     this.#count.check(entrance.project);
     const entry = entrance.enter({ command, env: terminal === null ? {} : { TERM: terminal.type }, role });
     if (entry.kind === 'notReady') return null;
@@ -132,7 +132,7 @@ export class ExecProcesses {
     { key, command, terminal, role }: Omit<ExecRequest, 'kind'>,
     client: Duplex,
   ): ExecProcess {
-    const { launcher } = this.#parts;
+    const { launcher } = this.#dependencies;
     const streams = this.#openStreams(terminal, `${entrance.tmp}/.exec-${(this.#made += 1)}`);
     if (entrance.owner !== undefined) streams.giveTo(entrance.owner);
     const done = (): void => this.#remove(key, entrance.project, started);
@@ -152,8 +152,8 @@ export class ExecProcesses {
   }
 
   #openStreams(terminal: Terminal | null, name: string): ProcessStreams {
-    const { openTerminal } = this.#parts;
-    if (terminal === null) return pipeStreams(this.#parts, name);
+    const { openTerminal } = this.#dependencies;
+    if (terminal === null) return pipeStreams(this.#dependencies, name);
     if (openTerminal === null)
       throw new Rejection(
         'notSupported',

@@ -23,15 +23,15 @@ export interface MemberInquiryDependencies {
 
 /** Queries the leader and other members for information that is not in the replicated state. */
 export class MemberInquiry {
-  readonly #parts: MemberInquiryDependencies;
+  readonly #dependencies: MemberInquiryDependencies;
 
   constructor(dependencies: MemberInquiryDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /** The report of the leader. @throws Fault `noLeader`, `notLeader`, `peerUnreachable`, `timedOut` */
   async report(): Promise<MemberReport> {
-    const { self, replica, network, reportHere } = this.#parts;
+    const { self, replica, network, reportHere } = this.#dependencies;
     const { leader } = replica;
     if (leader === null) throw new Fault('noLeader', 'no leader is known at this node');
     const report =
@@ -45,7 +45,7 @@ export class MemberInquiry {
    * @returns how many are left; 0 when it is of an older version, null when it is unreachable
    */
   async handOver(id: NodeId): Promise<number | null> {
-    const { network } = this.#parts;
+    const { network } = this.#dependencies;
     if (!network.connected().includes(id)) return null;
     try {
       return (await dispatch(network, id, { kind: 'handOverBlobs' }, HAND_OVER_MS)).left;
@@ -57,7 +57,7 @@ export class MemberInquiry {
 
   /** Why an attempt cannot start; null if there is no reason or its member does not report one. */
   async attemptWait(runner: NodeId, attempt: AttemptKey): Promise<string | null> {
-    const { self, network, waits } = this.#parts;
+    const { self, network, waits } = this.#dependencies;
     if (runner === self) return waits.reasonOf(attempt);
     if (!network.connected().includes(runner)) return null;
     // Members of earlier versions answer `invalidRequest`.
@@ -69,7 +69,7 @@ export class MemberInquiry {
 
   /** The log positions of the members; those that do not answer soon are left out. */
   async positions(of: readonly NodeId[]): Promise<ReadonlyMap<NodeId, MemberPosition>> {
-    const { network } = this.#parts;
+    const { network } = this.#dependencies;
     const connected = new Set(network.connected());
     const asked = of.filter((id) => connected.has(id));
     const positions = new Map<NodeId, MemberPosition>();

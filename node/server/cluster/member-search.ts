@@ -26,7 +26,7 @@ export interface MemberSearchDependencies {
  * for their members, one peer at a time.
  */
 export class MemberSearch {
-  readonly #parts: MemberSearchDependencies;
+  readonly #dependencies: MemberSearchDependencies;
   readonly #found: (members: KnownMembers) => void;
   #reported: KnownMembers = new Map();
   #leaderSeenAt = performance.now();
@@ -37,7 +37,7 @@ export class MemberSearch {
 
   /** @param found called with all reported members whenever they change */
   constructor(dependencies: MemberSearchDependencies, found: (members: KnownMembers) => void) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#found = found;
   }
 
@@ -58,7 +58,7 @@ export class MemberSearch {
 
   #review(): void {
     const now = performance.now();
-    const { leader } = this.#parts.replica;
+    const { leader } = this.#dependencies.replica;
     if (leader !== null) {
       this.#leaderSeenAt = now;
       if (now - this.#reportedAt > MEMBER_SEARCH_TIMES.keptMs) this.#keepOnly(leader);
@@ -75,27 +75,27 @@ export class MemberSearch {
   }
 
   async #fetchMembers(): Promise<void> {
-    const connected = this.#parts.network.connected();
+    const connected = this.#dependencies.network.connected();
     const peer = connected[this.#requests % connected.length];
     if (peer === undefined || this.#state === 'fetching') return;
     this.#requests += 1;
     this.#state = 'fetching';
     try {
-      this.#merge(peer, await this.#parts.replica.askMembers(peer));
+      this.#merge(peer, await this.#dependencies.replica.askMembers(peer));
     } catch (error) {
-      this.#parts.logger.debug({ peer, err: error }, 'could not fetch the member list from a peer');
+      this.#dependencies.logger.debug({ peer, err: error }, 'could not fetch the member list from a peer');
     }
     this.#state = 'idle';
   }
 
   #merge(peer: NodeId, members: KnownMembers): void {
-    if (this.#timer === null || this.#parts.replica.leader !== null) return;
+    if (this.#timer === null || this.#dependencies.replica.leader !== null) return;
     this.#reportedAt = performance.now();
     const before = [...this.#reported].filter(([id]) => !members.has(id));
     const all = new Map([...members, ...before].slice(0, LIMITS.members));
     const unknown = [...all.keys()].filter((id) => !this.#reported.has(id));
     if (unknown.length > 0)
-      this.#parts.logger.info(
+      this.#dependencies.logger.info(
         { peer, members: unknown },
         'received unknown members from a peer while no leader is known',
       );

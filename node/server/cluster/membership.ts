@@ -28,7 +28,7 @@ export interface MembershipDependencies {
  * those on which it listens.
  */
 export class Membership {
-  readonly #parts: MembershipDependencies;
+  readonly #dependencies: MembershipDependencies;
   /** The members from the join response. They are used until the log contains this node as a member. */
   readonly #introduced: KnownMembers;
   #reported: KnownMembers = new Map();
@@ -36,13 +36,13 @@ export class Membership {
   #stopped = false;
 
   constructor(dependencies: MembershipDependencies, introduced: KnownMembers) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#introduced = introduced;
   }
 
   /** Must be called when the configuration or a node's addresses have changed. */
   refresh(): void {
-    this.#parts.network.setMembers(this.members());
+    this.#dependencies.network.setMembers(this.members());
   }
 
   /** Adds members that peers reported. They replace those of the previous call. */
@@ -52,17 +52,20 @@ export class Membership {
   }
 
   members(): KnownMembers {
-    const ids = membersOf(this.#parts.replica.consensus.configuration);
+    const ids = membersOf(this.#dependencies.replica.consensus.configuration);
     // An older configuration may lack the leader, and without the leader the log would never advance.
-    if (!ids.has(this.#parts.self)) for (const id of this.#introduced.keys()) ids.add(id);
-    for (const id of this.#reported.keys()) if (!this.#parts.replica.state.removed.has(id)) ids.add(id);
-    ids.delete(this.#parts.self);
+    if (!ids.has(this.#dependencies.self)) for (const id of this.#introduced.keys()) ids.add(id);
+    for (const id of this.#reported.keys()) if (!this.#dependencies.replica.state.removed.has(id)) ids.add(id);
+    ids.delete(this.#dependencies.self);
     return new Map([...ids].map((id) => [id, this.#addressesOf(id)]));
   }
 
   #addressesOf(id: NodeId): readonly string[] {
     return (
-      this.#reported.get(id) ?? this.#parts.replica.state.nodes.get(id)?.addresses ?? this.#introduced.get(id) ?? []
+      this.#reported.get(id) ??
+      this.#dependencies.replica.state.nodes.get(id)?.addresses ??
+      this.#introduced.get(id) ??
+      []
     );
   }
 
@@ -74,24 +77,24 @@ export class Membership {
   /** Writes the addresses and engines of this node to the replicated state, and retries until they are committed. */
   async announce(announced: Announcement): Promise<void> {
     this.#announced = announced;
-    const addresses = this.#parts.network.addresses();
+    const addresses = this.#dependencies.network.addresses();
     while (!this.#stopped) {
       try {
-        await this.#parts.replica.barrier();
-        const { state } = this.#parts.replica;
-        const known = state.nodes.get(this.#parts.self);
+        await this.#dependencies.replica.barrier();
+        const { state } = this.#dependencies.replica;
+        const known = state.nodes.get(this.#dependencies.self);
         const node: Announcement = clusterHas(state, 'pools')
           ? announced
           : { http: announced.http, version: announced.version };
         const same = ANNOUNCED.every((field) => isDeepStrictEqual(known?.[field], node[field]));
         if (known !== undefined && same && sameAddresses(known.addresses, addresses)) return;
-        const [result] = await this.#parts.replica.propose(SYSTEM, [
-          { kind: 'announceNode', node: this.#parts.self, addresses, ...node },
+        const [result] = await this.#dependencies.replica.propose(SYSTEM, [
+          { kind: 'announceNode', node: this.#dependencies.self, addresses, ...node },
         ]);
         if (result?.ok === true) return;
-        this.#parts.logger.error({ result }, 'the addresses of this node were refused');
+        this.#dependencies.logger.error({ result }, 'the addresses of this node were refused');
       } catch (error) {
-        this.#parts.logger.debug({ err: error }, 'the addresses of this node are not announced yet');
+        this.#dependencies.logger.debug({ err: error }, 'the addresses of this node are not announced yet');
       }
       await sleep(RETRY_PAUSE_MS);
     }

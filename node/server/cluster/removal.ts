@@ -42,7 +42,7 @@ export interface RemovalWatchDependencies {
  * cannot answer, and the node only warns.
  */
 export class RemovalWatch {
-  readonly #parts: RemovalWatchDependencies;
+  readonly #dependencies: RemovalWatchDependencies;
   readonly #onRemoved: () => void;
   /**
    * Whether a committed configuration has contained this node since it started. Configurations from before it joined do
@@ -56,7 +56,7 @@ export class RemovalWatch {
 
   /** @param onRemoved called once */
   constructor(dependencies: RemovalWatchDependencies, onRemoved: () => void) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#onRemoved = onRemoved;
   }
 
@@ -74,7 +74,7 @@ export class RemovalWatch {
 
   /** @param configuration a committed one */
   configurationChanged(configuration: Configuration): void {
-    if (membersOf(configuration).has(this.#parts.self)) this.#member = 'was';
+    if (membersOf(configuration).has(this.#dependencies.self)) this.#member = 'was';
     else if (this.#member === 'was') this.#removed();
   }
 
@@ -82,7 +82,7 @@ export class RemovalWatch {
     const now = performance.now();
     if (!this.#isCutOff()) this.#leaderSeenAt = now;
     const { cutOffMs, pollMs } = REMOVAL_WATCH_TIMES;
-    this.#reportKey(now - this.#leaderSeenAt < cutOffMs ? [] : this.#parts.network.refusingKey());
+    this.#reportKey(now - this.#leaderSeenAt < cutOffMs ? [] : this.#dependencies.network.refusingKey());
     if (this.#state !== 'watching' || now - this.#leaderSeenAt < cutOffMs || now - this.#checkedAt < pollMs) return;
     this.#checkedAt = now;
     this.#state = 'checking';
@@ -98,12 +98,12 @@ export class RemovalWatch {
       'If the key was rotated without this node, do not recover from it: get a join token with `quorate cluster add` ' +
       'at another member, stop this node, and run `quorate rejoin --join TOKEN`. If no member can create a token, ' +
       `the cluster has lost its majority (docs/operations/recovery.md). Refused by ${refusing.join(', ')}`;
-    this.#parts.warnings.set('keyRefused', refusing.length === 0 ? null : detail);
+    this.#dependencies.warnings.set('keyRefused', refusing.length === 0 ? null : detail);
   }
 
   /** Whether no leader is reachable. A removed learner may still remember a leader that no longer knows it. */
   #isCutOff(): boolean {
-    const { replica, network, self } = this.#parts;
+    const { replica, network, self } = this.#dependencies;
     const { leader } = replica;
     return leader === null || (leader !== self && !network.connected().includes(leader));
   }
@@ -113,7 +113,7 @@ export class RemovalWatch {
   }
 
   async #checkMembership(): Promise<'member' | 'none' | 'unknown'> {
-    const { network, addresses, logger } = this.#parts;
+    const { network, addresses, logger } = this.#dependencies;
     try {
       return await requestStanding(network, addresses());
     } catch (error) {

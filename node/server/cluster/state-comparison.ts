@@ -33,17 +33,17 @@ export interface StateComparisonDependencies {
 
 /** Both sides of a state comparison: the digests of this member, and the leader's requests for those of others. */
 export class StateComparison {
-  readonly #parts: StateComparisonDependencies;
+  readonly #dependencies: StateComparisonDependencies;
   readonly #onWrong: (wrong: WrongState) => void;
 
   /** @param onWrong called when the state of this node differs from that of the majority */
   constructor(dependencies: StateComparisonDependencies, onWrong: (wrong: WrongState) => void) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#onWrong = onWrong;
   }
 
   digestHere(index: Index): ReportedDigest {
-    const { applier, digests } = this.#parts.replica;
+    const { applier, digests } = this.#dependencies.replica;
     const digest = applier.applied < index ? 'computing' : digests.at(index);
     return { version: VERSION, digest: typeof digest === 'string' ? digest : digest.tables };
   }
@@ -61,7 +61,7 @@ export class StateComparison {
    * member is unreachable or has another version, which may store a record in another way.
    */
   async ask(member: NodeId, index: Index): Promise<TableDigests | 'computing' | 'none'> {
-    const { self, network, logger } = this.#parts;
+    const { self, network, logger } = this.#dependencies;
     if (member === self) return this.digestHere(index).digest;
     if (!network.connected().includes(member)) return 'none';
     try {
@@ -75,7 +75,7 @@ export class StateComparison {
 
   /** Reports to a member or to this node that its state differs from that of the majority. */
   async report(member: NodeId, index: Index, majority: TableDigests): Promise<void> {
-    const { self, network, logger } = this.#parts;
+    const { self, network, logger } = this.#dependencies;
     if (member === self) return this.reportHere(index, majority);
     try {
       await dispatch(network, member, { kind: 'reportWrongState', index, majority }, REQUEST_MS);

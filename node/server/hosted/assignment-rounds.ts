@@ -37,13 +37,13 @@ interface AssignmentRoundsDependencies {
  * A runner whose job another node has assigned first is in the next round again, so it gets none only if none is left.
  */
 export class AssignmentRounds {
-  readonly #parts: AssignmentRoundsDependencies;
+  readonly #dependencies: AssignmentRoundsDependencies;
   /** In the order of arrival, until they are answered. */
   readonly #requests = new Set<Request>();
   #isRunning = false;
 
   constructor(dependencies: AssignmentRoundsDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /**
@@ -69,7 +69,7 @@ export class AssignmentRounds {
 
   /** Answers the requests for which there is no job. Others without a choice wait for the next round. */
   #choose(): readonly Choice[] {
-    const { replica, search } = this.#parts;
+    const { replica, search } = this.#dependencies;
     const choices = new Map<JobId, Choice>();
     for (const requests of this.#byKind()) {
       const [first] = requests;
@@ -93,7 +93,7 @@ export class AssignmentRounds {
 
   /** Groups the requests of runners that can run the same jobs. A runner takes part with one request in a round. */
   #byKind(): Iterable<readonly Request[]> {
-    const { state } = this.#parts.replica;
+    const { state } = this.#dependencies.replica;
     const first = new Map<NodeId, Request>();
     for (const request of this.#requests) {
       const { runner, incarnation } = request.at;
@@ -106,7 +106,7 @@ export class AssignmentRounds {
   async #propose(choices: readonly Choice[]): Promise<void> {
     const commands = choices.map(({ command }) => command);
     try {
-      const results = await this.#parts.replica.propose(SYSTEM, commands);
+      const results = await this.#dependencies.replica.propose(SYSTEM, commands);
       for (const [index, choice] of choices.entries())
         this.#settle(choice, results[index]?.ok ? 'assigned' : 'refused');
     } catch (error) {
@@ -118,7 +118,7 @@ export class AssignmentRounds {
   }
 
   #settle({ request, command }: Choice, result: 'assigned' | 'refused'): void {
-    const job = this.#parts.replica.state.jobs.get(command.job);
+    const job = this.#dependencies.replica.state.jobs.get(command.job);
     if (result === 'assigned') {
       // It may have been cancelled or lost since.
       this.#answer(request, job !== undefined && isLive(job) && job.current.attempt === command.attempt ? job : null);

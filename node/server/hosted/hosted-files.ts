@@ -16,13 +16,13 @@ export interface HostedFilesDependencies {
 
 /** The inputs and outputs of jobs at hosted runners, which pass through temporary folders of this node. */
 export class HostedFiles {
-  readonly #parts: HostedFilesDependencies;
+  readonly #dependencies: HostedFilesDependencies;
   readonly #dataDir: string;
   readonly #folder: string;
   #cleared: Promise<unknown> | null = null;
 
   constructor(dependencies: HostedFilesDependencies, { dataDir }: { readonly dataDir: string }) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#dataDir = dataDir;
     this.#folder = join(dataDir, 'hosted', 'files');
   }
@@ -64,7 +64,7 @@ export class HostedFiles {
    * @throws as `JobTrees.materialise`
    */
   async placeInputs({ spec }: LiveJob, folder: string, signal: AbortSignal): Promise<void> {
-    await this.#parts.trees.materialise(await inputParts(spec, this.#parts.findJob), folder, signal);
+    await this.#dependencies.trees.materialise(await inputParts(spec, this.#dependencies.findJob), folder, signal);
   }
 
   /**
@@ -77,7 +77,7 @@ export class HostedFiles {
     const patterns = spec.outputs ?? [];
     patterns.forEach(expectInside);
     const keepUntil = Date.now() + plan.retentionMs;
-    return await this.#parts.trees.keep({
+    return await this.#dependencies.trees.keep({
       work,
       outputs,
       patterns,

@@ -25,11 +25,11 @@ export interface JobIdentitiesDependencies {
  * sign, and all publish the same public keys.
  */
 export class JobIdentities {
-  readonly #parts: JobIdentitiesDependencies;
+  readonly #dependencies: JobIdentitiesDependencies;
   readonly #signingKeys: SigningKeys;
 
   constructor(dependencies: JobIdentitiesDependencies, keys: ClusterKeys) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#signingKeys = new SigningKeys(keys);
   }
 
@@ -40,14 +40,14 @@ export class JobIdentities {
 
   /** The public keys. */
   get keys(): { keys: Record<string, string>[] } {
-    const { signingKeys } = this.#parts.replica.state;
+    const { signingKeys } = this.#dependencies.replica.state;
     const shared = { use: 'sig', alg: ALGORITHM };
     return { keys: valuesByKey(signingKeys).map((key) => ({ ...publicJwk(key), kid: key.id, ...shared })) };
   }
 
   /** @throws Rejection `notFound` */
   configuration() {
-    const issuer = issuerOf(this.#parts.replica.state);
+    const issuer = issuerOf(this.#dependencies.replica.state);
     return {
       issuer,
       jwks_uri: `${issuer.replace(/\/$/, '')}/.well-known/jwks.json`,
@@ -63,7 +63,7 @@ export class JobIdentities {
    * @throws Rejection `notSupported` for other callers, `unauthenticated`, `notFound` without an issuer URL
    */
   async issue({ principal }: Identity, audience: string): Promise<{ token: string; expiresAt: string }> {
-    const { replica, now, access } = this.#parts;
+    const { replica, now, access } = this.#dependencies;
     if (principal.job === undefined)
       throw new Rejection('notSupported', 'only jobs have an identity: run this in a job');
     const { id, attempt } = principal.job;
@@ -82,7 +82,7 @@ export class JobIdentities {
 
   /** Most nodes never need the package, so it is loaded here. */
   async #sign(claims: JWTPayload): Promise<string> {
-    const key = this.#parts.replica.state.signingKeys.values().find(({ until }) => until === null);
+    const key = this.#dependencies.replica.state.signingKeys.values().find(({ until }) => until === null);
     if (key === undefined) throw noIssuer();
     const privateKey = this.#signingKeys.open(key);
     const { SignJWT } = await import('jose');

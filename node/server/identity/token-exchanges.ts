@@ -23,12 +23,12 @@ export interface TokenExchangesDependencies {
 
 /** Exchanges identity tokens of other systems for tokens of this cluster. */
 export class TokenExchanges {
-  readonly #parts: TokenExchangesDependencies;
+  readonly #dependencies: TokenExchangesDependencies;
   readonly #keys: ClusterKeys;
   #verifier: ReturnType<typeof loadVerifier> | null = null;
 
   constructor(dependencies: TokenExchangesDependencies, keys: ClusterKeys) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#keys = keys;
   }
 
@@ -44,8 +44,8 @@ export class TokenExchanges {
   }
 
   async #exchange({ principal }: Identity, identityToken: string): Promise<CreatedToken> {
-    const { keys, issuerOf, verifyIdentity } = await (this.#verifier ??= loadVerifier(this.#parts));
-    const { replica, now } = this.#parts;
+    const { keys, issuerOf, verifyIdentity } = await (this.#verifier ??= loadVerifier(this.#dependencies));
+    const { replica, now } = this.#dependencies;
     const provider = await this.#findProvider(issuerOf(identityToken));
     const identity = await verifyIdentity(identityToken, provider, keys.of(provider), now());
     const { id, hash, secret } = this.#tokenFor(identityToken);
@@ -63,11 +63,11 @@ export class TokenExchanges {
 
   async #findProvider(issuer: string): Promise<IdentityProvider> {
     const find = (): IdentityProvider | undefined =>
-      [...this.#parts.replica.state.identityProviders.values()].find((one) => one.issuer === issuer);
+      [...this.#dependencies.replica.state.identityProviders.values()].find((one) => one.issuer === issuer);
     const known = find();
     if (known !== undefined) return known;
     // This node may not have applied yet that the provider was set through another one.
-    await this.#parts.catchUp();
+    await this.#dependencies.catchUp();
     const provider = find();
     if (provider !== undefined) return provider;
     const shown = JSON.stringify(issuer.slice(0, 200));
@@ -83,7 +83,9 @@ export class TokenExchanges {
     const { clusterKey, otherKeys = [] } = this.#keys;
     // Otherwise a rotation would let an identity token whose token was revoked be exchanged again.
     const earlier = otherKeys.filter(({ use }) => use !== 'restored').map(({ key }) => deriveToken(key, signed));
-    return earlier.find(({ id }) => this.#parts.replica.state.exchanges.has(id)) ?? deriveToken(clusterKey, signed);
+    return (
+      earlier.find(({ id }) => this.#dependencies.replica.state.exchanges.has(id)) ?? deriveToken(clusterKey, signed)
+    );
   }
 }
 

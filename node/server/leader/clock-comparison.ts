@@ -19,13 +19,13 @@ export interface ClockComparisonDependencies {
 
 /** Compares the clock of this node with those of the voters, so that it knows them when it begins to lead. */
 export class ClockComparison {
-  readonly #parts: ClockComparisonDependencies;
+  readonly #dependencies: ClockComparisonDependencies;
   #timer: Repeating | null = null;
   #comparedAt = -Infinity;
   #running: Promise<void> | null = null;
 
   constructor(dependencies: ClockComparisonDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   start(): void {
@@ -45,7 +45,7 @@ export class ClockComparison {
   }
 
   async #compare(): Promise<void> {
-    const { self, replica, inquiry, clock, answered, logger } = this.#parts;
+    const { self, replica, inquiry, clock, answered, logger } = this.#dependencies;
     const { voters } = replica.consensus.configuration;
     const others = voters.filter((id) => id !== self);
     if (others.length === 0) {
@@ -68,7 +68,7 @@ export class ClockComparison {
 
   /** There may be many learners, so they ask less often. */
   async #review(): Promise<void> {
-    const { self, replica } = this.#parts;
+    const { self, replica } = this.#dependencies;
     const isVoter = replica.consensus.configuration.voters.includes(self);
     if (isVoter || performance.now() - this.#comparedAt > LEADER_TIMES.learnersCompareMs) await this.compare();
   }

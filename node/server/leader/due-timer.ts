@@ -30,11 +30,11 @@ interface Tenure {
 
 /** Runs a task of the leader whenever the cluster's clock reaches its next due time. Runs do not overlap. */
 export class DueTimer {
-  readonly #parts: DueTimerDependencies;
+  readonly #dependencies: DueTimerDependencies;
   #tenure: Tenure | null = null;
 
   constructor(dependencies: DueTimerDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   start(): void {
@@ -52,20 +52,20 @@ export class DueTimer {
   review(): void {
     const tenure = this.#tenure;
     if (tenure?.state !== 'waiting') return;
-    const due = this.#parts.nextDue();
+    const due = this.#dependencies.nextDue();
     if (due === tenure.dueAt) return;
     clearTimeout(tenure.timer);
     tenure.dueAt = due;
     if (due === null) return;
-    const waitMs = Math.min(Math.max(due - this.#parts.clock.now(), 0), LEADER_TIMES.clockPollMs);
+    const waitMs = Math.min(Math.max(due - this.#dependencies.clock.now(), 0), LEADER_TIMES.clockPollMs);
     tenure.timer = setTimeout(() => void this.#wake(tenure, due), waitMs);
   }
 
   async #wake(tenure: Tenure, due: Timestamp): Promise<void> {
     tenure.dueAt = null;
-    if (due <= this.#parts.clock.now()) {
+    if (due <= this.#dependencies.clock.now()) {
       tenure.state = 'running';
-      await this.#parts.run(tenure.ended.signal);
+      await this.#dependencies.run(tenure.ended.signal);
       tenure.state = 'waiting';
     }
     this.review();

@@ -47,7 +47,7 @@ export interface LeaderDutiesDependencies {
  */
 export class LeaderDuties {
   readonly leases: Leases;
-  readonly #parts: LeaderDutiesDependencies;
+  readonly #dependencies: LeaderDutiesDependencies;
   readonly #replica: Replica;
   readonly #placer: Placer;
   readonly #deadlines: DueTimer;
@@ -64,7 +64,7 @@ export class LeaderDuties {
 
   constructor(dependencies: LeaderDutiesDependencies, timing: TimingConfig) {
     const { self, replica, logger, registry, clock, loadOf, room, prepareLevel, comparison } = dependencies;
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#replica = replica;
     this.#placer = new Placer({ replica, logger, loadOf });
     this.#deadlines = createDeadlineTimer({ replica, clock, logger });
@@ -94,8 +94,8 @@ export class LeaderDuties {
   async roleChanged(change: RoleChange): Promise<void> {
     this.stop();
     if (change.role !== 'leader') return;
-    this.#parts.clock.continueFrom(this.#replica.state.cluster?.clock ?? null);
-    void this.#parts.compareClocks();
+    this.#dependencies.clock.continueFrom(this.#replica.state.cluster?.clock ?? null);
+    void this.#dependencies.compareClocks();
     await this.#replica.barrier().catch(() => undefined);
     if (this.#replica.isLeader && this.#replica.consensus.term === change.term) this.#start();
   }
@@ -125,7 +125,7 @@ export class LeaderDuties {
   stop(): void {
     this.#timer?.stop();
     this.#timer = null;
-    this.#parts.keys.stop();
+    this.#dependencies.keys.stop();
     const { leases, upgrader } = this;
     const timed = [this.#logTime, this.#deadlines, this.#schedules, this.#purger, this.#overdue];
     for (const duty of [this.#placer, ...timed, this.#comparer, upgrader, this.#voters, leases]) duty.stop();
@@ -142,7 +142,7 @@ export class LeaderDuties {
 
   /** If the time of the log is far ahead, it is set back before anything is done because of it. */
   async #startTimed(tenure: Repeating): Promise<void> {
-    const { clock, compareClocks } = this.#parts;
+    const { clock, compareClocks } = this.#dependencies;
     if (!clock.isCompared) await compareClocks();
     await this.#logTime.review();
     if (this.#timer !== tenure) return;
@@ -160,7 +160,7 @@ export class LeaderDuties {
     void this.#managers.review();
     void this.upgrader.review();
     void this.#comparer.review();
-    this.#parts.keys.review();
+    this.#dependencies.keys.review();
   }
 
   #restartAfterSuspension(): void {

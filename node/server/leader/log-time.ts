@@ -25,12 +25,12 @@ interface Tenure {
 
 /** Sets the time of the log back if it is far ahead, because a clock was wrong or the members were. */
 export class LogTime {
-  readonly #parts: LogTimeDependencies;
+  readonly #dependencies: LogTimeDependencies;
   #tenure: Tenure | null = null;
   #running: Promise<void> | null = null;
 
   constructor(dependencies: LogTimeDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   start(): void {
@@ -48,7 +48,7 @@ export class LogTime {
   }
 
   async #review(): Promise<void> {
-    const { replica, logger } = this.#parts;
+    const { replica, logger } = this.#dependencies;
     const tenure = this.#tenure;
     if (tenure === null || !clusterHas(replica.state, 'clockCorrection')) return;
     try {
@@ -61,7 +61,7 @@ export class LogTime {
   }
 
   async #setBack(tenure: Tenure): Promise<void> {
-    const { replica, clock, logger } = this.#parts;
+    const { replica, clock, logger } = this.#dependencies;
     clock.correct();
     const at = clock.now();
     const aheadMs = (replica.state.cluster?.clock ?? 0) - at;
@@ -72,7 +72,7 @@ export class LogTime {
   }
 
   async #restartWaits(tenure: Tenure): Promise<void> {
-    const { replica, clock } = this.#parts;
+    const { replica, clock } = this.#dependencies;
     let now = { at: clock.now(), index: 0 };
     let late: JobId[] = [];
     let examined = 0;
@@ -91,6 +91,6 @@ export class LogTime {
   /** Lets the event loop run in any case. */
   async #restart(jobs: readonly JobId[]): Promise<void> {
     if (jobs.length === 0) await new Promise((resolve) => setImmediate(resolve));
-    else throwIfRefused(await this.#parts.replica.propose(SYSTEM, [{ kind: 'restartWaits', jobs }]));
+    else throwIfRefused(await this.#dependencies.replica.propose(SYSTEM, [{ kind: 'restartWaits', jobs }]));
   }
 }

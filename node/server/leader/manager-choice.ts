@@ -16,15 +16,15 @@ export interface ManagerChoiceDependencies {
 
 /** Gives each pool to one live member that has its engine (ADR 85). */
 export class ManagerChoice {
-  readonly #parts: ManagerChoiceDependencies;
+  readonly #dependencies: ManagerChoiceDependencies;
   #isProposing = false;
 
   constructor(dependencies: ManagerChoiceDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   async review(): Promise<void> {
-    const { replica, logger, silentMs } = this.#parts;
+    const { replica, logger, silentMs } = this.#dependencies;
     if (this.#isProposing || replica.state.pools.size === 0) return;
     const commands = chooseManagers(replica.state, silentMs);
     if (commands.length === 0) return;

@@ -24,18 +24,18 @@ export interface OverdueAttemptsDependencies {
  * so that neither a jump of the cluster's clock nor a time without a leader shortens it.
  */
 export class OverdueAttempts {
-  readonly #parts: OverdueAttemptsDependencies;
+  readonly #dependencies: OverdueAttemptsDependencies;
   /** When this leader first found each attempt overdue. */
   #since = new Map<string, number>();
   /** Infinite while this node is not the leader. */
   #nextReviewAt = Infinity;
 
   constructor(dependencies: OverdueAttemptsDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   start(): void {
-    this.#nextReviewAt = this.#parts.now() + LEADER_TIMES.overdueReviewMs;
+    this.#nextReviewAt = this.#dependencies.now() + LEADER_TIMES.overdueReviewMs;
   }
 
   stop(): void {
@@ -45,8 +45,8 @@ export class OverdueAttempts {
 
   /** May be called often: it visits the attempts of workers only every `overdueReviewMs`. */
   async review(): Promise<void> {
-    const { replica, logger } = this.#parts;
-    const now = this.#parts.now();
+    const { replica, logger } = this.#dependencies;
+    const now = this.#dependencies.now();
     if (now < this.#nextReviewAt) return;
     this.#nextReviewAt = now + LEADER_TIMES.overdueReviewMs;
     const ends = this.#findEnds(now);
@@ -60,11 +60,11 @@ export class OverdueAttempts {
   }
 
   #findEnds(now: number): EndedCommand[] {
-    const at = this.#parts.clock.now();
+    const at = this.#dependencies.clock.now();
     const before = this.#since;
     this.#since = new Map();
     const ends: EndedCommand[] = [];
-    for (const job of jobsOnWorkers(this.#parts.replica.state)) {
+    for (const job of jobsOnWorkers(this.#dependencies.replica.state)) {
       const outcome = overdueOutcome(job, at);
       if (outcome === null) continue;
       const name = attemptName({ job: job.id, attempt: job.current.attempt });

@@ -25,7 +25,7 @@ export interface PlacerDependencies {
  * commands.
  */
 export class Placer {
-  readonly #parts: PlacerDependencies;
+  readonly #dependencies: PlacerDependencies;
   #state: 'off' | 'idle' | 'placing' = 'off';
   #changed = false;
   #timer: NodeJS.Timeout | null = null;
@@ -34,7 +34,7 @@ export class Placer {
   #lastReviewMs = 0;
 
   constructor(dependencies: PlacerDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   start(): void {
@@ -62,10 +62,10 @@ export class Placer {
     this.#state = 'placing';
     while (this.#changed && this.#isOn()) {
       this.#changed = false;
-      const { commands, rest } = scheduleRound(this.#parts.replica.state, {
+      const { commands, rest } = scheduleRound(this.#dependencies.replica.state, {
         limit: LEADER_LIMITS.placementsPerRound,
         random: Math.random,
-        load: this.#parts.loadOf,
+        load: this.#dependencies.loadOf,
       });
       if (rest === 'soon') this.#wakeSoon();
       this.#reviewSoon();
@@ -86,7 +86,7 @@ export class Placer {
 
   /** Looks for deadlocks at intervals, as long as jobs wait for nested jobs. */
   #reviewSoon(): void {
-    const { replica } = this.#parts;
+    const { replica } = this.#dependencies;
     if (replica.state.nested.lenders.size === 0) return;
     const pauseMs = Math.max(LEADER_TIMES.deadlockReviewMs, this.#lastReviewMs * PAUSE_PER_REVIEW);
     this.#reviewTimer ??= setTimeout(() => {
@@ -106,10 +106,10 @@ export class Placer {
 
   async #propose(commands: readonly Command[]): Promise<void> {
     try {
-      const results = await this.#parts.replica.propose(SYSTEM, commands);
+      const results = await this.#dependencies.replica.propose(SYSTEM, commands);
       this.#changed ||= results.some((result) => !result.ok);
     } catch (error) {
-      this.#parts.logger.warn({ err: error }, 'placements could not be committed; trying again');
+      this.#dependencies.logger.warn({ err: error }, 'placements could not be committed; trying again');
       this.#changed = true;
       await sleep(LEADER_TIMES.retryPauseMs);
     }

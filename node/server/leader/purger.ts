@@ -54,19 +54,19 @@ interface Tenure {
  * hour.
  */
 export class Purger {
-  readonly #parts: PurgerDependencies;
+  readonly #dependencies: PurgerDependencies;
   readonly #options: PurgerOptions;
   #tenure: Tenure | null = null;
 
   constructor(dependencies: PurgerDependencies, options: PurgerOptions) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#options = options;
   }
 
   start(): void {
     if (this.#tenure !== null) return;
     this.#tenure = { kept: null, countedAt: 0, surplus: null, state: 'waiting', wakeAt: Infinity, timer: null };
-    this.#wakeAt(this.#tenure, this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs);
+    this.#wakeAt(this.#tenure, this.#dependencies.clock.reached() + LEADER_TIMES.purgePauseMs);
   }
 
   stop(): void {
@@ -89,7 +89,7 @@ export class Purger {
     }
     if (wakeAt === Infinity) return;
     if (this.#hasTooMany(tenure)) wakeAt = 0;
-    this.#wakeAt(tenure, Math.max(wakeAt, this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs));
+    this.#wakeAt(tenure, Math.max(wakeAt, this.#dependencies.clock.reached() + LEADER_TIMES.purgePauseMs));
   }
 
   /** Sets the timer to `at`, unless it is due earlier already. */
@@ -98,7 +98,7 @@ export class Purger {
     tenure.wakeAt = at;
     if (tenure.state === 'purging') return;
     if (tenure.timer !== null) clearTimeout(tenure.timer);
-    const wait = Math.min(Math.max(at - this.#parts.clock.reached(), 0), LEADER_TIMES.recountMs);
+    const wait = Math.min(Math.max(at - this.#dependencies.clock.reached(), 0), LEADER_TIMES.recountMs);
     tenure.timer = setTimeout(() => void this.#wake(tenure), wait);
   }
 
@@ -111,26 +111,27 @@ export class Purger {
       next = await this.#purge(tenure);
     } catch (error) {
       tenure.surplus = null;
-      if (tenure === this.#tenure) this.#parts.logger.warn({ err: error }, 'final jobs were not purged; trying again');
-      next = this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs;
+      if (tenure === this.#tenure)
+        this.#dependencies.logger.warn({ err: error }, 'final jobs were not purged; trying again');
+      next = this.#dependencies.clock.reached() + LEADER_TIMES.purgePauseMs;
     }
     tenure.state = 'waiting';
-    next = Math.min(next, tenure.wakeAt, this.#parts.clock.reached() + LEADER_TIMES.recountMs);
+    next = Math.min(next, tenure.wakeAt, this.#dependencies.clock.reached() + LEADER_TIMES.recountMs);
     tenure.wakeAt = Infinity;
     this.#wakeAt(tenure, next);
   }
 
   /** @returns the time at which there is more to do */
   async #purge(tenure: Tenure): Promise<number> {
-    const { replica } = this.#parts;
+    const { replica } = this.#dependencies;
     const { batch } = this.#options;
-    if (this.#parts.clock.reached() - tenure.countedAt >= LEADER_TIMES.recountMs) tenure.kept = null;
+    if (this.#dependencies.clock.reached() - tenure.countedAt >= LEADER_TIMES.recountMs) tenure.kept = null;
     if (tenure.kept === null) {
       tenure.kept = await replica.applier.read((store) => store.countFinal());
-      tenure.countedAt = this.#parts.clock.reached();
+      tenure.countedAt = this.#dependencies.clock.reached();
     }
     const first = await replica.applier.read((store) => store.firstToExpire(batch + 1));
-    const now = this.#parts.clock.reached();
+    const now = this.#dependencies.clock.reached();
     const expired = first.filter(({ until }) => until <= now).slice(0, batch);
     const surplus = await this.#surplus(tenure, expired.length);
     if (tenure !== this.#tenure) return Infinity;
@@ -138,7 +139,7 @@ export class Purger {
     if (due.length > 0) throwIfRefused(await replica.propose(SYSTEM, [await this.#purgeCommand(due)]));
     const hasMore = tenure.surplus !== null || (surplus.length > 0 && this.#hasTooMany(tenure));
     const next = hasMore ? 0 : (first[expired.length]?.until ?? Infinity);
-    return Math.max(next, this.#parts.clock.reached() + LEADER_TIMES.purgePauseMs);
+    return Math.max(next, this.#dependencies.clock.reached() + LEADER_TIMES.purgePauseMs);
   }
 
   #hasTooMany({ kept }: Tenure): boolean {
@@ -150,7 +151,8 @@ export class Purger {
     const { finalJobs, batch } = this.#options;
     const kept = tenure.kept ?? 0;
     if (expired === batch) return [];
-    if (this.#hasTooMany(tenure)) tenure.surplus ??= await SurplusJobs.count(this.#parts.replica, kept, finalJobs);
+    if (this.#hasTooMany(tenure))
+      tenure.surplus ??= await SurplusJobs.count(this.#dependencies.replica, kept, finalJobs);
     const most = Math.min(batch, kept - finalJobs) - expired;
     const jobs = (await tenure.surplus?.next(most)) ?? [];
     if (expired + jobs.length < batch) tenure.surplus = null;
@@ -159,7 +161,7 @@ export class Purger {
 
   /** Final jobs are on disk only, so the command says what they had stored. */
   async #purgeCommand(due: readonly KeptJob[]): Promise<Extract<Command, { kind: 'purge' }>> {
-    const { applier, state } = this.#parts.replica;
+    const { applier, state } = this.#dependencies.replica;
     if (!clusterHas(state, 'storedBytes')) return { kind: 'purge', jobs: due.map((job) => purgedJob(job, null)) };
     const readAt = applier.applied;
     const records = await applier.read((store) => Promise.all(due.map(({ id }) => store.get('job', id))));

@@ -16,10 +16,10 @@ export interface SessionLocatorDependencies {
 
 /** Finds the member that has the session of a worker. The leader knows it from the renewals of leases. */
 export class SessionLocator {
-  readonly #parts: SessionLocatorDependencies;
+  readonly #dependencies: SessionLocatorDependencies;
 
   constructor(dependencies: SessionLocatorDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /**
@@ -28,7 +28,7 @@ export class SessionLocator {
    * @returns null: the worker is lost, the leader does not answer, or a new leader has had no renewal from it yet
    */
   async locate(worker: NodeId): Promise<NodeId | null> {
-    const { self, replica, network, leases, logger } = this.#parts;
+    const { self, replica, network, leases, logger } = this.#dependencies;
     const { leader } = replica;
     if (leader === null) return null;
     if (leader === self) return leases.memberOf(worker);

@@ -41,13 +41,13 @@ interface Tenure {
  * bug, a defect of a machine, or a change of its files. Members that differ from the majority must stop.
  */
 export class StateComparer {
-  readonly #parts: StateComparerDependencies;
+  readonly #dependencies: StateComparerDependencies;
   readonly #options: StateComparerOptions;
   readonly #compared: Counter<'result'>;
   #tenure: Tenure | null = null;
 
   constructor(dependencies: StateComparerDependencies, options: StateComparerOptions) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#options = options;
     this.#compared = createComparisonCounter(dependencies.registry);
   }
@@ -71,26 +71,26 @@ export class StateComparer {
     const tenure = this.#tenure;
     if (tenure === null || tenure.state === 'comparing') return;
     // After an upgrade, the members are compared soon.
-    if (!clusterHas(this.#parts.replica.state, 'stateComparison')) tenure.dueAt = this.#soon();
-    if (this.#parts.now() < tenure.dueAt) return;
+    if (!clusterHas(this.#dependencies.replica.state, 'stateComparison')) tenure.dueAt = this.#soon();
+    if (this.#dependencies.now() < tenure.dueAt) return;
     tenure.state = 'comparing';
     try {
       if (this.#members().length > 1) await this.#compare(tenure);
     } catch (error) {
       if (this.#tenure === tenure)
-        this.#parts.logger.warn({ err: error }, 'the states of the members were not compared');
+        this.#dependencies.logger.warn({ err: error }, 'the states of the members were not compared');
     } finally {
       tenure.state = 'waiting';
-      tenure.dueAt = this.#parts.now() + this.#options.intervalMs;
+      tenure.dueAt = this.#dependencies.now() + this.#options.intervalMs;
     }
   }
 
   #soon(): number {
-    return this.#parts.now() + Math.min(this.#options.intervalMs, LEADER_TIMES.firstComparisonMs);
+    return this.#dependencies.now() + Math.min(this.#options.intervalMs, LEADER_TIMES.firstComparisonMs);
   }
 
   async #compare(tenure: Tenure): Promise<void> {
-    const { replica, members, logger } = this.#parts;
+    const { replica, members, logger } = this.#dependencies;
     // The same records are compared again until the members agree on them.
     const from = tenure.undecided?.from ?? replica.digests.next;
     throwIfRefused(await replica.propose(SYSTEM, [{ kind: 'compareState', from }]));
@@ -122,7 +122,7 @@ export class StateComparer {
 
   /** The digests of the members that have one within a limited time. */
   async #collect(index: number, { ended }: Tenure): Promise<ReadonlyMap<NodeId, TableDigests>> {
-    const { members, now } = this.#parts;
+    const { members, now } = this.#dependencies;
     const digests = new Map<NodeId, TableDigests>();
     const missing = new Set(this.#members());
     const deadline = now() + LEADER_TIMES.digestTimeoutMs;
@@ -141,7 +141,7 @@ export class StateComparer {
   }
 
   #members(): readonly NodeId[] {
-    return [...membersOf(this.#parts.replica.consensus.configuration)];
+    return [...membersOf(this.#dependencies.replica.consensus.configuration)];
   }
 }
 

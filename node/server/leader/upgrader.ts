@@ -30,7 +30,7 @@ export interface UpgraderDependencies {
  * the upgrade policy has passed. An unreachable member counts as too old, because it may return with an older program.
  */
 export class Upgrader {
-  readonly #parts: UpgraderDependencies;
+  readonly #dependencies: UpgraderDependencies;
   /** Null while this node does not lead, or while some member supports no higher level. */
   #ready: { readonly level: number; readonly since: number } | null = null;
   #state: 'stopped' | 'waiting' | 'raising' = 'stopped';
@@ -38,7 +38,7 @@ export class Upgrader {
   #retryAt = 0;
 
   constructor(dependencies: UpgraderDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   start(): void {
@@ -52,22 +52,22 @@ export class Upgrader {
 
   /** Milliseconds until the level is raised without a request; null when that is not planned. */
   get dueInMs(): number | null {
-    const { after } = upgradePolicyOf(this.#parts.replica.state);
+    const { after } = upgradePolicyOf(this.#dependencies.replica.state);
     if (this.#ready === null || after === 'never') return null;
-    return Math.max(0, this.#ready.since + after - this.#parts.now());
+    return Math.max(0, this.#ready.since + after - this.#dependencies.now());
   }
 
   async review(): Promise<void> {
     if (this.#state !== 'waiting') return;
     const level = this.#supported();
-    if (level <= levelOf(this.#parts.replica.state)) this.#ready = null;
-    else if (this.#ready?.level !== level) this.#ready = { level, since: this.#parts.now() };
-    if (this.dueInMs !== 0 || this.#parts.now() < this.#retryAt) return;
+    if (level <= levelOf(this.#dependencies.replica.state)) this.#ready = null;
+    else if (this.#ready?.level !== level) this.#ready = { level, since: this.#dependencies.now() };
+    if (this.dueInMs !== 0 || this.#dependencies.now() < this.#retryAt) return;
     try {
       await this.raise();
     } catch (error) {
-      this.#retryAt = this.#parts.now() + RETRY_MS;
-      this.#parts.logger.warn({ err: error }, 'the level of the cluster could not be raised; trying again');
+      this.#retryAt = this.#dependencies.now() + RETRY_MS;
+      this.#dependencies.logger.warn({ err: error }, 'the level of the cluster could not be raised; trying again');
     }
   }
 
@@ -76,7 +76,7 @@ export class Upgrader {
    * @throws Rejection `needsUpgrade`, `memberUnreachable`, `changeInProgress`; Fault `notLeader` and as `propose`
    */
   async raise(): Promise<void> {
-    const { replica, logger } = this.#parts;
+    const { replica, logger } = this.#dependencies;
     if (this.#state === 'stopped') throw new Fault('notLeader', 'this node is not the leader; try again');
     if (this.#state === 'raising') throw new Rejection('changeInProgress', 'the cluster is already being upgraded');
     const before = levelOf(replica.state);
@@ -102,7 +102,7 @@ export class Upgrader {
 
   /** @throws Rejection `needsUpgrade` with the reason of each member that is not ready */
   async #prepareAll(members: readonly NodeId[], level: number, mode: LevelRequest): Promise<void> {
-    const reasons = await Promise.all(members.map((member) => this.#parts.prepare(member, level, mode)));
+    const reasons = await Promise.all(members.map((member) => this.#dependencies.prepare(member, level, mode)));
     const missing = members.flatMap((member, i) => (reasons[i] === null ? [] : [`${member} ${reasons[i]}`]));
     if (missing.length > 0) throw new Rejection('needsUpgrade', `not all members are ready: ${missing.join('; ')}`);
   }
@@ -112,22 +112,22 @@ export class Upgrader {
   }
 
   #members(): readonly NodeId[] {
-    return [...membersOf(this.#parts.replica.consensus.configuration)];
+    return [...membersOf(this.#dependencies.replica.consensus.configuration)];
   }
 
   /** The highest level that every member supports. */
   #supported(): number {
-    const { nodes } = this.#parts.replica.state;
+    const { nodes } = this.#dependencies.replica.state;
     const levels = this.#members().map((member) => {
       const node = nodes.get(member);
-      return node === undefined || !this.#parts.isAlive(member) ? 1 : levelOfVersion(node.version);
+      return node === undefined || !this.#dependencies.isAlive(member) ? 1 : levelOfVersion(node.version);
     });
     return Math.min(LATEST_LEVEL, ...levels);
   }
 
   /** @throws Rejection `memberUnreachable` */
   #requireAll(): void {
-    const unreachable = this.#members().filter((member) => !this.#parts.isAlive(member));
+    const unreachable = this.#members().filter((member) => !this.#dependencies.isAlive(member));
     if (unreachable.length === 0) return;
     throw new Rejection(
       'memberUnreachable',
@@ -136,7 +136,7 @@ export class Upgrader {
   }
 
   #tooOld(level: number): Rejection {
-    const { state } = this.#parts.replica;
+    const { state } = this.#dependencies.replica;
     return new Rejection('needsUpgrade', refuseBelow(level, state)?.message ?? 'some members are too old');
   }
 }

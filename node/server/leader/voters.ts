@@ -39,13 +39,13 @@ interface Watched {
  * §4).
  */
 export class Voters {
-  readonly #parts: VotersDependencies;
+  readonly #dependencies: VotersDependencies;
   readonly #watch = new MemberWatch();
   /** Null while this node is not the leader. */
   #tenure: Tenure | null = null;
 
   constructor(dependencies: VotersDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   start(): void {
@@ -60,7 +60,7 @@ export class Voters {
   }
 
   restartAfterSuspension(): void {
-    this.#watch.restartAfterSuspension(this.#parts.now());
+    this.#watch.restartAfterSuspension(this.#dependencies.now());
   }
 
   async review(): Promise<void> {
@@ -79,8 +79,8 @@ export class Voters {
   /** Returns what the leader knows about the members, or null when this node is not the leader. */
   report(): Omit<MemberReport, 'upgradeInMs' | 'stateDifference'> | null {
     if (this.#tenure === null) return null;
-    const { consensus } = this.#parts.replica;
-    const now = this.#parts.now();
+    const { consensus } = this.#dependencies.replica;
+    const now = this.#dependencies.now();
     this.#observe();
     return {
       term: consensus.term,
@@ -97,16 +97,16 @@ export class Voters {
   }
 
   isAlive(member: NodeId): boolean {
-    return member === this.#parts.self || this.#watch.isAlive(member);
+    return member === this.#dependencies.self || this.#watch.isAlive(member);
   }
 
   /** 0 for a member that is alive. */
   silentMs(member: NodeId): number {
-    return this.#watch.silentMs(member, this.#parts.now());
+    return this.#watch.silentMs(member, this.#dependencies.now());
   }
 
   #observe(): void {
-    this.#watch.review(this.#parts.replica.consensus.progress(), this.#parts.now());
+    this.#watch.review(this.#dependencies.replica.consensus.progress(), this.#dependencies.now());
   }
 
   async #makeChanges(tenure: Tenure): Promise<void> {
@@ -114,7 +114,7 @@ export class Voters {
       if (this.#tenure !== tenure || !(await this.#doNext())) return;
       this.#observe();
     }
-    this.#parts.logger.warn(
+    this.#dependencies.logger.warn(
       { changes: LEADER_LIMITS.changesPerReview },
       'the membership still changes after the limit of changes in one review; continuing in the next',
     );
@@ -129,7 +129,7 @@ export class Voters {
   }
 
   async #carryOut({ why, nodes, change }: PlannedChange): Promise<boolean> {
-    const { replica, logger } = this.#parts;
+    const { replica, logger } = this.#dependencies;
     try {
       logger.info({ why, nodes, change: change.kind }, 'changing the membership');
       await replica.change(change);
@@ -142,7 +142,7 @@ export class Voters {
 
   /** Returns the command that records a fulfilled request about a member's role, or null if there is none. */
   #fulfilled(): Command | null {
-    const { consensus, state } = this.#parts.replica;
+    const { consensus, state } = this.#dependencies.replica;
     const { voters } = consensus.configuration;
     const members = membersOf(consensus.configuration);
     for (const { id: node, desiredRole: role } of state.nodes.values()) {
@@ -153,7 +153,7 @@ export class Voters {
   }
 
   async #propose(command: Command): Promise<boolean> {
-    const { replica, logger } = this.#parts;
+    const { replica, logger } = this.#dependencies;
     try {
       const [result] = await replica.propose(SYSTEM, [command]);
       logger.info({ command, result }, 'a member has reached its desired role');
@@ -165,7 +165,7 @@ export class Voters {
   }
 
   #picture(): VoterPicture {
-    const { self, replica, now } = this.#parts;
+    const { self, replica, now } = this.#dependencies;
     const { consensus, state } = replica;
     const { configuration } = consensus;
     const policy = voterPolicyOf(state);

@@ -25,13 +25,13 @@ interface JoinParts {
 
 /** On a member: handles requests of nodes that are not members, with a limit on concurrent ones. */
 export class JoinResponder {
-  readonly #parts: JoinParts;
+  readonly #dependencies: JoinParts;
   readonly #limits: NetworkLimits;
   #handler: JoinHandler | null = null;
   #inflight = 0;
 
-  constructor(parts: JoinParts, limits: NetworkLimits) {
-    this.#parts = parts;
+  constructor(dependencies: JoinParts, limits: NetworkLimits) {
+    this.#dependencies = dependencies;
     this.#limits = limits;
   }
 
@@ -41,7 +41,7 @@ export class JoinResponder {
 
   accept(stream: Stream, connection: Connection): void {
     const from = connection.remotePeer.toString() as NodeId;
-    const { meter, logger } = this.#parts;
+    const { meter, logger } = this.#dependencies;
     const responder: RpcResponder = new RpcResponder(
       {
         stream: () => framed,

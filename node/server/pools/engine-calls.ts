@@ -36,7 +36,7 @@ const NO_TRIES: Tries = { count: 0, endedAt: -Infinity };
 
 /** The calls of a manager to its engine. They run in the background, and leave their results for the next round. */
 export class EngineCalls {
-  readonly #parts: EngineCallsDependencies;
+  readonly #dependencies: EngineCallsDependencies;
   readonly #notes = new Map<string, MachineNotes>();
   /** By the engine's id. */
   readonly #stops = new Map<string, Tries>();
@@ -48,7 +48,7 @@ export class EngineCalls {
   #lastList = { endedAt: -Infinity, failures: 0 };
 
   constructor(dependencies: EngineCallsDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   get listing(): Listing | null {
@@ -93,7 +93,7 @@ export class EngineCalls {
   }
 
   note(name: string, news: Partial<MachineNotes>): MachineNotes {
-    const notes = { askedAt: this.#parts.now(), ...this.#notes.get(name), ...news };
+    const notes = { askedAt: this.#dependencies.now(), ...this.#notes.get(name), ...news };
     this.#notes.set(name, notes);
     return notes;
   }
@@ -111,7 +111,7 @@ export class EngineCalls {
 
   /** @param machines reads the current records */
   listIfDue(intervalMs: number, machines: () => readonly Machine[]): void {
-    const { link, now } = this.#parts;
+    const { link, now } = this.#dependencies;
     const { endedAt, failures } = this.#lastList;
     const pauseMs = failures === 0 ? intervalMs : backoffMs(failures - 1, PAUSES.unreachable);
     if (this.#running.lists > 0 || now() - endedAt < Math.max(pauseMs, link().traits?.listIntervalMs ?? 0)) return;
@@ -120,7 +120,7 @@ export class EngineCalls {
 
   /** @param attempt `repeated`: the engine may already have the machine */
   start(request: MachineRequest, attempt: 'first' | 'repeated'): void {
-    const { link, now, logger } = this.#parts;
+    const { link, now, logger } = this.#dependencies;
     const { name } = request;
     this.note(name, { askedAt: Infinity });
     void this.#run('starts', async () => {
@@ -140,7 +140,7 @@ export class EngineCalls {
   }
 
   startWorker(id: string, request: () => MachineRequest): void {
-    const { link, now } = this.#parts;
+    const { link, now } = this.#dependencies;
     if (link().traits?.startWorker === undefined || this.#running.workerStarts >= MANAGER_LIMITS.starts) return;
     const { count, endedAt } = this.#workerStarts.get(id) ?? NO_TRIES;
     if (now() - endedAt < backoffMs(count - 1, REPEATS)) return;
@@ -158,7 +158,7 @@ export class EngineCalls {
 
   /** A stop that fails is shown at its machine. It is no failure of the pool, because it must not delay starts. */
   stop({ target, machine: name }: Extract<Step, { kind: 'stop' }>): void {
-    const { link, now, logger } = this.#parts;
+    const { link, now, logger } = this.#dependencies;
     const { count, endedAt } = this.#stops.get(target.id) ?? NO_TRIES;
     const isDue = now() - endedAt >= backoffMs(count - 1, REPEATS) && (this.#listing?.at ?? Infinity) > endedAt;
     if (!isDue || this.#running.stops >= MANAGER_LIMITS.stops) return;
@@ -179,8 +179,8 @@ export class EngineCalls {
   }
 
   async #list(records: () => readonly Machine[]): Promise<void> {
-    const { barrier, now } = this.#parts;
-    const link = this.#parts.link();
+    const { barrier, now } = this.#dependencies;
+    const link = this.#dependencies.link();
     const at = now();
     let machines: readonly EngineMachine[];
     try {
@@ -222,7 +222,7 @@ export class EngineCalls {
 
   async #run(kind: 'starts' | 'workerStarts' | 'stops' | 'lists', call: () => Promise<void>): Promise<void> {
     this.#running[kind] += 1;
-    const ended = call().finally(this.#parts.wake);
+    const ended = call().finally(this.#dependencies.wake);
     try {
       // Hanging starts and lists are problems of the pool. The other calls concern one machine, and must not block more.
       await (kind === 'starts' || kind === 'lists' ? ended : withTimeout(ended, MANAGER_TIMES.slowCallMs));

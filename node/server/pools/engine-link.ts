@@ -54,7 +54,7 @@ export interface EngineLinkOptions {
  * checked, and it fails only with an `EngineError`. Texts are short and contain no secrets.
  */
 export class EngineLink {
-  readonly #parts: EngineLinkDependencies;
+  readonly #dependencies: EngineLinkDependencies;
   readonly #options: EngineLinkOptions;
   readonly #closed = new AbortController();
   /** The values that the driver has asked for, by name. Null: it was missing. */
@@ -65,7 +65,7 @@ export class EngineLink {
   #driver: Driver | null = null;
 
   constructor(dependencies: EngineLinkDependencies, options: EngineLinkOptions) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#options = options;
     setMaxListeners(0, this.#closed.signal);
   }
@@ -76,7 +76,7 @@ export class EngineLink {
   }
 
   hasChangedSecrets(): boolean {
-    return this.#secrets.entries().some(([name, value]) => valueOf(this.#parts.secret(name)) !== value);
+    return this.#secrets.entries().some(([name, value]) => valueOf(this.#dependencies.secret(name)) !== value);
   }
 
   async check(request: MachineRequest): Promise<string> {
@@ -167,14 +167,14 @@ export class EngineLink {
   }
 
   async #load(): Promise<Driver> {
-    const { engines, openDriver, logger } = this.#parts;
+    const { engines, openDriver, logger } = this.#dependencies;
     const { clusterId, pool } = this.#options;
     const { driver, ...settings } = this.#options.settings;
     const engine = Object.hasOwn(engines, driver.engine) ? engines[driver.engine] : undefined;
     if (engine?.kind !== driver.kind) {
       throw new EngineError('refused', `this member has no engine ${driver.engine} of the kind ${driver.kind}`);
     }
-    const folder = join(this.#parts.folder, pool);
+    const folder = join(this.#dependencies.folder, pool);
     const secret = async (name: string): Promise<string> => this.#reveal(name);
     const context = { clusterId, pool, settings, options: driver.options, engine: engine.settings, secret, folder };
     this.#driver = await openDriver(driver.kind, { ...context, logger: logger.child({ pool }) });
@@ -182,7 +182,7 @@ export class EngineLink {
   }
 
   #reveal(name: string): string {
-    const secret = this.#parts.secret(name);
+    const secret = this.#dependencies.secret(name);
     this.#secrets.set(name, valueOf(secret));
     if (secret.kind !== 'ready') throw new EngineError('refused', secret.reason);
     this.#hidden.add(secret.value);

@@ -14,13 +14,13 @@ export interface LocalLeftoversDependencies {
  * workers exit when the successor removes them, but only this member can reach their folders.
  */
 export class LocalLeftovers {
-  readonly #parts: LocalLeftoversDependencies;
+  readonly #dependencies: LocalLeftoversDependencies;
   readonly #stopped = new AbortController();
   #sweeping: Promise<void> | null = null;
   #isDue = false;
 
   constructor(dependencies: LocalLeftoversDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /** At the start, and whenever the member has given up a pool. */
@@ -35,7 +35,7 @@ export class LocalLeftovers {
   }
 
   async #sweep(): Promise<void> {
-    const { folder, manages, logger } = this.#parts;
+    const { folder, manages, logger } = this.#dependencies;
     const { signal } = this.#stopped;
     try {
       const { removeEndedMachines } = await import('../../pools/local/machine-folders.ts');

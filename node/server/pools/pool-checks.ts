@@ -28,10 +28,10 @@ export interface PoolChecksDependencies {
 
 /** The dry run of a pool's settings. */
 export class PoolChecks {
-  readonly #parts: PoolChecksDependencies;
+  readonly #dependencies: PoolChecksDependencies;
 
   constructor(dependencies: PoolChecksDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /**
@@ -39,7 +39,7 @@ export class PoolChecks {
    * @throws Rejection as `setPool`, and `invalidRequest` with the engine's message; Fault `peerUnreachable`
    */
   async check(name: string, file: PoolFile): Promise<PoolCheck> {
-    const { self, replica, network } = this.#parts;
+    const { self, replica, network } = this.#dependencies;
     await replica.barrier();
     const settings = toPoolSettings(file);
     const refusal = refusePool(replica.state, name, settings);
@@ -73,7 +73,7 @@ export class PoolChecks {
     readonly name: string;
     readonly file: string;
   }): Promise<DispatchAnswer<'checkPool'>> {
-    const { replica, openLink, requestOf } = this.#parts;
+    const { replica, openLink, requestOf } = this.#dependencies;
     // A secret may have been set a moment ago.
     await replica.barrier();
     const draft = { name, settings: withPlatform(replica.state, toPoolSettings(checkPoolFile(parseJson(file)))) };

@@ -32,7 +32,7 @@ export interface PoolManagerDependencies {
 /** Manages one pool during one epoch (ADR 85). */
 export class PoolManager {
   readonly tenure: NonNullable<Pool['manager']>;
-  readonly #parts: PoolManagerDependencies;
+  readonly #dependencies: PoolManagerDependencies;
   readonly #calls: EngineCalls;
   readonly #casualties = new Casualties();
   #pool: Pool;
@@ -45,7 +45,7 @@ export class PoolManager {
   #hasListProblem = false;
 
   constructor(dependencies: PoolManagerDependencies, pool: Pool, tenure: NonNullable<Pool['manager']>) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#pool = pool;
     this.tenure = tenure;
     this.#link = dependencies.openLink(pool);
@@ -58,13 +58,13 @@ export class PoolManager {
     if (worker?.machine === undefined) return;
     if (paused !== undefined) this.#calls.notePause(worker.machine, paused);
     if (state === 'draining' && worker.drainedByPool !== true && worker.jobsLeft !== 0)
-      this.#calls.note(worker.machine, { leavingAt: this.#parts.now() });
+      this.#calls.note(worker.machine, { leavingAt: this.#dependencies.now() });
   }
 
   /** Does nothing while the previous round is being committed. @param decision of the current state */
   async round(pool: Pool, records: readonly Machine[], decision: PoolDecision): Promise<void> {
-    if (this.#phase === 'behind') return this.#await(() => this.#parts.replica.barrier());
-    if (this.#phase !== 'ready' || this.#parts.now() < this.#pausedUntil) return;
+    if (this.#phase === 'behind') return this.#await(() => this.#dependencies.replica.barrier());
+    if (this.#phase !== 'ready' || this.#dependencies.now() < this.#pausedUntil) return;
     const hasNewSecrets = this.#link.hasChangedSecrets();
     this.#follow(pool, hasNewSecrets);
     const machines = this.#watch(records);
@@ -73,7 +73,7 @@ export class PoolManager {
     const failure = this.#casualties.observe(pool, machines);
     if (failure !== null) this.#calls.fail(failure);
     const removals = steps.flatMap((step) => (step.kind === 'remove' ? this.#remove(step) : []));
-    const ending = records.filter((one) => isEnding(one, this.#parts.now()));
+    const ending = records.filter((one) => isEnding(one, this.#dependencies.now()));
     const wanted = decided(decision, steps, ending).filter((change) => !this.#mayHaveWorker(change));
     this.#countAbandoned(wanted);
     const request = Math.min(decision.request, this.#vacancies(records, steps));
@@ -104,12 +104,12 @@ export class PoolManager {
     if (before.problem !== null && pool.problem === null) this.#calls.listSoon();
     if (pool.revision === before.revision && !hasNewSecrets) return;
     void this.#link.closeWhenIdle();
-    this.#link = this.#parts.openLink(pool);
+    this.#link = this.#dependencies.openLink(pool);
     this.#calls.listSoon();
   }
 
   #watch(records: readonly Machine[]): readonly WatchedMachine[] {
-    const { runners } = this.#parts.replica.state;
+    const { runners } = this.#dependencies.replica.state;
     const oldestFirst = records.toSorted((a, b) => a.requestedAt - b.requestedAt);
     return oldestFirst.map((machine) => {
       const runner = machine.worker === undefined ? undefined : runners.get(machine.worker);
@@ -121,7 +121,7 @@ export class PoolManager {
     const { listing, stopped, traits: driver } = this.#calls;
     return compareMachines({
       self: this.tenure.node,
-      now: this.#parts.now(),
+      now: this.#dependencies.now(),
       pool: this.#pool,
       driver,
       machines,
@@ -131,12 +131,12 @@ export class PoolManager {
   }
 
   #remove({ name, reason, outcome }: Extract<Step, { kind: 'remove' }>): MachineChange[] {
-    const { machines, allocations } = this.#parts.replica.state;
+    const { machines, allocations } = this.#dependencies.replica.state;
     if (outcome !== 'ended' && this.#calls.notesOf(name).isCounted !== true) {
       this.#calls.note(name, { isCounted: true });
       const kind = outcome === 'refused' ? outcome : 'machine';
       // At lower levels only the pause slows down a job that keeps ending its machines.
-      const blamesJob = outcome === 'suspect' && clusterHas(this.#parts.replica.state, 'interruptions');
+      const blamesJob = outcome === 'suspect' && clusterHas(this.#dependencies.replica.state, 'interruptions');
       this.#calls.fail({
         kind,
         message: `the machine ${name} ${reason}`,
@@ -152,7 +152,7 @@ export class PoolManager {
 
   /** The problem outlasts a late machine. Otherwise nobody would notice a pool whose jobs always run elsewhere. */
   #countAbandoned(changes: readonly MachineChange[]): void {
-    const { replica, now } = this.#parts;
+    const { replica, now } = this.#dependencies;
     for (const change of changes) {
       const machine = change.kind === 'stop' ? replica.state.machines.get(change.name) : undefined;
       if (
@@ -182,7 +182,7 @@ export class PoolManager {
 
   #problemAfter(failures: readonly Failure[], machines: readonly WatchedMachine[]): PoolProblem | null {
     const { problem, settings } = this.#pool;
-    const now = this.#parts.now();
+    const now = this.#dependencies.now();
     const { listedAt } = this.#calls;
     const failure =
       failures.find(({ source }) => source === 'other') ??
@@ -212,13 +212,13 @@ export class PoolManager {
   #requests(wanted: number): readonly MachineChange[] {
     return Array.from({ length: Math.min(wanted, this.#calls.freeStarts) }, () => ({
       kind: 'request',
-      name: machineName(this.#pool.name, this.#parts.randomBytes(MANAGER_LIMITS.nameBytes)),
+      name: machineName(this.#pool.name, this.#dependencies.randomBytes(MANAGER_LIMITS.nameBytes)),
     }));
   }
 
   #isNews(change: MachineChange): boolean {
     if (change.kind !== 'message') return true;
-    const machine = this.#parts.replica.state.machines.get(change.name);
+    const machine = this.#dependencies.replica.state.machines.get(change.name);
     return machine !== undefined && machine.state !== 'running' && machine.message !== change.message;
   }
 
@@ -229,7 +229,7 @@ export class PoolManager {
     changes: readonly MachineChange[],
   ): void {
     const calls = this.#calls;
-    const requestOf = (name: string): MachineRequest => this.#parts.requestOf(this.#pool, name);
+    const requestOf = (name: string): MachineRequest => this.#dependencies.requestOf(this.#pool, name);
     const reserved = changes.filter(({ kind }) => kind === 'request').length;
     const stops = steps.filter((step) => step.kind === 'stop');
     // Stops that keep failing come last.
@@ -245,9 +245,9 @@ export class PoolManager {
     }
     // An engine may forget a machine, and the reason for its end, as soon as its worker has left.
     const isLeaving = ({ name }: Machine): boolean =>
-      this.#parts.now() - (calls.notesOf(name).leavingAt ?? -Infinity) < MANAGER_TIMES.leavingMs;
+      this.#dependencies.now() - (calls.notesOf(name).leavingAt ?? -Infinity) < MANAGER_TIMES.leavingMs;
     const isBusy = steps.length > 0 || records.some((machine) => isUnsettled(machine) || isLeaving(machine));
-    const read = (): readonly Machine[] => machinesOf(this.#parts.replica.state, this.#pool.name);
+    const read = (): readonly Machine[] => machinesOf(this.#dependencies.replica.state, this.#pool.name);
     calls.listIfDue(isBusy ? MANAGER_TIMES.busyListMs : MANAGER_TIMES.quietListMs, read);
   }
 
@@ -265,12 +265,12 @@ export class PoolManager {
   #mayHaveWorker(change: MachineChange): boolean {
     const { listing, traits } = this.#calls;
     if (change.kind !== 'stop' || (listing !== null && traits.isAnonymous !== true)) return false;
-    const { worker, addresses = [] } = this.#parts.replica.state.machines.get(change.name) ?? {};
+    const { worker, addresses = [] } = this.#dependencies.replica.state.machines.get(change.name) ?? {};
     return worker === undefined && addresses.length === 0 && this.#untiedWorkers().length > 0;
   }
 
   #untiedWorkers(): readonly { readonly credential: WorkerCredentialRecord; readonly isBusy: boolean }[] {
-    const { workerCredentials, allocations } = this.#parts.replica.state;
+    const { workerCredentials, allocations } = this.#dependencies.replica.state;
     return [...workerCredentials].flatMap(([worker, credential]) => {
       const allocation = credential.machine === undefined ? allocations.get(worker) : undefined;
       return allocation?.record.worker?.pool === this.#pool.name
@@ -281,7 +281,7 @@ export class PoolManager {
 
   /** Each change is a command of its own, so that a refused one holds up no other. */
   async #commit(changes: readonly MachineChange[]): Promise<void> {
-    const { replica, logger, requestOf, now } = this.#parts;
+    const { replica, logger, requestOf, now } = this.#dependencies;
     const { name: pool, revision } = this.#pool;
     const commands = changes.map(
       (change) => ({ kind: 'changeMachines', pool, manager: this.tenure, changes: [change] }) as const,
@@ -306,7 +306,7 @@ export class PoolManager {
   }
 
   #isInOffice(): boolean {
-    const { manager } = this.#parts.replica.state.pools.get(this.#pool.name) ?? {};
+    const { manager } = this.#dependencies.replica.state.pools.get(this.#pool.name) ?? {};
     return this.#phase !== 'stopped' && manager?.epoch === this.tenure.epoch;
   }
 
@@ -316,12 +316,12 @@ export class PoolManager {
     try {
       await work();
     } catch (err) {
-      this.#parts.logger.debug({ err }, 'the manager of a pool cannot reach the leader; trying again');
+      this.#dependencies.logger.debug({ err }, 'the manager of a pool cannot reach the leader; trying again');
       next = 'behind';
     }
     if (!this.#isInOffice()) return;
     this.#phase = next;
-    if (next === 'ready') this.#parts.wake();
+    if (next === 'ready') this.#dependencies.wake();
   }
 }
 

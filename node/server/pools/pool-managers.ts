@@ -15,7 +15,7 @@ export interface PoolManagersDependencies extends Omit<PoolManagerDependencies, 
 
 /** Runs a manager for each pool that the leader has given to this member. Without such a pool it has no timer. */
 export class PoolManagers {
-  readonly #parts: PoolManagersDependencies;
+  readonly #dependencies: PoolManagersDependencies;
   readonly #managers = new Map<string, PoolManager>();
   #history = new PoolHistory();
   #next: { readonly timer: NodeJS.Timeout; readonly at: number } | null = null;
@@ -24,11 +24,11 @@ export class PoolManagers {
   #isStopped = false;
 
   constructor(dependencies: PoolManagersDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   changed(events: readonly ChangeEvent[]): void {
-    if (this.#parts.replica.state.pools.size === 0 && this.#managers.size === 0) return;
+    if (this.#dependencies.replica.state.pools.size === 0 && this.#managers.size === 0) return;
     for (const event of events) {
       const runner = event.kind === 'runner' ? event.runner : null;
       if (runner?.worker !== undefined) this.#managers.get(runner.worker.pool)?.runnerChanged(runner);
@@ -38,7 +38,7 @@ export class PoolManagers {
 
   /** Must also be called at the start, and when a snapshot has replaced the state. */
   wake(): void {
-    if (this.#parts.replica.state.pools.size > 0 || this.#managers.size > 0) this.#roundIn(0);
+    if (this.#dependencies.replica.state.pools.size > 0 || this.#managers.size > 0) this.#roundIn(0);
   }
 
   manages(pool: string): boolean {
@@ -62,13 +62,13 @@ export class PoolManagers {
   #round(): void {
     this.#next = null;
     const began = performance.now();
-    const { state } = this.#parts.replica;
+    const { state } = this.#dependencies.replica;
     this.#followPools();
     if (this.#managers.size === 0) {
       this.#history = new PoolHistory();
       return;
     }
-    const decision = decide(buildPoolInput(state, this.#parts.now(), this.#history));
+    const decision = decide(buildPoolInput(state, this.#dependencies.now(), this.#history));
     const machines = Map.groupBy(state.machines.values(), ({ pool }) => pool);
     for (const [name, manager] of this.#managers) {
       const [pool, part] = [state.pools.get(name), decision.pools.get(name)];
@@ -81,12 +81,12 @@ export class PoolManagers {
   }
 
   #followPools(): void {
-    const { self, replica } = this.#parts;
+    const { self, replica } = this.#dependencies;
     const { pools } = replica.state;
     for (const [name, manager] of this.#managers) {
       if (pools.get(name)?.manager?.epoch === manager.tenure.epoch) continue;
       this.#managers.delete(name);
-      void manager.stop().then(this.#parts.onRelease);
+      void manager.stop().then(this.#dependencies.onRelease);
     }
     for (const pool of pools.values()) {
       if (pool.manager?.node === self && !this.#managers.has(pool.name)) this.#manage(pool, pool.manager);
@@ -94,7 +94,10 @@ export class PoolManagers {
   }
 
   #manage(pool: Pool, tenure: NonNullable<Pool['manager']>): void {
-    const logger = this.#parts.logger.child({ pool: pool.name });
-    this.#managers.set(pool.name, new PoolManager({ ...this.#parts, logger, wake: () => this.wake() }, pool, tenure));
+    const logger = this.#dependencies.logger.child({ pool: pool.name });
+    this.#managers.set(
+      pool.name,
+      new PoolManager({ ...this.#dependencies, logger, wake: () => this.wake() }, pool, tenure),
+    );
   }
 }

@@ -20,18 +20,18 @@ export interface CompactorParts {
  * snapshot after that one, and so on without end.
  */
 export class Compactor {
-  readonly #parts: CompactorParts;
+  readonly #dependencies: CompactorParts;
   readonly #limits: ReplicaLimits;
   #running: Promise<void> | null = null;
 
-  constructor(parts: CompactorParts, limits: ReplicaLimits) {
-    this.#parts = parts;
+  constructor(dependencies: CompactorParts, limits: ReplicaLimits) {
+    this.#dependencies = dependencies;
     this.#limits = limits;
   }
 
   consider(): void {
     if (this.#running !== null || !this.#isDue()) return;
-    const { store } = this.#parts.applier;
+    const { store } = this.#dependencies.applier;
     this.#running = this.#compact()
       .catch((error: unknown) => this.#failed(store, error))
       .finally(() => (this.#running = null));
@@ -42,15 +42,15 @@ export class Compactor {
   }
 
   #isDue(): boolean {
-    const { core } = this.#parts.loop;
-    const { applied } = this.#parts.applier;
+    const { core } = this.#dependencies.loop;
+    const { applied } = this.#dependencies.applier;
     const entries = applied - core.firstIndex;
     const isLong = entries > this.#limits.compactEntries || core.logBytes > this.#limits.compactBytes;
     return isLong && this.#cut(applied) >= core.firstIndex;
   }
 
   async #compact(): Promise<void> {
-    const { loop, applier, log } = this.#parts;
+    const { loop, applier, log } = this.#dependencies;
     const durable = await applier.flush();
     const index = this.#cut(durable);
     if (index < loop.core.firstIndex) return;
@@ -61,12 +61,12 @@ export class Compactor {
 
   /** A failure does not matter while a snapshot replaces the state: there is nothing left to compact. */
   #failed(store: StateStore, error: unknown): void {
-    const { loop, applier, fatal } = this.#parts;
+    const { loop, applier, fatal } = this.#dependencies;
     if (loop.restoring === null && applier.store === store) fatal(error);
   }
 
   #cut(durable: Index): Index {
-    const { core } = this.#parts.loop;
+    const { core } = this.#dependencies.loop;
     const { compactBytes, keptEntries, heldEntries, heldBytes } = this.#limits;
     const usual = durable - (core.logBytes > compactBytes ? Math.floor(keptEntries / 10) : keptEntries);
     const mayHold = core.logBytes <= heldBytes && durable - core.firstIndex <= heldEntries;
@@ -77,7 +77,7 @@ export class Compactor {
    * Every active follower has the log up to this index, or will have it with the snapshot that is being sent to it.
    */
   #leastHeld(): Index {
-    const { loop, snapshots } = this.#parts;
+    const { loop, snapshots } = this.#dependencies;
     let least = Number.POSITIVE_INFINITY;
     for (const { matchIndex, state, recentActive } of loop.core.progress()) {
       if (recentActive) least = Math.min(least, state === 'snapshot' ? (snapshots.underWay ?? least) : matchIndex);

@@ -30,7 +30,7 @@ export interface SnapshotTransferParts {
  * to its state, and only then passes the `installSnapshot` message to the core.
  */
 export class SnapshotTransfer {
-  readonly #parts: SnapshotTransferParts;
+  readonly #dependencies: SnapshotTransferParts;
   readonly #times: SnapshotTimes;
   #received: { readonly meta: SnapshotMeta; readonly snapshot: ReceivedSnapshot } | null = null;
   #fetching = false;
@@ -39,8 +39,8 @@ export class SnapshotTransfer {
   /** How often in a row each follower could not fetch a snapshot. */
   readonly #failures = new Map<NodeId, number>();
 
-  constructor(parts: SnapshotTransferParts, times: SnapshotTimes) {
-    this.#parts = parts;
+  constructor(dependencies: SnapshotTransferParts, times: SnapshotTimes) {
+    this.#dependencies = dependencies;
     this.#times = times;
   }
 
@@ -55,7 +55,7 @@ export class SnapshotTransfer {
    * because its disk is full, is unlikely to store the next one.
    */
   async offer(to: NodeId, term: Term): Promise<void> {
-    const { network, loop, logger } = this.#parts;
+    const { network, loop, logger } = this.#dependencies;
     let result: 'delivered' | 'failed' = 'delivered';
     this.#offers += 1;
     try {
@@ -79,7 +79,7 @@ export class SnapshotTransfer {
     this.#failures.set(to, failures + 1);
     const { snapshotRetryMs, snapshotRetryMaxMs } = this.#times;
     const ms = backoffMs(failures, { minMs: snapshotRetryMs, maxMs: snapshotRetryMaxMs });
-    await new Promise<void>((resolve) => this.#parts.runtime.after(ms, resolve));
+    await new Promise<void>((resolve) => this.#dependencies.runtime.after(ms, resolve));
   }
 
   /**
@@ -87,10 +87,10 @@ export class SnapshotTransfer {
    * configuration.
    */
   async *bytes(): AsyncIterable<Uint8Array> {
-    const dump = await this.#parts.applier.read((store) => store.dump());
+    const dump = await this.#dependencies.applier.read((store) => store.dump());
     if (this.#offers > 0) this.#inFlight = Math.min(this.#inFlight ?? dump.applied, dump.applied);
     try {
-      yield SNAPSHOT_META.encode(this.#parts.loop.core.snapshotMeta(dump.applied));
+      yield SNAPSHOT_META.encode(this.#dependencies.loop.core.snapshotMeta(dump.applied));
       yield* dump.chunks;
     } finally {
       await dump.close();
@@ -100,10 +100,10 @@ export class SnapshotTransfer {
   /** On the follower: fetches a snapshot from the leader. @throws Fault when it did not arrive completely */
   async fetch(from: NodeId, term: Term): Promise<void> {
     if (this.#fetching) throw new Fault('overloaded', 'this node is already fetching a snapshot');
-    if (this.#parts.loop.restoring !== null) throw new Fault('overloaded', 'a snapshot is being installed');
+    if (this.#dependencies.loop.restoring !== null) throw new Fault('overloaded', 'a snapshot is being installed');
     this.#fetching = true;
     const abort = new AbortController();
-    const timer = this.#parts.runtime.after(this.#times.snapshotTimeoutMs, () => abort.abort());
+    const timer = this.#dependencies.runtime.after(this.#times.snapshotTimeoutMs, () => abort.abort());
     try {
       await this.#fetch(from, term, abort.signal);
     } finally {
@@ -113,7 +113,7 @@ export class SnapshotTransfer {
   }
 
   async #fetch(from: NodeId, term: Term, signal: AbortSignal): Promise<void> {
-    const stream = this.#parts.network.open(from, OPEN.encode({ kind: 'snapshot' }), signal);
+    const stream = this.#dependencies.network.open(from, OPEN.encode({ kind: 'snapshot' }), signal);
     const chunks = stream[Symbol.asyncIterator]();
     try {
       const first = await chunks.next();
@@ -137,7 +137,7 @@ export class SnapshotTransfer {
   }
 
   async #receive(from: NodeId, meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<ReceivedSnapshot> {
-    const { runtime, inbox, logger } = this.#parts;
+    const { runtime, inbox, logger } = this.#dependencies;
     const began = runtime.now();
     let bytes = 0;
     const counted = async function* () {
@@ -157,7 +157,7 @@ export class SnapshotTransfer {
       throw new Fault('corrupt', 'the index of the snapshot differs from that in its header');
     const received = { meta, snapshot };
     this.#received = received;
-    const { self, loop } = this.#parts;
+    const { self, loop } = this.#dependencies;
     loop.step({ kind: 'message', message: { kind: 'installSnapshot', from, to: self, term, snapshot: meta } });
     // The core accepts a snapshot within this step or never. A stale one is discarded.
     if (loop.restoring !== meta.index) {

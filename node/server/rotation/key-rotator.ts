@@ -38,7 +38,7 @@ export interface KeyRotatorDependencies {
  * repeated, so the next leader continues.
  */
 export class KeyRotator {
-  readonly #parts: KeyRotatorDependencies;
+  readonly #dependencies: KeyRotatorDependencies;
   #isBusy = false;
   /** Other leaders may have offered other keys. The one that reaches all members first is used. */
   #offer: { readonly rotation: number; readonly key: Uint8Array } | null = null;
@@ -47,12 +47,12 @@ export class KeyRotator {
   #tidied: { readonly record: KeysRecord; readonly members: Set<NodeId> } | null = null;
 
   constructor(dependencies: KeyRotatorDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   async review(): Promise<void> {
     if (this.#isBusy) return;
-    const { replica, warnings, logger } = this.#parts;
+    const { replica, warnings, logger } = this.#dependencies;
     this.#isBusy = true;
     try {
       while (keysOf(replica.state).phase !== 'done') await this.#advance(keysOf(replica.state));
@@ -69,7 +69,7 @@ export class KeyRotator {
   }
 
   async #advance(record: KeysRecord): Promise<void> {
-    const { replica, keys, logger } = this.#parts;
+    const { replica, keys, logger } = this.#dependencies;
     const { phase, rotations: rotation } = record;
     switch (phase) {
       case 'distributing': {
@@ -96,7 +96,7 @@ export class KeyRotator {
 
   /** Removes the keys that nothing needs: retired ones, those of a backup, and those of abandoned rotations. */
   async #tidy(): Promise<void> {
-    const { replica, keys, now } = this.#parts;
+    const { replica, keys, now } = this.#dependencies;
     if (performance.now() < this.#tidyAt) return;
     this.#tidyAt = performance.now() + TIDY_MS;
     const before = keysOf(replica.state);
@@ -116,7 +116,7 @@ export class KeyRotator {
     const failures = await Promise.all(
       members.map(async (member) => {
         try {
-          await this.#parts.ask(member, { kind: 'updateKeys', ...request });
+          await this.#dependencies.ask(member, { kind: 'updateKeys', ...request });
           answered.add(member);
           return [];
         } catch (error) {
@@ -129,7 +129,7 @@ export class KeyRotator {
   }
 
   async #propose({ rotations: rotation }: KeysRecord, step: RotationStep): Promise<void> {
-    throwIfRefused(await this.#parts.replica.propose(SYSTEM, [{ kind: 'advanceKeyRotation', rotation, step }]));
+    throwIfRefused(await this.#dependencies.replica.propose(SYSTEM, [{ kind: 'advanceKeyRotation', rotation, step }]));
   }
 }
 

@@ -20,16 +20,16 @@ export interface MemberKeysDependencies {
 
 /** The part of every member in a rotation. It answers once the keys are on its disk and in use. */
 export class MemberKeys {
-  readonly #parts: MemberKeysDependencies;
+  readonly #dependencies: MemberKeysDependencies;
   readonly #lock = new KeyedLock<string>(String);
 
   constructor(dependencies: MemberKeysDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /** @throws Rejection `wrongState` for a late request; Fault as `Replica.barrier` and `KeyRing.replace` */
   async answer(from: NodeId, request: KeyRequest): Promise<void> {
-    const { replica, ring, connectWithRing, dropStrangers } = this.#parts;
+    const { replica, ring, connectWithRing, dropStrangers } = this.#dependencies;
     await replica.barrier();
     await this.#lock.run('ring', async () => {
       const record = keysOf(replica.state);

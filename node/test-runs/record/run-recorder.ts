@@ -51,7 +51,7 @@ const { allure: _, ...RECORDED_FILES } = REPORT_FILES;
 
 /** Records a run in the cluster while it runs. It never throws: what cannot be recorded is a notice. */
 export class RunRecorder {
-  readonly #parts: RecorderDependencies;
+  readonly #dependencies: RecorderDependencies;
   readonly #origin: TestRunRequest;
   readonly #times: RecorderTimes;
   readonly #builder = new ResultsBuilder();
@@ -68,7 +68,7 @@ export class RunRecorder {
   #refusal: string | null = null;
 
   constructor(dependencies: RecorderDependencies, origin: Omit<TestRunRequest, 'key'>, times = TIMES) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#origin = { ...origin, key: randomUUID() };
     this.#times = times;
     this.#loop = this.#keepRecording();
@@ -93,7 +93,7 @@ export class RunRecorder {
   /** Asks at once. Workers that were cancelled with the run look like lost ones, or like crashed tests. */
   async checkCancelled(): Promise<void> {
     if (typeof this.#run === 'string') return;
-    await this.#parts.client.testRuns.get(this.#run.id).then(
+    await this.#dependencies.client.testRuns.get(this.#run.id).then(
       (run) => this.#learn(run),
       () => undefined,
     );
@@ -112,7 +112,7 @@ export class RunRecorder {
       else this.#take(written.report, 0);
       const files =
         written === undefined ? NO_FILES : await filesIn(written.folder).catch((error) => this.#omit(error));
-      this.#latest = { ...this.#latest, result, problem: problem && asNote(this.#parts.secrets.mask(problem)) };
+      this.#latest = { ...this.#latest, result, problem: problem && asNote(this.#dependencies.secrets.mask(problem)) };
       await retry(() => this.#update(files, {}), { delayMs });
     } catch (error) {
       this.#giveUp(error);
@@ -132,7 +132,7 @@ export class RunRecorder {
           this.#takeDecided();
           await this.#update(null, { signal });
           updatedAt = now;
-        } else this.#learn(await this.#parts.client.testRuns.get(this.#run.id, { signal }));
+        } else this.#learn(await this.#dependencies.client.testRuns.get(this.#run.id, { signal }));
       } catch (error) {
         this.#hasChanged = true;
         if (!signal.aborted && !mayPass(error)) this.#giveUp(error);
@@ -143,7 +143,7 @@ export class RunRecorder {
 
   async #create(call: CallOptions): Promise<void> {
     if (this.#run !== 'new') return;
-    const { client, onEvent } = this.#parts;
+    const { client, onEvent } = this.#dependencies;
     const { job: _job, attempt: _attempt, ...unlinked } = this.#origin;
     try {
       this.#run = await client.testRuns.create(this.#origin, call).catch((error: unknown) => {
@@ -165,7 +165,7 @@ export class RunRecorder {
   }
 
   #take({ cases, batches }: Pick<Report, 'cases' | 'batches'>, openTests: number): void {
-    const { secrets } = this.#parts;
+    const { secrets } = this.#dependencies;
     const keyOf = ({ test, suite, name, pool, verdict, attempts }: CaseReport): string =>
       [test, suite, name, pool, verdict, attempts.length].join('\0');
     this.#builder.replace(cases, keyOf, (one) => toCaseView(maskNames(one, secrets), batches));
@@ -174,7 +174,7 @@ export class RunRecorder {
 
   /** Without room for the files it stores the cases, and without room for those the counts. */
   async #update(final: ResultFiles | null, call: CallOptions): Promise<void> {
-    const { client } = this.#parts;
+    const { client } = this.#dependencies;
     if (typeof this.#run === 'string') return;
     const { id } = this.#run;
     const send = async (results?: string): Promise<void> => {
@@ -198,26 +198,26 @@ export class RunRecorder {
 
   /** The answer to an earlier try of the last update may have been lost. */
   async #expectFinished(id: string, error: ApiError): Promise<void> {
-    const { state } = await this.#parts.client.testRuns.get(id);
+    const { state } = await this.#dependencies.client.testRuns.get(id);
     if (state === 'lost' || this.#latest.result === undefined) throw error;
   }
 
   #omit(error: unknown, what: 'cases' | 'reports' = 'reports'): ResultFiles {
     const text = `${what === 'cases' ? 'some cases' : 'the reports'} are not recorded: ${errorMessage(error)}`;
     this.#refusal = text;
-    this.#parts.onEvent({ kind: 'notice', text });
+    this.#dependencies.onEvent({ kind: 'notice', text });
     return NO_FILES;
   }
 
   #learn({ cancelledBy }: TestRunView): void {
     if (cancelledBy === null || this.cancelled.aborted) return;
-    this.#parts.onEvent({ kind: 'notice', text: `the test run was cancelled by ${cancelledBy}` });
+    this.#dependencies.onEvent({ kind: 'notice', text: `the test run was cancelled by ${cancelledBy}` });
     this.#cancelled.abort(new DOMException('the test run was cancelled', 'AbortError'));
   }
 
   #giveUp(error: unknown): void {
     this.#run = 'off';
-    this.#parts.onEvent({ kind: 'notice', text: `the test run is not recorded: ${errorMessage(error)}` });
+    this.#dependencies.onEvent({ kind: 'notice', text: `the test run is not recorded: ${errorMessage(error)}` });
   }
 }
 

@@ -43,14 +43,14 @@ const LOGGED_CHARACTERS = 1000;
 
 /** Starts processes in the jobs of this machine, for clients of any node. */
 export class ExecHere {
-  readonly #parts: ExecHereDependencies;
+  readonly #dependencies: ExecHereDependencies;
   readonly #options: ExecHereOptions;
   readonly #resumable = new Map<string, ResumableExec>();
   /** Unlike that of the runner process, it includes those that have not started or have exited. */
   readonly #count = new SharedLimit('execProcesses');
 
   constructor(dependencies: ExecHereDependencies, options: ExecHereOptions) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#options = options;
   }
 
@@ -75,7 +75,7 @@ export class ExecHere {
   }
 
   #start({ by, job, attempt, command, terminal, role }: MemberExec): Duplex {
-    const { logger, supervisor } = this.#parts;
+    const { logger, supervisor } = this.#dependencies;
     const fields = { by, job, attempt, command: command.join(' ').slice(0, LOGGED_CHARACTERS) };
     if (this.#options.mode === 'disabled') {
       logger.warn(fields, 'refused to start a command in a running job');

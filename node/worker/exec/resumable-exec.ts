@@ -22,7 +22,7 @@ export interface ResumableExecDependencies {
  */
 export class ResumableExec {
   readonly id = randomUUID();
-  readonly #parts: ResumableExecDependencies;
+  readonly #dependencies: ResumableExecDependencies;
   readonly #output: ReplaySender<Extract<FromProcess, { kind: 'output' }>>;
   readonly #input = new ReplayReceiver();
   /** The bytes of input that the runner process has accepted, and those of them that the client was told about. */
@@ -39,7 +39,7 @@ export class ResumableExec {
     dependencies: ResumableExecDependencies,
     { window = Infinity }: { readonly window?: number | undefined },
   ) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#output = new ReplaySender(Math.min(window, LIMITS.execBufferBytes));
   }
 
@@ -87,7 +87,7 @@ export class ResumableExec {
   #receive(message: ToMachine): void {
     if (message.kind === 'hangUp') return this.#end(hungUp());
     if (this.#process === null) {
-      this.#process = this.#parts.start();
+      this.#process = this.#dependencies.start();
       this.#forwardOutput(this.#process).catch((error: unknown) => this.#end(error));
     }
     switch (message.kind) {
@@ -150,7 +150,7 @@ export class ResumableExec {
     this.#client = null;
     this.#process?.destroy();
     this.#outputRoom.notify();
-    this.#parts.done();
+    this.#dependencies.done();
   }
 }
 

@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import { attemptLayout, parseAttemptName } from '../../platform/attempts/attempt-layout.ts';
 import { type DiskShare, isFreeBelow, type Room } from '../../platform/fs/disk-room.ts';
 import type { ImageEngine } from './image-engine.ts';
-import { ImageRecords } from './image-records.ts';
+import type { ImageRecords } from './image-records.ts';
 
 const MIB = 1024 * 1024;
 

@@ -34,7 +34,6 @@ const sealed = z.object({ root: text, bytes: count, seal: text });
 export type Sealed = z.output<typeof sealed>;
 
 const manifest = z.object({ name: text, base64: z.string() });
-export type SentManifest = z.output<typeof manifest>;
 
 /** The calls whose request and answer are JSON. A worker trusts its members, so it does not check the answers. */
 export const FILE_CALLS = [

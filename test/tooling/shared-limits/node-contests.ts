@@ -3,7 +3,6 @@ import type { ClientRequest } from 'node:http';
 import { duplexPair } from 'node:stream';
 import { pino } from 'pino';
 import { expect, onTestFinished } from 'vitest';
-import type { BlobUploads } from '../../../node/blobs/api/blob-store.ts';
 import { BLOB_LIMITS } from '../../../node/blobs/bytes/limits.ts';
 import { Mirror } from '../../../node/blobs/mirror/mirror.ts';
 import {
@@ -152,7 +151,7 @@ async function blobUploads(): Promise<Contest> {
   core.replica = new Teams().replica;
   const uploads = uploadsTo(await openStore(await tempFolder()), { uploads: LIMIT });
   onTestFinished(() => uploads.close());
-  const blobs = Object.assign(new FakeBlobs(), { uploads: uploads as BlobUploads });
+  const blobs = Object.assign(new FakeBlobs(), { uploads });
   const served = await serve(core, { blobs, layerRoutes: httpRoutes({ core, blobs, mirror: NO_MIRROR }) });
   return {
     take(project) {

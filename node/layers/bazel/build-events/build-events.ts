@@ -77,12 +77,12 @@ export function buildEventService(dependencies: BuildEventsDependencies): Servic
  * stored are skipped.
  */
 class BuildEvents {
-  readonly #parts: BuildEventsDependencies;
+  readonly #dependencies: BuildEventsDependencies;
   readonly #blobs: EventBlobs;
   readonly #harmless: (event: Uint8Array) => Uint8Array | null;
 
   constructor(dependencies: BuildEventsDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     const { host } = dependencies;
     this.#blobs = new EventBlobs({ host, store: casStore(host), now: Date.now });
     this.#harmless = harmlessEvent(dependencies.clientEnv);
@@ -157,14 +157,14 @@ class BuildEvents {
     ) => Promise<{ readonly events: KeptEvents; readonly facts: InvocationFacts } | null>,
   ): Promise<void> {
     for (let tried = 1; ; tried += 1) {
-      const known = await this.#parts.core.invocation(id, project);
+      const known = await this.#dependencies.core.invocation(id, project);
       if (known !== null && !allowsIn(identity, 'jobs:write', known.project)) {
         throw new Rejection('forbidden', 'another client reported this invocation');
       }
       const update = await change(known);
       if (update === null) return;
       try {
-        return await this.#parts.core.noteInvocation(identity, {
+        return await this.#dependencies.core.noteInvocation(identity, {
           id,
           project,
           after: keptEvents(known).last,

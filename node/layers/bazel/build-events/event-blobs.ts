@@ -20,10 +20,10 @@ export interface EventBlobsDependencies {
  * the build's length.
  */
 export class EventBlobs {
-  readonly #parts: EventBlobsDependencies;
+  readonly #dependencies: EventBlobsDependencies;
 
   constructor(dependencies: EventBlobsDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /**
@@ -46,8 +46,8 @@ export class EventBlobs {
     }
     const whole = Buffer.concat(parts);
     const digest = await digestOfBytes(whole, 'sha256');
-    const keepUntil = this.#parts.now() + LIMITS.invocationTtlMs;
-    await this.#parts.host.put(digest, singleChunk(whole), {
+    const keepUntil = this.#dependencies.now() + LIMITS.invocationTtlMs;
+    await this.#dependencies.host.put(digest, singleChunk(whole), {
       size: whole.length,
       keepUntil,
       project: reportsAccount(project),
@@ -58,7 +58,7 @@ export class EventBlobs {
   /** Null when the blob cannot be read now; it is then kept unchanged. */
   async #read({ blob, bytes }: EventBlob): Promise<Uint8Array | null> {
     const digest: Digest = { ...parseName(blob), size: bytes };
-    return await this.#parts.store.readWhole(digest).catch(() => null);
+    return await this.#dependencies.store.readWhole(digest).catch(() => null);
   }
 }
 

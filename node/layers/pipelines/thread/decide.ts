@@ -1,4 +1,4 @@
-import { QuorateClient } from '../../../../src/client/client.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
 import { decidePlay, decideRetry, playableJobs } from '../../../pipelines/run/decisions.ts';
 import { LABELS, storeRecord } from '../../../pipelines/run/record.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';

@@ -36,7 +36,7 @@ type DriveOptions = Driving & { readonly id: string; readonly signal: AbortSigna
 
 /** Advances one pipeline. It follows no events: the main thread names the jobs that have changed. */
 export class Drive {
-  readonly #parts: DriveDependencies;
+  readonly #dependencies: DriveDependencies;
   readonly #options: DriveOptions;
   readonly #reports: JUnitReports;
   /** The log index of the last change by the id of the job; null stands for the group. */
@@ -48,14 +48,14 @@ export class Drive {
   /** By the full name of a trigger job: why only the user's machine can start it. */
   readonly #needsUser = new Map<string, string>();
 
-  constructor(parts: DriveDependencies, options: DriveOptions) {
-    this.#parts = parts;
+  constructor(dependencies: DriveDependencies, options: DriveOptions) {
+    this.#dependencies = dependencies;
     this.#options = options;
     this.#asOf = options.index;
-    this.#reports = new JUnitReports(parts.client, {
+    this.#reports = new JUnitReports(dependencies.client, {
       signal: options.signal,
-      secretsOf: (names, since) => parts.node.jobSecrets(options.number, names, since),
-      onFailure: (job, reason) => void parts.node.warn(options.number, job, reason),
+      secretsOf: (names, since) => dependencies.node.jobSecrets(options.number, names, since),
+      onFailure: (job, reason) => void dependencies.node.warn(options.number, job, reason),
     });
   }
 
@@ -67,7 +67,7 @@ export class Drive {
   async run(): Promise<Progress> {
     const { id, signal } = this.#options;
     using _ = addAbortListener(signal, () => this.#wake.resolve());
-    const run = await retryRequest(() => StoredRun.open(this.#parts.client, id), signal);
+    const run = await retryRequest(() => StoredRun.open(this.#dependencies.client, id), signal);
     if (this.#options.observes !== undefined)
       return this.#progressOf(await observe({ run, changes: (state) => this.#nextChanges(state) }));
     const starter = await this.#starterFor(run);
@@ -82,7 +82,7 @@ export class Drive {
   }
 
   async #starterFor(run: StoredRun): Promise<JobStarter> {
-    const { node, env } = this.#parts;
+    const { node, env } = this.#dependencies;
     const { number, job, signal } = this.#options;
     const hasChildren = run.record.plan.jobs.some(({ kind }) => kind === 'trigger');
     const sources = hasChildren ? await node.childSources(number) : { secrets: new Map(), hosts: [] };
@@ -108,7 +108,7 @@ export class Drive {
   }
 
   async #nextChanges(state: PipelineState): Promise<readonly string[] | 'all'> {
-    const { node } = this.#parts;
+    const { node } = this.#dependencies;
     const { number, observes, signal } = this.#options;
     // Only now that the successors are submitted.
     if (observes === undefined) this.#reports.record(state);

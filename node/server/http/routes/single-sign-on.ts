@@ -25,10 +25,10 @@ type Pending = PendingLogin & { readonly provider: string };
 
 /** The authorization code flow for the console. The browser keeps all of its state, so any member can finish it. */
 export class SingleSignOn {
-  readonly #parts: SingleSignOnDependencies;
+  readonly #dependencies: SingleSignOnDependencies;
 
   constructor(dependencies: SingleSignOnDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /**
@@ -63,7 +63,7 @@ export class SingleSignOn {
 
   /** As for its keys, a provider can make this node call only its own host and public ones. */
   async #discover(name: string): Promise<OAuthClient> {
-    const { core, logger } = this.#parts;
+    const { core, logger } = this.#dependencies;
     const provider = await core.state.read('stale', ({ identityProviders }) => identityProviders.get(name));
     if (provider?.login === undefined) throw new Rejection('notFound', `no identity provider ${name} offers a login`);
     const { issuer, ca, login } = provider;

@@ -29,19 +29,21 @@ export interface TokenRecoveryDependencies {
 }
 
 export class TokenRecovery {
-  readonly #parts: TokenRecoveryDependencies;
+  readonly #dependencies: TokenRecoveryDependencies;
 
   constructor(dependencies: TokenRecoveryDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /** @throws Rejection `unauthenticated` without a valid, recent signature of this node */
   async recover({ principal }: Identity, { signature, ...request }: RecoveryRequest): Promise<void> {
     const { id, hash, at } = request;
-    const isNew = Math.abs(this.#parts.now() - at) < LIMITS.clockDifferenceMs;
-    if (!isNew || !(await isSignedBy(this.#parts.self, recoveryText(request), signature))) {
+    const isNew = Math.abs(this.#dependencies.now() - at) < LIMITS.clockDifferenceMs;
+    if (!isNew || !(await isSignedBy(this.#dependencies.self, recoveryText(request), signature))) {
       throw new Rejection('unauthenticated', 'this needs a signature with the key of this node: quorate token recover');
     }
-    throwIfRefused(await this.#parts.replica.propose(systemFor(principal), [{ kind: 'recoverToken', id, hash }]));
+    throwIfRefused(
+      await this.#dependencies.replica.propose(systemFor(principal), [{ kind: 'recoverToken', id, hash }]),
+    );
   }
 }

@@ -48,7 +48,7 @@ export interface CapacityViewDependencies {
 
 /** The load that each machine measures and sends by gossip. It may be lost or old: use it only to show and to rank. */
 export class CapacityView {
-  readonly #parts: CapacityViewDependencies;
+  readonly #dependencies: CapacityViewDependencies;
   readonly #session = randomBytes(9).toString('base64url');
   readonly #dataDir: string;
   readonly #heapShare = recentHeapShare();
@@ -58,12 +58,12 @@ export class CapacityView {
   #published: { readonly load: Measured; readonly at: number } | null = null;
 
   constructor(dependencies: CapacityViewDependencies, options: { readonly dataDir: string }) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#dataDir = options.dataDir;
   }
 
   start(): void {
-    this.#parts.network.onCapacity((from, bytes) => this.#receive(from, bytes));
+    this.#dependencies.network.onCapacity((from, bytes) => this.#receive(from, bytes));
     this.#timer = every(SAMPLE_MS, () => void this.#sample());
   }
 
@@ -87,9 +87,9 @@ export class CapacityView {
 
   /** The current value of this node, and the last reported ones of the others. */
   *heaps(): Generator<HeapUse, undefined> {
-    yield { node: this.#parts.self, share: this.#heapShare() };
+    yield { node: this.#dependencies.self, share: this.#heapShare() };
     for (const [node, { advert, at }] of this.#adverts) {
-      if (node === this.#parts.self || advert.heap === undefined || performance.now() - at > STALE_MS) continue;
+      if (node === this.#dependencies.self || advert.heap === undefined || performance.now() - at > STALE_MS) continue;
       yield { node, share: advert.heap };
     }
     return undefined;
@@ -113,13 +113,13 @@ export class CapacityView {
     this.#published = { load, at: now };
     this.#sequence += 1;
     const advert: Advert = { session: this.#session, sequence: this.#sequence, processors: PROCESSORS, ...load };
-    this.#adverts.set(this.#parts.self, { advert, at: now });
-    this.#parts.network.publishCapacity(encodeVersioned(advert));
+    this.#adverts.set(this.#dependencies.self, { advert, at: now });
+    this.#dependencies.network.publishCapacity(encodeVersioned(advert));
   }
 
   #receive(from: NodeId, bytes: Uint8Array): void {
     const advert = readAdvert(bytes);
-    if (advert === null || !this.#parts.isMember(from)) return;
+    if (advert === null || !this.#dependencies.isMember(from)) return;
     const known = this.#adverts.get(from)?.advert;
     if (known?.session === advert.session && known.sequence >= advert.sequence) return;
     this.#adverts.set(from, { advert, at: performance.now() });

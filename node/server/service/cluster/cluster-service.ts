@@ -35,17 +35,17 @@ const WHOLE_CLUSTER = { kind: 'cluster', objects: [], project: null };
 
 /** Describes and administers the cluster. Each change returns the description of the cluster after it. */
 export class ClusterService {
-  readonly #parts: ClusterServiceDependencies;
+  readonly #dependencies: ClusterServiceDependencies;
   /** The snapshot of one backup keeps overwritten data on the disk, so only one may run at a time. */
   #backup: 'idle' | 'streaming' = 'idle';
 
   constructor(dependencies: ClusterServiceDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /** `stale` asks no other member: what only others know is null then. */
   async view(consistency: Consistency): Promise<ClusterView> {
-    const { self, replica, network, inquiry, rootJobs, warnings } = this.#parts;
+    const { self, replica, network, inquiry, rootJobs, warnings } = this.#dependencies;
     const local = { self, replica, rootJobs, warnings: warnings.list(), connected: network.connected() };
     const times = () => ({ now: Date.now(), monotonic: performance.now() });
     if (consistency === 'stale') {
@@ -66,17 +66,17 @@ export class ClusterService {
     role: 'voter' | 'learner' | 'automatic',
     mode: ChangeMode,
   ): Promise<ClusterView> {
-    await this.#parts.members.setRole(identity, id, role, mode);
+    await this.#dependencies.members.setRole(identity, id, role, mode);
     return this.view('linearizable');
   }
 
   async remove(identity: Identity, id: NodeId, mode: ChangeMode): Promise<ClusterView> {
-    await this.#parts.members.remove(identity, id, mode);
-    return id === this.#parts.self ? withoutSelf(await this.view('stale')) : await this.view('linearizable');
+    await this.#dependencies.members.remove(identity, id, mode);
+    return id === this.#dependencies.self ? withoutSelf(await this.view('stale')) : await this.view('linearizable');
   }
 
   async transfer(identity: Identity, to: NodeId): Promise<ClusterView> {
-    const { access, members } = this.#parts;
+    const { access, members } = this.#dependencies;
     await access.record(identity.principal, {
       action: 'transferLeadership',
       kind: 'member',
@@ -89,14 +89,14 @@ export class ClusterService {
 
   /** Raises the level to that of the members' version. Older versions can no longer join. */
   async upgrade(identity: Identity): Promise<ClusterView> {
-    await this.#parts.access.record(identity.principal, { action: 'upgradeCluster', ...WHOLE_CLUSTER });
-    await this.#parts.upgrade(identity);
+    await this.#dependencies.access.record(identity.principal, { action: 'upgradeCluster', ...WHOLE_CLUSTER });
+    await this.#dependencies.upgrade(identity);
     return this.view('linearizable');
   }
 
   /** Resolves once every member refuses the old key. */
   rotateKey({ principal }: Identity): Promise<RotatedKey> {
-    return this.#parts.keys.rotate(principal);
+    return this.#dependencies.keys.rotate(principal);
   }
 
   /**
@@ -104,16 +104,16 @@ export class ClusterService {
    * @throws Fault `overloaded`, `noLeader`
    */
   async backup({ principal }: Identity): Promise<AsyncIterable<Uint8Array>> {
-    await this.#parts.access.record(principal, { action: 'makeBackup', ...WHOLE_CLUSTER });
+    await this.#dependencies.access.record(principal, { action: 'makeBackup', ...WHOLE_CLUSTER });
     if (this.#backup === 'streaming') throw new Fault('overloaded', 'another backup is in progress at this node');
-    await this.#parts.replica.barrier();
+    await this.#dependencies.replica.barrier();
     return this.#streamBackup();
   }
 
   /** What decrypts the secrets of a backup. */
   async exportKeys({ principal }: Identity): Promise<string[]> {
-    await this.#parts.access.record(principal, { action: 'exportKeys', ...WHOLE_CLUSTER });
-    return this.#parts.sealer.exportKeys();
+    await this.#dependencies.access.record(principal, { action: 'exportKeys', ...WHOLE_CLUSTER });
+    return this.#dependencies.sealer.exportKeys();
   }
 
   async *#streamBackup(): AsyncGenerator<Uint8Array, void> {
@@ -127,7 +127,7 @@ export class ClusterService {
   }
 
   async *#dumpState(): AsyncGenerator<Uint8Array, void> {
-    const { self, replica } = this.#parts;
+    const { self, replica } = this.#dependencies;
     const dump = await replica.applier.read((store) => store.dump());
     try {
       const head = {

@@ -40,11 +40,11 @@ export interface MemberServiceDependencies {
  * leader applies it, and the next one continues where it stopped. This class checks the request before and waits after.
  */
 export class MemberService {
-  readonly #parts: MemberServiceDependencies;
+  readonly #dependencies: MemberServiceDependencies;
   readonly #times: MemberServiceTimes;
 
   constructor(dependencies: MemberServiceDependencies, times: MemberServiceTimes) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#times = times;
   }
 
@@ -71,7 +71,7 @@ export class MemberService {
   /** Removes a member once its blobs are on other nodes, unless forced. @throws as `setRole` */
   async remove(identity: Identity, id: NodeId, mode: ChangeMode): Promise<void> {
     requireScope(identity);
-    const { replica, self, removed } = this.#parts;
+    const { replica, self, removed } = this.#dependencies;
     await replica.barrier();
     if (!membersOf(this.#configuration).has(id)) return this.#endRemoval(identity, id);
     await this.#requireSafe({ kind: 'remove', node: id }, mode);
@@ -82,7 +82,7 @@ export class MemberService {
   }
 
   async #requireHandedOver(id: NodeId): Promise<void> {
-    const { replica, inquiry, handOver } = this.#parts;
+    const { replica, inquiry, handOver } = this.#dependencies;
     const deadline = performance.now() + this.#times.changeMs;
     let left = await handOver(id);
     // A member is down only if the leader does not hear from it either.
@@ -101,7 +101,7 @@ export class MemberService {
   }
 
   async #leave(identity: Identity, id: NodeId, mode: ChangeMode): Promise<void> {
-    const { replica, self } = this.#parts;
+    const { replica, self } = this.#dependencies;
     await this.#setDesiredRole(identity, id, 'leave');
     if (mode === 'force') await this.#force(id, 'none');
     await this.#settled(`${id} is still a member`, () => {
@@ -118,7 +118,7 @@ export class MemberService {
   async transfer(identity: Identity, to: NodeId): Promise<void> {
     requireScope(identity);
     await this.#requireMember(to);
-    const { replica } = this.#parts;
+    const { replica } = this.#dependencies;
     if (!this.#configuration.voters.includes(to)) {
       throw new Rejection(
         'notVoter',
@@ -126,7 +126,7 @@ export class MemberService {
       );
     }
     if (replica.leader === to) return;
-    requireReady(await this.#parts.inquiry.report(), to);
+    requireReady(await this.#dependencies.inquiry.report(), to);
     await replica.transfer(to);
     await waitFor(
       () => replica.leader === to,
@@ -140,12 +140,12 @@ export class MemberService {
   }
 
   get #configuration(): Configuration {
-    return this.#parts.replica.consensus.configuration;
+    return this.#dependencies.replica.consensus.configuration;
   }
 
   async #promote(identity: Identity, id: NodeId): Promise<void> {
     if (this.#configuration.voters.includes(id)) return this.#setDesiredRole(identity, id, 'none');
-    const report = await this.#parts.inquiry.report();
+    const report = await this.#dependencies.inquiry.report();
     requireReady(report, id);
     this.#requireRoom(report);
     await this.#setDesiredRole(identity, id, 'voter');
@@ -154,7 +154,7 @@ export class MemberService {
 
   /** There is also room when a dead voter can be replaced. */
   #requireRoom(report: MemberReport): void {
-    const { replica } = this.#parts;
+    const { replica } = this.#dependencies;
     const { voters } = this.#configuration;
     const { voters: wanted } = voterPolicyOf(replica.state);
     const living = voters.filter((voter) => isAlive(report, replica.leader, voter));
@@ -168,7 +168,7 @@ export class MemberService {
   }
 
   async #requireSafe(change: MembershipChange, mode: ChangeMode): Promise<void> {
-    const { replica, inquiry } = this.#parts;
+    const { replica, inquiry } = this.#dependencies;
     if (mode === 'force') return;
     const report = await inquiry.report();
     const margin = marginAfter(this.#configuration, change, (voter) => isAlive(report, replica.leader, voter));
@@ -188,18 +188,18 @@ export class MemberService {
   }
 
   async #requireMember(id: NodeId): Promise<void> {
-    await this.#parts.replica.barrier();
+    await this.#dependencies.replica.barrier();
     if (!membersOf(this.#configuration).has(id)) throw new Rejection('notFound', `no member has the id ${id}`);
   }
 
   async #setDesiredRole(identity: Identity, node: NodeId, role: DesiredRole | 'none'): Promise<void> {
-    const { replica } = this.#parts;
+    const { replica } = this.#dependencies;
     throwIfRefused(await replica.propose(identity.principal, [{ kind: 'setDesiredRole', node, role }]));
   }
 
   /** Completes a removal that was interrupted, and deletes the record of a runner that was left. */
   async #endRemoval(identity: Identity, id: NodeId): Promise<void> {
-    const { replica } = this.#parts;
+    const { replica } = this.#dependencies;
     if (replica.state.removed.has(id)) return;
     if (!replica.state.nodes.has(id) && !replica.state.runners.has(id)) {
       throw new Rejection('notFound', `no member has the id ${id}`);
@@ -210,7 +210,7 @@ export class MemberService {
   /** The leader makes safe changes by itself, so one may already be in progress. */
   async #force(id: NodeId, role: 'learner' | 'none'): Promise<void> {
     try {
-      await this.#parts.replica.changeMembership(id, role);
+      await this.#dependencies.replica.changeMembership(id, role);
     } catch (error) {
       if (!(error instanceof Rejection) || error.code !== 'changeInProgress') throw error;
     }

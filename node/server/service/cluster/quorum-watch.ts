@@ -19,13 +19,13 @@ export interface QuorumWatchDependencies {
 
 /** Logs each warning about the quorum once when it appears; the metrics always have the current values. */
 export class QuorumWatch {
-  readonly #parts: QuorumWatchDependencies;
+  readonly #dependencies: QuorumWatchDependencies;
   readonly #seen = new Map<string, { readonly warning: WarningView; readonly times: number }>();
   readonly #reported = new Map<string, WarningView>();
   #timer: Repeating | null = null;
 
   constructor(dependencies: QuorumWatchDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     registerGauges(dependencies.registry, dependencies.members);
   }
 
@@ -39,7 +39,7 @@ export class QuorumWatch {
   }
 
   review(): void {
-    const { members, role } = this.#parts;
+    const { members, role } = this.#dependencies;
     if (role() === 'follows' || role() === 'leaves') {
       this.#seen.clear();
       this.#reported.clear();
@@ -56,7 +56,7 @@ export class QuorumWatch {
     if (times < REVIEWS_BEFORE_WARNING || this.#reported.has(key)) return;
     this.#reported.set(key, warning);
     const { code, detail, member } = warning;
-    this.#parts.logger.warn({ code, detail, member }, 'the cluster needs attention');
+    this.#dependencies.logger.warn({ code, detail, member }, 'the cluster needs attention');
   }
 
   #clearResolved(now: ReadonlyMap<string, WarningView>): void {
@@ -64,7 +64,7 @@ export class QuorumWatch {
     for (const [key, { code, member }] of this.#reported) {
       if (now.has(key)) continue;
       this.#reported.delete(key);
-      this.#parts.logger.info({ code, member }, 'a cluster warning is resolved');
+      this.#dependencies.logger.info({ code, member }, 'a cluster warning is resolved');
     }
   }
 }

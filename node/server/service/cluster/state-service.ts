@@ -12,26 +12,26 @@ export interface StateServiceDependencies {
 }
 
 export class StateService implements StateAccess {
-  readonly #parts: StateServiceDependencies;
+  readonly #dependencies: StateServiceDependencies;
 
   constructor(dependencies: StateServiceDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   async read<Value>(consistency: Consistency, view: StateView<Value>): Promise<Value> {
-    if (consistency === 'linearizable') await this.#parts.replica.barrier();
+    if (consistency === 'linearizable') await this.#dependencies.replica.barrier();
     return this.#view(view, { ok: true });
   }
 
   async propose<Value>({ principal }: Identity, command: Command, view: StateView<Value>): Promise<Value> {
-    const results = await this.#parts.replica.propose(principal, [command]);
+    const results = await this.#dependencies.replica.propose(principal, [command]);
     throwIfRefused(results);
     const [result] = results;
     return this.#view(view, result?.ok === true ? result : { ok: true });
   }
 
   #view<Value>(view: StateView<Value>, result: StateMoment['result']): Value {
-    const { replica, capacity } = this.#parts;
+    const { replica, capacity } = this.#dependencies;
     return view(replica.state, {
       index: replica.applier.applied,
       loadOf: (id) => capacity.loadOf(id),

@@ -25,10 +25,10 @@ export interface UpgradeServiceDependencies {
 
 /** Raises the level of the cluster when a user asks for it at any node. */
 export class UpgradeService {
-  readonly #parts: UpgradeServiceDependencies;
+  readonly #dependencies: UpgradeServiceDependencies;
 
   constructor(dependencies: UpgradeServiceDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /**
@@ -38,7 +38,7 @@ export class UpgradeService {
    */
   async upgrade(identity: Identity, upgrader: Pick<Upgrader, 'raise'>): Promise<void> {
     requireScope(identity);
-    const { self, replica, network } = this.#parts;
+    const { self, replica, network } = this.#dependencies;
     await replica.barrier();
     const { leader } = replica;
     if (leader === null) throw new Fault('noLeader', 'no leader is known at this node');
@@ -51,7 +51,7 @@ export class UpgradeService {
 
   /** @returns why this node cannot accept data of that level; null when it can, or does */
   async prepareHere(level: number, mode: LevelRequest): Promise<string | null> {
-    const { runnerLevel, folder } = this.#parts;
+    const { runnerLevel, folder } = this.#dependencies;
     const runner = runnerLevel();
     if (runner === 0) return 'is not connected to its runner process at the moment';
     if (runner < level) {
@@ -64,7 +64,7 @@ export class UpgradeService {
 
   /** Asks a member or this node. @returns as `prepareHere` */
   async prepare(member: NodeId, level: number, mode: LevelRequest): Promise<string | null> {
-    const { self, network } = this.#parts;
+    const { self, network } = this.#dependencies;
     if (member === self) return this.prepareHere(level, mode);
     try {
       return (await dispatch(network, member, { kind: 'prepareLevel', level, mode }, PREPARE_MS)).obstacle;

@@ -37,10 +37,10 @@ export interface ExecCommand {
 
 /** Starts processes in running jobs, at whichever node these run. */
 export class ExecService {
-  readonly #parts: ExecServiceDependencies;
+  readonly #dependencies: ExecServiceDependencies;
 
   constructor(dependencies: ExecServiceDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /**
@@ -48,7 +48,7 @@ export class ExecService {
    * @throws Rejection `notFound`, `alreadyFinal`, `wrongState`, `needsUpgrade`; later errors come from the channel
    */
   async open(identity: Identity, id: JobId, wanted: ExecCommand, signal: AbortSignal): Promise<ProcessChannel> {
-    const { self, replica, jobs, network, here, workers, access } = this.#parts;
+    const { self, replica, jobs, network, here, workers, access } = this.#dependencies;
     await replica.barrier();
     const job = await jobs.get(id);
     const { job: own } = identity.principal;
@@ -81,7 +81,7 @@ export class ExecService {
   #resumedAttempt(job: Job): Pick<LiveAttempt, 'attempt' | 'runner'> {
     if ('current' in job) return job.current;
     const last = job.past.at(-1);
-    const runner = last && this.#parts.replica.state.runners.get(last.runner);
+    const runner = last && this.#dependencies.replica.state.runners.get(last.runner);
     if (last && runner && runner.state !== 'lost' && runner.stopped === undefined) return last;
     throw new Rejection('wrongState', 'the connection to the command was lost, and its machine is gone');
   }

@@ -11,15 +11,15 @@ export interface GroupServiceDependencies {
 
 /** Waits for groups; everything else about them is answered from the state. */
 export class GroupService {
-  readonly #parts: GroupServiceDependencies;
+  readonly #dependencies: GroupServiceDependencies;
 
   constructor(dependencies: GroupServiceDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /** @throws Rejection `unknownGroup` */
   async wait(id: GroupId, timeoutMs: number, signal: AbortSignal): Promise<GroupView> {
-    const { replica, watch } = this.#parts;
+    const { replica, watch } = this.#dependencies;
     await replica.barrier();
     const over = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
     const finished = await watch.until(id, over, () => {

@@ -43,10 +43,10 @@ export interface ScheduleServiceDependencies {
 const NEXT_TIMES = 5;
 
 export class ScheduleService {
-  readonly #parts: ScheduleServiceDependencies;
+  readonly #dependencies: ScheduleServiceDependencies;
 
   constructor(dependencies: ScheduleServiceDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /** `existed`: there is an equal one. @throws Rejection `conflict` for a different one of this name */
@@ -55,7 +55,7 @@ export class ScheduleService {
     name: string,
     settings: ScheduleSettings,
   ): Promise<{ readonly schedule: ScheduleView; readonly existed: boolean }> {
-    const { lines, room, now } = this.#parts;
+    const { lines, room, now } = this.#dependencies;
     room.expectRoom();
     lines.expectToFire(settings.cron, settings.timeZone, now());
     const spec = withDefaultProject(identity, settings.spec);
@@ -70,7 +70,7 @@ export class ScheduleService {
 
   /** Sorted by name, then by project. */
   async list({ limit, cursor, project, sees }: ScheduleQuery, consistency: Consistency): Promise<Page<ScheduleView>> {
-    const { replica } = this.#parts;
+    const { replica } = this.#dependencies;
     if (consistency === 'linearizable') await replica.barrier();
     const rest = [...replica.state.schedules.values()]
       .map(nameOfSchedule)
@@ -87,7 +87,7 @@ export class ScheduleService {
 
   /** Omitted settings keep their values. */
   async set(identity: Identity, name: FullName, change: Partial<ScheduleSettings>): Promise<ScheduleView> {
-    const { lines, now } = this.#parts;
+    const { lines, now } = this.#dependencies;
     if (change.cron !== undefined || change.timeZone !== undefined) {
       const { cron, timeZone } = { ...this.#find(name), ...change };
       lines.expectToFire(cron, timeZone, now());
@@ -102,7 +102,7 @@ export class ScheduleService {
 
   /** Fires it at once. @throws Rejection `schedulePaused`, `scheduleBusy`, or why its job was refused */
   async trigger(identity: Identity, name: FullName, idempotency: Idempotency | null): Promise<FiringView> {
-    this.#parts.room.expectRoom();
+    this.#dependencies.room.expectRoom();
     const id = newId() as JobId;
     const result = await this.#propose(identity, {
       kind: 'triggerSchedule',
@@ -111,7 +111,7 @@ export class ScheduleService {
       idempotency,
     });
     const { job = id } = result.ok ? result : {};
-    const { state } = this.#parts.replica;
+    const { state } = this.#dependencies.replica;
     const schedule = state.schedules.find(name);
     const firing = schedule?.firings.findLast((one) => 'job' in one && one.job === job);
     if (firing !== undefined) return toFiringView(firing);
@@ -121,17 +121,17 @@ export class ScheduleService {
   }
 
   async #propose(identity: Identity, command: Command): Promise<CommandResult> {
-    const results = await this.#parts.replica.propose(identity.principal, [command]);
+    const results = await this.#dependencies.replica.propose(identity.principal, [command]);
     throwIfRefused(results);
     return results[0] ?? { ok: true };
   }
 
   #inCommand(name: FullName): NameAtLevel {
-    return nameAtLevel(this.#parts.replica.state, name);
+    return nameAtLevel(this.#dependencies.replica.state, name);
   }
 
   #view(schedule: Schedule, times: number): ScheduleView {
-    const unfinished = countUnfinished(this.#parts.replica.state, schedule);
+    const unfinished = countUnfinished(this.#dependencies.replica.state, schedule);
     return toScheduleView(schedule, this.#nextTimes(schedule, times), unfinished);
   }
 
@@ -141,7 +141,7 @@ export class ScheduleService {
     const times = timing.state === 'planned' ? [timing.at] : [];
     if (times.length >= count) return times;
     try {
-      const line = this.#parts.lines.read(cron, timeZone);
+      const line = this.#dependencies.lines.read(cron, timeZone);
       let next = line.next(timing.state === 'planned' ? timing.at : timing.after);
       for (; next !== null && times.length < count; next = line.next(next)) times.push(next);
     } catch (error) {
@@ -152,7 +152,7 @@ export class ScheduleService {
   }
 
   #find(name: FullName): Schedule {
-    const schedule = this.#parts.replica.state.schedules.find(name);
+    const schedule = this.#dependencies.replica.state.schedules.find(name);
     if (schedule === undefined) throw new Rejection('unknownSchedule', `there is no schedule ${name.name}`);
     return schedule;
   }

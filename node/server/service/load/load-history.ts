@@ -40,7 +40,7 @@ interface OpenMinute {
 
 /** The load of the last day, as this node has seen it. */
 export class LoadHistory {
-  readonly #parts: LoadHistoryDependencies;
+  readonly #dependencies: LoadHistoryDependencies;
   #minutes: LoadMinute[] = [];
   #open: OpenMinute | null = null;
   /** Jobs that ended earlier are applied late, after a restart or a partition, and belong to a gap. */
@@ -49,13 +49,13 @@ export class LoadHistory {
   #timer: NodeJS.Timeout | undefined;
 
   constructor(dependencies: LoadHistoryDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     this.#countsFrom = dependencies.now();
   }
 
   start(): void {
     this.#onDisk(async () => {
-      const stored = await this.#parts.files.read(this.#parts.now());
+      const stored = await this.#dependencies.files.read(this.#dependencies.now());
       this.#minutes = [...stored, ...this.#minutes];
     });
     this.#timer = setInterval(() => this.sample(), SAMPLE_MS).unref();
@@ -77,11 +77,11 @@ export class LoadHistory {
   }
 
   sample(): void {
-    const { state, leader } = this.#parts.replica;
+    const { state, leader } = this.#dependencies.replica;
     const minute = this.#current();
     // Without a leader, the state of this node may be out of date.
     if (leader === null) {
-      this.#countsFrom = this.#parts.now();
+      this.#countsFrom = this.#dependencies.now();
       return;
     }
     minute.samples += 1;
@@ -99,7 +99,7 @@ export class LoadHistory {
     }
     await this.#disk;
     if (this.#current().samples === 0) this.sample();
-    const { replica, now } = this.#parts;
+    const { replica, now } = this.#dependencies;
     const visible = replica.state.pools
       .values()
       .filter((one) => (pool ?? one.name) === one.name && seesPool(rights, one));
@@ -108,7 +108,7 @@ export class LoadHistory {
   }
 
   #current(): OpenMinute {
-    const at = Math.floor(this.#parts.now() / MINUTE_MS) * MINUTE_MS;
+    const at = Math.floor(this.#dependencies.now() / MINUTE_MS) * MINUTE_MS;
     if (this.#open?.at !== at) this.#close();
     return (this.#open ??= { at, samples: 0, cpuMilliTotal: 0, projects: new Map(), pools: new Map() });
   }
@@ -119,12 +119,15 @@ export class LoadHistory {
     if (open === null || open.samples === 0) return;
     const minute = toMinute(open);
     this.#minutes = [...this.#minutes.filter(({ at }) => at > minute.at - DAY_MS), minute].slice(-MINUTES_KEPT);
-    this.#onDisk(() => this.#parts.files.append(minute));
+    this.#onDisk(() => this.#dependencies.files.append(minute));
   }
 
   #onDisk(work: () => Promise<void>): void {
     this.#disk = this.#disk.then(work).catch((error: unknown) => {
-      this.#parts.logger.warn({ err: error }, 'the files of the load history cannot be used; a restart leaves a gap');
+      this.#dependencies.logger.warn(
+        { err: error },
+        'the files of the load history cannot be used; a restart leaves a gap',
+      );
     });
   }
 }

@@ -32,7 +32,7 @@ export interface DialerDependencies<Opened> {
  * led that to a dead member. Those that lose are not cancelled: at a slow member, a later one replaces the winner.
  */
 export class Dialer<Opened extends Pick<Connection, 'signal' | 'close'>> {
-  readonly #parts: DialerDependencies<Opened>;
+  readonly #dependencies: DialerDependencies<Opened>;
   readonly #backoff = new Backoff(Math.random, RECONNECT);
   readonly #unused = new Map<Opened, MemberAddress>();
   #opened = Promise.withResolvers<void>();
@@ -42,7 +42,7 @@ export class Dialer<Opened extends Pick<Connection, 'signal' | 'close'>> {
   #attemptAt = 0;
 
   constructor(dependencies: DialerDependencies<Opened>) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
     dependencies.signal.addEventListener('abort', () => this.#unused.keys().forEach((one) => this.#discard(one)));
   }
 
@@ -60,7 +60,7 @@ export class Dialer<Opened extends Pick<Connection, 'signal' | 'close'>> {
 
   /** Returns the next connection that opens, and makes its address the current one. Null: the signal has aborted. */
   async next(): Promise<Opened | null> {
-    const { addresses, signal } = this.#parts;
+    const { addresses, signal } = this.#dependencies;
     while (!signal.aborted) {
       for (const [connection, address] of this.#unused) {
         this.#unused.delete(connection);
@@ -76,7 +76,7 @@ export class Dialer<Opened extends Pick<Connection, 'signal' | 'close'>> {
   }
 
   async #attempt(): Promise<void> {
-    const { addresses, open, failed, signal } = this.#parts;
+    const { addresses, open, failed, signal } = this.#dependencies;
     const isQuick = ++this.#attempts < QUICK.attempts;
     this.#attemptAt =
       performance.now() + (isQuick ? withJitter(QUICK.everyMs, Math.random) : this.#backoff.nextDelayMs());

@@ -48,7 +48,7 @@ function fireOne(world: World, schedule: Schedule, m: number): Command[] {
       {
         ...planSchedule(schedule, m % 9 === 0 ? null : timing.after + 1 + (m % 20_000)),
         ...nameIn(world, schedule),
-      } as Command,
+      },
     ];
   }
   if (timing.state !== 'planned') return [];

@@ -32,15 +32,15 @@ const PRODUCED_NOTHING = 15_000;
  * exist.
  */
 export class ResultCache {
-  readonly #parts: ResultCacheDependencies;
+  readonly #dependencies: ResultCacheDependencies;
 
   constructor(dependencies: ResultCacheDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /** Null when there is no result or a blob of it is missing. The blobs of a returned result are kept for a while. */
   async get(instance: string, action: Digest, lookUp: LookUp = 'first'): Promise<ActionResult | null> {
-    const bytes = await (await this.#parts.results()).get(resultKey(instance, action), lookUp);
+    const bytes = await (await this.#dependencies.results()).get(resultKey(instance, action), lookUp);
     if (bytes === null) return null;
     const { $unknown: added, ...result } = fromBinary(ActionResultSchema, bytes);
     if (!hasOutputs(result) && added?.some(({ no }) => no === PRODUCED_NOTHING) !== true) return null;
@@ -62,11 +62,11 @@ export class ResultCache {
       const limit = { name: 'resultBytes', value: resultBytes };
       throw new Rejection('tooLarge', `the result of an action may have at most ${resultBytes} bytes`, { limit });
     }
-    await (await this.#parts.results()).put(resultKey(instance, action), bytes);
+    await (await this.#dependencies.results()).put(resultKey(instance, action), bytes);
   }
 
   async #isWhole(result: ActionResult, action: Digest): Promise<boolean> {
-    const { store } = this.#parts;
+    const { store } = this.#dependencies;
     const digests = (messages: readonly (DigestMessage | undefined)[]): readonly Digest[] =>
       messages.flatMap((message) => (message === undefined ? [] : [readDigest(message, action.function, 'digest')]));
     const { outputFiles, outputDirectories, stdoutDigest, stderrDigest } = result;

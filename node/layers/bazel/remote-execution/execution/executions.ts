@@ -50,25 +50,25 @@ const METADATA_HEADER = 'build.bazel.remote.execution.v2.requestmetadata-bin';
 
 /** Runs actions as jobs. Concurrent requests for the same action share one job, which is followed until it is final. */
 export class Executions {
-  readonly #parts: ExecutionsDependencies;
+  readonly #dependencies: ExecutionsDependencies;
   /** Responses of final jobs that are being built, shared by all clients that wait on this node. */
   readonly #responses = new SharedTasks<ExecuteResponse>();
 
   constructor(dependencies: ExecutionsDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   async *execute(request: ExecuteRequest, call: Call): Operations {
     const { instanceName, skipCacheLookup } = request;
     const digest = readDigest(request.actionDigest, readDigestFunction(request.digestFunction), 'action_digest');
-    const known = skipCacheLookup ? null : await this.#parts.cache.get(instanceName, digest, 'again');
+    const known = skipCacheLookup ? null : await this.#dependencies.cache.get(instanceName, digest, 'again');
     if (known !== null) {
-      const result = await withContents(this.#parts.store, known, { ...request, by: digest.function });
+      const result = await withContents(this.#dependencies.store, known, { ...request, by: digest.function });
       return yield endedOperation(digest, cachedResponse(result));
     }
     let action: KnownAction;
     try {
-      action = await readAction(this.#parts.store, digest);
+      action = await readAction(this.#dependencies.store, digest);
     } catch (error) {
       if (!(error instanceof MissingInputs)) throw error;
       return yield endedOperation(digest, failedResponse(error));
@@ -79,15 +79,15 @@ export class Executions {
 
   /** Follows an existing operation, whichever node it was started on. @throws Rejection `notFound` */
   async *wait(id: JobId, call: Call): Operations {
-    const job = await this.#parts.core.job(id);
+    const job = await this.#dependencies.core.job(id);
     const digest = actionOfJob(job);
-    if (!isFinalView(job)) await this.#parts.holds.take(call.identity, id).catch(() => {});
+    if (!isFinalView(job)) await this.#dependencies.holds.take(call.identity, id).catch(() => {});
     yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null }, call);
   }
 
   /** The current state of an operation. @throws Rejection `notFound` */
   async get(id: JobId): Promise<MessageInitShape<typeof OperationSchema>> {
-    const { core } = this.#parts;
+    const { core } = this.#dependencies;
     const job = await core.job(id);
     // A final job never changes.
     const followed = isFinalView(job) ? await core.changedJob(id, null, new AbortController().signal) : null;
@@ -101,17 +101,17 @@ export class Executions {
   ): Promise<SharedJob> {
     const actionRequest = {
       ...action,
-      args: await resolveArguments(this.#parts.store, action.command, action.inputRoot),
+      args: await resolveArguments(this.#dependencies.store, action.command, action.inputRoot),
       actionDigest: action.digest,
       instance: request.instanceName,
       priority: request.executionPolicy?.priority ?? 0,
       metadata: readRequestMetadata(metadata.get(METADATA_HEADER)[0]),
     };
-    const spec = specOfAction(actionRequest, this.#parts);
+    const spec = specOfAction(actionRequest, this.#dependencies);
     // Actions that must not be cached, or whose cached result must not be used, do not share a job.
     const isUnshared = action.action.doNotCache || request.skipCacheLookup;
     const key = isUnshared ? randomUUID() : resultKey(request.instanceName, action.digest);
-    return await this.#parts.core.share(identity, spec, key, signal);
+    return await this.#dependencies.core.share(identity, spec, key, signal);
   }
 
   async *#follow({ id, job: first, digest, action }: Followed, { identity, signal }: Call): Operations {
@@ -119,7 +119,7 @@ export class Executions {
     let reported: Stage | null = null;
     try {
       for (let next = first; ; next = null) {
-        const job: FollowedJob = next ?? (await this.#parts.core.changedJob(id, state, signal));
+        const job: FollowedJob = next ?? (await this.#dependencies.core.changedJob(id, state, signal));
         ({ state } = job);
         if (isFinalView(job)) {
           const response = await this.#respond(job, action);
@@ -135,7 +135,7 @@ export class Executions {
         yield operationOfJob(job, digest, null);
       }
     } finally {
-      if (state === null || !isFinalState(state)) this.#parts.holds.leave(identity, id);
+      if (state === null || !isFinalState(state)) this.#dependencies.holds.leave(identity, id);
     }
   }
 
@@ -144,10 +144,10 @@ export class Executions {
   }
 
   async #makeResponse(job: FollowedJob, known: KnownAction | null): Promise<ExecuteResponse> {
-    const { store, cache, logger } = this.#parts;
+    const { store, cache, logger } = this.#dependencies;
     try {
       const action = known ?? (await readAction(store, actionOfJob(job)));
-      const response = await buildResponse(this.#parts, action, job);
+      const response = await buildResponse(this.#dependencies, action, job);
       const { result, message } = response;
       // A success comes with a message only when its output was truncated.
       const isComplete = job.state === 'succeeded' && message === '';

@@ -15,12 +15,12 @@ export interface HoldsDependencies {
  * delay, because clients reconnect. An action that has no holds left in the whole cluster is cancelled.
  */
 export class Holds {
-  readonly #parts: HoldsDependencies;
+  readonly #dependencies: HoldsDependencies;
   /** Timers for the holds of disconnected clients. */
   readonly #left = new Map<JobId, NodeJS.Timeout[]>();
 
   constructor(dependencies: HoldsDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   /**
@@ -31,7 +31,7 @@ export class Holds {
     const timers = this.#left.get(id);
     const timer = timers?.pop();
     if (timers?.length === 0) this.#left.delete(id);
-    if (timer === undefined) await this.#parts.core.addWaiter(identity, id);
+    if (timer === undefined) await this.#dependencies.core.addWaiter(identity, id);
     else clearTimeout(timer);
   }
 
@@ -41,13 +41,13 @@ export class Holds {
     const timer = setTimeout(() => {
       timers.splice(timers.indexOf(timer), 1);
       if (timers.length === 0) this.#left.delete(id);
-      this.#parts.core.removeWaiter(identity, id).catch((err: unknown) => {
-        this.#parts.logger.info(
+      this.#dependencies.core.removeWaiter(identity, id).catch((err: unknown) => {
+        this.#dependencies.logger.info(
           { err, job: id },
           'the hold of a disconnected client on an action could not be released',
         );
       });
-    }, this.#parts.graceMs);
+    }, this.#dependencies.graceMs);
     timers.push(timer);
     this.#left.set(id, timers);
   }
