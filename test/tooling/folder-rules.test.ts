@@ -1,19 +1,20 @@
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { folderCycles, forbiddenImports } from './folder-rules.ts';
+import { findCycles, folderCycles, forbiddenImports } from './folder-rules.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const RELATIVE_IMPORT = /(?:from|import|import\(|new URL\()\s*'(\.[^']*\.[jt]sx?)'/g;
+const STATIC_IMPORT = /from '(\.[^']*\.[jt]sx?)'/g;
 
 const sources = globSync('{raft,src,node,console}/**/*.{ts,tsx}', { cwd: ROOT }).filter(
   (file) => !file.includes('/gen/'),
 );
 const imports = new Map(sources.map((file) => [file, importsOf(file)]));
 
-function importsOf(file: string): string[] {
+function importsOf(file: string, pattern = RELATIVE_IMPORT): string[] {
   const text = readFileSync(join(ROOT, file), 'utf8');
-  return [...text.matchAll(RELATIVE_IMPORT)].map(([, target]) => join(dirname(file), target!));
+  return [...text.matchAll(pattern)].map(([, target]) => join(dirname(file), target!));
 }
 
 describe('the project', () => {
@@ -26,6 +27,10 @@ describe('the project', () => {
 
   it('has only allowed imports', () => expect(forbiddenImports(imports)).toEqual([]));
   it('has no folders that import each other', () => expect(folderCycles(imports)).toEqual([]));
+
+  it('has no files that import each other, not even for types', () => {
+    expect(findCycles(new Map(sources.map((file) => [file, importsOf(file, STATIC_IMPORT)])))).toEqual([]);
+  });
 });
 
 describe('the rules', () => {

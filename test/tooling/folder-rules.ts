@@ -78,15 +78,19 @@ export function folderCycles(imports: Imports): string[] {
       edges.set(from, (edges.get(from) ?? new Set<string>()).add(branchOf(target, file)));
     }
   }
+  return findCycles(edges);
+}
+
+export function findCycles(edges: ReadonlyMap<string, Iterable<string>>): string[] {
   const cycles: string[] = [];
   const finished = new Set<string>();
-  const visit = (folder: string, path: readonly string[]): void => {
-    if (path.includes(folder)) return void cycles.push([...path.slice(path.indexOf(folder)), folder].join(' → '));
-    if (finished.has(folder)) return;
-    for (const next of edges.get(folder) ?? []) visit(next, [...path, folder]);
-    finished.add(folder);
+  const visit = (name: string, path: readonly string[]): void => {
+    if (path.includes(name)) return void cycles.push([...path.slice(path.indexOf(name)), name].join(' → '));
+    if (finished.has(name)) return;
+    for (const next of edges.get(name) ?? []) visit(next, [...path, name]);
+    finished.add(name);
   };
-  for (const folder of edges.keys()) visit(folder, []);
+  for (const name of edges.keys()) visit(name, []);
   return cycles;
 }
 
