@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { quote } from '../../src/base/quote.ts';
+import { quote } from '../../src/base/text.ts';
 
 /** A longer command scrolls, so that it does not push the buttons of a dialog out of sight. */
 const LONG_LENGTH = 400;

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { hostname } from 'node:os';
 import { assert, Rejection } from '../../src/base/errors.ts';
-import { shorten } from '../../src/base/shorten.ts';
+import { shorten } from '../../src/base/text.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { PipelineRequest } from '../../src/client/resources/pipelines-client.ts';
 import { FOLDERS } from '../../src/gitlab/job/ci-job.ts';

@@ -1,4 +1,4 @@
-import { quote } from '../../src/base/quote.ts';
+import { quote } from '../../src/base/text.ts';
 import { formatSources, SOURCES_VARIABLE, type VariableSources } from '../../src/pools/job-variables.ts';
 import type { MachineRequest } from './driver.ts';
 

@@ -2,7 +2,7 @@ import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { JobView } from '../../src/api/views/views.ts';
 import { errorMessage } from '../../src/base/errors.ts';
-import { shorten } from '../../src/base/shorten.ts';
+import { shorten } from '../../src/base/text.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { isClientError } from '../../src/client/http/client-error.ts';
 import { Scheduler, type SchedulerOptions } from '../../src/testing/scheduler.ts';

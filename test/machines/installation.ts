@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { JobView } from '../../src/api/views/job-view.ts';
-import { quote } from '../../src/base/quote.ts';
+import { quote } from '../../src/base/text.ts';
 import type { VirtualMachine } from './virtual-machine.ts';
 
 const URL = 'http://127.0.0.1:8750';

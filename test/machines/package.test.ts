@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { FIND_SCOPE } from '../../node/pools/worker-script.ts';
 import type { JobView } from '../../src/api/views/job-view.ts';
-import { quote } from '../../src/base/quote.ts';
+import { quote } from '../../src/base/text.ts';
 import { LOOPBACK_PROBE } from '../node/runner/isolation/network/loopback-probe.ts';
 import releases from '../releases/releases.json' with { type: 'json' };
 import { makeTempFolder } from '../support/temp-folder.ts';

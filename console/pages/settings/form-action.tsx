@@ -1,6 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 import { Action, type ActionProps, Field, type Values } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
 import { flagsOf, type Given, type Setting } from './setting.ts';

@@ -4,7 +4,7 @@ import { retry } from '../../../src/async/retry.ts';
 import type { S3Address } from '../../../src/backups/s3-address.ts';
 import { backoffMs, type BackoffLimits, withJitter } from '../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { shorten } from '../../../src/base/shorten.ts';
+import { shorten } from '../../../src/base/text.ts';
 import { awsHost, readXmlRoot, textAt, type XmlElement } from '../../platform/http/aws-protocol.ts';
 import type { HttpAnswer } from '../../platform/http/http-answer.ts';
 import { HttpClient } from '../../platform/http/http-client.ts';

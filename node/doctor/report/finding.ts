@@ -1,5 +1,5 @@
 import { errorMessage } from '../../../src/base/errors.ts';
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 
 /** docs/operations/troubleshooting.md describes each. */
 export type CheckName =

@@ -10,7 +10,7 @@ import * as yauzl from 'yauzl';
 import * as yazl from 'yazl';
 import { errorCode, Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { shorten } from '../../../src/base/shorten.ts';
+import { shorten } from '../../../src/base/text.ts';
 import { checkTarget } from '../../../src/content/cas/directory.ts';
 import { checkPath } from '../../../src/content/cas/tree.ts';
 import { namesOfPath } from '../../../src/jobs/caches.ts';

@@ -1,4 +1,4 @@
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
 import { FIND_SCOPE, workerScript } from '../worker-script.ts';

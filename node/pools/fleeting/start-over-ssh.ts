@@ -1,6 +1,6 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
 import { hideSecrets } from '../engine-output.ts';
 import type { FleetingEngine } from '../engines.ts';

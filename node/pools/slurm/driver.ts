@@ -1,7 +1,7 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path';
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 import { parseDuration } from '../../../src/base/units.ts';
 import type { SlurmOptions } from '../../../src/pools/driver-settings.ts';
 import type { PoolSettings } from '../../../src/pools/pool.ts';

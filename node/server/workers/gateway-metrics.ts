@@ -3,7 +3,7 @@ import { Counter, type Registry } from 'prom-client';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { shorten } from '../../../src/base/shorten.ts';
+import { shorten } from '../../../src/base/text.ts';
 import { RateLimiter } from '../../platform/rate-limiter.ts';
 import { collectedMetrics } from '../observability/collected-metrics.ts';
 

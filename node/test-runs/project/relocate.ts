@@ -1,4 +1,4 @@
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 import { longestFirst } from './places.ts';
 import { OUTSIDE, PROJECT, type ProjectFiles } from './project-files.ts';
 

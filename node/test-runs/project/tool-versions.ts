@@ -1,4 +1,4 @@
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 import { runTool } from '../../platform/run-tool.ts';
 import { uses } from './languages.ts';
 import { copyOf } from './places.ts';

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { TestCaseView, TestRunView } from '../../../src/api/views/test-run-view.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { shorten } from '../../../src/base/shorten.ts';
+import { shorten } from '../../../src/base/text.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { CallOptions } from '../../../src/client/http/calls.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';

@@ -1,5 +1,5 @@
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 import type { Step } from '../frameworks/common/framework.ts';
 import { OUTSIDE, PROJECT, type ProjectFiles } from '../project/project-files.ts';
 import { ORIGIN } from '../project/relocate.ts';

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 import { PROJECT } from '../project/project-files.ts';
 
 /** Lists the files of a worker's project with programs that every system has, and compares such listings. */

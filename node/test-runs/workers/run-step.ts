@@ -3,7 +3,7 @@ import { addAbortListener } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import { errorCode } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 import { formatDuration } from '../../client/format.ts';
 import { exitCodeOfSignal } from '../../client/job-exit.ts';
 import type { Step } from '../frameworks/common/framework.ts';

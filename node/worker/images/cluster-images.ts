@@ -2,7 +2,7 @@ import { mkdtempDisposable } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { shorten } from '../../../src/base/shorten.ts';
+import { shorten } from '../../../src/base/text.ts';
 import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { clusterImage, mirroredImage, type MirroredReference } from '../../../src/content/images/image-name.ts';
 import {

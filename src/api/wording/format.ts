@@ -1,4 +1,4 @@
-import { quote } from '../../base/quote.ts';
+import { quote } from '../../base/text.ts';
 
 const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const;
 

@@ -1,6 +1,6 @@
 import { isObject } from '../../base/checks.ts';
 import { errorMessage } from '../../base/errors.ts';
-import { quote } from '../../base/quote.ts';
+import { quote } from '../../base/text.ts';
 import type { JobSpec } from '../fields/job-spec.ts';
 import { formatCommand } from './format.ts';
 

@@ -7,7 +7,7 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
 import { assert } from '../../../src/base/errors.ts';
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 import { freeAddress } from '../../support/free-address.ts';
 import { type Ec2Answer, FaultyEc2 } from '../../support/pools/faulty-ec2.ts';
 import { waitUntil } from '../../support/wait-until.ts';

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 import { programFolder } from '../../node/pools/program-context.ts';
 import { TestCluster } from '../../support/nodes/cluster.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';

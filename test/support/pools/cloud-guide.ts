@@ -9,7 +9,7 @@ import { createServer } from 'node:tls';
 import { promisify } from 'node:util';
 import { onTestFinished } from 'vitest';
 import { assert } from '../../../src/base/errors.ts';
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 import { makeCertificate } from '../certificate.ts';
 import { TestCluster } from '../nodes/cluster.ts';
 import { QUORATE } from '../nodes/program.ts';

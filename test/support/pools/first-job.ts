@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
-import { quote } from '../../../src/base/quote.ts';
+import { quote } from '../../../src/base/text.ts';
 import { programFolder } from '../../node/pools/program-context.ts';
 import { QUORATE } from '../nodes/program.ts';
 import { fencedBlocks } from '../shell-blocks.ts';

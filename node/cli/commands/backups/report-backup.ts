@@ -1,6 +1,6 @@
 import { BACKUP_ERROR_LENGTH, type BackupAttempt } from '../../../../src/backups/backups.ts';
 import { errorMessage } from '../../../../src/base/errors.ts';
-import { shorten } from '../../../../src/base/shorten.ts';
+import { shorten } from '../../../../src/base/text.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { plain } from '../../terminal/plain-text.ts';

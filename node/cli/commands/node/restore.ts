@@ -1,5 +1,5 @@
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import { CACHE_SPACE, IMAGE_SPACE } from '../../../../src/content/content-name.ts';
 import type { Backup } from '../../../backups/format/manifest.ts';
 import { clustersOf, findBackups } from '../../../backups/format/repository.ts';

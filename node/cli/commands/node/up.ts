@@ -1,7 +1,7 @@
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import type { NodeConfig } from '../../../server/config/config.ts';
 import { defaultDataDir } from '../../../server/config/default-data-dir.ts';
 import type { RunningNode } from '../../../server/node.ts';

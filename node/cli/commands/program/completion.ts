@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { unreachable } from '../../../../src/base/errors.ts';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { EXIT } from '../../terminal/result.ts';
 import type { COMPLETION } from './program-commands.ts';

@@ -1,5 +1,5 @@
 import { fromBinary } from '@bufbuild/protobuf';
-import { shorten } from '../../../../src/base/shorten.ts';
+import { shorten } from '../../../../src/base/text.ts';
 import type { InvocationFacts } from '../../../../src/invocations/invocation.ts';
 import {
   type BuildEvent,

@@ -1,7 +1,7 @@
 import { checkInput, compiledWhenBusy } from '../../../../src/base/check-input.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { shorten } from '../../../../src/base/shorten.ts';
+import { shorten } from '../../../../src/base/text.ts';
 import { type Digest, formatName, isEmptyBlob } from '../../../../src/content/cas/digest.ts';
 import { largeSpecSchema } from '../../../../src/jobs/check-spec.ts';
 import { expectIsolationFits } from '../../../../src/jobs/isolation.ts';

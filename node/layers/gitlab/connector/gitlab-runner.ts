@@ -8,7 +8,7 @@ import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
-import { shorten } from '../../../../src/base/shorten.ts';
+import { shorten } from '../../../../src/base/text.ts';
 import {
   type GitlabConnection,
   gitlabJobKey,

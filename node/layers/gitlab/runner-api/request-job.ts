@@ -6,7 +6,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { levelHas } from '../../../../src/base/features.ts';
 import { shortText } from '../../../../src/base/fields.ts';
 import type { Incarnation, NodeId, TokenId } from '../../../../src/base/ids.ts';
-import { shorten } from '../../../../src/base/shorten.ts';
+import { shorten } from '../../../../src/base/text.ts';
 import { isolationLabel, OFFERED } from '../../../../src/jobs/isolation.ts';
 import type { LiveJob } from '../../../../src/jobs/job.ts';
 import { EXECUTOR_LABEL } from '../../../../src/matching/hosted-runner.ts';

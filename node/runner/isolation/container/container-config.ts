@@ -1,4 +1,4 @@
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import type { ContainerImage } from '../../protocol/ports.ts';
 import type { ContainerUser } from '../users/container-user.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';

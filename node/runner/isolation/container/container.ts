@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { AssertionError, Rejection } from '../../../../src/base/errors.ts';
-import { shorten } from '../../../../src/base/shorten.ts';
+import { shorten } from '../../../../src/base/text.ts';
 import { demandFromSpec } from '../../../../src/jobs/demand.ts';
 import type { AttemptEnd } from '../../../../src/jobs/job.ts';
 import {

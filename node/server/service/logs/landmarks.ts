@@ -1,5 +1,5 @@
 import type { LogSection } from '../../../../src/api/views/log-view.ts';
-import { shorten } from '../../../../src/base/shorten.ts';
+import { shorten } from '../../../../src/base/text.ts';
 import { plainText, SECTION_MARKER, withoutEscapes } from './line-text.ts';
 
 /** Later sections are plain lines. */

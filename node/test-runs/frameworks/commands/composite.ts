@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import type { Framework, Step, StepResult } from '../common/framework.ts';
 import { type Piece, scriptIn } from './piece.ts';

@@ -1,5 +1,5 @@
 import { join, relative, resolve } from 'node:path';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import type { Framework } from '../common/framework.ts';
 import { NotDivided, type Word } from './shell-chain.ts';
 

@@ -1,4 +1,4 @@
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 
 /** A command cannot be divided safely. The message completes the sentence "It runs as one test, because …". */
 export class NotDivided extends Error {

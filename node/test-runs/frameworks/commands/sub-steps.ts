@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import type { BatchResults } from '../../../../src/testing/test.ts';
 import type { Step, StepResult } from '../common/framework.ts';
 import { readExitCode } from '../common/step-files.ts';

@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 
 /** Programs that start the program named in their arguments. */
 const LAUNCHER =

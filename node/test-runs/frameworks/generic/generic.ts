@@ -2,7 +2,7 @@ import { open, readFile } from 'node:fs/promises';
 import { basename, join, normalize } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { readJunit } from '../../results/read-junit.ts';

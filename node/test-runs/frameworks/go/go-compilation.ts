@@ -1,4 +1,4 @@
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Compilation } from '../common/compiled-once.ts';
 import { shellWords } from '../common/invocation.ts';

@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import { claimedInTurn, compileStep, timed, withCompiled, withTimeOfProgram } from '../common/compiled-once.ts';
 import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';

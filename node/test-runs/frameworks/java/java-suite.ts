@@ -1,4 +1,4 @@
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import type { CaseResult, Test } from '../../../../src/testing/test.ts';
 import type { Framework, Step, StepResult } from '../common/framework.ts';
 import { readStepLines, listedLines } from '../common/step-files.ts';

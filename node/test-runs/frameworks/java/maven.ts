@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src/testing/test.ts';
 import { hasFailure } from '../../../../src/testing/verdicts.ts';
 import { UsageError } from '../../../client/usage-error.ts';

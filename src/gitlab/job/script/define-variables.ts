@@ -1,5 +1,5 @@
 import { Rejection } from '../../../base/errors.ts';
-import { quote } from '../../../base/quote.ts';
+import { quote } from '../../../base/text.ts';
 import { quoted } from '../../../base/units.ts';
 import { variablesOfScript } from '../runner-variables.ts';
 import { placeOf, UNMASKED_LINE } from '../stored-values.ts';

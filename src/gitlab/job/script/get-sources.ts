@@ -1,4 +1,4 @@
-import { quote } from '../../../base/quote.ts';
+import { quote } from '../../../base/text.ts';
 import { CA_FILE, type CiJob, FOLDERS, PASSWORD_FILE, type Repository } from '../ci-job.ts';
 import type { Settings, SubmoduleSettings } from '../settings.ts';
 import type { Variables } from '../variables.ts';

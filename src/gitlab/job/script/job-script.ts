@@ -1,4 +1,4 @@
-import { quote } from '../../../base/quote.ts';
+import { quote } from '../../../base/text.ts';
 import type { PlannedCache } from '../caches.ts';
 import { type CiJob, FOLDERS, type KeptFiles, SCRIPT_TIMED_OUT } from '../ci-job.ts';
 import type { Settings } from '../settings.ts';

@@ -1,4 +1,4 @@
-import { quote } from '../../../base/quote.ts';
+import { quote } from '../../../base/text.ts';
 import type { Settings } from '../settings.ts';
 
 /** How gitlab-runner uses a shell. */

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { fleetingEngine } from '../../../../node/pools/engines.ts';
 import { openDriver } from '../../../../node/pools/fleeting/driver.ts';
 import { startPluginProcess } from '../../../../node/pools/fleeting/plugin-process.ts';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import { fleetingOptions } from '../../../../src/pools/driver-settings.ts';
 import { isAlive } from '../../../support/processes.ts';
 import { waitUntil } from '../../../support/wait-until.ts';

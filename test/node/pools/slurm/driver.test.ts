@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import type { Driver } from '../../../../node/pools/driver.ts';
 import { slurmEngine } from '../../../../node/pools/engines.ts';
 import { openDriver, sbatchArguments } from '../../../../node/pools/slurm/driver.ts';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import { slurmOptions } from '../../../../src/pools/driver-settings.ts';
 import { ZERO } from '../../../../src/resources/resources.ts';
 import { NEVER, programContext, programFolder, REQUEST } from '../program-context.ts';

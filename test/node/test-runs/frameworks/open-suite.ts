@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import type { Detect, Step, StepResult } from '../../../../node/test-runs/frameworks/common/framework.ts';
 import { scriptOf } from '../../../../node/test-runs/workers/run-step.ts';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import type { BatchResults } from '../../../../src/testing/test.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 

@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import type { FrameworkRequest, Step, StepResult } from '../../../../node/test-runs/frameworks/common/framework.ts';
 import { detectFramework } from '../../../../node/test-runs/detect-framework.ts';
+import type { FrameworkRequest, Step, StepResult } from '../../../../node/test-runs/frameworks/common/framework.ts';
 import { scriptOf } from '../../../../node/test-runs/workers/run-step.ts';
-import { quote } from '../../../../src/base/quote.ts';
+import { quote } from '../../../../src/base/text.ts';
 import { qualifiedName, type Test } from '../../../../src/testing/test.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 

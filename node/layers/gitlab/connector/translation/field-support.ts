@@ -1,8 +1,8 @@
 // What the cluster does with each field of a server's job. docs/reference/gitlab-jobs.md is generated from this.
-import { Rejection } from '../../../../../src/base/errors.ts';
-import { shorten } from '../../../../../src/base/shorten.ts';
-import { noEffect, type Support, SUPPORTED, supportOf } from '../../../../../src/gitlab/job/support.ts';
 import { isObject } from '../../../../../src/base/checks.ts';
+import { Rejection } from '../../../../../src/base/errors.ts';
+import { shorten } from '../../../../../src/base/text.ts';
+import { noEffect, type Support, SUPPORTED, supportOf } from '../../../../../src/gitlab/job/support.ts';
 
 const INFORMATION = noEffect('it only informs the runner');
 const BY_NAME = noEffect('as for gitlab-runner, only the name after_script makes a step special');

@@ -1,6 +1,6 @@
 import { Rejection } from '../../../../../src/base/errors.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
-import { shorten } from '../../../../../src/base/shorten.ts';
+import { shorten } from '../../../../../src/base/text.ts';
 import { clusterImage } from '../../../../../src/content/images/image-name.ts';
 import type { GitlabConnection } from '../../../../../src/gitlab/connection.ts';
 import {

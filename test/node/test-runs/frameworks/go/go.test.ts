@@ -2,10 +2,10 @@ import { readdirSync, readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { detectGo } from '../../../../../node/test-runs/frameworks/go/go.ts';
-import { quote } from '../../../../../src/base/quote.ts';
+import { quote } from '../../../../../src/base/text.ts';
+import { needs } from '../../../../support/needs/needs.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 import { casesOf, frameworkFor, openSuite, recorded, requestFor, succeeds } from '../open-suite.ts';
-import { needs } from '../../../../support/needs/needs.ts';
 
 const MODULE = {
   'go.mod': 'module m\ngo 1.20\n',

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { shortText } from '../../../src/base/fields.ts';
-import { shorten } from '../../../src/base/shorten.ts';
+import { shorten } from '../../../src/base/text.ts';
 
 it.each([
   ['a short text', 'é😀', 'é😀'],

@@ -1,5 +1,10 @@
 import { LIMITS } from './limits.ts';
 
+/** Quotes text as a single shell word. */
+export function quote(text: string): string {
+  return `'${text.replaceAll("'", "'\\''")}'`;
+}
+
 /**
  * Makes a valid name or label from text that only describes something, such as the target of a build. What identifies
  * something, or is passed on to a job, is never shortened: it is refused.
