@@ -1,3 +1,4 @@
+import { Fault } from '../../../src/base/errors.ts';
 import { fromPlain, type PlainError, toPlain } from './plain-error.ts';
 
 /** Maximum bytes in transit between the threads per stream. */
@@ -36,7 +37,10 @@ export class ThreadStreams {
    * @returns null when the stream has ended or the receiver closed it, or the error of the source. Never rejects
    */
   async send(stream: number, source: AsyncIterable<Uint8Array<ArrayBuffer>>, onLeave = () => {}): Promise<unknown> {
-    const sending = new Sending(onLeave);
+    const sending = new Sending(onLeave, () => {
+      const error = toPlain(new Fault('timedOut', 'a stream between threads was not read in time'));
+      this.#post({ kind: 'end', stream, error }, []);
+    });
     this.#sending.set(stream, sending);
     let failure: unknown = null;
     try {
@@ -120,8 +124,10 @@ class Sending {
   #isRead = false;
   #wake: () => void = () => {};
   readonly #onLeave: () => void;
+  readonly #onUnread: () => void;
 
-  constructor(onLeave: () => void) {
+  constructor(onLeave: () => void, onUnread: () => void) {
+    this.#onUnread = onUnread;
     this.#onLeave = onLeave;
   }
 
@@ -143,8 +149,13 @@ class Sending {
     this.#wake();
   }
 
+  #expire(): void {
+    this.#onUnread();
+    this.leave();
+  }
+
   async #room(): Promise<void> {
-    const timer = this.#isRead ? undefined : setTimeout(() => this.leave(), UNREAD_MS);
+    const timer = this.#isRead ? undefined : setTimeout(() => this.#expire(), UNREAD_MS);
     await new Promise<void>((resolve) => (this.#wake = resolve));
     clearTimeout(timer);
   }

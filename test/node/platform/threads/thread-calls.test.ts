@@ -131,3 +131,14 @@ describe('a stream between threads', () => {
     expect((await next).done).toBe(true);
   });
 });
+
+it('a stream that was closed because nobody read it fails for a late reader', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { source, caller } = useCounter();
+  const stream = await caller.count(100, new AbortController().signal);
+  await vi.waitUntil(() => vi.getTimerCount() > 0);
+  vi.runAllTimers();
+  await source.stopped.promise;
+  await expect(Array.fromAsync(stream)).rejects.toMatchObject({ code: 'timedOut' });
+});
