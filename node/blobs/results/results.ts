@@ -29,7 +29,10 @@ export type LookUp = 'first' | 'again';
 export class Results {
   readonly #dependencies: ResultsDependencies;
   readonly #copies: number;
-  /** The keys for which the other members were asked in vain, and when. */
+  /**
+   * The keys that no other member had, and when. Bazel looks an action up and then executes it, which looks it up again.
+   * This saves the round trips of the second look-up, which a benchmark with one member cannot show.
+   */
   readonly #misses: LRUCache<string, number>;
   readonly #missMs: number;
 

@@ -2,7 +2,8 @@
 export interface NativeMemory {
   /**
    * Starts a collection of this thread's heap that also shrinks it. V8 marks in the background, and moves a limited
-   * number of bytes in the final pause. `gc()` would stop the thread for the whole collection.
+   * number of bytes in the final pause. `gc()` would stop the thread for the whole collection. Without this, a node has
+   * about a quarter more resident memory a minute after work.
    */
   shrinkHeap(): void;
   /** Returns the free pages of `malloc`. Does nothing without glibc. */

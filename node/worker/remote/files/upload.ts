@@ -44,7 +44,7 @@ export class Upload {
   readonly #owner: UploadOwner;
   /** A file may have the bytes of a folder, and a second receipt would cancel the first. */
   readonly #sent = new Set<string>();
-  /** Small blobs share requests, because the member may be far away. */
+  /** Small blobs share requests, to save round trips to a distant member. No benchmark on one machine shows that. */
   readonly #batcher: Batcher<SmallBlob> = new Batcher((blobs) => this.#putBatch(blobs), {
     gather: () => this.#waitWhileBlobsArrive(),
     select: oldestWithin({ items: BATCH.blobs, bytes: BATCH.bytes }, ({ size }) => size),
