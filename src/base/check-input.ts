@@ -17,9 +17,6 @@ const TYPE_NAMES: Readonly<Record<string, string>> = {
   record: 'an object',
 };
 
-/** Compiling takes as long as some thousand checks, so a command that checks a few values does not do it. */
-export const USES_BEFORE_COMPILING = 500;
-
 /**
  * Checks input from outside against a schema.
  * @param explain returns a better error than the general one, or null
@@ -122,18 +119,4 @@ function areSimilar(known: string, given: string): boolean {
 
 function plain(name: string): string {
   return name.toLowerCase().replaceAll(/[-_]/g, '');
-}
-
-/**
- * Returns a function to call for each use of a schema. The compiled schema accepts valid input several times as fast,
- * and leaves all other input to the original, so results and errors stay the same.
- */
-export function compiledWhenBusy<Schema extends z.ZodType>(schema: Schema): () => Schema {
-  let current = schema;
-  let uses = 0;
-  return () => {
-    uses += 1;
-    if (uses === USES_BEFORE_COMPILING) current = z.compile(schema);
-    return current;
-  };
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { checkInput, compiledWhenBusy } from '../base/check-input.ts';
+import { checkInput } from '../base/check-input.ts';
 import { Rejection } from '../base/errors.ts';
 import { fieldPath, text } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
@@ -7,9 +7,6 @@ import { type BatchLineSpec, batchLineSchema } from './batch-line.ts';
 import { expectWaitsForInputs, inputsSchema, relativePathUpTo } from './files.ts';
 import { expectIsolationFits } from './isolation.ts';
 import { type JobSpec, jobSpecSchema } from './spec.ts';
-
-const specSchema = compiledWhenBusy(jobSpecSchema);
-const lineSchema = compiledWhenBusy(batchLineSchema);
 
 const { command, env, workdir, inputs, outputs, constraints } = jobSpecSchema.shape;
 const path = relativePathUpTo(LIMITS.treePathBytes);
@@ -35,7 +32,7 @@ export const largeSpecSchema = jobSpecSchema.extend({
  * @throws Rejection `invalidRequest` or `unknownField`, each with the path of the field
  */
 export function checkJobSpec(input: unknown): JobSpec {
-  const spec = checkInput(specSchema(), input, explain);
+  const spec = checkInput(jobSpecSchema, input, explain);
   expectWaitsForInputs(spec);
   expectIsolationFits(spec);
   return spec;
@@ -43,7 +40,7 @@ export function checkJobSpec(input: unknown): JobSpec {
 
 /** Validates a line of a batch, which may have a `ref` and refer to earlier lines. */
 export function checkBatchLine(input: unknown): BatchLineSpec {
-  return checkInput(lineSchema(), input, explain);
+  return checkInput(batchLineSchema, input, explain);
 }
 
 function explain(issues: readonly z.core.$ZodIssue[]): Rejection | null {

@@ -1,4 +1,4 @@
-import { checkInput, compiledWhenBusy } from '../../../../src/base/check-input.ts';
+import { checkInput } from '../../../../src/base/check-input.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/text.ts';
@@ -38,8 +38,6 @@ export const ACTION_LABEL = 'action';
  * arguments and variables, and a runner accepts messages of twice this.
  */
 const ACTION_BYTES = 4 * 1024 * 1024;
-
-const specSchema = compiledWhenBusy(largeSpecSchema);
 
 export interface ActionOptions {
   /** Names of platform properties that only separate cache entries and do not describe machines. */
@@ -93,7 +91,7 @@ function checkSpec(input: object): JobSpec {
     const message = `the arguments, variables and output paths of an action may have at most ${ACTION_BYTES} bytes`;
     throw new Rejection('tooLarge', message, { limit: { name: 'actionBytes', value: ACTION_BYTES } });
   }
-  const spec = checkInput(specSchema(), input);
+  const spec = checkInput(largeSpecSchema, input);
   expectIsolationFits(spec);
   return spec;
 }
