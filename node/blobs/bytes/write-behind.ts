@@ -3,7 +3,7 @@ import { assert } from '../../../src/base/errors.ts';
 /**
  * Writes bytes in order while the caller receives and hashes the next ones. What arrives during a write is combined into
  * the next write. The bytes are copied into two buffers that take turns, so the caller may reuse its own.
- * Without this, gRPC writes a large blob about a third slower.
+ * Without this, gRPC writes a large blob a third slower in messages of 16 KiB, and as fast in messages of 1 MiB.
  */
 export class WriteBehind {
   readonly #write: (bytes: Uint8Array) => Promise<void>;

@@ -7,7 +7,10 @@ const MODE = { writable: 0o022, sticky: 0o1000 };
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Lets Node keep the compiled code of the modules that are loaded from now on. */
+/**
+ * Lets Node keep the compiled code of the modules that are loaded from now on. Without this, `quorate run -- true` takes
+ * about a sixth longer.
+ */
 export function enableCodeCache(programFolder: string, env: Environment): void {
   const folder = codeCacheFolder(programFolder, env, canWrite);
   if (folder !== null) enableCompileCache(folder);

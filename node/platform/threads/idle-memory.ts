@@ -25,8 +25,9 @@ export interface ThreadMemory extends NativeMemory {
 }
 
 /**
- * V8 otherwise collects the whole heap for every 64 MB of buffers, which is half the cost of a transfer. It applies to
- * all threads. Call it after the start: cached code is valid only for the flags that it was compiled with.
+ * V8 otherwise collects the whole heap for every 64 MB of buffers, which slows gRPC transfers of large blobs by 5 to
+ * 10 %. It applies to all threads. Call it after the start: cached code is valid only for the flags that it was
+ * compiled with.
  */
 export function countBuffersWithHeap(): void {
   setFlagsFromString('--external-memory-accounted-in-global-limit');
