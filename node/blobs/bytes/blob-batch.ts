@@ -5,7 +5,10 @@ interface BatchLimits {
   readonly batchBlobs: number;
 }
 
-/** Collects small blobs, or the files that have their bytes, for one read or write. */
+/**
+ * Collects small blobs, or the files that have their bytes, for one read or write. They share its syncs, and its round
+ * trips to other machines.
+ */
 export class BlobBatch<Item> {
   items: Item[] = [];
   readonly #limits: BatchLimits;

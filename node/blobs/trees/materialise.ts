@@ -64,7 +64,10 @@ export async function materialise(
   }
 }
 
-/** Reading the folders in the order of a walk would take one round trip for each that is on another machine. */
+/**
+ * Reading the folders in the order of a walk would take one round trip for each that is on another machine. A benchmark
+ * on one machine lacks that latency.
+ */
 async function readLevels(
   parts: readonly TreePart[],
   folders: TreeFolders,
