@@ -24,6 +24,9 @@ import type { StateAccess } from './replica/state-access.ts';
 
 const CLUSTER: Identity = { principal: SYSTEM, scopes: [] };
 
+/** A long chain of jobs with this mean duration ends before its last one would be handed back. */
+const VERY_SHORT_MS = 3;
+
 /** Within one interval of renewals, so that a short time with a leader between two elections is enough. */
 const TRIES_PER_RENEWAL = 10;
 
@@ -32,6 +35,7 @@ type LeaseTiming = Pick<TimingConfig, 'lostAfterMs'>;
 export function assignmentsOf(replica: Pick<Replica, 'state' | 'barrier'>, runner: NodeId): Assignments {
   return {
     list: () => liveJobsOn(replica.state, runner),
+    count: () => replica.state.allocations.get(runner)?.jobs.size ?? 0,
     job: (id) => replica.state.jobs.get(id),
     successorOf: (id) => replica.state.successors.get(id),
     pauseReason: () => replica.state.runners.get(runner)?.paused?.reason ?? null,
@@ -68,7 +72,10 @@ export function reportsTo(
     },
     started: (starts) =>
       attempts.started(starts.map(({ job, attempt, incarnation, at }) => ({ job, attempt, incarnation, at }))),
-    ended: (ends, ahead) => attempts.ended(ends.map(toEndReport), { runner, ahead, random: Math.random }),
+    ended(ends, wanted) {
+      const ahead = wanted === 'some' && meanDurationMs(ends) <= VERY_SHORT_MS ? 'many' : wanted;
+      return attempts.ended(ends.map(toEndReport), { runner, ahead, random: Math.random });
+    },
     async handBack(jobs) {
       await attempts.handBack(jobs.map(({ id, index }) => ({ job: id, index })));
     },
@@ -78,6 +85,10 @@ export function reportsTo(
 /** An event may come from an outcome file, which is read unchecked, so further fields such as `via` are dropped. */
 function toEndReport({ job, attempt, incarnation, startedAt, endedAt, end }: EndedEvent): EndReport {
   return { job, attempt, incarnation, startedAt, endedAt, end };
+}
+
+function meanDurationMs(ends: readonly EndedEvent[]): number {
+  return ends.reduce((sum, { startedAt, endedAt }) => sum + endedAt - (startedAt ?? endedAt), 0) / ends.length;
 }
 
 export interface LeaseDependencies {

@@ -11,19 +11,22 @@ import type { Random } from './rank.ts';
  * The number of jobs that may wait for others to end at one runner: about as many as short jobs end within a few log
  * entries …
  */
-const AHEAD_TOGETHER = 16;
+const AHEAD_TOGETHER = { some: 16, many: 32 } as const;
 /**
  * … but not more than this in one chain. If an attempt turns out to run for long, the jobs after it have to be handed
  * back.
  */
-const AHEAD_EACH = 6;
+const AHEAD_EACH = { some: 6, many: 16 } as const;
 
 type Assign = Extract<Command, { kind: 'assign' }>;
 
 export interface FollowOnOptions {
   readonly random: Random;
-  /** `some`: jobs on this runner are short, so more are assigned than fit. Each extra one waits for another to end. */
-  readonly ahead: 'some' | 'none';
+  /**
+   * `some`: jobs on this runner are short, so more are assigned than fit. Each extra one waits for another to end.
+   * `many`: they are so short that a log entry costs as much as several of them.
+   */
+  readonly ahead: 'many' | 'some' | 'none';
 }
 
 /**
@@ -43,7 +46,7 @@ export function followOn(
   const room = freedResources(state, allocation, ends);
   // Claimed resources are not promised before they are free: attempts were preempted for the job that claims them.
   const isClaimed = allocation.claims !== undefined;
-  const depth = ahead === 'none' || isClaimed ? 0 : depthFor(room.chains.length + room.freed.length);
+  const depth = ahead === 'none' || isClaimed ? 0 : depthFor(room.chains.length + room.freed.length, ahead);
   const wanted = room.chains.flatMap(({ isQuick, waiting, demand }) =>
     isQuick && waiting < depth ? times(depth - waiting, demand) : [],
   );
@@ -56,8 +59,8 @@ export function followOn(
   return depth === 0 ? chosen : appendToChains(state, room, chosen, { depth, places: ends.size });
 }
 
-function depthFor(rooms: number): number {
-  return Math.min(AHEAD_EACH, Math.max(1, Math.ceil(AHEAD_TOGETHER / Math.max(rooms, 1))));
+function depthFor(rooms: number, ahead: 'many' | 'some'): number {
+  return Math.min(AHEAD_EACH[ahead], Math.max(1, Math.ceil(AHEAD_TOGETHER[ahead] / Math.max(rooms, 1))));
 }
 
 function times<Value>(count: number, value: Value): Value[] {

@@ -15,7 +15,7 @@ export interface Outbox {
  * since its end contains the start time.
  */
 const START_WAIT_MS = 5;
-/** The longest time for which ends are collected. If each is sent at once, 14 % fewer `true` jobs run per second. */
+/** The longest time for which ends are collected. If each is sent at once, 9–14 % fewer `true` jobs run per second. */
 const END_WAIT_MS = 20;
 
 export function createOutbox(write: (frames: Buffer) => void): Outbox {

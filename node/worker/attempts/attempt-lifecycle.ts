@@ -65,17 +65,14 @@ export class AttemptLifecycle {
     this.#starter = new Starter(dependencies, {
       ...options,
       incarnation: () => (this.#isStopping ? null : runner.incarnation()),
-      failed: (event) => {
-        this.#startQueue.ended(event);
-        this.#reports.ended(event);
-      },
+      failed: (event) => this.#reports.ended(event, this.#startQueue.ended(event)),
     });
     this.#reports = new Reports({ ...dependencies, settled: (event) => this.#committed(event) });
     this.plannedEnd = new PlannedEnd(dependencies, {
       unreported: () => this.uncommittedEnds,
       report: (event) => {
         this.#preventStart(event);
-        this.#reports.ended(event);
+        this.#reports.ended(event, 'free');
       },
     });
   }
@@ -109,7 +106,7 @@ export class AttemptLifecycle {
     const event = this.#isStopping ? addStopCause(reported) : reported;
     const name = attemptName(event);
     if (this.#storing.has(name)) return;
-    this.#startQueue.ended(event);
+    const room = this.#startQueue.ended(event);
 
     this.#storing.set(name, event.job);
     const delivery = event.end.silent === true ? undefined : logs.deliver?.(event);
@@ -124,7 +121,7 @@ export class AttemptLifecycle {
     // A new runner process may have listed it again meanwhile.
     this.#unreported.delete(name);
 
-    this.#reports.ended({ ...event, end });
+    this.#reports.ended({ ...event, end }, room);
     this.#starter.ended(event);
   }
 

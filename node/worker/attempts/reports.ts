@@ -14,6 +14,17 @@ const START_DELAY_MS = 20;
  * not distinguish an assigned attempt from a running one.
  */
 const SHARED_START_DELAY_MS = 500;
+/**
+ * An end is delayed by at most this time to share a log entry with others, because each entry costs a sync. The delay
+ * is longer if successors have taken over the capacity of all of them, since no capacity is idle then. Without it and
+ * the long chains of `followOn`, 15 % fewer `true` jobs run per second.
+ */
+const END_DELAY_MS = { free: 2, passedOn: 8 } as const;
+/**
+ * The share of active attempts whose ends are proposed without further delay. With few active attempts, idle capacity
+ * would cost more than the log entry.
+ */
+const END_BATCH_SHARE = { free: 1 / 4, passedOn: 1 / 2 } as const;
 /** If all ending attempts were at most this long, further jobs are assigned before there is capacity for them. */
 const SHORT_MS = 20;
 const RETRY_MS = 200;
@@ -31,7 +42,7 @@ interface Start {
 }
 
 export interface ReportsDependencies {
-  readonly assignments: Pick<Assignments, 'job'>;
+  readonly assignments: Pick<Assignments, 'count' | 'job'>;
   readonly reports: Pick<ReportSink, 'started' | 'ended'>;
   /** Called once the end is committed or refused. */
   readonly settled: (event: EndedEvent) => void;
@@ -58,14 +69,19 @@ export class Reports {
   readonly #delayed = new WeakSet<EndedEvent>();
   /**
    * Only one proposal of ends is made at a time, so that the next jobs are chosen from a state that includes the
-   * earlier ends. The ends that arrive meanwhile share the next one.
+   * earlier ends.
    */
   #endsInFlight = false;
+  /** When the waiting ends are proposed at the latest. */
+  #endsDueAt = Infinity;
+  /** Whether successors have taken over the capacity of all pending ends. */
+  #room: 'passedOn' | 'free' = 'passedOn';
   /** Shared by all proposals, because they fail for the same reason: the leader refuses or is unreachable. */
   readonly #backoff = new Backoff(Math.random, { minMs: RETRY_MS, maxMs: RETRY_MS_MAX });
   #timer: NodeJS.Timeout | null = null;
   /** What the timer of the starts is set for. */
   #startsDueAt = Infinity;
+  #endTimer: NodeJS.Timeout | null = null;
   #flushQueued = false;
   #stopped = false;
 
@@ -95,22 +111,42 @@ export class Reports {
     this.#arm(now + delayMs);
   }
 
-  ended(event: EndedEvent): void {
+  /** @param room `passedOn` if a successor has started on its capacity */
+  ended(event: EndedEvent, room: 'passedOn' | 'free'): void {
     const key = attemptName(event);
     this.#starts.delete(key);
     this.#unsettled.delete(key);
     if (this.#proposing.has(key)) return;
     this.#ends.set(key, event);
-    this.#flushEndsSoon();
+    if (room === 'free') this.#room = 'free';
+    this.#endsDueAt = Math.min(this.#endsDueAt, performance.now() + END_DELAY_MS[room]);
+    this.#reviewEnds();
   }
 
   stop(): void {
     this.#stopped = true;
     if (this.#timer !== null) clearTimeout(this.#timer);
+    if (this.#endTimer !== null) clearTimeout(this.#endTimer);
   }
 
-  #flushEndsSoon(): void {
-    if (this.#stopped || this.#flushQueued || this.#endsInFlight || this.#ends.size === 0) return;
+  /** The number of attempts that are assigned here, except those whose end is being proposed. */
+  #active(): number {
+    return this.#assignments.count() - this.#proposing.size;
+  }
+
+  #reviewEnds(): void {
+    if (this.#stopped || this.#endsInFlight || this.#ends.size === 0) return;
+    const leftMs = this.#endsDueAt - performance.now();
+    if (leftMs <= 0 || this.#ends.size >= this.#active() * END_BATCH_SHARE[this.#room]) return this.#flushSoon();
+    if (this.#endTimer !== null) clearTimeout(this.#endTimer);
+    this.#endTimer = setTimeout(() => {
+      this.#endsDueAt = 0;
+      this.#reviewEnds();
+    }, leftMs);
+  }
+
+  #flushSoon(): void {
+    if (this.#flushQueued) return;
     this.#flushQueued = true;
     setImmediate(() => this.#flush());
   }
@@ -152,12 +188,17 @@ export class Reports {
 
   #takeEnds(): readonly (readonly [string, EndedEvent])[] {
     if (this.#endsInFlight) return [];
+    if (this.#endTimer !== null) clearTimeout(this.#endTimer);
+    this.#endTimer = null;
+    this.#endsDueAt = Infinity;
+    this.#room = 'passedOn';
     const [oldest = []] = Map.groupBy(this.#ends, ([, event]) => this.#mayWaitForCopies(event)).values();
     const ends = oldest.slice(0, MAX_PER_PROPOSAL);
     for (const [key, event] of ends) {
       this.#ends.delete(key);
       this.#proposing.set(key, event);
     }
+    if (this.#ends.size > 0) this.#endsDueAt = 0;
     return ends;
   }
 
@@ -193,7 +234,7 @@ export class Reports {
     // Each try to store copies can take as long as several timeouts.
     const isAwaited = !ends.some(([, event]) => this.#mayWaitForCopies(event));
     if (isAwaited) this.#endsInFlight = true;
-    else this.#flushEndsSoon();
+    else this.#reviewEnds();
     try {
       const events = ends.map(([, event]) => event);
       const results = await this.#sink.ended(events, events.every(wasShort) ? 'some' : 'none');
@@ -210,12 +251,12 @@ export class Reports {
         for (const [key, event] of ends) {
           this.#proposing.delete(key);
           if (isUnavailable(error)) this.#delayed.add(event);
-          this.ended(event);
+          this.ended(event, 'free');
         }
       }, this.#backoff.nextDelayMs());
     } finally {
       if (isAwaited) this.#endsInFlight = false;
-      this.#flushEndsSoon();
+      this.#reviewEnds();
     }
   }
 }

@@ -96,8 +96,8 @@ export class StartQueue {
     void this.#handBack([job]);
   }
 
-  /** Passes the capacity of an attempt on to its successor. */
-  ended(attempt: AttemptKey & { readonly startedAt: Timestamp | null }): void {
+  /** Handles the end of an attempt. @returns `passedOn` if a successor started on its capacity */
+  ended(attempt: AttemptKey & { readonly startedAt: Timestamp | null }): 'passedOn' | 'free' {
     const name = attemptName(attempt);
     const isStarted = this.#started.has(name);
     if (isStarted) this.#ended.add(name);
@@ -106,12 +106,14 @@ export class StartQueue {
       // The runner process has started it, or `withdrawn` follows.
       this.#remove(sent.job.id);
       this.#started.add(attemptName(attemptOf(sent.job)));
-      return;
+      return 'passedOn';
     }
-    if (!isStarted) return;
+    if (!isStarted) return 'free';
     const next = this.#dependencies.assignments.successorOf(attempt.job);
     const waiting = next === undefined ? undefined : this.#waiting.get(next);
-    if (waiting !== undefined) this.#begin(waiting.job);
+    if (waiting === undefined) return 'free';
+    this.#begin(waiting.job);
+    return 'passedOn';
   }
 
   /** The runner process has confirmed that the attempt does not start there. */

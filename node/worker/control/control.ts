@@ -34,6 +34,7 @@ export interface Control {
 export interface Assignments {
   /** The jobs that are assigned to this machine or run on it. */
   list(): readonly LiveJob[];
+  count(): number;
   /** A job that is or was assigned here; undefined once it is final. */
   job(id: JobId): UnfinishedJob | undefined;
   /** The job that takes over the capacity of this one when it ends. */

@@ -73,6 +73,13 @@ describe('followOn', () => {
       expect(replica.state.queue.size).toBe(7);
     });
 
+    it('costs one entry for 32 very short jobs', () => {
+      const replica = busy(40);
+      const commands = followOn(replica.state, R1, [jobId(1)], { ...AHEAD, ahead: 'many' });
+      expect(commands).toHaveLength(1 + 2 * 16);
+      expect(replica.system(ended(1, 1), ...commands).every(({ ok }) => ok)).toBe(true);
+    });
+
     it('refills chains when some of their jobs have ended', () => {
       const replica = busy(30);
       replica.system(ended(1, 1), ...placed(replica));

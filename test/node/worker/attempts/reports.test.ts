@@ -13,6 +13,7 @@ import { ClusterState } from '../../../../src/state/tables/state.ts';
 
 const INCARNATION = 'i1' as Incarnation;
 const RUNNER = 'r' as NodeId;
+const NOTHING = { cpuMilli: 0, memoryBytes: 0, gpu: 0, diskBytes: 0, custom: {} };
 const SHARED = { shared: {} } as never;
 const started = (job: string): Extract<RunnerEvent, { kind: 'started' }> => ({
   kind: 'started',
@@ -60,6 +61,11 @@ function setUp(jobs = new Map<string, never>()) {
       return behaviour.answer(commands);
     },
   };
+  const setActive = (count: number) => {
+    const jobs = new Set(Array.from({ length: count }, (_, i) => `at work ${i}` as JobId));
+    const record = { id: RUNNER, incarnation: INCARNATION, total: NOTHING, labels: {}, state: 'alive' } as never;
+    replica.state.allocations.set(RUNNER, { record, tieBreaker: 0, free: NOTHING, jobs });
+  };
   const reports = new Reports({
     assignments: { ...assignmentsOf(replica, RUNNER), job: (id) => (id.startsWith('shared') ? SHARED : jobs.get(id)) },
     reports: reportsTo(replica, RUNNER, DEFAULT_TIMING),
@@ -67,14 +73,14 @@ function setUp(jobs = new Map<string, never>()) {
     logger: pino({ level: 'silent' }),
   });
   open.push(reports);
-  return { reports, proposed, forgotten, behaviour };
+  return { reports, proposed, forgotten, behaviour, setActive };
 }
 
 describe('Reports', () => {
   it('reports the start and the end of a short job in one command', async () => {
     const { reports, proposed, forgotten } = setUp();
     reports.started(started('a'), INCARNATION);
-    reports.ended(ended('a'));
+    reports.ended(ended('a'), 'free');
     await pass();
     expect(forgotten).toEqual([{ job: 'a', attempt: 1 }]);
     await pass(60);
@@ -121,7 +127,7 @@ describe('Reports', () => {
     reports.started(started('a'), INCARNATION);
     await pass();
     expect(proposed).toHaveLength(1);
-    reports.ended(ended('a'));
+    reports.ended(ended('a'), 'free');
     await pass();
     expect(forgotten).toHaveLength(1);
     await pass(400);
@@ -130,10 +136,67 @@ describe('Reports', () => {
 
   it('combines ends that arrive together into one proposal', async () => {
     const { reports, proposed, forgotten } = setUp();
-    for (const job of ['a', 'b', 'c']) reports.ended(ended(job));
+    for (const job of ['a', 'b', 'c']) reports.ended(ended(job), 'free');
     await pass();
     expect(forgotten).toHaveLength(3);
     expect(proposed).toHaveLength(1);
+  });
+
+  it('delays an end to share a proposal while many attempts are active', async () => {
+    const { reports, proposed, setActive } = setUp();
+    setActive(8);
+    reports.ended(ended('a'), 'free');
+    await turn();
+    await turn();
+    expect(proposed).toEqual([]);
+    reports.ended(ended('b'), 'free');
+    await turn();
+    await turn();
+    expect(proposed.map((commands) => commands.length)).toEqual([2]);
+    reports.ended(ended('c'), 'free');
+    await turn();
+    await turn();
+    expect(proposed).toHaveLength(1);
+    vi.advanceTimersByTime(3);
+    await turn();
+    await turn();
+    expect(proposed.map((commands) => commands.length)).toEqual([2, 1]);
+  });
+
+  it('delays an end for longer when a successor has its capacity', async () => {
+    const { reports, proposed, setActive } = setUp();
+    setActive(4);
+    reports.ended(ended('a'), 'passedOn');
+    vi.advanceTimersByTime(7);
+    await turn();
+    expect(proposed).toEqual([]);
+    vi.advanceTimersByTime(1);
+    await turn();
+    expect(proposed.map((commands) => commands.length)).toEqual([1]);
+  });
+
+  it('delays ends for longer only while successors have the capacity of all of them', async () => {
+    const { reports, proposed, setActive } = setUp();
+    setActive(8);
+    for (const job of ['a', 'b']) reports.ended(ended(job), 'passedOn');
+    await turn();
+    expect(proposed).toEqual([]);
+    reports.ended(ended('c'), 'free');
+    await turn();
+    await turn();
+    expect(proposed.map((commands) => commands.length)).toEqual([3]);
+  });
+
+  it('delays ends with successors until they are half of the active attempts', async () => {
+    const { reports, proposed, setActive } = setUp();
+    setActive(4);
+    reports.ended(ended('a'), 'passedOn');
+    await turn();
+    expect(proposed).toEqual([]);
+    reports.ended(ended('b'), 'passedOn');
+    await turn();
+    await turn();
+    expect(proposed.map((commands) => commands.length)).toEqual([2]);
   });
 
   it('makes one proposal of ends at a time', async () => {
@@ -141,10 +204,10 @@ describe('Reports', () => {
     const { answer } = behaviour;
     const first = Promise.withResolvers<CommandResult[]>();
     behaviour.answer = () => first.promise;
-    reports.ended(ended('a'));
+    reports.ended(ended('a'), 'free');
     await pass();
     expect(proposed).toHaveLength(1);
-    for (const job of ['b', 'c']) reports.ended(ended(job));
+    for (const job of ['b', 'c']) reports.ended(ended(job), 'free');
     await pass(40);
     expect(proposed).toHaveLength(1);
     behaviour.answer = answer;
@@ -154,9 +217,10 @@ describe('Reports', () => {
     expect(proposed.map((commands) => commands.length)).toEqual([1, 2]);
   });
 
-  it('does not delay an end', async () => {
-    const { reports, proposed } = setUp();
-    reports.ended(ended('a'));
+  it('does not delay an end while few attempts are active', async () => {
+    const { reports, proposed, setActive } = setUp();
+    setActive(4);
+    reports.ended(ended('a'), 'free');
     await turn();
     await turn();
     expect(proposed).toHaveLength(1);
@@ -169,7 +233,7 @@ describe('Reports', () => {
       behaviour.answer = answer;
       throw new Fault('timedOut', 'no leader');
     };
-    reports.ended(ended('a'));
+    reports.ended(ended('a'), 'free');
     await pass();
     expect(proposed).toHaveLength(1);
     expect(forgotten).toEqual([]);
@@ -181,7 +245,7 @@ describe('Reports', () => {
   it('lets the runner forget an end that the state refused: an older attempt never counts', async () => {
     const { reports, forgotten, behaviour } = setUp();
     behaviour.answer = async () => [{ ok: false, code: 'staleAttempt', message: 'stale' }];
-    reports.ended(ended('a'));
+    reports.ended(ended('a'), 'free');
     await pass();
     expect(forgotten).toEqual([{ job: 'a', attempt: 1 }]);
   });
@@ -193,10 +257,10 @@ describe('Reports', () => {
       await gate.promise;
       return commands.map(() => ({ ok: true }));
     };
-    reports.ended(ended('a'));
+    reports.ended(ended('a'), 'free');
     await pass();
     expect(proposed).toHaveLength(1);
-    reports.ended(ended('a'));
+    reports.ended(ended('a'), 'free');
     await pass(30);
     gate.resolve();
     await pass();
@@ -216,7 +280,7 @@ describe('costs', () => {
     const { reports, proposed } = setUp();
     for (const job of ['shared 1', 'shared 2']) reports.started(started(job), INCARNATION);
     expect(await kindsAfter(400, proposed)).toEqual([]);
-    reports.ended(ended('shared 1'));
+    reports.ended(ended('shared 1'), 'free');
     expect(await kindsAfter(5, proposed)).toEqual(['started shared 2', 'ended shared 1']);
   });
 
@@ -241,7 +305,7 @@ it('reports other ends, and those of cancelled jobs, while successes wait for co
     return commands.map(() => ({ ok: true }));
   };
   const failed = { ...ended('failed'), end: { ...ended('failed').end, outcome: 'failed' as const } };
-  for (const event of [ended('waits'), ended('cancelled'), failed]) reports.ended(event);
+  for (const event of [ended('waits'), ended('cancelled'), failed]) reports.ended(event, 'free');
   await pass(4000);
   jobs.set('cancelled', { state: 'running', cancel: { at: 0, by: 'a user' } } as never);
   await pass(4000);
@@ -249,7 +313,7 @@ it('reports other ends, and those of cancelled jobs, while successes wait for co
   const { answer } = behaviour;
   behaviour.answer = (commands) => answer(commands).catch(() => new Promise(() => {}));
   await pass(4000);
-  reports.ended(ended('later'));
+  reports.ended(ended('later'), 'free');
   await pass();
   expect(forgotten.at(-1)?.job).toBe('later');
 });

@@ -108,24 +108,23 @@ describe('StartQueue', () => {
   it('starts a successor at the end of its predecessor, and not again when the end is committed', () => {
     bed.apply(assignSuccessor(3, 1), assignSuccessor(4, 2));
     expect(bed.begun).toEqual([]);
-    bed.successions.ended(attempt(1));
+    expect(bed.successions.ended(attempt(1))).toBe('passedOn');
     expect(bed.begun).toEqual([jobId(3)]);
     bed.apply(ended(1, 1));
     expect(bed.begun).toEqual([jobId(3)]);
-    bed.successions.ended(attempt(3));
-    expect(bed.begun).toEqual([jobId(3)]);
+    expect(bed.successions.ended(attempt(3))).toBe('free');
   });
 
   it('starts a chain of successors while the log lags behind', () => {
     bed.apply(assignSuccessor(3, 1), assignSuccessor(4, 3), assignSuccessor(5, 4));
-    for (const n of [1, 3, 4]) bed.successions.ended(attempt(n));
+    for (const n of [1, 3, 4]) expect(bed.successions.ended(attempt(n))).toBe('passedOn');
     expect(bed.begun).toEqual([jobId(3), jobId(4), jobId(5)]);
     bed.apply(ended(3, 1), ended(1, 1), ended(4, 1));
     expect(bed.begun).toHaveLength(3);
   });
 
   it('starts a successor immediately if its predecessor has already ended here', () => {
-    bed.successions.ended(attempt(1));
+    expect(bed.successions.ended(attempt(1))).toBe('free');
     bed.apply(assignSuccessor(3, 1));
     expect(bed.begun).toEqual([jobId(3)]);
   });
@@ -133,10 +132,10 @@ describe('StartQueue', () => {
   it('starts no successor of an attempt that ended without having started', () => {
     bed.apply(assignSuccessor(3, 1), assignSuccessor(4, 3));
     bed.successions.stopped(jobId(3));
-    bed.successions.ended(attempt(3));
+    expect(bed.successions.ended(attempt(3))).toBe('free');
     expect(bed.begun).toEqual([]);
     bed.apply(ended(3, 1));
-    bed.successions.ended(attempt(1));
+    expect(bed.successions.ended(attempt(1))).toBe('passedOn');
     expect(bed.begun).toEqual([jobId(4)]);
   });
 
@@ -145,7 +144,7 @@ describe('StartQueue', () => {
     await vi.advanceTimersByTimeAsync(PATIENCE_MS + 10);
     expect(bed.proposed.map((command) => command.kind === 'handBack' && command.job)).toEqual([jobId(4), jobId(3)]);
     expect([bed.replica.job(3).state, bed.replica.job(4).state]).toEqual(['queued', 'queued']);
-    bed.successions.ended(attempt(1));
+    expect(bed.successions.ended(attempt(1))).toBe('free');
     expect(bed.begun).toEqual([]);
   });
 
@@ -154,7 +153,7 @@ describe('StartQueue', () => {
     bed.apply(assignSuccessor(3, 1));
     await vi.advanceTimersByTimeAsync(PATIENCE_MS + 10);
     expect(bed.proposed).toHaveLength(1);
-    bed.successions.ended(attempt(1));
+    expect(bed.successions.ended(attempt(1))).toBe('free');
     expect(bed.begun).toEqual([]);
     bed.apply(ended(1, 1));
     expect(bed.begun).toEqual([jobId(3)]);
@@ -185,8 +184,7 @@ describe('StartQueue', () => {
     later.found(bed.live(3), 'notHeld');
     later.found(bed.live(4), 'held');
     expect(bed.begun).toEqual([jobId(1), jobId(2), jobId(4)]);
-    later.ended(attempt(1));
-    expect(bed.begun).toHaveLength(3);
+    expect(later.ended(attempt(1))).toBe('free');
     expect(bed.proposed).toEqual([{ kind: 'handBack', job: jobId(3), index: bed.live(3).index }]);
     later.stop();
   });
@@ -194,7 +192,7 @@ describe('StartQueue', () => {
   it('forgets the attempts of an earlier runner process', () => {
     bed.apply(assignSuccessor(3, 1));
     bed.successions.clear();
-    bed.successions.ended(attempt(1));
+    expect(bed.successions.ended(attempt(1))).toBe('free');
     expect(bed.begun).toEqual([]);
   });
 
@@ -226,7 +224,7 @@ describe('successors that wait in the runner process', () => {
   });
 
   it('need no further message', async () => {
-    for (const n of [1, 3, 4]) bed.successions.ended(attempt(n));
+    expect([1, 3, 4].map((n) => bed.successions.ended(attempt(n)))).toEqual(['passedOn', 'passedOn', 'free']);
     bed.apply(ended(1, 1));
     bed.apply(ended(3, 1));
     await vi.advanceTimersByTimeAsync(10 * PATIENCE_MS);
@@ -234,7 +232,7 @@ describe('successors that wait in the runner process', () => {
   });
 
   it('are started by the node if their predecessor ends without a process', () => {
-    bed.successions.ended({ ...attempt(1), startedAt: null });
+    expect(bed.successions.ended({ ...attempt(1), startedAt: null })).toBe('passedOn');
     expect(bed.begun).toEqual([jobId(3)]);
   });
 
@@ -251,7 +249,7 @@ describe('successors that wait in the runner process', () => {
 
   it('stay if they started before the withdrawal arrived', async () => {
     await vi.advanceTimersByTimeAsync(PATIENCE_MS);
-    bed.successions.ended(attempt(1));
+    expect(bed.successions.ended(attempt(1))).toBe('passedOn');
     bed.successions.withdrawn(attempt(4));
     await vi.advanceTimersByTimeAsync(10 * PATIENCE_MS);
     expect([3, 4].map((n) => bed.replica.job(n).state)).toEqual(['assigned', 'queued']);
