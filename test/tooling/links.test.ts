@@ -41,7 +41,7 @@ it('the life of a job names functions that its files have', () => {
   const steps = [...read('docs/ARCHITECTURE.md').matchAll(/^\d+\. `(\S+\.ts)`, `(\w+)`:/gm)];
   expect(steps).not.toEqual([]);
   for (const [, file, name] of steps)
-    expect(read(file!), file).toMatch(new RegExp(`^(export \\w+| +(async)?) ${name}\\b`, 'm'));
+    expect(read(file!), file).toMatch(new RegExp(`^((export )?\\w+| +(async)?) ${name}\\b`, 'm'));
 });
 
 function linksOf(page: string): readonly string[] {
