@@ -23,8 +23,6 @@ interface Dependencies {
 }
 
 export interface FoundGpus {
-  /** Each under one of its names. */
-  readonly devices: readonly GpuDevice[];
   /** Under all of their names. */
   readonly named: readonly GpuDevice[];
   /** Why a file or a device is not used, for the user of a job. */
@@ -55,9 +53,14 @@ export function findGpus({ logger }: Dependencies, folders: readonly string[] = 
     }
   }
   for (const problem of problems) logger.warn({ problem }, 'a description of GPUs is not used');
+  return { named, problems };
+}
+
+/** Each GPU under the first of its names. */
+export function distinctGpus(named: readonly GpuDevice[]): readonly GpuDevice[] {
   const devices: GpuDevice[] = [];
   for (const device of named) if (!devices.some((other) => overlap(device, other))) devices.push(device);
-  return { devices, named, problems };
+  return devices;
 }
 
 /** @throws as `readGpuSpecification` */
@@ -108,7 +111,8 @@ export class GpuAllocator {
   /** Null: there are not enough. @param among `Device.cdi` of the only ones that may be taken */
   take(count: number, among?: readonly (string | number)[]): readonly GpuDevice[] | null {
     if (count === 0) return [];
-    const { devices, named } = this.#found();
+    const { named } = this.#found();
+    const devices = distinctGpus(named);
     const find = (id: string | number): GpuDevice | undefined =>
       typeof id === 'number' ? devices[id] : named.find(({ name }) => name.endsWith(`=${id}`));
     const allowed = among?.flatMap((id) => find(id) ?? []) ?? devices;

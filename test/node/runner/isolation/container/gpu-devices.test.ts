@@ -5,7 +5,7 @@ import {
   type ContainerDependencies,
   createContainers,
 } from '../../../../../node/runner/isolation/container/container.ts';
-import { findGpus, GpuAllocator } from '../../../../../node/runner/isolation/container/gpu-devices.ts';
+import { distinctGpus, findGpus, GpuAllocator } from '../../../../../node/runner/isolation/container/gpu-devices.ts';
 import { configWithGpus, processWithGpus } from '../../../../../node/runner/isolation/container/gpu-edits.ts';
 import { tempFolder } from '../../../server/storage/temp-folder.ts';
 
@@ -25,7 +25,7 @@ async function setUp() {
   const warnings: string[] = [];
   const warn = ({ problem }: { problem: string }) => void warnings.push(problem);
   const dependencies = { logger: { warn } } as Parameters<typeof findGpus>[0];
-  const find = () => findGpus(dependencies, folders).devices;
+  const find = () => distinctGpus(findGpus(dependencies, folders).named);
   return {
     warnings,
     find,
