@@ -24,13 +24,15 @@ export class MessageReader {
   readonly #chunks: Buffer[] = [];
   #buffered = 0;
   #wanted = 0;
-  #state: 'open' | 'ended' | 'stopped' = 'open';
+  #state: 'open' | 'ended' | 'stopped';
   #wake: (() => void) | null = null;
 
   /** @param encoding of the messages that are marked as compressed */
   constructor(stream: Readable, encoding: string) {
     this.#stream = stream;
     this.#encoding = encoding;
+    // An empty request ends without being read, for example while its caller is authenticated.
+    this.#state = stream.readableEnded ? 'ended' : 'open';
     stream.on('data', (chunk: Buffer) => this.#add(chunk));
     stream.on('end', () => {
       if (this.#state === 'open') this.#state = 'ended';
