@@ -137,7 +137,7 @@ it('a stream that was closed because nobody read it fails for a late reader', as
   onTestFinished(() => void vi.useRealTimers());
   const { source, caller } = useCounter();
   const stream = await caller.count(100, new AbortController().signal);
-  await vi.waitUntil(() => vi.getTimerCount() > 0);
+  await expect.poll(() => vi.getTimerCount()).toBeGreaterThan(0);
   vi.runAllTimers();
   await source.stopped.promise;
   await expect(Array.fromAsync(stream)).rejects.toMatchObject({ code: 'timedOut' });
