@@ -134,7 +134,7 @@ function isFull(error: unknown): boolean {
   return error instanceof Rejection && (error.code === 'storageFull' || error.code === 'tooLarge');
 }
 
-/** A lower bound for the copies of the blobs on this node. With it, others can tell that a blob is absent while it is down. */
+/** The minimum copy count of the blobs here. While this node is down, others use it to prove a blob absent. */
 export class CopyCount {
   #least = Number.POSITIVE_INFINITY;
   #leastSinceReview = Number.POSITIVE_INFINITY;
