@@ -206,7 +206,7 @@ async function execute(
     site,
     steps: new Steps(framework, coverage, { ...settings, setup, device, files: returned }),
     schedule(listed) {
-      const started = schedule(run, listed, site.pools);
+      const started = schedule(run, listed, site);
       recorder?.noteResults(started);
       return started;
     },
@@ -259,9 +259,9 @@ function openSite(
   return client === null ? openLocalSite(request, join(targets.folder, '.prepared')) : openClusterSite(client, request);
 }
 
-function schedule(run: TestRun, listed: readonly Test[], pools: readonly string[]): Scheduler {
+function schedule(run: TestRun, listed: readonly Test[], { pools, slots }: Site): Scheduler {
   const { settings, history, quarantine } = run;
-  const { client, onEvent } = run.dependencies;
+  const { onEvent } = run.dependencies;
   const { name, startupMs, batchTests = Infinity, claimsUnits = false } = run.framework;
   const configured = run.framework.configured?.() ?? {};
   const sharesProcess = run.framework.sharesProcess === true || configured.sharesProcess === true;
@@ -280,6 +280,6 @@ function schedule(run: TestRun, listed: readonly Test[], pools: readonly string[
     hasFinalCheck: run.framework.conclude !== undefined,
     history: (test) => history?.samplesOf(test) ?? [],
   });
-  onEvent({ kind: 'listed', framework: name, tests: scheduler.open(), site: client === null ? 'local' : 'cluster' });
+  onEvent({ kind: 'listed', framework: name, tests, pools, workers: slots.length });
   return scheduler;
 }

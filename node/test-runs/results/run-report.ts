@@ -1,7 +1,7 @@
 import type { WaitNotice } from '../../../src/api/wording/wait-notices.ts';
 import { type BatchReport, type Conclusion, lowerBoundMs, type Report } from '../../../src/testing/report.ts';
 import type { Batch } from '../../../src/testing/scheduler.ts';
-import type { CaseResult } from '../../../src/testing/test.ts';
+import type { CaseResult, Test, TestResult } from '../../../src/testing/test.ts';
 
 /** The results of a test run. */
 export interface RunReport extends Report {
@@ -34,8 +34,18 @@ export type TestRunEvent =
   | { readonly kind: 'stepStarted'; readonly step: BuildStep; readonly job: string | null }
   /** A job of the run does not start. Each reason is reported once. */
   | { readonly kind: 'waiting'; readonly notice: WaitNotice }
-  /** `tests` counts each selected test once for each pool. */
-  | { readonly kind: 'listed'; readonly framework: string; readonly tests: number; readonly site: 'local' | 'cluster' }
+  /** Each pool runs all these tests. `workers` is the most that the run uses, in all pools together. */
+  | {
+      readonly kind: 'listed';
+      readonly framework: string;
+      readonly tests: readonly Test[];
+      readonly pools: readonly string[];
+      readonly workers: number;
+    }
+  /** Masked results by the ids of their tests, as they arrive. They may repeat, and all come before `batchEnded`. */
+  | { readonly kind: 'testsEnded'; readonly batch: Batch; readonly results: ReadonlyMap<string, TestResult> }
+  /** The next piece of the masked output of a command that runs whole. It may end within a line. */
+  | { readonly kind: 'output'; readonly batch: Batch; readonly text: string }
   /** `open` is the number of tests that have no verdict yet. */
   | {
       readonly kind: 'batchEnded';

@@ -48,6 +48,7 @@ export class TerminalReport implements Disposable {
 
   show(event: TestRunEvent): void {
     const { stderr, print } = this.#context;
+    if (event.kind === 'testsEnded' || event.kind === 'output') return;
     if (event.kind === 'uploading') {
       if (event.done === 0) this.#startProgress(UPLOAD_WORDS[event.phase], event.total);
       this.#progress?.set(event.done, { total: event.total });
@@ -76,7 +77,7 @@ export class TerminalReport implements Disposable {
       if (WARNINGS.has(event.kind)) this.#warnings.push({ code: event.kind, detail });
       this.#print(stderr, [`quorate: ${plain(detail)}`]);
       if (event.kind === 'recording') this.#run = event.run;
-      if (event.kind === 'listed') this.#startProgress('tests done', event.tests);
+      if (event.kind === 'listed') this.#startProgress('tests done', event.tests.length * event.pools.length);
     }
   }
 
@@ -135,7 +136,7 @@ export class TerminalReport implements Disposable {
 }
 
 export function describeEvent(
-  event: Exclude<TestRunEvent, { readonly kind: 'uploading' | 'batchEnded' | 'waiting' | 'finished' }>,
+  event: Exclude<TestRunEvent, { readonly kind: 'uploading' | 'testsEnded' | 'output' | 'batchEnded' | 'waiting' | 'finished' }>,
 ): string {
   switch (event.kind) {
     case 'groupCreated':
@@ -145,7 +146,7 @@ export function describeEvent(
     case 'stepStarted':
       return event.job === null ? event.step : `${event.step}; to watch: quorate logs -f ${event.job}`;
     case 'listed':
-      return `${event.framework}: ${formatCount(event.tests, 'test')} to run on ${event.site === 'local' ? 'this machine' : 'the cluster'}`;
+      return `${event.framework}: ${formatCount(event.tests.length, 'test')} to run`;
     case 'batchSplit':
       return `splitting a batch, because ${event.missing} of its ${event.batch.tests.length} tests have no result: ${event.reason}`;
     case 'workerLost':
