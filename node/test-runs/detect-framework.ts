@@ -1,5 +1,6 @@
 import { UsageError } from '../client/usage-error.ts';
 import { detectCommand, detectScriptOf } from './frameworks/commands/detect-command.ts';
+import { orWhole } from './frameworks/commands/whole-command.ts';
 import type { Detect, Framework, FrameworkRequest } from './frameworks/common/framework.ts';
 import { findProgram } from './frameworks/common/invocation.ts';
 import { genericFramework, findPlaceholders } from './frameworks/generic/generic.ts';
@@ -54,7 +55,7 @@ export async function detectFramework(request: FrameworkRequest): Promise<Framew
   // make does not pass on the flags that load these plugins, and c8 and nyc would check each batch by itself.
   if (JAVASCRIPT_FRAMEWORK.test(name ?? '') && findProgram(command, /^(g?make|c8|nyc)$/) !== null)
     return await detectCommand({ ...request, name: null }, detect, next);
-  const framework = (await detectScriptOf(request, detect)) ?? (await detect(request));
+  const framework = (await detectScriptOf(request, detect)) ?? (await orWhole(detect)(request));
   if (framework !== null) return framework;
   throw new UsageError(`cannot detect the test framework of \`${command.join(' ')}\``, next);
 }

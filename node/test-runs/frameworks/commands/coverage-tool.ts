@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import type { Detect, Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { findProgram, type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
 import { finalStep, JAVASCRIPT_FRAMEWORK, SET_PATH, lastFlagValue } from '../javascript/node-plugin.ts';
-import { NotDivided } from './shell-chain.ts';
+import { NotDivided } from '../common/not-divided.ts';
 import { joinSteps, withReasonFirst } from './sub-steps.ts';
 import { textOfFiles } from './whole-command.ts';
 

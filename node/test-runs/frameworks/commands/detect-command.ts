@@ -5,9 +5,10 @@ import { compositeFramework, type Plan } from './composite.ts';
 import { CommandDivider, noticesOf } from './divide-command.ts';
 import { MAKEFILES } from './make.ts';
 import { detectNox } from './nox.ts';
-import { literalWords, NotDivided, textOf } from './shell-chain.ts';
+import { NotDivided } from '../common/not-divided.ts';
+import { literalWords, textOf } from './shell-chain.ts';
 import { detectTox } from './tox.ts';
-import { textOfFiles, wholeCommand } from './whole-command.ts';
+import { orWhole, textOfFiles, wholeCommand } from './whole-command.ts';
 
 const PACKAGE_MANAGER = /^(npm|pnpm|yarn)$/;
 /** The files that say what these programs run. */
@@ -22,8 +23,10 @@ const SOURCES = [
  */
 export async function detectCommand(request: FrameworkRequest, detect: Detect, advice: string): Promise<Framework> {
   const { command, folder } = request;
-  const detectAny: Detect = async (inner) =>
-    (await detectCoverageTool(inner, detect)) ?? detectTox(inner) ?? detectNox(inner) ?? (await detect(inner));
+  const detectAny = orWhole(
+    async (inner) =>
+      (await detectCoverageTool(inner, detect)) ?? detectTox(inner) ?? detectNox(inner) ?? (await detect(inner)),
+  );
   const divider = new CommandDivider(detectAny, request);
   const whole = (reason: string): Framework => {
     const id = textOf(literalWords(command));
@@ -35,10 +38,6 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect, a
   try {
     const plan = await divider.plan();
     if (plan === null) return (await detectAny(request)) ?? whole(`its framework is unknown; to divide it, ${advice}`);
-    const [first, second] = plan.parts;
-    // One test gains nothing from running apart from its build.
-    if (first?.framework.name === 'command' && second === undefined)
-      return whole(`\`${first.text}\` is no framework that can be divided`);
     return { ...frameworkOf(plan, request), generated: [...divider.generated] };
   } catch (error) {
     if (!(error instanceof NotDivided)) throw error;
@@ -53,7 +52,7 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect, a
 export async function detectScriptOf(request: FrameworkRequest, detect: Detect): Promise<Framework | null> {
   if (findProgram(request.command, PACKAGE_MANAGER) === null) return null;
   try {
-    const plan = await new CommandDivider(detect, { ...request, name: null }).plan();
+    const plan = await new CommandDivider(orWhole(detect), { ...request, name: null }).plan();
     if (plan?.parts.length !== 1) return null;
     const event = plan.parts[0]?.scope.env['npm_lifecycle_event'];
     const isHook = ({ scope }: Plan['before'][number]): boolean => {

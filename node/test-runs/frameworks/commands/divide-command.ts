@@ -7,7 +7,8 @@ import { readMake } from './make.ts';
 import { managerOf } from './package-call.ts';
 import { readPackageScript, readScriptRunner } from './package-scripts.ts';
 import { type Divide, dividedOrKept, inFolder, pathOf, type Piece, type Reader, type Scope } from './piece.ts';
-import { literalWords, NotDivided, readChain, textOf, type Word } from './shell-chain.ts';
+import { NotDivided } from '../common/not-divided.ts';
+import { literalWords, readChain, textOf, type Word } from './shell-chain.ts';
 import { wholeCommand } from './whole-command.ts';
 
 const ASSIGNMENT = /^[A-Za-z_]\w*=/;

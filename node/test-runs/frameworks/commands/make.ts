@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { calledBy, dividedOrKept, inFolder, pathOf, type Piece, type Reader, withVariables } from './piece.ts';
-import { literalWords, NotDivided, textOf } from './shell-chain.ts';
+import { NotDivided } from '../common/not-divided.ts';
+import { literalWords, textOf } from './shell-chain.ts';
 import { textOfFiles } from './whole-command.ts';
 
 export const MAKEFILES = ['GNUmakefile', 'makefile', 'Makefile'];

@@ -1,5 +1,6 @@
 import { basename } from 'node:path';
-import { NotDivided, textOf, type Word } from './shell-chain.ts';
+import { NotDivided } from '../common/not-divided.ts';
+import { textOf, type Word } from './shell-chain.ts';
 
 /** `berry` is Yarn from version 2. */
 export type Manager = 'npm' | 'pnpm' | 'yarn' | 'berry';

@@ -13,7 +13,8 @@ import {
   type Scope,
   withVariables,
 } from './piece.ts';
-import { literalWords, NotDivided, textOf, type Word } from './shell-chain.ts';
+import { NotDivided } from '../common/not-divided.ts';
+import { literalWords, textOf, type Word } from './shell-chain.ts';
 import { wholeCommand } from './whole-command.ts';
 import {
   dependsOn,

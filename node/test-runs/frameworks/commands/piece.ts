@@ -1,7 +1,8 @@
 import { join, relative, resolve } from 'node:path';
 import { quote } from '../../../../src/base/text.ts';
 import type { Framework } from '../common/framework.ts';
-import { NotDivided, type Word } from './shell-chain.ts';
+import { NotDivided } from '../common/not-divided.ts';
+import { type Word } from './shell-chain.ts';
 
 /** The folder and the variables of a command that another one runs. */
 export interface Scope {

@@ -1,9 +1,5 @@
 import { quote } from '../../../../src/base/text.ts';
-
-/** A command cannot be divided safely. The message completes the sentence "It runs as one test, because …". */
-export class NotDivided extends Error {
-  override readonly name = 'NotDivided';
-}
+import { NotDivided } from '../common/not-divided.ts';
 
 export interface Word {
   /** As it is written. */

@@ -4,7 +4,7 @@ import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
 import { listedLines } from '../common/step-files.ts';
 import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
-import { NotDivided } from './shell-chain.ts';
+import { NotDivided } from '../common/not-divided.ts';
 import { mayObservePytest, runWhole } from './whole-command.ts';
 import { matchesName } from './workspace-packages.ts';
 

@@ -1,11 +1,14 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
-import type { Framework, Step, StepResult } from '../common/framework.ts';
+import type { Detect, Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
+import { shellWords } from '../common/invocation.ts';
+import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { isFailed, readResults } from '../common/plugin-events.ts';
 import { readExitCode, readStepLines } from '../common/step-files.ts';
 import { readTap } from '../generic/read-tap.ts';
 import { observePytest } from '../pytest.ts';
+import { literalWords, textOf } from './shell-chain.ts';
 
 export const ASKS_FOR_UPDATE =
   /\s(--snapshot-update|--update-?[sS]napshots?|--test-update-snapshots)\b|\b(jest|vitest|ava)\b.*\s(-u|--update)\b/;
@@ -35,6 +38,50 @@ export function wholeCommand(command: WholeCommand, reason: string): Framework {
     readList: async () => [test],
     run: () => runWhole(command, mayObservePytest(command.source, command.folder) ? 'pytest' : 'output'),
     readResults: (_, result) => readWhole(test, result),
+  };
+}
+
+/** The command of a framework that cannot divide it. */
+function undivided({ command, folder }: FrameworkRequest, { message, observer }: NotDivided): Framework {
+  const id = textOf(literalWords(command));
+  const whole = wholeCommand({ id, script: shellWords(command), source: id, folder }, message);
+  if (observer === undefined) return whole;
+  const { script, files = {} } = observer.step(command, id);
+  return {
+    ...whole,
+    run: () => ({ ...runWhole({ id, script }, 'output'), files }),
+    readResults: (_, result) => readWhole(testOfCommand(id), result, observer),
+  };
+}
+
+/** Neither the function that it returns nor its frameworks throw NotDivided: they run the command whole instead. */
+export function orWhole(detect: Detect): Detect {
+  return async (request) => {
+    try {
+      const framework = await detect(request);
+      return framework && orWholeAfterListing(framework, request);
+    } catch (error) {
+      if (!(error instanceof NotDivided)) throw error;
+      return undivided(request, error);
+    }
+  };
+}
+
+function orWholeAfterListing(divided: Framework, request: FrameworkRequest): Framework {
+  let chosen = divided;
+  return {
+    ...divided,
+    readList: (result) =>
+      divided.readList(result).catch((error: unknown) => {
+        if (!(error instanceof NotDivided)) throw error;
+        chosen = undivided(request, error);
+        return chosen.readList(result);
+      }),
+    configured: () =>
+      chosen === divided ? (divided.configured?.() ?? {}) : { isOneTest: true, notices: chosen.notices ?? [] },
+    run: (...args) => chosen.run(...args),
+    readResults: (...args) => chosen.readResults(...args),
+    ...(divided.conclude && { conclude: (parts) => chosen.conclude?.(parts) ?? null }),
   };
 }
 
@@ -87,11 +134,11 @@ exit $quorate_code`,
  * Only the exit code decides. A failure always has a case of its own, because the command may have stopped at a failed
  * case: neither the quarantine of that case nor its success in another attempt shows that the rest passes.
  */
-export async function readWhole(test: Test, result: StepResult): Promise<BatchResults> {
+export async function readWhole(test: Test, result: StepResult, observer?: Observer): Promise<BatchResults> {
   const exitCode = await readExitCode(result, 'command');
   if (exitCode === null) return { results: new Map(), unfinished: { test: test.id } };
   const ms = await durationOf(result);
-  const reported = await reportedCases(test, result);
+  const reported = await (observer?.readCases?.(result) ?? reportedCases(test, result));
   const own = { suite: test.suite, name: test.id, ms, selector: [] };
   const failure = { message: `the exit code was ${exitCode}`, output: result.output, outside: true } as const;
   const cases: CaseResult[] =
@@ -101,8 +148,9 @@ export async function readWhole(test: Test, result: StepResult): Promise<BatchRe
 
 async function reportedCases(test: Test, result: StepResult): Promise<readonly CaseResult[]> {
   const observed = (await readResults([test], result)).results.get(test.id)?.cases ?? [];
+  if (observed.length > 0) return observed;
   const printed = (await readTap(join(result.folder, 'command.log')))?.cases ?? [];
-  return [...observed, ...printed.map((one) => ({ ...one, suite: one.suite || test.suite, selector: [] }))];
+  return printed.map((one) => ({ ...one, suite: one.suite || test.suite, selector: [] }));
 }
 
 function excused(one: CaseResult): CaseResult {

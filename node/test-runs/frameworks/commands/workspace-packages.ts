@@ -4,7 +4,7 @@ import { dirname, join, matchesGlob, normalize } from 'node:path';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import type { Manager } from './package-call.ts';
-import { NotDivided } from './shell-chain.ts';
+import { NotDivided } from '../common/not-divided.ts';
 
 const Names = z.record(z.string(), z.string()).default({});
 const Patterns = z.object({ packages: z.array(z.string()) }).transform(({ packages }) => packages);

@@ -65,7 +65,10 @@ export interface Framework {
   /** `build` changes nothing in the project, so the sources need not be stored again after it. */
   readonly buildsOutsideProject?: true;
   readonly list: Step;
-  /** @returns no tests for an empty suite @throws Rejection if listing has failed; the caller shows the output */
+  /**
+   * @returns no tests for an empty suite
+   * @throws Rejection if listing has failed, and the caller shows the output; NotDivided if the command must run whole
+   */
   readList(result: StepResult): Promise<readonly Test[]>;
   /** What `readList` has learned from the configuration of the project. It adds to the fields with the same names. */
   readonly configured?: () => Configured;
@@ -81,7 +84,7 @@ export interface Framework {
   readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults>;
 }
 
-export interface Configured extends Pick<Framework, 'notices' | 'sharesProcess'> {
+export interface Configured extends Pick<Framework, 'notices' | 'sharesProcess' | 'isOneTest'> {
   /** The command passes if there are no tests. */
   readonly allowsEmpty?: true;
 }
@@ -101,5 +104,5 @@ export interface FrameworkRequest {
   readonly split: 'file' | 'test' | null;
 }
 
-/** Returns null if the command is not one of this framework. @throws UsageError for flags that cannot work */
+/** Returns null if the command is not one of this framework. @throws NotDivided; UsageError if it would never end */
 export type Detect = (request: FrameworkRequest) => Promise<Framework | null>;
