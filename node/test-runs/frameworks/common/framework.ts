@@ -20,10 +20,12 @@ export interface Step {
   readonly script: string;
   /** Text by the name of the file. */
   readonly files?: Readonly<Record<string, string>>;
+  /** For `run`: the user sees what it prints as it happens. */
+  readonly showsOutput?: true;
 }
 
 export interface StepResult {
-  /** Null: it was stopped. */
+  /** Null: it was stopped, or is still running. */
   readonly exitCode: number | null;
   /** The end of what it wrote to both streams. */
   readonly output: string;
@@ -70,6 +72,13 @@ export interface Framework {
    * @throws Rejection if listing has failed, and the caller shows the output; NotDivided if the command must run whole
    */
   readList(result: StepResult): Promise<readonly Test[]>;
+  /**
+   * Lets the process that lists go on to run a batch. All workers then start `list` at once, and `readList` gets the
+   * first list, with the exit code 0. After its `list` event (plugin-events.ts), the process reads this text from the
+   * FIFO `$QUORATE_TEST_IN/selection`, and continues like `run(tests)`. If it gets no tests, it must end with 0 unless
+   * something fails. If there is no FIFO, or the process ends without opening it, it has only listed.
+   */
+  readonly select?: ((tests: readonly Test[]) => string) | undefined;
   /** What `readList` has learned from the configuration of the project. It adds to the fields with the same names. */
   readonly configured?: () => Configured;
   /** Runs exactly these tests on one processor, and prints something at least for each of them. */
@@ -80,7 +89,10 @@ export interface Framework {
    * @param parts for each batch, the text files named `final*` that it left in `$QUORATE_TEST_OUT`, by their names
    */
   conclude?(parts: readonly Readonly<Record<string, string>>[]): Step | null;
-  /** Returns what can be read, also of missing and damaged files. */
+  /**
+   * Returns what can be read, also of missing and damaged files. It is also called while the step runs, so it must have
+   * no side effects. The caller fails the run if the exit code is not 0 although no test has failed.
+   */
   readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults>;
 }
 
