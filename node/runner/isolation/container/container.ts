@@ -17,7 +17,7 @@ import { failed, machineFailed, machineUnable } from '../../launch/launch-failur
 import { jobInContainer, killContainer, mountName, type StopSignal } from '../../processes/container-processes.ts';
 import type { Assignment, ContainerImage, ContainerImages } from '../../protocol/ports.ts';
 import { type JobNetwork, type JobNetworks, wantedNetwork, withApi } from '../network/job-networks.ts';
-import { resolverInside } from '../network/resolver.ts';
+import { readResolver, resolverInside } from '../network/resolver.ts';
 import { giveInputs } from '../users/job-folders.ts';
 import type { WantedContainer } from './container-bundle.ts';
 import { commandVariables, type ContainerProcess, processConfig, type SharedPath } from './container-config.ts';
@@ -238,7 +238,7 @@ function shareCommandLine(job: WantedContainer, { commandLine: source }: Assignm
 function networkFiles(folder: string, names: readonly string[]): readonly SharedPath[] {
   const [hosts, resolver] = [`${folder}/hosts`, `${folder}/resolv.conf`];
   writeFileSync(hosts, hostsFileOf(names));
-  const text = existsSync('/etc/resolv.conf') ? readFileSync('/etc/resolv.conf', 'utf8') : '';
+  const text = readResolver();
   writeFileSync(resolver, resolverInside(text) ?? text);
   return [
     { source: hosts, destination: '/etc/hosts' },

@@ -7,10 +7,9 @@ import { NSENTER } from '../users/job-account.ts';
 import type { OpenApiPort } from './api-relay.ts';
 import type { InNetworkOf, LoopbackGuard } from './enter-network.ts';
 import { type HolderDependencies, startHolder } from './namespace-holder.ts';
+import { forwardingOptions, readResolver } from './resolver.ts';
 
 const SHELL = '/bin/sh';
-/** Where jobs find a name server that listens on the loopback interface of their machine. */
-export const RESOLVER_ADDRESS = '169.254.0.53';
 /** What the command of `JobNetwork.enter` prints if it cannot start the other one. */
 export const NO_NETWORK = 'its network could not be made';
 /** Unused networks are kept for the next jobs, since making one takes longer than starting a job. */
@@ -286,7 +285,7 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
     const user = this.#options.isRoot ? ['--runas', '0:0'] : [];
     // Otherwise the network would belong to yet another namespace, and a container could not mount /sys.
     if (this.#options.within.length > 0) user.push('--netns-only');
-    const outgoing = reach === 'none' ? [] : ['--config-net', '--dns-forward', RESOLVER_ADDRESS];
+    const outgoing = reach === 'none' ? [] : ['--config-net', ...forwardingOptions(readResolver())];
     // Without --no-map-gw the address of the gateway would lead to the loopback interface of the machine.
     return ['--foreground', '--no-map-gw', ...user, ...ports, ...outgoing];
   }

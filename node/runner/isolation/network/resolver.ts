@@ -1,5 +1,25 @@
+import { readFileSync } from 'node:fs';
 import { isLoopbackAddress } from '../../../platform/net/address.ts';
-import { RESOLVER_ADDRESS } from './job-networks.ts';
+
+/** Where jobs find a name server that listens on the loopback interface of their machine. */
+const RESOLVER_ADDRESS = '169.254.0.53';
+
+/** The machine's `/etc/resolv.conf`. As for the C library, one that cannot be read is empty. */
+export function readResolver(): string {
+  try {
+    return readFileSync('/etc/resolv.conf', 'utf8');
+  } catch {
+    return '';
+  }
+}
+
+/**
+ * The options with which pasta serves the address of `resolverInside`. They must be absent if jobs ask a name server
+ * directly: the pasta of Debian 12 would still give its answers that address, and jobs would discard them.
+ */
+export function forwardingOptions(text: string): readonly string[] {
+  return resolverInside(text) === null ? [] : ['--dns-forward', RESOLVER_ADDRESS];
+}
 
 /**
  * The file with the name servers as a job needs it in its own network: those on the loopback interface of the machine,
