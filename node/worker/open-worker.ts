@@ -15,7 +15,13 @@ import { openImageEngine, tryImageEngine } from './images/open-image-engine.ts';
 import { sharedGpus } from './machine/allocated-gpus.ts';
 import { checkSettings } from './machine/check-settings.ts';
 import { MachineOffer } from './machine/machine-offer.ts';
-import { machineLabels, machineResources, type RunnerConfig, type WorkerDisk } from './machine/machine.ts';
+import {
+  correctedLabels,
+  machineLabels,
+  machineResources,
+  type RunnerConfig,
+  type WorkerDisk,
+} from './machine/machine.ts';
 import { whyJobsEnd } from './machine/why-jobs-end.ts';
 import { createRunnerSupervisor } from './supervisor/supervisor.ts';
 
@@ -77,6 +83,8 @@ export async function openWorker(
   const supervisor = createRunnerSupervisor({ logger, registry }, { dataDir, runner });
   const commandLine = new JobCommandLine({ install: installCommandLine, warnings }, options);
   const offer = new MachineOffer({ engine: engineCheck, warnings, logger }, options);
+  for (const [label, own] of Object.entries(correctedLabels(options.labels)))
+    logger.warn(`--label ${label}=${options.labels[label]} is ignored, because this machine has ${label}=${own}`);
   const host = new RunnerHost(
     { ...control, supervisor, files, images, commandLine, offer, logger },
     { ...sharedGpus(process.env), ...options, total, labels: machineLabels(options, control.self) },

@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises';
 import { arch, cpus, hostname, platform, totalmem } from 'node:os';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
-import { RUNNER_LABEL } from '../../../src/resources/constraint.ts';
+import { platformName, RUNNER_LABEL } from '../../../src/resources/constraint.ts';
 import { type Device, deviceAmounts, deviceLabels } from '../../../src/resources/devices.ts';
 import { mapAmounts, type Resources, toMilli } from '../../../src/resources/resources.ts';
 import { divideDisk } from '../../../src/resources/worker-reserve.ts';
@@ -57,6 +57,9 @@ const SCRATCH_FOLDERS = ['/tmp', '/var/tmp'];
 const WORKER_KEPT_LOG_BYTES = 32 * 1024 * 1024;
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64' };
+/** The values that name a platform. Any other, such as `os=ubuntu`, is the operator's own word for the machine. */
+const PLATFORM_VALUES =
+  /^(?:linux|darwin|win32|aix|sunos|\w+bsd|amd64|ia32|x86|i?[36]86|(?:arm|ppc|s390|riscv|loong|mips)\w*)$/;
 
 /** The resources of this machine or container for jobs, unless the configuration sets others. */
 export async function machineResources(config: RunnerConfig, dataDir: string): Promise<Resources> {
@@ -111,11 +114,21 @@ export function platformLabels(): { readonly os: string; readonly arch: string }
   return { os: platform(), arch: ARCHITECTURES[arch()] ?? arch() };
 }
 
+/** The true values of the labels that claim another platform, whose jobs would otherwise pass here. */
+export function correctedLabels(given: RunnerConfig['labels']): Readonly<Record<string, string>> {
+  const wrong = Object.entries(platformLabels()).filter(([label, own]) => {
+    const claimed = platformName(label, given[label] ?? own);
+    return claimed !== own && PLATFORM_VALUES.test(claimed);
+  });
+  return Object.fromEntries(wrong);
+}
+
 export function machineLabels(config: RunnerConfig, runner: string): Readonly<Record<string, string>> {
   return {
     ...platformLabels(),
     host: hostname(),
     ...config.labels,
+    ...correctedLabels(config.labels),
     ...deviceLabels(config.devices),
     [RUNNER_LABEL]: runner,
   };

@@ -2,7 +2,9 @@ import { expect, it } from 'vitest';
 import type { NodeConfig } from '../../../../node/server/config/config.ts';
 import {
   hasRootJobs,
+  machineLabels,
   machineResources,
+  platformLabels,
   type RunnerConfig,
   workerDisk,
 } from '../../../../node/worker/machine/machine.ts';
@@ -54,4 +56,12 @@ it('jobs run as root only without another user, a sandbox or `quorate dev`', () 
     { ...config, runner: { ...runner, isolations: ['sandbox' as const] } },
   ])
     expect(hasRootJobs(other, 0)).toBe(false);
+});
+
+it('lets a label describe the machine, but not claim another platform', () => {
+  const labelled = (labels: Record<string, string>) =>
+    machineLabels({ labels, devices: [] } as Partial<RunnerConfig> as RunnerConfig, 'r');
+  const [own, other] = process.arch === 'x64' ? ['x86_64', 'aarch64'] : ['aarch64', 'x86_64'];
+  expect(labelled({ os: 'Windows', arch: other })).toMatchObject(platformLabels());
+  expect(labelled({ os: 'ubuntu', arch: own })).toMatchObject({ os: 'ubuntu', arch: own });
 });
