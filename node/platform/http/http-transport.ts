@@ -89,12 +89,8 @@ function exchange(
     abort[Symbol.dispose]();
     if (response === undefined) reject(new Error('the connection was closed'));
   });
-  request.on('error', (error: NodeJS.ErrnoException) => {
-    // Some servers end a body without a length by a reset. Node itself reports any other body that a reset cuts.
-    // The bytes that still wait in the socket are lost, though.
-    const mayEndBody = error.code === 'ECONNRESET' && request.socket?.readableLength === 0;
-    if (response === undefined || !(response.complete || mayEndBody)) fail(error);
-  });
+  // Node would take a reset for the end of a body without a length, although its last bytes may be lost.
+  request.on('error', (error) => response?.complete || fail(error));
   request.once('socket', (socket) => {
     const onSilence = (): void => {
       const waitsForHost = request.writableEnded || request.writableLength > 0;

@@ -151,17 +151,10 @@ describe('a request', () => {
     await expect(clientWith({ stallMs: 300 }).send(url, { signal })).rejects.toThrow('in time');
   });
 
-  it('fails if a reset drops received bytes of an answer without a length', async () => {
-    const end = vi.spyOn(ClientRequest.prototype, 'end');
-    onTestFinished(() => end.mockRestore());
-    const { url, sockets } = await listen(({ socket }) => socket.write(`HTTP/1.1 200 OK\r\n\r\n${'a'.repeat(70_000)}`));
+  it.each([10, 70_000])('fails if a reset ends an answer without a length after %d bytes', async (size) => {
+    const { url, sockets } = await listen(({ socket }) => socket.write(`HTTP/1.1 200 OK\r\n\r\n${'a'.repeat(size)}`));
     const answer = await clientWith().send(url, { signal });
-    const { socket } = end.mock.contexts[0] as ClientRequest;
-    await expect.poll(() => socket?.isPaused()).toBe(true);
-    sockets[0]?.write('rest');
-    await expect.poll(() => socket?.readableLength).toBeGreaterThan(0);
     sockets[0]?.resetAndDestroy();
-    await expect.poll(() => socket?.closed).toBe(true);
     await expect(answer.bytes(100_000).then(({ length }) => length)).rejects.toThrow('ECONNRESET');
   });
 
