@@ -5,7 +5,7 @@ import type { MachineRequest } from './driver.ts';
 export interface WorkerScriptOptions {
   /** The words that run `quorate` on the machine. */
   readonly program: readonly string[];
-  /** Shell text that runs first. A command that fails ends the script. The variables that it changes are for jobs. */
+  /** Shell text that runs first. A command that fails ends the script. Jobs get variables that it exports. */
   readonly setup?: string | undefined;
   /** Of the variables with which the script starts. Default: jobs get none of them. */
   readonly variables?: VariableSources;
@@ -13,14 +13,26 @@ export interface WorkerScriptOptions {
   readonly dataFolder?: string | undefined;
 }
 
-/** Prints `,NAME` for each exported variable that differs from `quorate_before`. A line may also be part of a value. */
+/**
+ * Prints a word for each exported variable that differs from `quorate_before`: `,NAME` if `NAME=VALUE` is among its
+ * arguments, or else `,?NAME`. A line of `env` may also be part of a value.
+ */
 const LIST_CHANGED = `quorate_changed() {
   command -p env | while IFS='=' read -r quorate_name quorate_value; do
     case $quorate_name in ''|[0-9]*|*[!A-Za-z0-9_]*) continue; esac
     eval "quorate_value=\\\${$quorate_name+$quorate_name=\\$$quorate_name}"
-    case "\n\n$quorate_before\n" in *"\n$quorate_value\n"*) ;; *) printf ,%s "$quorate_name"; esac
+    case "\n\n$quorate_before\n" in *"\n$quorate_value\n"*) continue; esac
+    quorate_mark='?'
+    for quorate_written; do [ "$quorate_written" != "$quorate_value" ] || quorate_mark=; done
+    printf ,%s "$quorate_mark$quorate_name"
   done
 }`;
+
+/** What looks like `NAME=VALUE` in shell text. It equals the variable only if the shell had nothing to expand. */
+function writtenAssignments(text: string): readonly string[] {
+  const found = text.matchAll(/\b(\w+=)(?:'([^']*)'|"([^"]*)"|([^\s;&|]*))/g);
+  return Array.from(found, ([, ...parts]) => parts.join(''));
+}
 
 /**
  * A POSIX script that becomes the worker of a machine, so that the worker receives the engine's signals. It contains
@@ -45,7 +57,8 @@ export function workerScript(request: MachineRequest, options: WorkerScriptOptio
           setup,
           'set +x',
           LIST_CHANGED,
-          `${sources}"$(quorate_changed)"`,
+          `set -- ${writtenAssignments(setup).map(quote).join(' ')}`,
+          `${sources}"$(quorate_changed "$@")"`,
         ]),
     'private=$(mktemp -d "${TMPDIR:-/tmp}/quorate-start.XXXXXX")',
     `printf '%s\\n' ${quote(token)} >"$private/token"`,

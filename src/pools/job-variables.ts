@@ -16,7 +16,7 @@ export interface VariableSources {
 }
 
 const IMAGE = '@image';
-/** An engine may add credentials to the variables of an image, so only those that describe installed software pass. */
+/** An engine or a command of `setup` may add credentials, so of their variables only those of installed software pass. */
 const OF_SOFTWARE =
   /^(?:TZ|LANG|LANGUAGE|LC_\w+|CC|CXX|FC|(?:C|CPP|CXX|F|LD)FLAGS|VIRTUAL_ENV|\w*(?:PATH|HOME|ROOT|_PREFIX|_VERSION))$/;
 /** They describe the worker's own process. Each job has its own values, or none. */
@@ -31,7 +31,10 @@ const CREDENTIAL_VALUE =
 /** A shorter value occurs in others by chance. */
 const CREDENTIAL_LENGTH_MIN = 8;
 
-/** The value of `SOURCES_VARIABLE`: words between commas. Appending `,NAME` adds a plain variable. */
+/**
+ * The value of `SOURCES_VARIABLE`: words between commas. Appending `,NAME` adds a plain variable, and `,?NAME` one whose
+ * value was computed on the machine.
+ */
 export function formatSources({ plain = [], secret = [], others }: VariableSources): string {
   const names = plain.filter((name) => /^\w[\w.-]*$/.test(name));
   return [...names, ...secret.map((name) => `!${name}`), ...(others === 'image' ? [IMAGE] : [])].join();
@@ -48,7 +51,8 @@ export function jobVariables(
   const passed: Record<string, string> = {};
   const withheld: string[] = [];
   if ((env[SOURCES_VARIABLE] ?? env[LIST_VARIABLE]) === undefined) return { passed, withheld };
-  const words = new Set([SOURCES_VARIABLE, LIST_VARIABLE].flatMap((name) => env[name]?.split(/[\s,]+/) ?? []));
+  const wordsIn = (name: string): ReadonlySet<string> => new Set(env[name]?.split(/[\s,]+/));
+  const [words, listed] = [wordsIn(SOURCES_VARIABLE), wordsIn(LIST_VARIABLE)];
   const variables = Object.entries(env).flatMap(([name, value]) =>
     value === undefined || OF_WORKER.test(name) ? [] : [{ name, value }],
   );
@@ -58,7 +62,9 @@ export function jobVariables(
     .map(({ value }) => value)
     .concat(token ?? []);
   for (const { name, value } of variables) {
-    const isMeant = words.has(name) || (words.has(IMAGE) && OF_SOFTWARE.test(name));
+    const isComputed = words.has(`?${name}`);
+    const isOfSoftware = (isComputed || words.has(IMAGE)) && OF_SOFTWARE.test(name);
+    const isMeant = listed.has(name) || (words.has(name) && !isComputed) || isOfSoftware;
     const hasSecret = CREDENTIAL_VALUE.test(value) || secrets.some((secret) => value.includes(secret));
     if (isMeant && !isSecret(name) && !hasSecret) passed[name] = value;
     else withheld.push(name);

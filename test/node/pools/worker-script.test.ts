@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { workerScript } from '../../../node/pools/worker-script.ts';
+import { jobVariables } from '../../../src/pools/job-variables.ts';
 import { programFolder, REQUEST } from './program-context.ts';
 
 const program = ['sh', '-c', 'echo $$; cat - /dev/fd/3; printf "<%s>" "$@"', 'quorate'];
@@ -34,4 +35,20 @@ it.each(['sh', 'bash'])('names the variables that the setup has changed in %s, a
   const env = { PATH: process.env['PATH'], TMPDIR: await programFolder(), KEPT: '[a]*\\\n"b\n', CHANGED: '12' };
   const { stdout } = spawnSync(shell, { input, encoding: 'utf8', env });
   expect(stdout.match(/[a-z]\w*/gi)?.toSorted()).toEqual(['CHANGED', 'EMPTY', 'NEW']);
+});
+
+it('gives jobs what the setup spells out or lists, but no value that it has fetched', async () => {
+  const setup = `export MODE=ci TEXT="a b" DB=$(echo hidden) LATER=none REPLACED=$(echo hidden)
+    read -r LATER <"$TMPDIR/secret"; export LD_LIBRARY_PATH="$TMPDIR/lib" ZONE=$(echo a) QUORATE_JOB_VARIABLES=ZONE`;
+  const folder = await programFolder();
+  writeFileSync(`${folder}/secret`, 'hidden\n');
+  const printEnv = [process.execPath, '-p', 'JSON.stringify(process.env)'];
+  const script = workerScript(REQUEST, { program: printEnv, setup, variables: { plain: ['REPLACED'] } });
+  const env = JSON.parse(run(script, folder).stdout) as Record<string, string>;
+  expect(jobVariables(env, null).passed).toEqual({
+    MODE: 'ci',
+    TEXT: 'a b',
+    LD_LIBRARY_PATH: `${folder}/lib`,
+    ZONE: 'a',
+  });
 });
