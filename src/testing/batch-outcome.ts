@@ -3,6 +3,8 @@ import type { Member, Task } from './task.ts';
 import type { Attachment, BatchResults, CaseResult, Test, TestResult } from './test.ts';
 import { hasFailure } from './verdicts.ts';
 
+export const NEEDS_NEIGHBOURS = 'it passes alone, but not with the other tests of its batch';
+
 export interface BatchOutcome extends BatchResults {
   readonly end: BatchEnd;
   /** What the command printed. It is shown for a test that has no result. */
@@ -46,7 +48,7 @@ export function withNoteOnNeighbours(result: TestResult): TestResult {
     one.status === 'failed'
       ? {
           ...one,
-          message: `${one.message ?? 'it failed'} (it passes alone, but not with the other tests of its batch)`,
+          message: `${one.message ?? 'it failed'} (${NEEDS_NEIGHBOURS})`,
         }
       : one;
   return { ...result, cases: result.cases.map(note) };

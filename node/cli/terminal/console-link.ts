@@ -1,6 +1,6 @@
 import type { ActionContext } from './result.ts';
 
-type Page = 'jobs' | `${'jobs' | 'groups' | 'pipelines' | 'tests'}/${string}`;
+type Page = 'jobs' | `${'jobs' | 'groups' | 'pipelines'}/${string}`;
 
 /**
  * Shows where the console has what a command has started. Only a terminal gets it, because scripts may read standard

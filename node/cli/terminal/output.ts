@@ -2,7 +2,7 @@ import { fstatSync, lstatSync, readdirSync, readlinkSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { styleText } from 'node:util';
 
-export type Style = 'plain' | 'bold' | 'dim' | 'red' | 'yellow' | 'inverse';
+export type Style = 'plain' | 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'inverse';
 
 type OutputStream = Writable & {
   readonly fd?: number;

@@ -4,8 +4,8 @@ import type { Output } from './output.ts';
 import { cut, widthOf } from './text-width.ts';
 
 export interface ProgressOptions {
-  /** The label after the count, such as "ended". */
-  readonly what: string;
+  /** The label after the count, such as "ended". A function returns the whole text, for work that has no steady rate. */
+  readonly what: string | (() => string);
   /** Null if unknown. */
   readonly total: number | null;
   /** Nothing is shown. */
@@ -112,8 +112,9 @@ export class Progress implements Disposable {
 
   #describe(): string {
     const now = this.#ticker.now();
-    const rate = this.#rate.add(this.#done, now);
     const { what } = this.#options;
+    if (typeof what !== 'string') return `${what()} (${formatSeconds(now - this.#startedAt)})`;
+    const rate = this.#rate.add(this.#done, now);
     const of = this.#total === null ? '' : `/${this.#total}`;
     const parts = [
       `${this.#done}${of} ${what}`,
@@ -129,6 +130,11 @@ export class Progress implements Disposable {
     if (this.#total === null || rate === null || rate <= 0) return null;
     return `${formatDuration(Math.ceil(Math.max(0, this.#total - this.#done) / rate) * 1000)} left`;
   }
+}
+
+/** Fractions would change the width of the line with every frame. */
+function formatSeconds(ms: number): string {
+  return ms < 1000 ? '0s' : formatDuration(ms - (ms % 1000));
 }
 
 /** @param part NaN if the total is zero, which counts as complete */

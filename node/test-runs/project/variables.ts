@@ -22,7 +22,7 @@ const SETTINGS = new RegExp(
 /** Settings too, but these often hold passwords or fit only this machine. */
 const PRIVATE_SETTINGS =
   /^(?:MAVEN_(?:OPTS|ARGS)|GRADLE_OPTS|_?JAVA_(?:TOOL_)?OPTIONS|JDK_JAVA_OPTIONS|ORG_GRADLE_PROJECT_\w+)$/;
-const CREDENTIAL = /token|secret|passw|credential|(?:api|access|private)[-_]?key|auth\w*[= ]|:\/\/[^/\s]*@/i;
+export const CREDENTIAL = /token|secret|passw|credential|(?:api|access|private)[-_]?key|auth\w*[= ]|:\/\/[^/\s]*@/i;
 /** They describe the session or the machine, not the project. */
 const OF_SESSION =
   /^(?:_|(?:OLD)?PWD|HOME|USER|LOGNAME|SHELL|SHLVL|HOSTNAME|TERM|COLORTERM|(?:NO|FORCE)_COLOR|COLUMNS|LINES|EDITOR|PAGER|TE?MP(?:DIR)?|XDG_\w+|QUORATE_\w+)$/;

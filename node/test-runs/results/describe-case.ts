@@ -70,7 +70,11 @@ export function failureReason(one: CaseReport): string {
 /** The arguments that select the case in the framework's command, quoted for a shell. Null: nothing selects it. */
 export function quotedSelector({ selector, test }: CaseReport): string | null {
   const words = selector ?? (test === null ? [] : [test]);
-  if (words.length === 0) return null;
+  return words.length === 0 ? null : quoteWords(words);
+}
+
+/** For a shell, on one line. */
+export function quoteWords(words: readonly string[]): string {
   return words.map((word) => (UNPRINTABLE.test(word) ? escapedWord(word) : formatCommand([word]))).join(' ');
 }
 

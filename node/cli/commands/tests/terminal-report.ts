@@ -1,17 +1,8 @@
-import { countVerdicts, type CaseReport, type Verdict } from '../../../../src/testing/report.ts';
-import type { Batch } from '../../../../src/testing/scheduler.ts';
+import type { Batch, Worker } from '../../../../src/testing/scheduler.ts';
 import type { CaseResult } from '../../../../src/testing/test.ts';
-import { formatCount, formatDuration } from '../../../client/format.ts';
+import { numberRepeated } from '../../../../src/testing/verdicts.ts';
 import { jsonOf } from '../../../test-runs/reports/write-reports.ts';
-import {
-  failedAttempts,
-  ownAttempts,
-  failureReason,
-  quotedSelector,
-  plainAttemptText,
-  caseTitle,
-  VERDICT_WORDS,
-} from '../../../test-runs/results/describe-case.ts';
+import { failedAttempts } from '../../../test-runs/results/describe-case.ts';
 import type { RunReport, TestRunEvent } from '../../../test-runs/results/run-report.ts';
 import type { QuietOption } from '../../flags/options.ts';
 import type { Output } from '../../terminal/output.ts';
@@ -19,65 +10,90 @@ import { plain } from '../../terminal/plain-text.ts';
 import { Progress } from '../../terminal/progress.ts';
 import { printWaitNotice } from '../../terminal/report-waits.ts';
 import type { ActionContext } from '../../terminal/result.ts';
+import { describeEvent, detailsOf, linesOf, summaryOf, titleOf, type Warning } from './describe-run.ts';
+import { LiveOutput } from './live-output.ts';
+import { RunStatus } from './run-status.ts';
 
-/** The report page has the rest. */
-const SHOWN = { failures: 100, lines: 60, names: 500 };
-const UPLOAD_WORDS = { read: 'files read', sent: 'blobs uploaded' };
-const WARNINGS: ReadonlySet<TestRunEvent['kind']> = new Set([
-  'notice',
-  'historyFailed',
-  'coverageFailed',
-  'coverageIncomplete',
-]);
+/** Further failures get one line each. */
+const DETAILED_FAILURES = 30;
+/** After this time, the user learns how to watch a step. */
+const LONG_STEP_MS = 60_000;
+const UPLOAD_WORDS = { read: 'reading files', sent: 'uploading' };
+const STARTING = 'starting workers and listing tests';
 
-/** Prints the events of a test run. With `--json` it prints only the final report, which includes the warnings. */
+type Event<Kind> = Extract<TestRunEvent, { readonly kind: Kind }>;
+
+export interface TerminalOptions extends QuietOption {
+  readonly site: 'local' | 'cluster';
+  /** The command that repeats the failures, if there are any. */
+  readonly repeat: (report: RunReport) => string | null;
+  /** Where the user finds the recorded run with this id. */
+  readonly linkTo: (run: string) => string;
+}
+
+/**
+ * Prints the events of a test run: results on standard output, and progress and notices on standard error. With `--json`
+ * it prints only the final report, which includes the warnings.
+ */
 export class TerminalReport implements Disposable {
   readonly #context: ActionContext;
-  readonly #options: QuietOption;
-  readonly #shown = new Set<string>();
+  readonly #options: TerminalOptions;
+  readonly #progress: Progress;
+  readonly #shownFailures = new Set<string>();
+  readonly #shownNotices = new Set<string>();
   readonly #warnings: { readonly code: string; readonly detail: string }[] = [];
-  #progress: Progress | null = null;
-  #total = 0;
+  /** By the index of a running batch. Null: it repeats a command whose output was shown. */
+  readonly #outputs = new Map<number, LiveOutput | null>();
+  /** What happens until the tests are listed. */
+  #phase = 'starting';
+  #status: RunStatus | null = null;
+  #longStep: NodeJS.Timeout | undefined;
   #run: string | null = null;
   #written = Promise.resolve();
 
-  constructor(context: ActionContext, options: QuietOption) {
+  constructor(context: ActionContext, options: TerminalOptions) {
     this.#context = context;
     this.#options = options;
+    const quiet = context.format === 'json' || options.quiet;
+    this.#progress = new Progress(context, { what: () => this.#describeProgress(), total: null, quiet });
   }
 
   show(event: TestRunEvent): void {
-    const { stderr, print } = this.#context;
-    if (event.kind === 'testsEnded' || event.kind === 'output') return;
-    if (event.kind === 'uploading') {
-      if (event.done === 0) this.#startProgress(UPLOAD_WORDS[event.phase], event.total);
-      this.#progress?.set(event.done, { total: event.total });
-      if (event.done > 0 && event.done === event.total) this.#progress?.stop();
-    } else if (event.kind === 'batchEnded') {
-      this.#progress?.set(this.#total - event.open);
-      this.#showFailures(event.batch, event.failures);
-    } else if (event.kind === 'waiting') {
-      this.#progress?.clear();
-      printWaitNotice(this.#context, event.notice);
-    } else if (event.kind === 'finished') {
-      const { report, page } = event;
-      this.#progress?.stop();
-      this.#written = print({
-        value: {
-          ...jsonOf(report),
-          ...(this.#run !== null && { testRun: this.#run }),
-          ...(this.#warnings.length > 0 && { warnings: this.#warnings }),
-        },
-        text: report.cases.length > 0 ? summaryOf(report, page) : undefined,
-      });
-      // `flush` reports the error.
-      this.#written.catch(() => undefined);
-    } else {
-      const detail = describeEvent(event);
-      if (WARNINGS.has(event.kind)) this.#warnings.push({ code: event.kind, detail });
-      this.#print(stderr, [`quorate: ${plain(detail)}`]);
-      if (event.kind === 'recording') this.#run = event.run;
-      if (event.kind === 'listed') this.#startProgress('tests done', event.tests.length * event.pools.length);
+    switch (event.kind) {
+      case 'groupCreated':
+        return;
+      case 'recording':
+        this.#run = event.run;
+        return;
+      case 'uploading':
+        return this.#showUpload(event);
+      case 'stepStarted':
+        return this.#showStep(event);
+      case 'waiting':
+        this.#progress.clear();
+        return printWaitNotice(this.#context, event.notice);
+      case 'listed':
+        return this.#showHeadline(event);
+      case 'output':
+        return this.#showLive(event);
+      case 'testsEnded':
+        this.#status?.addResults(event.batch, event.results);
+        return this.#showResults(event.batch, [...event.results.values().flatMap(({ cases }) => cases)]);
+      case 'batchEnded':
+        return this.#endBatch(event);
+      case 'batchSplit':
+        return this.#notify('tests without a result run again in smaller batches');
+      case 'workerLost':
+        return this.#notify(`a worker${event.machine === null ? '' : ` on ${event.machine}`} is lost: ${event.reason}`);
+      case 'coverageWritten':
+        return this.#notify(describeEvent(event));
+      case 'notice':
+      case 'historyFailed':
+      case 'coverageFailed':
+      case 'coverageIncomplete':
+        return this.#warn(event);
+      case 'finished':
+        return this.#finish(event);
     }
   }
 
@@ -97,103 +113,126 @@ export class TerminalReport implements Disposable {
     return this.#written;
   }
 
+  stopProgress(): void {
+    clearTimeout(this.#longStep);
+    this.#progress.stop();
+  }
+
   [Symbol.dispose](): void {
-    this.#progress?.stop();
+    this.stopProgress();
   }
 
-  #startProgress(what: string, total: number): void {
-    const isQuiet = this.#context.format === 'json' || this.#options.quiet;
-    this.#total = total;
-    this.#progress?.stop();
-    this.#progress = new Progress(this.#context, {
-      what,
-      total,
-      ...(isQuiet && { quiet: true }),
-    });
+  #describeProgress(): string {
+    const tail = this.#outputs.size === 1 && this.#outputs.values().next().value?.tail;
+    return `${this.#status?.describe() ?? this.#phase}${tail ? `: ${tail}` : ''}`;
   }
 
-  /** Shows the output of a case when it fails for the first time. */
-  #showFailures({ worker }: Batch, failures: readonly CaseResult[]): void {
-    const { stdout } = this.#context;
-    for (const one of failures) {
-      const name = plain(caseTitle({ ...one, pool: worker.pool }));
-      if (this.#shown.has(name)) continue;
-      const lines = this.#shown.add(name).size > SHOWN.failures ? [] : linesOf(plainAttemptText(one).details);
-      if (lines.length > SHOWN.lines) lines.splice(SHOWN.lines / 2, lines.length - SHOWN.lines, '…');
-      this.#print(stdout, [
-        `${stdout.paint('red', 'FAIL')} ${name} on ${plain(worker.machine)}`,
-        ...lines.map((line) => `    ${line}`),
-      ]);
+  #showUpload({ phase, done, total }: Event<'uploading'>): void {
+    if (this.#status !== null) return;
+    const hasEnded = done === total;
+    this.#phase = hasEnded ? STARTING : `${UPLOAD_WORDS[phase]}: ${done}/${total}`;
+    this.#progress.set(done, { total: hasEnded ? null : total });
+  }
+
+  #showStep({ step, job }: Event<'stepStarted'>): void {
+    this.#phase = step;
+    clearTimeout(this.#longStep);
+    if (job === null) return;
+    this.#longStep = setTimeout(() => this.#notify(`${step}; to watch: quorate logs -f ${job}`), LONG_STEP_MS).unref();
+  }
+
+  #showHeadline(listed: Event<'listed'>): void {
+    clearTimeout(this.#longStep);
+    this.#status = new RunStatus(listed);
+    this.#progress.set(0, { total: this.#status.total > 1 ? this.#status.total : null });
+    this.#notify(this.#status.headline(this.#options.site === 'local' ? 'this machine' : 'the cluster'));
+  }
+
+  #showLive({ batch, text }: Event<'output'>): void {
+    if (!this.#outputs.has(batch.index)) {
+      const company = this.#status?.total === 1 ? 'alone' : 'withOthers';
+      this.#outputs.set(batch.index, this.#status?.isRepetition(batch) ? null : new LiveOutput(batch, company));
     }
+    this.#print(this.#context.stdout, this.#outputs.get(batch.index)?.push(text) ?? []);
+  }
+
+  #endBatch(event: Event<'batchEnded'>): void {
+    const { batch, failures } = event;
+    this.#status?.endBatch(event);
+    this.#showResults(batch, failures);
+    this.#outputs.delete(batch.index);
+  }
+
+  #showResults({ index, tests, worker }: Batch, cases: readonly CaseResult[]): void {
+    const live = this.#outputs.get(index);
+    this.#progress.set(this.#status?.done ?? 0);
+    this.#print(this.#context.stdout, live?.end() ?? []);
+    for (const one of numberRepeated(cases.filter(({ status }) => status === 'failed'))) {
+      if (!live || tests.length > 1) this.#showFailure(one, worker);
+      // The command has printed its failures itself, but not why it ended.
+      else if (one.outside) this.#showFailure({ ...one, output: '' }, worker);
+      else this.#shownFailures.add(titleOf({ ...one, pool: worker.pool }));
+    }
+  }
+
+  /** Shows a case when it fails for the first time. */
+  #showFailure(one: CaseResult, { pool, machine }: Pick<Worker, 'pool' | 'machine'>): void {
+    const { stdout } = this.#context;
+    const title = titleOf({ ...one, pool });
+    if (this.#shownFailures.has(title)) return;
+    const place = this.#options.site === 'local' ? '' : stdout.paint('dim', ` on ${plain(machine)}`);
+    const heading = `${stdout.paint('red', 'FAIL')} ${stdout.paint('bold', title)}${place}`;
+    const isDetailed = this.#shownFailures.add(title).size <= DETAILED_FAILURES;
+    this.#print(stdout, isDetailed ? ['', heading, ...detailsOf(one)] : [heading]);
+  }
+
+  /** Some are found after the last batch, such as a coverage below its threshold. Workers may have found the same one. */
+  #showErrorsOutsideOfTests({ cases, batches }: RunReport): void {
+    const messages = new Set<string | undefined>();
+    for (const one of cases.filter(({ test }) => test === null)) {
+      const [attempt] = failedAttempts(one);
+      if (attempt === undefined || messages.has(attempt.message)) continue;
+      messages.add(attempt.message);
+      this.#showFailure({ ...one, ...attempt }, { pool: one.pool, machine: batches[attempt.batch]?.machine ?? '' });
+    }
+  }
+
+  #finish({ report, page }: Event<'finished'>): void {
+    const [{ print, stdout }, { repeat, linkTo }] = [this.#context, this.#options];
+    this.stopProgress();
+    for (const live of this.#outputs.values()) this.#print(stdout, live?.end() ?? []);
+    this.#showErrorsOutsideOfTests(report);
+    const record = this.#run === null ? null : linkTo(this.#run);
+    this.#written = print({
+      value: {
+        ...jsonOf(report),
+        ...(this.#run !== null && { testRun: this.#run }),
+        ...(this.#warnings.length > 0 && { warnings: this.#warnings }),
+      },
+      text:
+        report.cases.length > 0 ? () => summaryOf(report, { repeat: repeat(report), page, record }, stdout) : undefined,
+    });
+    // `flush` reports the error.
+    this.#written.catch(() => undefined);
+  }
+
+  #warn(event: Warning): void {
+    const detail = describeEvent(event);
+    this.#warnings.push({ code: event.kind, detail });
+    this.#notify(detail);
+  }
+
+  /** Each text is printed once. */
+  #notify(text: string): void {
+    const { stderr } = this.#context;
+    if (!this.#shownNotices.has(text)) this.#print(stderr, [`${stderr.paint('dim', 'quorate:')} ${plain(text)}`]);
+    this.#shownNotices.add(text);
   }
 
   /** A failure of the stream is found when it is flushed. */
   #print(output: Output, lines: readonly string[]): void {
     if (this.#context.format === 'json' || lines.length === 0) return;
-    this.#progress?.clear();
+    this.#progress.clear();
     output.line(lines.join('\n')).catch(() => undefined);
   }
-}
-
-export function describeEvent(
-  event: Exclude<TestRunEvent, { readonly kind: 'uploading' | 'testsEnded' | 'output' | 'batchEnded' | 'waiting' | 'finished' }>,
-): string {
-  switch (event.kind) {
-    case 'groupCreated':
-      return `to list the workers: quorate jobs --group ${event.group}`;
-    case 'recording':
-      return `to see the results from anywhere: quorate tests show ${event.run}`;
-    case 'stepStarted':
-      return event.job === null ? event.step : `${event.step}; to watch: quorate logs -f ${event.job}`;
-    case 'listed':
-      return `${event.framework}: ${formatCount(event.tests.length, 'test')} to run`;
-    case 'batchSplit':
-      return `splitting a batch, because ${event.missing} of its ${event.batch.tests.length} tests have no result: ${event.reason}`;
-    case 'workerLost':
-      return `worker ${event.worker}${event.machine === null ? '' : ` on ${event.machine}`} is lost: ${event.reason}`;
-    case 'notice':
-      return event.text;
-    case 'historyFailed':
-      return `the history was not ${event.operation === 'read' ? 'read' : 'stored'}: ${event.reason}`;
-    case 'coverageWritten': {
-      // Rounded down, so that 100% means all.
-      const percent = (Math.floor((1000 * event.covered) / event.total) / 10).toFixed(1);
-      return `coverage: ${percent}% of ${formatCount(event.total, event.unit)}, in ${event.files.join(' and ')}`;
-    }
-    case 'coverageFailed':
-      return `the coverage was not written: ${event.reason}`;
-    case 'coverageIncomplete':
-      return `the coverage omits ${formatCount(event.problems.length, 'file')} that could not be read (${event.problems[0]})`;
-  }
-}
-
-export function summaryOf({ cases, batches, totalMs, lowerBoundMs, result }: RunReport, page: string): string {
-  const counts = Object.entries(countVerdicts(cases)).filter(([verdict, count]) => count > 0 || verdict === 'passed');
-  const distinct = (field: 'worker' | 'machine'): string =>
-    formatCount(new Set(batches.map((batch) => batch[field])).size, field);
-  return [
-    ...(['flaky', 'quarantined', 'failed'] as const).flatMap((verdict) => listOf(cases, verdict)),
-    `\n${result}: ${counts.map(([verdict, count]) => `${count} ${VERDICT_WORDS[verdict as Verdict]}`).join(', ')}`,
-    `time: ${formatDuration(totalMs)} with ${distinct('worker')} on ${distinct('machine')}; perfectly balanced, it would take ${formatDuration(lowerBoundMs)}`,
-    `report: ${page}`,
-  ].join('\n');
-}
-
-function listOf(cases: readonly CaseReport[], verdict: Verdict): readonly string[] {
-  const all = cases.filter((one) => one.verdict === verdict);
-  const lines = all.slice(0, SHOWN.names).flatMap((one) => {
-    const [reason, selector] = [plain(failureReason(one)), quotedSelector(one)];
-    const runs = `${failedAttempts(one).length} of ${formatCount(ownAttempts(one).length, 'run')} failed`;
-    return [
-      `  ${plain(caseTitle(one))}${one.test === null ? '' : ` (${runs})`}`,
-      ...(reason === '' ? [] : [`    ${reason}`]),
-      ...(selector === null ? [] : [`    select with: ${selector}`]),
-    ];
-  });
-  if (all.length > SHOWN.names) lines.push(`  and ${all.length - SHOWN.names} more`);
-  return all.length === 0 ? [] : [`\n${VERDICT_WORDS[verdict]} tests:`, ...lines];
-}
-
-function linesOf(text: string): string[] {
-  return text.trim() === '' ? [] : text.trimEnd().split('\n').map(plain);
 }

@@ -4,12 +4,12 @@ import { allowsEmpty, openTestRun, RunCancelled, runTests } from '../../../test-
 import { StepFailed, WorkerLost } from '../../../test-runs/workers/workspace.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { printConsoleLink } from '../../terminal/console-link.ts';
 import { interruptExitCode, untilInterrupted } from '../../terminal/interrupt.ts';
 import { printReport } from '../../terminal/report-error.ts';
 import { EXIT } from '../../terminal/result.ts';
 import { chooseCluster, lacksAccess } from './choose-cluster.ts';
 import { readSettings } from './read-settings.ts';
+import { repeatCommand } from './repeat-command.ts';
 import { TerminalReport } from './terminal-report.ts';
 import type { TEST } from './test-commands.ts';
 
@@ -19,16 +19,20 @@ const INTERRUPTED = interruptExitCode('SIGINT');
 
 export const test: Action<typeof TEST> = async (context, { command }, options) => {
   const client = await chooseCluster(context, options);
-  const settings = await readSettings(context, command, options, client === null ? 'local' : 'cluster');
-  using terminal = new TerminalReport(context, options);
-  if (!options.local && lacksAccess(context, options)) terminal.show({ kind: 'notice', text: WITHOUT_ACCESS });
+  const site = client === null ? 'local' : 'cluster';
+  const settings = await readSettings(context, command, options, site);
   const { env } = context;
   const recordsWith = client ?? (env['QUORATE_ACCESS'] === 'project' ? connect(context, options) : null);
-  const onEvent = (event: TestRunEvent): void => {
-    terminal.show(event);
-    if (event.kind === 'recording' && recordsWith !== null)
-      printConsoleLink(context, recordsWith, `tests/${event.run}`);
-  };
+  using terminal = new TerminalReport(context, {
+    ...options,
+    site,
+    repeat: (report): string | null => repeatCommand(report, options, (text) => run.secrets.mask(text)),
+    // Inside a job, the address of the node is valid only there.
+    linkTo: (id) =>
+      client === null || env['QUORATE_JOB_ID'] ? `quorate tests show ${id}` : `${client.url}/ui/tests/${id}`,
+  });
+  if (!options.local && lacksAccess(context, options)) terminal.show({ kind: 'notice', text: WITHOUT_ACCESS });
+  const onEvent = (event: TestRunEvent): void => terminal.show(event);
   await using run = await openTestRun({ client, recordsWith, env, onEvent }, settings);
   const fail = (what: string, code: string, exitCode: number, next: string | null = null): Promise<number> =>
     printReport(context.stderr, { what: terminal.withNotices(what), code, exitCode, next }, context.format);
@@ -40,6 +44,7 @@ export const test: Action<typeof TEST> = async (context, { command }, options) =
         return exitCodeOf(report, settings);
       return await fail('there are no tests to run', 'noTests', EXIT.none, 'if that is expected, add --allow-empty');
     } catch (error) {
+      terminal.stopProgress();
       if (error instanceof RunCancelled) return fail('the test run was cancelled', 'cancelled', INTERRUPTED);
       if (error instanceof WorkerLost) return fail(error.message, 'noWorkers', EXIT.unreachable);
       if (!(error instanceof StepFailed)) throw error;

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { describeEvent } from '../../../../node/cli/commands/tests/terminal-report.ts';
+import { describeEvent } from '../../../../node/cli/commands/tests/describe-run.ts';
 import { CoverageMerger } from '../../../../node/test-runs/coverage/coverage-merger.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 

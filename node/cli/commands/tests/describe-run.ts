@@ -1,0 +1,106 @@
+import { NEEDS_NEIGHBOURS } from '../../../../src/testing/batch-outcome.ts';
+import { countVerdicts, type CaseReport, type Verdict } from '../../../../src/testing/report.ts';
+import type { CaseResult } from '../../../../src/testing/test.ts';
+import { formatCount, formatDuration } from '../../../client/format.ts';
+import {
+  caseTitle,
+  clipOutput,
+  failedAttempts,
+  ownAttempts,
+  plainAttemptText,
+  VERDICT_WORDS,
+} from '../../../test-runs/results/describe-case.ts';
+import type { CoverageEvent, RunReport, TestRunEvent } from '../../../test-runs/results/run-report.ts';
+import type { Output, Style } from '../../terminal/output.ts';
+import { plain } from '../../terminal/plain-text.ts';
+import { printableLine } from './live-output.ts';
+import { needsNeighbours } from './repeat-command.ts';
+
+/** The report page has the rest. */
+const SHOWN = { firstLines: 20, lastLines: 40, lineLength: 1000, names: 50 };
+const RESULT_STYLES: Readonly<Record<RunReport['result'], Style>> = {
+  passed: 'green',
+  failed: 'red',
+  incomplete: 'yellow',
+  interrupted: 'yellow',
+};
+
+export type Warning = CoverageEvent | Extract<TestRunEvent, { readonly kind: 'notice' | 'historyFailed' }>;
+
+/** What the user can do after a run. */
+export interface NextSteps {
+  readonly repeat: string | null;
+  /** The path of the HTML report. */
+  readonly page: string;
+  /** The link to the record in the cluster, or the command that shows it. */
+  readonly record: string | null;
+}
+
+export function describeEvent(event: Warning): string {
+  switch (event.kind) {
+    case 'notice':
+      return event.text;
+    case 'historyFailed':
+      return `the history was not ${event.operation === 'read' ? 'read' : 'stored'}: ${event.reason}`;
+    case 'coverageWritten': {
+      // Rounded down, so that 100% means all.
+      const percent = (Math.floor((1000 * event.covered) / event.total) / 10).toFixed(1);
+      return `coverage: ${percent}% of ${formatCount(event.total, event.unit)}, in ${event.files.join(' and ')}`;
+    }
+    case 'coverageFailed':
+      return `the coverage was not written: ${event.reason}`;
+    case 'coverageIncomplete':
+      return `the coverage omits ${formatCount(event.problems.length, 'file')} that could not be read (${event.problems[0]})`;
+  }
+}
+
+export function summaryOf(
+  report: RunReport,
+  { repeat, page, record }: NextSteps,
+  output: Pick<Output, 'paint'>,
+): string {
+  const { cases, batches, totalMs, result } = report;
+  const counts = Object.entries(countVerdicts(cases))
+    .filter(([verdict, count]) => count > 0 || verdict === 'passed')
+    .map(([verdict, count]) => `${count} ${VERDICT_WORDS[verdict as Verdict]}`);
+  const distinct = (field: 'worker' | 'machine'): string =>
+    formatCount(new Set(batches.map((batch) => batch[field])).size, field);
+  return [
+    ...(['flaky', 'quarantined', 'failed'] as const).flatMap((verdict) => listOf(cases, verdict, output)),
+    '',
+    output.paint('bold', output.paint(RESULT_STYLES[result], `${result}: ${counts.join(', ')}`)),
+    `time:   ${formatDuration(totalMs)} with ${distinct('worker')} on ${distinct('machine')}`,
+    ...(repeat === null ? [] : [`repeat: ${repeat}`]),
+    `report: ${plain(page)}`,
+    ...(record === null ? [] : [`        ${plain(record)}`]),
+  ].join('\n');
+}
+
+/** Only the names, because their output was shown when they failed. */
+function listOf(cases: readonly CaseReport[], verdict: Verdict, output: Pick<Output, 'paint'>): readonly string[] {
+  const all = cases.filter((one) => one.verdict === verdict);
+  const lines = all.slice(0, SHOWN.names).map((one) => {
+    const runs = ownAttempts(one).length;
+    const remark = needsNeighbours(one) ? NEEDS_NEIGHBOURS : `${failedAttempts(one).length} of ${runs} runs failed`;
+    return `  ${titleOf(one)}${runs > 1 ? output.paint('dim', ` (${remark})`) : ''}`;
+  });
+  if (all.length > SHOWN.names) lines.push(`  and ${all.length - SHOWN.names} more`);
+  return all.length === 0 ? [] : ['', `${VERDICT_WORDS[verdict]} tests:`, ...lines];
+}
+
+/** A case that stands for a whole file or command is named after it. */
+export function titleOf({ suite, name, pool }: Pick<CaseReport, 'suite' | 'name' | 'pool'>): string {
+  return plain(caseTitle({ suite: suite === name ? '' : suite, name, pool }));
+}
+
+/** The indented message and output of a failure. */
+export function detailsOf(failure: Pick<CaseResult, 'message' | 'output'>): readonly string[] {
+  const lines = linesOf(plainAttemptText(failure).details);
+  const excess = lines.length - SHOWN.firstLines - SHOWN.lastLines;
+  if (excess > 1) lines.splice(SHOWN.firstLines, excess, `[… ${excess} more lines in the report …]`);
+  return lines.map((line) => `    ${plain(clipOutput(line, SHOWN.lineLength))}`.trimEnd());
+}
+
+export function linesOf(text: string): string[] {
+  return text.trim() === '' ? [] : text.trimEnd().split('\n').map(printableLine);
+}
