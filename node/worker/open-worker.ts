@@ -1,5 +1,7 @@
+import { join } from 'node:path';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
+import { every } from '../platform/every.ts';
 import { roomNow } from '../platform/fs/disk-room.ts';
 import type { NodeWarnings } from '../platform/node-warnings.ts';
 import { RunnerHost, type RunnerHostOptions } from './attempts/runner-host.ts';
@@ -7,6 +9,7 @@ import type { Control } from './control/control.ts';
 import { JobCaches, type JobCachesDependencies } from './files/job-caches.ts';
 import { installCommandLine, JobCommandLine } from './files/job-command-line.ts';
 import { JobFiles, type JobFilesDependencies } from './files/job-files.ts';
+import { ResidentCaches, TRIM_EVERY_MS } from './files/resident-caches.ts';
 import { ClusterImages, type ClusterImagesDependencies } from './images/cluster-images.ts';
 import { EngineCheck } from './images/engine-check.ts';
 import { imagesFolder } from './images/image-engine.ts';
@@ -59,7 +62,9 @@ export async function openWorker(
   // It then runs while the runner process starts.
   if (process.platform === 'linux' && options.isolations.includes('image')) engineCheck.start();
   await checkSettings(warnings, options);
-  const caches = new JobCaches({ trees: blobs, blobs, names: control.caches, logger });
+  const resident = await ResidentCaches.open({ room: roomNow, logger }, join(dataDir, 'caches'));
+  shutdown.adopt(every(TRIM_EVERY_MS, () => void resident.trim(Date.now())).unref(), (timer) => timer.stop());
+  const caches = new JobCaches({ trees: blobs, blobs, names: control.caches, resident, logger });
   const files = await JobFiles.open({ trees: blobs, findJob, caches, waits, level, logger }, dataDir);
   const images = new JobImages(
     {

@@ -63,6 +63,8 @@ export const FEATURES = {
   'spec.awaitedBy': 3,
   /** A job names runners to avoid. */
   'spec.avoidRunners': 3,
+  /** A cache stays on its machine between jobs. */
+  'spec.caches.resident': 4,
 
   // Queues, projects and scheduling
 
@@ -172,6 +174,8 @@ export const FEATURES = {
   loginOptions: 3,
   /** A job keeps the limits of the token that wrote it, even if another token resubmits it. */
   keptJobLimits: 3,
+  /** Only the jobs of protected refs can change protected caches. */
+  protectedCaches: 4,
 
   // Content and layers
 

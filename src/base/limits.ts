@@ -272,6 +272,14 @@ export const LIMITS = {
   allContentParts: 1_000_000,
   /** The caches of one project. Above it, the least recently used ones are removed. */
   cacheBytes: 50 * 1024 * 1024 * 1024,
+  /** One folder of a resident cache. A larger one is discarded. */
+  residentCacheBytes: 10 * 1024 * 1024 * 1024,
+  /** The resident caches of one machine, which also use at most a tenth of its disk. */
+  machineCacheBytes: 50 * 1024 * 1024 * 1024,
+  /** The folders of resident caches on one machine. */
+  machineCaches: 1024,
+  /** How long a machine keeps an unused resident cache, and after how long the stored one is replaced. */
+  residentCacheTtlMs: 7 * 24 * 60 * 60 * 1000,
   /** A manifest in the image registry. */
   manifestBytes: 4 * 1024 * 1024,
   /** Caches that one job names. */

@@ -7,6 +7,15 @@ import { relativePath } from './files.ts';
 
 /** Folders that a job finds as earlier jobs of its project left them. */
 
+/** The end of the keys of caches that the jobs of unprotected refs cannot change. */
+export const PROTECTED_SUFFIX = ' [protected]';
+/** With the value `true`, it marks a job of a protected ref. A job cannot give it to others unless it has it itself. */
+export const PROTECTED_LABEL = 'ref.protected';
+
+export function isOfProtectedRef(spec: { readonly labels?: Readonly<Record<string, string>> | undefined }): boolean {
+  return spec.labels?.[PROTECTED_LABEL] === 'true';
+}
+
 const ttl = readBy(parseDuration, (ms) => (ms < 1000 || ms > LIMITS.nameTtlMaxMs ? 'must be from 1s to 365d' : null));
 
 const cacheSchema = z.strictObject({
@@ -20,9 +29,11 @@ const cacheSchema = z.strictObject({
     .optional()
     .describe('Key prefixes to try if no cache has the key. The newest match is used.'),
   mode: z
-    .enum(['both', 'read', 'write'])
+    .enum(['both', 'read', 'write', 'resident'])
     .optional()
-    .describe('`read`: only restore the folder. `write`: only store it. Default: `both`.'),
+    .describe(
+      '`read`: only restore the folder. `write`: only store it. `resident`: a machine passes the folder from job to job without copying it, and stores it only when it has grown. Default: `both`.',
+    ),
   on: z
     .enum(['succeeded', 'failed', 'finished'])
     .optional()
@@ -39,6 +50,11 @@ export const cachesSchema = z
   .refine(
     (all) => new Set(all.map(({ path }) => namesOfPath(path).join('/'))).size === all.length,
     'must not list a path twice',
+  )
+  // A job could replace a parent folder by a link, and the machine would then move a folder of its own.
+  .refine(
+    (all) => all.every(({ mode, path }) => mode !== 'resident' || namesOfPath(path).length === 1),
+    'must have resident caches directly in the work folder',
   );
 
 /** The folders of a relative path, without what changes nothing: `./a//b/` is `a/b`. */

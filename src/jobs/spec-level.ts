@@ -13,6 +13,7 @@ export function featuresOfSpec(spec: JobSpec): UsedFeatures {
   const used: (Feature | false)[] = [
     spec.inputs?.writable !== undefined && 'spec.inputs.writable',
     spec.services?.some(({ aliases }) => aliases !== undefined) === true && 'spec.services.aliases',
+    Array.isArray(spec.caches) && spec.caches.some((cache) => cache?.mode === 'resident') && 'spec.caches.resident',
   ];
   for (const field in spec) used.push(FIELD_FEATURES.get(field) ?? false);
   return used;

@@ -292,7 +292,7 @@ export function placeOne(
   plan: JobPlan,
   random: Random,
   load: LoadOf = NO_LOAD,
-  files: Pick<JobSpec, 'image' | 'inputs'> = {},
+  files: Pick<JobSpec, 'image' | 'inputs' | 'caches' | 'project'> = {},
 ): Placement | null {
   if (!nothingWaitsAhead(state, plan)) return null;
   const job = { plan, id: NEW_JOB, sequence: Infinity };

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { PROTECTED_LABEL } from '../../../src/jobs/caches.ts';
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { levelHas } from '../../../src/base/features.ts';
@@ -51,13 +52,17 @@ export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSp
   const required = [...constraints, ...(isIgnored ? [] : tags.map(constraintOf))];
   const { spec, settings } = translateJob({ ...ciJob, warnings }, { constraints: required }, placement.level);
   const outputsOf = artifactsFrom.map((id, at) => ({ job: id, at: `${FOLDERS.dependencies}/${at}` }));
+  const common = commonFields(start);
+  // The configuration can override this variable for its jobs, but not among those of the event.
+  const isProtected = new Variables(start.given.predefined).expand('$CI_COMMIT_REF_PROTECTED') === 'true';
   return {
-    ...commonFields(start),
+    ...common,
     ...waitingFields(start),
     ...spec,
     resources,
     commandLine: true,
     ...(access === 'project' && { access }),
+    ...(access === 'project' && isProtected && { labels: { ...common.labels, [PROTECTED_LABEL]: 'true' } }),
     dependsOn: artifactsFrom.map((id) => ({ job: id, on: 'finished' })),
     inputs: { ...(settings.needsSources && { rootDigest: run.sources }), outputsOf, writable: true },
     retry: retryOf(job, settings.scriptTimeoutMs === null ? [] : [SCRIPT_TIMED_OUT]),

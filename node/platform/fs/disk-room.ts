@@ -66,12 +66,13 @@ export function shareInBytes(total: number, { part, bytes }: DiskShare): number 
 /**
  * What the files of a folder occupy, as far as they were found before the deadline.
  * @param deadline on the clock of `performance.now()`
+ * @param unit `fileSizes` counts as the size of a stored tree does
  * @param onClosed called for each folder inside that this process may not read
  */
 export async function diskUsage(
   folder: string,
   deadline: number,
-  unit: DiskUnit = 'bytes',
+  unit: DiskUnit | 'fileSizes' = 'bytes',
   onClosed: (folder: string) => void = () => {},
 ): Promise<number> {
   let used = 0;
@@ -87,8 +88,9 @@ export async function diskUsage(
       const stats = tryLstat(`${at}/${name}`);
       if (stats === undefined) continue;
       if (stats.isDirectory()) folders.push(`${at}/${name}`);
+      if (unit === 'fileSizes') used += stats.isFile() ? stats.size : 0;
       // A file with other links, such as a blob, stays on the disk.
-      used += (unit === 'bytes' ? stats.blocks * 512 : 1) / (stats.isDirectory() ? 1 : Math.max(stats.nlink, 1));
+      else used += (unit === 'bytes' ? stats.blocks * 512 : 1) / (stats.isDirectory() ? 1 : Math.max(stats.nlink, 1));
       if (performance.now() < turnEnd) continue;
       if (turnEnd >= deadline) break;
       await nextTurn();

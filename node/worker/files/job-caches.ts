@@ -1,23 +1,29 @@
 import { lstat, mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
+import { KeyedLock } from '../../../src/async/keyed-lock.ts';
+import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { errorMessage, Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { parseDuration } from '../../../src/base/units.ts';
 import { type BlobName, formatName, isEmptyBlob, parseName } from '../../../src/content/cas/digest.ts';
 import { decodeDirectory } from '../../../src/content/cas/directory.ts';
-import { CACHE_TTL } from '../../../src/content/content-name.ts';
+import { CACHE_TTL, type ContentName } from '../../../src/content/content-name.ts';
 import { type JobCache, namesOfPath } from '../../../src/jobs/caches.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import type { AttemptEnd, Job } from '../../../src/jobs/job.ts';
 import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import type { JobTrees } from '../../blobs/api/job-trees.ts';
 import { readDirectory } from '../../blobs/trees/read-directory.ts';
+import { diskUsage } from '../../platform/fs/disk-room.ts';
 import type { CacheNames } from '../control/control.ts';
+import type { ResidentCaches } from './resident-caches.ts';
 
 export interface JobCachesDependencies {
   readonly trees: Pick<JobTrees, 'materialise' | 'keep'>;
   readonly blobs: Pick<BlobStore, 'open'>;
   readonly names: CacheNames;
+  readonly resident: Pick<ResidentCaches, 'take' | 'keep'>;
   readonly logger: Logger;
 }
 
@@ -25,12 +31,22 @@ type JobWithCaches = Pick<Job, 'id' | 'spec' | 'plan'>;
 
 /** The minimum time for which the blobs of a cache are kept before it has a name. */
 export const UNNAMED_MS = 10 * 60_000;
+/** A resident cache is stored when it is this much larger than the stored one, so storing costs little in total. */
+const STORED_GROWTH = 1.25;
+/** A resident folder with less than this part of the stored cache is replaced by that. */
+const USABLE_PART = 0.5;
+/** How long a job waits for a resident cache that an earlier job is storing. */
+const RETURN_WAIT_MS = 30_000;
+/** Only a folder with millions of files takes so long to measure. */
+const MEASURE_MS = 30_000;
 
 /** The caches of the jobs of this machine. A cache failure never fails a job: it runs without the cache. */
 export class JobCaches {
   readonly #dependencies: JobCachesDependencies;
   /** The digests of caches that could not be restored, and so may lack blobs. */
   readonly #suspect = new Set<string>();
+  /** Jobs return a resident cache in turn, so that those that end together do not all store it. */
+  readonly #returning = new KeyedLock<string>((key) => key);
 
   constructor(dependencies: JobCachesDependencies) {
     this.#dependencies = dependencies;
@@ -57,9 +73,12 @@ export class JobCaches {
   async store(job: JobWithCaches, work: string, outcome: AttemptEnd['outcome']): Promise<string | null> {
     const problems: string[] = [];
     for (const cache of job.spec.caches ?? []) {
-      if (!isStoredAfter(outcome, cache)) continue;
       try {
-        await this.#store(job, cache, work);
+        if (cache.mode === 'resident')
+          await this.#returning.run(`${job.plan.project} ${cache.key}`, () =>
+            this.#keepResident(job, cache, work, outcome),
+          );
+        else if (isStoredAfter(outcome, cache)) await this.#store(job, cache, work);
       } catch (err) {
         this.#dependencies.logger.warn({ err, job: job.id, cache: cache.key }, 'a cache of a job could not be stored');
         problems.push(`the cache ${cache.key} was not stored: ${errorMessage(err)}`);
@@ -69,24 +88,65 @@ export class JobCaches {
   }
 
   async #restore({ plan }: JobWithCaches, cache: JobCache, work: string, signal: AbortSignal): Promise<void> {
-    const { trees, names } = this.#dependencies;
+    const { trees, names, resident } = this.#dependencies;
     const { key: name, fallback: fallbacks = [], path } = cache;
     expectInside(path);
+    const isResident = cache.mode === 'resident';
+    if (isResident)
+      await withTimeout(
+        this.#returning.run(`${plan.project} ${name}`, async () => undefined),
+        RETURN_WAIT_MS,
+      );
     const found = await names.find(plan.project, { name, fallbacks });
-    if (found === null) return;
+    if (found === null || signal.aborted) return;
     if (found.content !== 'tree') throw new Rejection('invalidTree', `${found.name} is not a folder`);
     const restored = `${work}.cache`;
     try {
-      await trees.materialise([{ root: parseName(found.digest), at: '' }], restored, signal, 'cache');
+      const isHere =
+        isResident && found.name === name && (await resident.take(found, found.bytes * USABLE_PART, restored));
+      if (!isHere) await trees.materialise([{ root: parseName(found.digest), at: '' }], restored, signal, 'cache');
       await moveInto(work, path, restored);
-      this.#suspect.delete(found.digest);
+      if (!isHere) this.#suspect.delete(found.digest);
     } catch (error) {
-      this.#suspect.add(found.digest);
+      if (!signal.aborted) this.#suspect.add(found.digest);
       throw error;
     } finally {
       await rm(restored, { recursive: true, force: true });
     }
     names.recordUse(found);
+  }
+
+  async #keepResident(
+    job: JobWithCaches,
+    cache: JobCache,
+    work: string,
+    outcome: AttemptEnd['outcome'],
+  ): Promise<void> {
+    const { names, resident } = this.#dependencies;
+    const { project } = job.plan;
+    expectInside(cache.path);
+    const folder = join(work, ...namesOfPath(cache.path).slice(0, 1));
+    if (!(await lstat(folder).catch(() => null))?.isDirectory()) return;
+    const bytes = await diskUsage(folder, performance.now() + MEASURE_MS, 'fileSizes');
+    if (bytes === 0) return;
+    if (bytes > LIMITS.residentCacheBytes)
+      throw new Rejection('tooLarge', `it has more than ${LIMITS.residentCacheBytes} bytes (residentCacheBytes)`);
+    const find = () => names.find(project, { name: cache.key, fallbacks: [] });
+    let stored = await find();
+    try {
+      if (!isStoredAfter(outcome, cache) || !this.#isWorthStoring(bytes, stored)) return;
+      await this.#store(job, cache, work);
+      stored = await find();
+    } finally {
+      if (stored !== null) await resident.keep(stored, bytes, folder);
+    }
+  }
+
+  #isWorthStoring(bytes: number, stored: ContentName | null): boolean {
+    if (stored === null || this.#suspect.has(stored.digest)) return true;
+    // A folder that outgrows the limit starts again from the stored one, which must leave it room.
+    if (bytes > LIMITS.residentCacheBytes / 2) return false;
+    return bytes > stored.bytes * STORED_GROWTH || Date.now() - stored.changedAt > LIMITS.residentCacheTtlMs;
   }
 
   async #store({ id, plan }: JobWithCaches, cache: JobCache, work: string): Promise<void> {
@@ -108,7 +168,7 @@ export class JobCaches {
       throw new Rejection('notFound', `${path} is not a folder with files`);
     const [digest, ttlMs] = [formatName(root), parseDuration(ttl)];
     const known = await current();
-    if (known?.digest === digest && known.ttlMs === ttlMs) return names.recordUse(known);
+    if (known?.digest === digest && known.ttlMs === ttlMs && cache.mode !== 'resident') return names.recordUse(known);
     await names.set({ project, name, digest, bytes: kept.bytes, ttlMs }, id);
   }
 

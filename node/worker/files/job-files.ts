@@ -30,6 +30,7 @@ import {
   runnerRoot,
   type AttemptKey,
 } from '../../platform/attempts/attempt-layout.ts';
+import { removeReadOnly } from '../../runner/folders/remove-read-only.ts';
 import type { InputSharing, JobTrees, OutputPlaces } from '../../blobs/api/job-trees.ts';
 
 export interface JobFilesDependencies {
@@ -80,7 +81,7 @@ export class JobFiles {
   /** Removes inputs that an earlier process prepared and did not pass to the runner. @throws a system error */
   static async open(dependencies: JobFilesDependencies, dataDir: string): Promise<JobFiles> {
     const staging = join(dataDir, 'staging');
-    await rm(staging, { recursive: true, force: true });
+    removeReadOnly(staging);
     await mkdir(staging, { mode: 0o700 });
     return new JobFiles(dependencies, { staging, attempts: runnerLayout(runnerRoot(dataDir)).attempts });
   }

@@ -27,6 +27,7 @@ import {
 } from '../../content/content-name.ts';
 import { manifestDeletion } from '../../content/images/manifest-links.ts';
 import { permitWithAccess } from '../access/delegation.ts';
+import { isUnprotectedJob, refuseProtectedCaches } from '../admission/child-jobs.ts';
 import { refuseFullStorage, refuseOverShare } from '../admission/quotas.ts';
 import { DONE } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -80,6 +81,9 @@ export const changeNames = defineLogCommand({
     const { now, state } = changes;
     const forbidden = caller.kind === 'system' ? null : permitNames(caller, [...set, ...deleted]);
     if (forbidden !== null) return forbidden;
+    const keys = [...set, ...deleted].filter(({ space }) => space === CACHE_SPACE).map(({ name }) => name);
+    const unprotected = isUnprotectedJob(state, caller) ? refuseProtectedCaches(keys) : null;
+    if (unprotected !== null) return unprotected;
     const tooLarge = set.find(({ space, bytes }) => space === CACHE_SPACE && bytes > LIMITS.cacheBytes);
     if (tooLarge !== undefined) {
       return refuse('tooLarge', `the cache ${tooLarge.name} has more than ${LIMITS.cacheBytes} bytes (cacheBytes)`);

@@ -13,7 +13,13 @@ import { featuresOfSpec } from '../../jobs/spec-level.ts';
 import { isTraceparent } from '../../jobs/traceparent.ts';
 import { submitterOf } from '../access/delegation.ts';
 import type { Caller } from '../access/permissions.ts';
-import { isFromOtherProject, isolateChild, permitChild } from '../admission/child-jobs.ts';
+import {
+  asUnprotected,
+  isFromOtherProject,
+  isolateChild,
+  isUnprotectedJob,
+  permitChild,
+} from '../admission/child-jobs.ts';
 import { isPlacement, isSpec } from '../admission/field-checks.ts';
 import { limitAuthoredJob, type LimitedJob, scopePriority } from '../admission/limited-jobs.ts';
 import { planSubmission } from '../admission/planning.ts';
@@ -186,8 +192,12 @@ function noteKey(changes: ChangeSet, command: SubmitCommand, by: KeyOwner, { id,
 
 /** Returns the spec within the limits of those on whose behalf it is submitted. Without limits it is unchanged. */
 function limitSubmission(state: ClusterState, command: SubmitCommand, caller: Caller): (LimitedJob & Origin) | Refusal {
-  const limited =
-    permitGroupKey(state, command, caller) ?? limitAuthoredJob(findGroupAuthor(state, command), caller, command.spec);
+  const author = findGroupAuthor(state, command);
+  // A job that starts a pipeline can claim any ref for it.
+  const isUnprotected =
+    isUnprotectedJob(state, caller) || (author?.job !== undefined && clusterHas(state, 'protectedCaches'));
+  const given = permitGroupKey(state, command, caller) ?? (isUnprotected ? asUnprotected(command.spec) : command.spec);
+  const limited = 'code' in given ? given : limitAuthoredJob(author, caller, given);
   if ('code' in limited || caller.kind !== 'job') return limited;
   const spec = isolateChild({ ...caller.job.spec, isolation: isolationOf(caller.job.spec) }, limited.spec);
   if ('code' in spec) return spec;

@@ -73,6 +73,7 @@ const SEPARATE = [
   'testDependenciesTtlMs', 'testCachedProjects',
   'testFileBytes', 'testHistoryBytes', 'testHistorySamples', 'testHistoryBranches', 'testHistoryTtlMs',
   'secretNameLength', 'secretBytes', 'jobSecrets', 'contentNameLength', 'namesAtOnce', 'contentParts',
+  'residentCacheBytes', 'residentCacheTtlMs',
   'nameTtlMaxMs', 'nameFallbacks', 'cacheBytes', 'manifestBytes', 'jobCaches', 'mirroredTagTtlMs',
   'imageNameLength', 'services', 'queueWeightMax', 'projectLevels', 'projectWeightMax', 'priorityMax', 'retryMax',
   'preemptions', 'runnersLost', 'startPausesMs', 'attempts', 'timeoutMaxMs', 'waitMaxMs', 'listMax', 'listScanMax',
@@ -141,6 +142,7 @@ export const SHARING: Readonly<Record<LimitName, Sharing>> = {
     ['pipelineMemoryBytes', 'pipelineStallMs'],
     'The thread is replaced. The pipeline that has caused it stops with a problem, and the others continue.',
   ),
+  ...explained(['machineCacheBytes', 'machineCaches'], 'The project that has most loses its folders first.'),
   ...explained(['inputFilesBytes'], 'It is a cache. A file that was removed is written again from its blob.'),
   ...explained(
     ['keptAttempts', 'keptLogBytes'],

@@ -34,7 +34,7 @@ export const JOB_FIELDS: Readonly<Record<string, Support>> = {
   ...all('dependencies.', 'id name token artifacts_file'),
   ...all('features.', 'failure_reasons token_mask_prefixes'),
   'features.*': INFORMATION,
-  ...all('git_info.', 'repo_url repo_object_format ref sha refspecs depth'),
+  ...all('git_info.', 'repo_url repo_object_format ref sha refspecs depth protected'),
   'git_info.*': INFORMATION,
   ...all('hooks.', 'name script'),
   ...ofImage('image.'),

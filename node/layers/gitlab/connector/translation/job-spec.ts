@@ -17,6 +17,7 @@ import {
 import { withheldWarnings } from '../../../../../src/gitlab/job/containers.ts';
 import { withRunnerVariables } from '../../../../../src/gitlab/job/runner-variables.ts';
 import { translateJob } from '../../../../../src/gitlab/translate-job.ts';
+import { PROTECTED_LABEL } from '../../../../../src/jobs/caches.ts';
 import { checkJobSpec } from '../../../../../src/jobs/check-spec.ts';
 import { DEFAULT_NAME } from '../../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
@@ -106,7 +107,11 @@ export function toJobSpec(job: ReceivedJob, { id, connection, dependencies, leve
     spec: checkJobSpec({
       ...spec,
       name: shorten(job.job_info?.name || 'job'),
-      labels: { gitlab: name, [GITLAB_JOB_LABEL]: String(job.id) },
+      labels: {
+        gitlab: name,
+        [GITLAB_JOB_LABEL]: String(job.id),
+        ...(client && job.git_info?.protected && { [PROTECTED_LABEL]: 'true' }),
+      },
       ...(dependencies !== null && { inputs: { rootDigest: dependencies, writable: true } }),
       infeasible: 'refuse',
     }),

@@ -39,6 +39,7 @@ const gitInfo = z.object({
   ref: text,
   sha: text,
   refspecs: texts,
+  protected: z.boolean().nullish(),
   depth: z
     .int()
     .nullish()

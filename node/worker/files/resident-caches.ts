@@ -1,0 +1,148 @@
+import { hash, randomUUID } from 'node:crypto';
+import { lstat, mkdir, readdir, rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Logger } from 'pino';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { ContentName } from '../../../src/content/content-name.ts';
+import { AMPLE, diskUsage, type Room, shareInBytes } from '../../platform/fs/disk-room.ts';
+import { readTool } from '../../platform/run-tool.ts';
+
+export interface ResidentCachesDependencies {
+  readonly room: (path: string) => Room;
+  readonly logger: Logger;
+}
+
+/** A cache that was removed and then stored again is another one, so that removing it also reaches all machines. */
+type CacheIdentity = Pick<ContentName, 'project' | 'name' | 'createdAt'>;
+
+interface Folder {
+  readonly name: string;
+  /** Hashes. */
+  readonly project: string;
+  readonly cache: string;
+  /** The sizes of its files. */
+  readonly bytes: number;
+  readonly usedAt: number;
+  /** Null: it has not been measured yet. */
+  diskBytes: number | null;
+}
+
+export const TRIM_EVERY_MS = 60_000;
+const MACHINE_SHARE = { part: 0.1, bytes: LIMITS.machineCacheBytes };
+/** The name of a folder has all that a restarted node must know. Anything else is to be removed. */
+const FOLDER_NAME = /^(\w+)-(\w+)-(\d+)-(\d+)\./;
+const REMOVE = 'rm -rf "$0" || { find "$0" -type d ! -perm -700 -exec chmod u+rwx {} \\; ; rm -rf "$0"; }';
+
+/**
+ * The folders of resident caches that no job uses at present. A folder is renamed into one job and back, so there are as
+ * many of one cache as jobs have used it at the same time.
+ */
+export class ResidentCaches {
+  readonly #dependencies: ResidentCachesDependencies;
+  readonly #root: string;
+  readonly #folders = new Set<Folder>();
+  /** The names of folders that have yet to be removed. */
+  readonly #unwanted = new Set<string>();
+  #trimming: Promise<void> | null = null;
+
+  private constructor(dependencies: ResidentCachesDependencies, root: string) {
+    this.#dependencies = dependencies;
+    this.#root = root;
+  }
+
+  /** @param root on the file system of the jobs' folders @throws a system error */
+  static async open(dependencies: ResidentCachesDependencies, root: string): Promise<ResidentCaches> {
+    const caches = new ResidentCaches(dependencies, root);
+    await mkdir(root, { recursive: true, mode: 0o700 });
+    for (const name of await readdir(root)) caches.#add(name);
+    return caches;
+  }
+
+  /** Moves the largest folder of a cache to a path. @returns false if there is none with at least `minBytes` */
+  async take(identity: CacheIdentity, minBytes: number, path: string): Promise<boolean> {
+    const wanted = hashOf(identity);
+    const [largest] = [...this.#folders].filter(({ cache }) => cache === wanted).sort((a, b) => b.bytes - a.bytes);
+    if (largest === undefined) return false;
+    if (largest.bytes < minBytes) {
+      await this.#discard(largest);
+      return false;
+    }
+    this.#folders.delete(largest);
+    try {
+      await rename(join(this.#root, largest.name), path);
+      return true;
+    } catch {
+      this.#unwanted.add(largest.name);
+      return false;
+    }
+  }
+
+  /** Takes a folder away from a job that has ended. @throws a system error */
+  async keep(identity: CacheIdentity, bytes: number, path: string): Promise<void> {
+    const name = `${hash('sha256', identity.project)}-${hashOf(identity)}-${bytes}-${Date.now()}.${randomUUID()}`;
+    await rename(path, join(this.#root, name));
+    if ((await lstat(join(this.#root, name))).isDirectory()) this.#add(name);
+    else this.#unwanted.add(name);
+  }
+
+  /** Removes folders that are old, exceed the limits, or leave too little of the disk. Never rejects. */
+  trim(now: number): Promise<void> {
+    this.#trimming ??= this.#trim(now)
+      .catch((err: unknown) => this.#dependencies.logger.warn({ err }, 'resident caches could not be removed'))
+      .finally(() => (this.#trimming = null));
+    return this.#trimming;
+  }
+
+  async #trim(now: number): Promise<void> {
+    if (this.#folders.size + this.#unwanted.size === 0) return;
+    // Jobs add folders meanwhile, which must not keep this from ending.
+    for (const folder of Array.from(this.#folders)) {
+      if (now - folder.usedAt > LIMITS.residentCacheTtlMs) await this.#discard(folder);
+      else folder.diskBytes ??= await diskUsage(join(this.#root, folder.name), Infinity);
+    }
+    const { free, total } = this.#dependencies.room(this.#root);
+    const available = sizeOf([...this.#folders]) + free - shareInBytes(total, AMPLE);
+    await this.#shrink(sizeOf, Math.min(shareInBytes(total, MACHINE_SHARE), available));
+    await this.#shrink(({ length }) => length, LIMITS.machineCaches);
+    for (const name of this.#unwanted) {
+      this.#unwanted.delete(name);
+      // Package managers leave folders without write permission.
+      await readTool(['/bin/sh', '-c', REMOVE, join(this.#root, name)]);
+    }
+  }
+
+  /** The project that has most loses its least recently used folder, until the rest is within the limit. */
+  async #shrink(measure: (folders: readonly Folder[]) => number, limit: number): Promise<void> {
+    while (measure([...this.#folders]) > limit) {
+      const projects = [...Map.groupBy(this.#folders, ({ project }) => project).values()];
+      const [largest = []] = projects.sort((a, b) => measure(b) - measure(a));
+      const [oldest] = largest.sort((a, b) => a.usedAt - b.usedAt);
+      if (oldest === undefined) return;
+      await this.#discard(oldest);
+    }
+  }
+
+  /** It is renamed first, so that a restart does not take a half-removed folder for a cache. */
+  async #discard(folder: Folder): Promise<void> {
+    if (!this.#folders.delete(folder)) return;
+    const name = `.${folder.name}`;
+    await rename(join(this.#root, folder.name), join(this.#root, name)).then(
+      () => this.#unwanted.add(name),
+      () => this.#unwanted.add(folder.name),
+    );
+  }
+
+  #add(name: string): void {
+    const [, project, cache, bytes, usedAt] = FOLDER_NAME.exec(name) ?? [];
+    if (project === undefined || cache === undefined) this.#unwanted.add(name);
+    else this.#folders.add({ name, project, cache, bytes: Number(bytes), usedAt: Number(usedAt), diskBytes: null });
+  }
+}
+
+function hashOf({ project, name, createdAt }: CacheIdentity): string {
+  return hash('sha256', JSON.stringify([project, name, createdAt]));
+}
+
+function sizeOf(folders: readonly Folder[]): number {
+  return folders.reduce((sum, { bytes, diskBytes }) => sum + (diskBytes ?? bytes), 0);
+}
