@@ -17,8 +17,9 @@ import { relocationOf } from '../project/relocate.ts';
 import { uploadProject } from '../project/upload-project.ts';
 import type { BuildStep } from '../results/run-report.ts';
 import type { Preparation } from '../settings/settings.ts';
-import { CACHE, KEPT, OUTSIDE_PROJECT, scriptInJob } from './job-layout.ts';
+import { KEPT, OUTSIDE_PROJECT, scriptInJob } from './job-layout.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
+import { cacheAccess, submitWithCache, toolCache, USE_CACHES } from './tool-caches.ts';
 import { StepFailed, WorkerLost } from './workspace.ts';
 
 export type JobTemplate = Omit<JobSpec, 'command'>;
@@ -44,14 +45,13 @@ export class ClusterInputs {
 
   /** The project after `--prepare` and the framework's build, on the machines of these jobs. */
   async readyFor(template: JobTemplate): Promise<string> {
-    const { framework, suite, workers, signal } = this.#request;
+    const { framework, workers, signal } = this.#request;
     const prepared = workers.prepare === undefined ? this.#sources : await this.#prepared(workers.prepare, template);
     if (framework.build === undefined) return prepared;
-    const place = hash('sha256', JSON.stringify([suite, template.constraints, template.image])).slice(0, 32);
     const built = await this.#run(framework.buildName ?? 'compiling', framework.build, prepared, {
       ...template,
       outputs: framework.buildsOutsideProject ? OUTSIDE_PROJECT : KEPT,
-      caches: [{ key: `test-${framework.name}-${place}`, path: CACHE }],
+      caches: [toolCache(this.#request, template)],
     });
     return framework.buildsOutsideProject
       ? retryRequest(() => overlayTrees(this.#client, prepared, built), signal)
@@ -60,8 +60,8 @@ export class ClusterInputs {
 
   /** Only the files that installing dependencies has added are cached, so that they can be combined with newer sources. */
   async #prepared(preparation: Preparation, template: JobTemplate): Promise<string> {
-    const [client, { signal }] = [this.#client, this.#request];
-    const { files } = this.#request;
+    const [client, { files, signal }] = [this.#client, this.#request];
+    const { suffix, mayWrite } = cacheAccess(this.#request);
     const prepare = (script: string, from: string): Promise<string> =>
       this.#run('preparing', { script }, from, { ...template, outputs: KEPT });
     // Installing into an uploaded environment also changes and removes files.
@@ -75,7 +75,7 @@ export class ClusterInputs {
       template.isolation,
     ]);
     if (key === null) return prepare(preparation.script, this.#sources);
-    const name = { space: CACHE_SPACE, project: template.project, name: `test-prepare-${key}` };
+    const name = { space: CACHE_SPACE, project: template.project, name: `test-prepare-${key}${suffix}` };
     const cached =
       preparation.cache === 'refresh'
         ? null
@@ -84,28 +84,28 @@ export class ClusterInputs {
     const whole = await prepare(preparation.script, this.#sources);
     return retryRequest(async () => {
       const digest = await addedTo(client, this.#sources, whole);
-      await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL });
+      if (mayWrite) await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL });
       return overlayTrees(client, digest, this.#sources);
     }, signal);
   }
 
   async #run(what: BuildStep, step: Step, rootDigest: string, template: JobTemplate): Promise<string> {
-    const [{ jobs }, { signal, onEvent, suite }] = [this.#client, this.#request];
-    const cache = `export QUORATE_TEST_CACHE="$_work/${CACHE}"\nmkdir -p ${CACHE}`;
-    const stdin = [
-      relocationOf(this.#request.files),
-      ...(template.caches ? [cache] : []),
-      scriptInJob(step, 0, template, this.#request.files),
-    ].join('\n');
+    const [{ jobs }, { signal, onEvent, suite, files }] = [this.#client, this.#request];
+    const script = scriptInJob(step, 0, template, files);
+    // The template of `--prepare` has no caches, so that it installs its packages into the home folder.
+    const stdin = [relocationOf(files), template.caches ? '' : USE_CACHES, script].join('\n');
     const spec = {
       ...template,
       name: `${what} ${suite}`,
       command: ['sh', '-s'],
       stdin,
+      caches: [toolCache(this.#request, template)],
       inputs: { rootDigest, writable: true },
     };
     const idempotencyKey = randomUUID();
-    const { id } = await retryRequest(() => jobs.submit(spec, { idempotencyKey, signal }), signal);
+    const { id } = await submitWithCache(spec, (one) =>
+      retryRequest(() => jobs.submit(one, { idempotencyKey, signal }), signal),
+    );
     onEvent({ kind: 'stepStarted', step: what, job: id });
     const job = await retryRequest(() => jobs.wait(id, { signal }), signal);
     const result = job.attempts.at(-1)?.outputs?.rootDigest;

@@ -25,6 +25,7 @@ import {
 } from './lay-out.ts';
 import { workerVariables } from './run-step.ts';
 import type { SiteRequest } from './site-request.ts';
+import { submitWithCache, toolCache } from './tool-caches.ts';
 import { lossOfAccess, type Site, type Slot, WorkerLost } from './workspace.ts';
 
 const QUEUE_TIMEOUT = '30m';
@@ -35,12 +36,14 @@ const END_MS = 300;
 
 /** Runs tests in the jobs of one group. Each worker is a job that holds its resources and its files for many batches. */
 export async function openClusterSite(client: QuorateClient, request: SiteRequest): Promise<Site> {
-  const { suite, project, workers, poolBy, cleanup, signal, onEvent } = request;
+  const { suite, project, framework, workers, poolBy, cleanup, signal, onEvent } = request;
   const common = { ...templateOf(request), ...(await awaitedHere(client, request.env)) };
-  const runners = await client.runners.list({ signal }).catch(nullIfForbidden);
   const custom = workers.device === undefined ? {} : { [workers.device]: 1 };
   const resources = { ...common.resources, cpu: processorsOf(workers), custom };
-  const platforms = await platformsFor(client, { ...common, resources }, request);
+  const [runners, platforms] = await Promise.all([
+    client.runners.list({ signal }).catch(nullIfForbidden),
+    platformsFor(client, { ...common, resources }, request),
+  ]);
   const { pools, sets } =
     runners === null
       ? layOutUnlisted(platforms[0] ?? null, request)
@@ -63,6 +66,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       ...template,
       name: `testing ${suite}`,
       resources,
+      ...((framework.usesCache ?? framework.isOneTest) && { caches: [toolCache(request, template)] }),
       // `--setup` may install packages, which writes into their files. An image gets copies in any case.
       inputs: { rootDigest: await inputs.readyFor(template), writable: (workers.setup ?? common.image) !== undefined },
     };
@@ -153,7 +157,7 @@ function openerOf(
 ): Slot['open'] {
   return async (signal, onPlaced) => {
     try {
-      const { id } = await client.jobs.submit(holderOf(worker), { signal });
+      const { id } = await submitWithCache(holderOf(worker), (spec) => client.jobs.submit(spec, { signal }));
       const job = await untilRunning(client, id, signal, onPlaced);
       if (isFinalView(job))
         throw new WorkerLost(`the job ${id} ended as ${describeEnd(job)}`, job.state === 'lost' ? 'replace' : 'giveUp');

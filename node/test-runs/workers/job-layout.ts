@@ -5,10 +5,10 @@ import { OUTSIDE, PROJECT, type ProjectFiles } from '../project/project-files.ts
 import { ORIGIN } from '../project/relocate.ts';
 import { foldersNamed, SHARED_NAMES } from './listing.ts';
 import { scriptOf } from './run-step.ts';
+import { USE_CACHES, USE_PACKAGE_STORES } from './tool-caches.ts';
 
 /** The work folder of a worker, and of the jobs that prepare and compile. */
 
-export const CACHE = 'cache';
 /** The project as the worker got it, without its dependencies. No step runs there. */
 export const BASE = 'base';
 /** What `--setup` has changed in the project. */
@@ -38,9 +38,15 @@ export function scriptInWork(step: Step, number: number, { cwd, exports }: Place
   return `_work=$(pwd -P)\n${exports}\n${scriptOf(step, folders)}`;
 }
 
-export function scriptInJob(step: Step, number: number, { env }: Pick<JobSpec, 'env'>, place: Place): string {
+export function scriptInJob(
+  step: Step,
+  number: number,
+  { env, caches }: Pick<JobSpec, 'env' | 'caches'>,
+  place: Place,
+): string {
   const home = env?.['HOME'] === undefined ? 'export HOME="$(pwd -P)/home"\n[ -d "$HOME" ] || mkdir "$HOME"\n' : '';
-  return home + scriptInWork(step, number, place);
+  const exports = [place.exports, ...(caches ? [USE_CACHES, USE_PACKAGE_STORES] : [])].join('\n');
+  return home + scriptInWork(step, number, { ...place, exports });
 }
 
 /**

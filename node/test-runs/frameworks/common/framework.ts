@@ -8,7 +8,8 @@ import type { BuildStep } from '../../results/run-report.ts';
  * - `$QUORATE_TEST_OUT`: empty. Its files are returned, also after a crash or a timeout. Those directly in it whose
  *   names begin with `coverage` are merged, if they are LCOV, Cobertura, JaCoCo XML or a Go coverage profile.
  * - `$QUORATE_TEST_BUILD`: what the step `build` has left there.
- * - `$QUORATE_TEST_CACHE`: only for `build` on a cluster, as it left the folder in an earlier run.
+ * - `$QUORATE_TEST_CACHE`: on a cluster, for `build`, `isOneTest` and `usesCache`: what any suite of the project left there.
+ *   Its files may be newer than the sources, so it is only for what is keyed by content (workers/tool-caches.ts).
  *
  * `$QUORATE_TEST_WORKER` is the number of the worker, from 1 to `$QUORATE_TEST_WORKERS`.
  *
@@ -56,6 +57,8 @@ export interface Framework {
   readonly notices?: readonly string[];
   /** It always lists one test, so one worker is enough. */
   readonly isOneTest?: true;
+  /** Its workers compile or download, so each gets `$QUORATE_TEST_CACHE`. */
+  readonly usesCache?: true;
   /** Paths in the project that it needs although git ignores them. They are uploaded unless there is a `--prepare`. */
   readonly installed?: readonly string[];
   /** Compiles the tests, once for all workers of a pool. */
