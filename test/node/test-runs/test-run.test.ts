@@ -46,7 +46,7 @@ describe('runTests', () => {
     const page = join(path, '.quorate-test/report.html');
     expect(events).toMatchObject([
       { kind: 'stepStarted', step: 'preparing', job: null },
-      { kind: 'listed', framework: 'generic', tests: 2, site: 'local' },
+      { kind: 'listed', framework: 'generic', tests: [{ id: 'a.sh' }, { id: 'b.sh' }], workers: 1 },
       { kind: 'batchEnded', batch: { tests: [{ id: 'a.sh' }] }, failures: [], open: 1 },
       { kind: 'batchEnded', failures: [{ name: 'b.sh', output: 'wrong sum\n' }], open: 0 },
       { kind: 'finished', report, page },
