@@ -21,6 +21,7 @@ export UV_CACHE_DIR="\${UV_CACHE_DIR:-$_cache/uv}" UV_LINK_MODE="\${UV_LINK_MODE
 export const USE_PACKAGE_STORES = `[ -d "\${GOPATH:-$HOME/go}/pkg/mod" ] || export GOMODCACHE="\${GOMODCACHE:-$_cache/go-modules}"
 [ -d "$HOME/.cargo" ] || export CARGO_HOME="\${CARGO_HOME:-$_cache/cargo}"
 [ -d "$HOME/.gradle" ] || export GRADLE_USER_HOME="\${GRADLE_USER_HOME:-$_cache/gradle}"
+[ -d "$HOME/.m2" ] || export MAVEN_USER_HOME="\${MAVEN_USER_HOME:-$_cache/maven-wrapper}"
 [ -d "$HOME/.m2/repository" ] || [ "$_cache" != "\${_cache#* }" ] || export MAVEN_OPTS="-Dmaven.repo.local=$_cache/maven $MAVEN_OPTS"`;
 
 /** The runs of protected refs have caches of their own. In a job, they can change them only if the cluster knows its ref. */

@@ -1,5 +1,6 @@
 import { lstat, mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
@@ -33,8 +34,6 @@ type JobWithCaches = Pick<Job, 'id' | 'spec' | 'plan'>;
 export const UNNAMED_MS = 10 * 60_000;
 /** A resident cache is stored when it is this much larger than the stored one, so storing costs little in total. */
 const STORED_GROWTH = 1.25;
-/** A resident folder with less than this part of the stored cache is replaced by that. */
-const USABLE_PART = 0.5;
 /** How long a job waits for a resident cache that an earlier job is storing. */
 const RETURN_WAIT_MS = 30_000;
 /** Only a folder with millions of files takes so long to measure. */
@@ -47,6 +46,8 @@ export class JobCaches {
   readonly #suspect = new Set<string>();
   /** Jobs return a resident cache in turn, so that those that end together do not all store it. */
   readonly #returning = new KeyedLock<string>((key) => key);
+  /** The digests from which running jobs got their resident caches, by job and key. */
+  readonly #origins = new LRUCache<string, string>({ max: LIMITS.machineCaches });
 
   constructor(dependencies: JobCachesDependencies) {
     this.#dependencies = dependencies;
@@ -87,7 +88,7 @@ export class JobCaches {
     return problems.length === 0 ? null : problems.join('; ');
   }
 
-  async #restore({ plan }: JobWithCaches, cache: JobCache, work: string, signal: AbortSignal): Promise<void> {
+  async #restore({ id, plan }: JobWithCaches, cache: JobCache, work: string, signal: AbortSignal): Promise<void> {
     const { trees, names, resident } = this.#dependencies;
     const { key: name, fallback: fallbacks = [], path } = cache;
     expectInside(path);
@@ -102,8 +103,7 @@ export class JobCaches {
     if (found.content !== 'tree') throw new Rejection('invalidTree', `${found.name} is not a folder`);
     const restored = `${work}.cache`;
     try {
-      const isHere =
-        isResident && found.name === name && (await resident.take(found, found.bytes * USABLE_PART, restored));
+      const isHere = isResident && found.name === name && (await resident.take(found, restored));
       if (!isHere) await trees.materialise([{ root: parseName(found.digest), at: '' }], restored, signal, 'cache');
       await moveInto(work, path, restored);
       if (!isHere) this.#suspect.delete(found.digest);
@@ -113,6 +113,7 @@ export class JobCaches {
     } finally {
       await rm(restored, { recursive: true, force: true });
     }
+    if (isResident) this.#origins.set(`${id} ${name}`, found.digest);
     names.recordUse(found);
   }
 
@@ -133,6 +134,10 @@ export class JobCaches {
       throw new Rejection('tooLarge', `it has more than ${LIMITS.residentCacheBytes} bytes (residentCacheBytes)`);
     const find = () => names.find(project, { name: cache.key, fallbacks: [] });
     let stored = await find();
+    const isOvertaken = stored?.digest !== this.#origins.get(`${job.id} ${cache.key}`);
+    // Another job has stored much more meanwhile, so the next one is better off with that.
+    if (stored !== null && isOvertaken && bytes * STORED_GROWTH < stored.bytes && !this.#suspect.has(stored.digest))
+      return;
     try {
       if (!isStoredAfter(outcome, cache) || !this.#isWorthStoring(bytes, stored)) return;
       await this.#store(job, cache, work);

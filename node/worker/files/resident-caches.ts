@@ -12,14 +12,15 @@ export interface ResidentCachesDependencies {
   readonly logger: Logger;
 }
 
-/** A cache that was removed and then stored again is another one, so that removing it also reaches all machines. */
-type CacheIdentity = Pick<ContentName, 'project' | 'name' | 'createdAt'>;
+/** A folder belongs to one version of a stored cache, so that replacing or removing that reaches all machines. */
+type CacheIdentity = Pick<ContentName, 'project' | 'name' | 'changedAt'>;
 
 interface Folder {
   readonly name: string;
   /** Hashes. */
   readonly project: string;
   readonly cache: string;
+  readonly version: number;
   /** The sizes of its files. */
   readonly bytes: number;
   readonly usedAt: number;
@@ -30,7 +31,7 @@ interface Folder {
 export const TRIM_EVERY_MS = 60_000;
 const MACHINE_SHARE = { part: 0.1, bytes: LIMITS.machineCacheBytes };
 /** The name of a folder has all that a restarted node must know. Anything else is to be removed. */
-const FOLDER_NAME = /^(\w+)-(\w+)-(\d+)-(\d+)\./;
+const FOLDER_NAME = /^(\w+)-(\w+)-(\d+)-(\d+)-(\d+)\./;
 const REMOVE = 'rm -rf "$0" || { find "$0" -type d ! -perm -700 -exec chmod u+rwx {} \\; ; rm -rf "$0"; }';
 
 /**
@@ -58,15 +59,13 @@ export class ResidentCaches {
     return caches;
   }
 
-  /** Moves the largest folder of a cache to a path. @returns false if there is none with at least `minBytes` */
-  async take(identity: CacheIdentity, minBytes: number, path: string): Promise<boolean> {
+  /** Moves the largest folder of a cache to a path. @returns false if there is none */
+  async take(identity: CacheIdentity, path: string): Promise<boolean> {
     const wanted = hashOf(identity);
+    for (const folder of this.#folders)
+      if (folder.cache === wanted && folder.version !== identity.changedAt) await this.#discard(folder);
     const [largest] = [...this.#folders].filter(({ cache }) => cache === wanted).sort((a, b) => b.bytes - a.bytes);
     if (largest === undefined) return false;
-    if (largest.bytes < minBytes) {
-      await this.#discard(largest);
-      return false;
-    }
     this.#folders.delete(largest);
     try {
       await rename(join(this.#root, largest.name), path);
@@ -79,7 +78,8 @@ export class ResidentCaches {
 
   /** Takes a folder away from a job that has ended. @throws a system error */
   async keep(identity: CacheIdentity, bytes: number, path: string): Promise<void> {
-    const name = `${hash('sha256', identity.project)}-${hashOf(identity)}-${bytes}-${Date.now()}.${randomUUID()}`;
+    const parts = [hash('sha256', identity.project), hashOf(identity), identity.changedAt, bytes, Date.now()];
+    const name = `${parts.join('-')}.${randomUUID()}`;
     await rename(path, join(this.#root, name));
     if ((await lstat(join(this.#root, name))).isDirectory()) this.#add(name);
     else this.#unwanted.add(name);
@@ -133,14 +133,15 @@ export class ResidentCaches {
   }
 
   #add(name: string): void {
-    const [, project, cache, bytes, usedAt] = FOLDER_NAME.exec(name) ?? [];
+    const [, project, cache, ...numbers] = FOLDER_NAME.exec(name) ?? [];
+    const [version = 0, bytes = 0, usedAt = 0] = numbers.map(Number);
     if (project === undefined || cache === undefined) this.#unwanted.add(name);
-    else this.#folders.add({ name, project, cache, bytes: Number(bytes), usedAt: Number(usedAt), diskBytes: null });
+    else this.#folders.add({ name, project, cache, version, bytes, usedAt, diskBytes: null });
   }
 }
 
-function hashOf({ project, name, createdAt }: CacheIdentity): string {
-  return hash('sha256', JSON.stringify([project, name, createdAt]));
+function hashOf({ project, name }: CacheIdentity): string {
+  return hash('sha256', JSON.stringify([project, name]));
 }
 
 function sizeOf(folders: readonly Folder[]): number {

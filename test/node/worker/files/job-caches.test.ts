@@ -1,4 +1,4 @@
-import { chmod, lstat, mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { chmod, lstat, mkdir, readdir, readFile, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
@@ -7,7 +7,9 @@ import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
 import { readDirectory, readListed } from '../../../../node/blobs/trees/read-directory.ts';
 import { cacheNamesIn } from '../../../../node/server/replica-control.ts';
 import { JobCaches } from '../../../../node/worker/files/job-caches.ts';
+import { ResidentCaches } from '../../../../node/worker/files/resident-caches.ts';
 import { Fault } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import type { BlobName } from '../../../../src/content/cas/digest.ts';
 import { CACHE_SPACE } from '../../../../src/content/content-name.ts';
 import type { JobCache } from '../../../../src/jobs/caches.ts';
@@ -44,14 +46,34 @@ async function openCaches() {
   core.replica.system({ kind: 'raiseLevel', level: 2 });
   const lines: string[] = [];
   const logger = pino({ level: 'debug' }, { write: (line: string) => lines.push(line) });
-  const caches = new JobCaches({ trees, blobs: fake, names: cacheNamesIn(core.state, logger), logger });
+  const [kept, room] = [await tempFolder(), { free: 1e12, total: 1e12 }];
+  const start = async () => {
+    const resident = await ResidentCaches.open({ room: () => room, logger }, kept);
+    return {
+      resident,
+      caches: new JobCaches({ trees, blobs: fake, names: cacheNamesIn(core.state, logger), resident, logger }),
+    };
+  };
   /** An empty work folder. */
   const makeWork = async (name: string): Promise<string> => {
     await mkdir(join(folder, name));
     return join(folder, name);
   };
   const names = () => [...core.replica.state.names.values()];
-  return { blobs, caches, core, trees, fake, folder, names, makeWork, logged: () => lines.join('') };
+  return {
+    ...(await start()),
+    start,
+    kept,
+    room,
+    blobs,
+    core,
+    trees,
+    fake,
+    folder,
+    names,
+    makeWork,
+    logged: () => lines.join(''),
+  };
 }
 
 describe('the caches of jobs', () => {
@@ -264,5 +286,79 @@ describe('the spec of a job', () => {
   it('cannot have two caches at one path', () => {
     const caches = ['a', './a/'].map((path) => ({ key: path, path }));
     expect(() => checkJobSpec({ command: ['true'], caches })).toThrow('must not list a path twice');
+  });
+});
+
+describe('resident caches', () => {
+  const cache = { key: 'k', path: 'deps', mode: 'resident' } as const;
+
+  async function openMachine() {
+    const machine = await openCaches();
+    let jobs = 0;
+    const begin = async (project = 'web', caches = machine.caches) => {
+      const job = { ...jobWith([cache], project), id: jobId((jobs += 1)) };
+      const work = await machine.makeWork(job.id);
+      const deps = join(work, 'deps');
+      await caches.restore(job, work, never);
+      await mkdir(deps, { recursive: true });
+      const end = async (sizes: Record<string, number> = {}, outcome: 'succeeded' | 'cancelled' = 'succeeded') => {
+        for (const [name, bytes] of Object.entries(sizes)) await writeFile(join(deps, name), 'x'.repeat(bytes));
+        return caches.store(job, work, outcome);
+      };
+      return { deps, files: (await readdir(deps)).toSorted(), end };
+    };
+    return { ...machine, begin };
+  }
+
+  it('pass from job to job of one project, also over a restart, and are stored only when they have grown', async () => {
+    const { begin, names, start } = await openMachine();
+    await (await begin()).end({ a: 100 });
+    await (await begin()).end({ b: 10 });
+    await (await begin()).end({ c: 100 }, 'cancelled');
+    expect(names()).toMatchObject([{ bytes: 100 }]);
+    const { caches } = await start();
+    const jobs = [await begin('other', caches), await begin('web', caches), await begin('web', caches)];
+    expect(jobs.map(({ files }) => files)).toEqual([[], ['a', 'b', 'c'], ['a']]);
+    await jobs[1]?.end();
+    expect(names()).toMatchObject([{ bytes: 210 }]);
+  });
+
+  it('are not replaced by the folder of a job that had nothing to do', async () => {
+    const { begin } = await openMachine();
+    const [busy, idle] = [await begin(), await begin()];
+    await Promise.all([busy.end({ a: 100 }), idle.end({ b: 1 })]);
+    expect([(await begin()).files, (await begin()).files]).toEqual([['a'], ['a']]);
+  });
+
+  it('end with the stored cache', async () => {
+    const { begin, core } = await openMachine();
+    await (await begin()).end({ a: 100 });
+    const deleted = [{ space: CACHE_SPACE, project: 'web', name: 'k' }];
+    core.replica.system({ kind: 'changeNames', set: [], deleted, owner: null });
+    expect((await begin()).files).toEqual([]);
+  });
+
+  it('are neither links, nor behind links, nor too large', async () => {
+    const { begin, kept } = await openMachine();
+    await (await begin()).end({ a: 100 });
+    const [large, linked] = [await begin(), await begin()];
+    await rm(linked.deps, { recursive: true });
+    await symlink(large.deps, linked.deps);
+    await linked.end();
+    await truncate(join(large.deps, 'a'), LIMITS.residentCacheBytes + 1);
+    expect(await large.end()).toContain('residentCacheBytes');
+    expect(await readdir(kept)).toEqual([]);
+    expect(() => jobWith([{ ...cache, path: 'a/b' }])).toThrow('directly in the work folder');
+  });
+
+  it('leave a full machine, those of the largest project first, and expire', async () => {
+    const { begin, kept, resident, room } = await openMachine();
+    await (await begin('small')).end({ a: 100 });
+    await (await begin('large')).end({ a: 500_000 });
+    room.total = 1_000_000;
+    await resident.trim(Date.now());
+    expect(await readdir(kept)).toEqual([expect.stringContaining('-100-')]);
+    await resident.trim(Date.now() + LIMITS.residentCacheTtlMs + 1);
+    expect(await readdir(kept)).toEqual([]);
   });
 });

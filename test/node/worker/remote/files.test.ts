@@ -284,7 +284,8 @@ describe('a worker', () => {
     const { blobs, caches: names, images: imageNames, mirror } = member.remote();
 
     const job = member.assign(1, { caches: [{ key: 'deps', path: 'a/deps', ttl: '1h' }] });
-    const caches = new JobCaches({ trees: blobs, blobs, names, logger });
+    const resident = { take: async () => false, keep: async () => undefined };
+    const caches = new JobCaches({ trees: blobs, blobs, names, resident, logger });
     const kept = { 'a/deps/old': sample(6, MIB) };
     expect(await caches.store(job, await workWith(kept), 'succeeded')).toBeNull();
     member.paths.length = 0;
