@@ -1,4 +1,4 @@
-import { type DurationEstimate, durationOf } from './estimates.ts';
+import { type DurationEstimate, durationOf, SLOW_STARTUP_MS } from './estimates.ts';
 import type { Sample, Test } from './test.ts';
 
 /** A unit, which its first test stands for. */
@@ -21,6 +21,8 @@ export interface Outlook {
   readonly startupMs: number;
   /** Idle workers can take over the rest of a batch, so one that turns out too long costs little. */
   readonly canTakeOver?: boolean;
+  /** The framework is running already on this worker, as it soon will be on the others that have no batch. */
+  readonly hasStarted?: boolean;
 }
 
 /** Chooses the next batch. @param queue in its order, not empty, and with each test once @returns at least one of them */
@@ -41,16 +43,25 @@ const LONGEST_SHARE_MS = 120_000;
 export function adaptive(): Batching {
   return (queue, outlook) => {
     const { startupMs } = outlook;
+    const longestMs = Math.max(LONGEST.ms, LONGEST.startups * startupMs);
+    if (outlook.hasStarted && outlook.canTakeOver)
+      return fill(queue, Math.min(firstShareOf(queue, outlook), Math.max(longestMs, LONGEST_SHARE_MS)));
     const known = queue.filter(({ samples }) => samples.length > 0).length / queue.length;
-    const shareMs = shareOf(outlook);
+    // After a slow start, a further worker pays off only if it spends more time on tests than on starting.
+    const shareMs = Math.max(shareOf(outlook), startupMs > SLOW_STARTUP_MS ? startupMs : 0);
     // A blind batch may turn out far too long. The square root balances that risk against the cost of more starts.
     const blindMs = Math.min(shareMs * FRACTION.unknown, BLIND_FACTOR * Math.sqrt(shareMs * startupMs));
     const partMs = known * shareMs * FRACTION.known + (1 - known) * blindMs;
     if (shareMs <= MIN_STARTUPS * startupMs) return fill(queue, shareMs + startupMs / 4);
-    const longestMs = Math.max(LONGEST.ms, LONGEST.startups * startupMs);
     if (!outlook.canTakeOver) return fill(queue, Math.min(partMs, longestMs));
     return fill(queue, Math.min(shareMs + startupMs / 4, Math.max(longestMs, LONGEST_SHARE_MS)));
   };
+}
+
+/** The first processes divide the whole queue among themselves, because a remainder would need a further start. */
+function firstShareOf(queue: readonly Candidate[], { workers, queuedMs, runningMs }: Outlook): number {
+  const roundingMs = queue.reduce((least, { expectedMs }) => Math.min(least, expectedMs), Infinity) / 2;
+  return queuedMs / Math.max(workers - runningMs.length, 1) + roundingMs;
 }
 
 /** How long the requesting worker has to work if the queue is divided so that all end together. */

@@ -7,6 +7,8 @@ const MIN_TEST_MS = 0.2;
 /** How much the history counts against the measurements of a run. */
 const HISTORY_WEIGHT_MS = 2000;
 const STARTUP_SAMPLES = 9;
+/** A start that takes this long is that of a build tool. It says nothing about the tests, and is costly to repeat. */
+export const SLOW_STARTUP_MS = 5000;
 
 export interface Estimated {
   readonly test: Test;
@@ -42,7 +44,7 @@ export class Estimates {
 
   constructor(tests: readonly Estimated[], startupMs: number) {
     this.#startups = [startupMs];
-    this.#guessMs = Math.max(startupMs, UNKNOWN_TEST_MS);
+    this.#guessMs = Math.max(startupMs > SLOW_STARTUP_MS ? 0 : startupMs, UNKNOWN_TEST_MS);
     for (const { test, usualMs } of tests) if (usualMs !== null) this.#add(test, usualMs);
   }
 

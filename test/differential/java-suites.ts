@@ -38,7 +38,7 @@ const NUMBERED = `@Test void numbered() {
 const CLASSES = {
   ...classOf('p', 'ATest', `${NUMBERED} static int runs; @Test void second() { Assertions.assertTrue(runs++ > 0); }`),
   ...classOf('p', 'BTest', '@Nested class In { @Test void nested() { throw new Error("wrong"); } }'),
-  ...classOf('p', 'Helper', ''),
+  ...classOf('p', 'Helper', '} class UnlistedTest { @Test void unlisted() {}'),
   ...classOf('q', 'ATest', `${NUMBERED} @Disabled @Test void off() {}`),
 };
 

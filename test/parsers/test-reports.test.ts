@@ -133,7 +133,7 @@ describeParsers([
     ],
     parse: ofStep('nextest.log', (step) => nextest.readResults([TEST], step), { 'nextest.exit': '100' }),
   },
-  { name: 'lists of Java classes', samples: ['g a.Suite\ng a.Suite$Inner\n'], parse: ofStep('list', readClasses) },
+  { name: 'lists of Java classes', samples: ['./m/src/test/java/a/Suite.java\n'], parse: ofStep('list', readClasses) },
   {
     name: 'the events of Gradle',
     samples: [
@@ -142,14 +142,14 @@ describeParsers([
         { kind: 'case', task: 'g', owner: 'Suite', ...CASE, text: 'Error: a\n\tat b' },
       ),
     ],
-    parse: ofStep('events', (step) => readGradleEvents([TEST], step)),
+    parse: ofStep('events', readGradleEvents),
   },
   {
     name: 'the output of Maven',
     samples: [
       '[INFO] Running Suite\n[ERROR] Tests run: 1, Failures: 1, Errors: 0, Skipped: 0, Time elapsed: 0.1 s <<< FAILURE! -- in Suite\n',
     ],
-    parse: ofStep('maven.log', (step) => readSurefireReports([TEST], step), { events: 'g started\ng failed\n' }),
+    parse: ofStep('command.log', readSurefireReports),
   },
   {
     name: 'command templates',

@@ -12,7 +12,7 @@ import { Updates } from './updates.ts';
 
 /** Caches, bytecode and raw coverage data, which are of no use to the reader of a report. */
 const CACHE =
-  /(?:^|\/)(?:\.(?:\w+_cache|cache|hypothesis|nyc_output|tox|nox|vite|vitest-cache|turbo|eslintcache|coverage(?:\.[^/]*)?|last-run\.json)|maven-status|build\/(?:tmp|test-results\/[^/]+\/binary))(?:\/|$)|\.(?:py[co]|class|tsbuildinfo|gcda|profraw)$/;
+  /(?:^|\/)(?:\.(?:\w+_cache|cache|hypothesis|nyc_output|tox|nox|vite|vitest-cache|turbo|eslintcache|coverage(?:\.[^/]*)?|last-run\.json)|maven-(?:status|archiver)|target\/(?:(?:test-)?classes|generated-[\w-]+|(?:reports\/|site\/)?apidocs)|build\/(?:tmp|resources|docs|test-results\/[^/]+\/binary))(?:\/|$)|\.(?:py[co]|class|tsbuildinfo|gcda|profraw)$/;
 
 export interface ReturnedFilesOptions {
   /** The working copy. */

@@ -1,30 +1,38 @@
 import { readFileSync } from 'node:fs';
-import { basename } from 'node:path';
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
-import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
+import { quote } from '../../../../src/base/text.ts';
+import type { CaseResult } from '../../../../src/testing/test.ts';
+import { UsageError } from '../../../client/usage-error.ts';
 import { clipOutput } from '../../results/describe-case.ts';
-import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
-import { shellWords } from '../common/invocation.ts';
+import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
+import { findProgram, shellWords } from '../common/invocation.ts';
+import { NotDivided } from '../common/not-divided.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { summaryOf } from '../common/transcript.ts';
-import { crashedCase, isHook, javaSuite, findOwningTest, formatSelection } from './java-suite.ts';
+import { type ClassRun, javaSuite, type JavaTool, type Observed, observerOf } from './java-suite.ts';
 
-const GRADLE_INIT_SCRIPT = readFileSync(new URL('../plugins/quorate.gradle', import.meta.url), 'utf8');
+const INIT_SCRIPT = readFileSync(new URL('../plugins/quorate.gradle', import.meta.url), 'utf8');
 
 /** A daemon serves the next batch of its worker, and ends soon after the run. */
 const DAEMON_IDLE_MS = 20_000;
+/** Unlike flags, properties do no harm to versions that lack them. A cached configuration would lack the listeners. */
 const FLAGS = [
-  '--init-script "$QUORATE_TEST_BUILD/quorate.gradle"',
-  '--console=plain',
-  '--no-configuration-cache',
+  '--init-script "$QUORATE_TEST_IN/quorate.gradle"',
+  '-Dorg.gradle.configuration-cache=false',
+  '-Dorg.gradle.unsafe.configuration-cache=false',
   `-Dorg.gradle.daemon.idletimeout=${DAEMON_IDLE_MS}`,
 ].join(' ');
-const WORKER_HOME = '"$QUORATE_TEST_BUILD/gradle"';
 
-const EVENT = z.object({
-  kind: z.enum(['started', 'output', 'case', 'ended', 'complete']),
+const FLAG_WITH_VALUE = /^(?:-[xpgIPD]|--(?:exclude-task|project-dir|console|warning-mode|max-workers))$/;
+const TEST_TASK = /(?:^|:)(?:clean|test|\w+Test)$/;
+const UNDIVIDED_SETTING = /\b(?:useTestNG|maxRetries|ignoreFailures(?= *=? *true))/;
+const CRASH = /Gradle Test Executor \d+' finished with non-zero exit value|Test process encountered an unexpected/;
+
+const Event = z.object({
+  kind: z.enum(['started', 'output', 'case', 'ended']),
   task: z.string(),
+  scope: z.enum(['selected', 'all']).default('selected'),
   /** The outermost class. */
   owner: z.string(),
   suite: z.string().default(''),
@@ -33,111 +41,72 @@ const EVENT = z.object({
   ms: z.number().default(0),
   text: z.string().default(''),
 });
+type Event = z.infer<typeof Event>;
 
-type Event = z.infer<typeof EVENT>;
-
-interface Progress {
-  readonly results: Map<string, { ms: number; readonly cases: CaseResult[] }>;
-  /** The class that has started last, until its task is complete. */
-  last: Test | undefined;
-  /** The tasks that have run to their end. Gradle also succeeds if it skips one, as when its classes are missing. */
-  readonly complete: Set<string>;
-  /** Since the last case. */
-  printed: string;
-  /** Failures that belong to no test. */
-  readonly errors: string[];
-}
+const GRADLE: JavaTool = {
+  name: 'gradle',
+  buildFiles: '-name build.gradle -o -name build.gradle.kts',
+  findObstacle(scripts) {
+    const setting = UNDIVIDED_SETTING.exec(scripts)?.[0];
+    return setting && `the build uses ${setting}`;
+  },
+  step: (command) => ({
+    script: `${shellWords(command.filter((word) => word !== '--configuration-cache'))} ${FLAGS}`,
+    files: { 'quorate.gradle': INIT_SCRIPT },
+  }),
+  observe: readGradleEvents,
+  selectorOf: (className, method) => ['--tests', method === null ? className : `${className}.${method}`],
+};
 
 export async function detectGradle({ command, name }: FrameworkRequest): Promise<Framework | null> {
-  if (name !== 'gradle' && !/^gradlew?$/.test(basename(command[0] ?? ''))) return null;
-  const words = command.filter((word) => !/^(?:-q|--quiet|--configuration-cache|--console=.*)$/.test(word));
-  const gradle = `${shellWords(words)} ${FLAGS}`;
-  return {
-    name: 'gradle',
-    startupMs: 3000,
-    build: { script: buildScript(gradle), files: { 'quorate.gradle': GRADLE_INIT_SCRIPT } },
-    run: (tests) => ({
-      script: `[ ! -d ${WORKER_HOME} ] || export GRADLE_USER_HOME=${WORKER_HOME}\n${gradle} --offline --no-parallel`,
-      files: { tests: formatSelection(tests) },
-    }),
-    ...javaSuite({
-      readResults: readGradleEvents,
-      selectorOf: (className, method) => ['--tests', method === null ? className : `${className}.${method}`],
-    }),
-  };
+  const args = findProgram(command, /^gradlew?$/)?.args ?? (name === 'gradle' ? command.slice(1) : null);
+  if (args === null) return null;
+  if (args.includes('-t') || args.includes('--continuous'))
+    throw new UsageError('a continuous build never ends', 'remove --continuous');
+  if (args.some((word) => word.startsWith('--tests'))) throw new NotDivided('it uses --tests', observerOf(GRADLE));
+  const tasks = args.filter((word, at) => !word.startsWith('-') && !FLAG_WITH_VALUE.test(args[at - 1] ?? ''));
+  if (tasks.length === 0 || !tasks.every((task) => TEST_TASK.test(task)))
+    throw new NotDivided('only test tasks are divided', observerOf(GRADLE));
+  return { ...javaSuite(GRADLE, command), conclude: checkRequiredTasks };
 }
 
-/** Java ignores `$HOME`, so the home of Gradle has to be named. Workers get only what was downloaded to it. */
-function buildScript(gradle: string): string {
-  return `set -e
-cp "$QUORATE_TEST_IN/quorate.gradle" "$QUORATE_TEST_BUILD"
-: >"$QUORATE_TEST_BUILD/list"
-: >"$QUORATE_TEST_BUILD/facts"
-[ -n "$QUORATE_TEST_CACHE" ] || exec ${gradle}
-GRADLE_USER_HOME="$QUORATE_TEST_CACHE" ${gradle} --no-daemon
-rm -rf "$QUORATE_TEST_CACHE/daemon"
-mkdir -p ${WORKER_HOME}/caches
-for part in caches/modules-2 wrapper jdks; do
-  [ ! -d "$QUORATE_TEST_CACHE/$part" ] || cp -R "$QUORATE_TEST_CACHE/$part" ${WORKER_HOME}/$part
-done`;
+function checkRequiredTasks(parts: readonly Readonly<Record<string, string>>[]): Step | null {
+  const lines = new Set(parts.flatMap((part) => part['final']?.split('\n') ?? []));
+  const required = [...lines].flatMap((line) => /^required (.*)/.exec(line)?.[1] ?? []);
+  const empty = required.filter((task) => !lines.has(`found ${task}`));
+  return empty.length === 0 ? null : { script: `echo ${quote(`no tests ran in ${empty.join(', ')}`)}; exit 1` };
 }
 
-/** Reads what the init script has recorded. Failed tests do not change the exit code of such a run. */
-export async function readGradleEvents(batch: readonly Test[], result: StepResult): Promise<BatchResults> {
-  const { exitCode, output } = result;
-  const progress: Progress = { results: new Map(), last: undefined, complete: new Set(), printed: '', errors: [] };
-  const byTask = Map.groupBy(batch, ({ group }) => group);
+/** Reads what the init script has recorded. */
+export async function readGradleEvents(result: StepResult): Promise<Observed> {
+  const classes = new Map<string, ClassRun & { printed: string; isRunning: boolean }>();
+  let isDamaged = false;
   for await (const line of readStepLines(result, 'events')) {
-    const event = EVENT.safeParse(parseJsonOrNull(line)).data ?? null;
-    if (event === null) return { results: new Map(), problem: 'the Gradle event file is damaged' };
-    applyEvent(progress, event, byTask.get(event.task) ?? []);
+    const event = Event.safeParse(parseJsonOrNull(line)).data;
+    isDamaged ||= event === undefined;
+    if (event === undefined) continue;
+    const { kind, task, owner: name, scope } = event;
+    const run = classes.getOrInsert(`${task} ${name}`, {
+      name,
+      scope,
+      ms: 0,
+      cases: [],
+      printed: '',
+      isRunning: false,
+    });
+    if (kind === 'started' || kind === 'ended') run.isRunning = kind === 'started';
+    if (kind === 'ended') run.ms += event.ms;
+    if (kind === 'case') run.cases.push(toCaseResult(event, run.printed));
+    run.printed = kind === 'output' ? clipOutput(run.printed + event.text) : '';
   }
-  const { results, last, complete, errors } = progress;
-  if (exitCode === 0) {
-    // Helpers, abstract classes and those that a filter excludes have no events.
-    for (const { id, group } of batch) if (complete.has(group)) results.getOrInsert(id, { ms: 0, cases: [] });
-  } else if (exitCode === null) {
-    if (last !== undefined) results.delete(last.id);
-  } else if (last === undefined) errors.push(`Gradle ended with exit code ${exitCode}\n${output}`);
-  else results.set(last.id, { ms: 0, cases: [crashedCase(last, output)] });
-  return {
-    results,
-    ...(exitCode === null && last && { unfinished: { test: last.id } }),
-    ...(errors.length > 0 && { error: errors.join('\n') }),
-  };
-}
-
-function applyEvent(progress: Progress, event: Event, tests: readonly Test[]): void {
-  const test = findOwningTest(tests, event.owner);
-  const result = test && progress.results.getOrInsert(test.id, { ms: 0, cases: [] });
-  switch (event.kind) {
-    case 'started':
-      progress.last = test;
-      return;
-    case 'output':
-      progress.printed = clipOutput(progress.printed + event.text);
-      return;
-    case 'case':
-      result?.cases.push(toCaseResult(event, progress.printed));
-      if (result === undefined && event.status === 'failed') progress.errors.push(event.text);
-      progress.printed = '';
-      return;
-    case 'ended':
-      if (result !== undefined) result.ms += event.ms;
-      return;
-    case 'complete':
-      progress.complete.add(event.task);
-      progress.last = undefined;
-  }
+  const all = [...classes.values()];
+  const hasCrashed = CRASH.test(result.output);
+  // Gradle also reports the end of a class whose JVM has crashed.
+  const running = all.filter(({ name, isRunning }) => name !== '' && (isRunning || hasCrashed)).map(({ name }) => name);
+  return { classes: all, running, hasCrashed, ...(isDamaged && { damage: 'the Gradle event file is damaged' }) };
 }
 
 function toCaseResult({ suite, name, status, ms, text }: Event, printed: string): CaseResult {
   const one = { suite, name, status, ms };
-  if (status !== 'failed') return one;
-  return {
-    ...one,
-    message: summaryOf(text),
-    output: clipOutput(text + printed),
-    ...(isHook(one) && { outside: true }),
-  };
+  return status === 'failed' ? { ...one, message: summaryOf(text), output: clipOutput(text + printed) } : one;
 }

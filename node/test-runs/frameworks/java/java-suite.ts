@@ -1,99 +1,161 @@
-import { quote } from '../../../../src/base/text.ts';
-import type { CaseResult, Test } from '../../../../src/testing/test.ts';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import type { Framework, Step, StepResult } from '../common/framework.ts';
-import { readStepLines, listedLines } from '../common/step-files.ts';
-import { withDetails } from '../common/transcript.ts';
+import { NotDivided, type Observer } from '../common/not-divided.ts';
+import { listedLines, logged, readStepLines } from '../common/step-files.ts';
 
 /**
- * Maven and Gradle list their tests while they compile, as lines `GROUP CLASS`. A group is an execution of Surefire
- * in a module, or a task.
+ * Starting Maven or Gradle costs more than many suites, so classes are listed by the names of their sources. That list
+ * need not be exact: a batch is the user's command without the classes of other batches, and one more test stands for
+ * all classes that are not listed.
+ *
+ * The plugin of a batch gets the file `classes`, with the line `only` or `except` and then one outer class per line. It
+ * leaves the file `repeats` if a class may run again later in the build.
  */
-const LIST_CLASSES: Step = {
-  script: 'cd "$QUORATE_TEST_BUILD" && cp facts "$QUORATE_TEST_OUT" && sort list >"$QUORATE_TEST_OUT/list"',
-};
+const OTHER_CLASSES = 'other classes';
+const TEST_SOURCE = /\/src\/test\/(?:java|kotlin|groovy)\/(?<path>[\w/]+)\.(?:java|kt|groovy)$/;
+const SEVERAL_MODULES = 'several modules';
+/** It includes compiling. */
+const STARTUP_MS = 15_000;
 
-/** A build tool ends before the optimizing compiler pays off. Tests run in another process, without this flag. */
-export const QUICK_JVM = '-XX:TieredStopAtLevel=1';
+/** One execution of a class. */
+export interface ClassRun {
+  readonly name: string;
+  /** `all`: the plugin could not exclude the classes of other batches. */
+  readonly scope: 'selected' | 'all';
+  /** Unlike the times of its cases, it includes `@BeforeAll`. */
+  ms: number;
+  readonly cases: CaseResult[];
+}
+
+export interface Observed {
+  readonly classes: readonly ClassRun[];
+  /** The classes that have started and not ended, in that order. */
+  readonly running: readonly string[];
+  readonly hasCrashed: boolean;
+  /** Why cases are missing. */
+  readonly damage?: string;
+}
 
 export interface JavaTool {
-  readonly readResults: Framework['readResults'];
+  readonly name: string;
+  /** An expression of `find` for the files that configure the build. */
+  readonly buildFiles: string;
+  /** Returns why these files rule out batches. The plugin also finds inherited settings, and then runs all classes. */
+  findObstacle(buildFiles: string): string | undefined;
+  /** Runs the command with the plugin. */
+  step(command: readonly string[]): Step;
+  /** The file `command.log` has the output. */
+  observe(result: StepResult): Promise<Observed>;
   /** @param method null for the whole class */
   selectorOf(className: string, method: string | null): readonly string[];
 }
 
-/**
- * What Maven and Gradle have in common. While they compile, they add lines to the file `facts`: `notice TEXT`, or
- * `required GROUP` if the tool fails when that group runs no test. No single batch can check that.
- */
-export function javaSuite(
-  tool: JavaTool,
-): Pick<Framework, 'sharesProcess' | 'list' | 'readList' | 'configured' | 'readResults' | 'conclude'> {
-  let facts: readonly string[] = [];
-  const factsOf = (kind: string): string[] =>
-    [...new Set(facts)].flatMap((line) => (line.startsWith(`${kind} `) ? line.slice(kind.length + 1) : []));
-  const groupsWithCases = new Set<Test['group']>();
+/** What Maven and Gradle have in common. */
+export function javaSuite(tool: JavaTool, command: readonly string[]): Framework {
+  let listed: readonly Test[] = [];
+  const { script, files } = tool.step(command);
   return {
+    name: tool.name,
+    startupMs: STARTUP_MS,
     sharesProcess: true,
-    list: LIST_CLASSES,
+    usesCache: true,
+    list: {
+      script: `find . -name src -prune -o -type f \\( ${tool.buildFiles} \\) -exec cat {} + >"$QUORATE_TEST_OUT/build"
+find . -type f -path '*/src/test/*' ! -path '*/src/*/src/*' | sort >"$QUORATE_TEST_OUT/list"`,
+    },
     async readList(result) {
-      facts = await Array.fromAsync(readStepLines(result, 'facts'));
-      return await readClasses(result);
+      listed = await readClasses(result);
+      const build = await Array.fromAsync(readStepLines(result, 'build'));
+      const obstacle = listed.length === 0 ? 'src/test has no classes' : tool.findObstacle(build.join('\n'));
+      if (obstacle !== undefined) throw new NotDivided(obstacle, observerOf(tool));
+      return [...listed, { id: OTHER_CLASSES, suite: OTHER_CLASSES, name: null, group: SEVERAL_MODULES }];
     },
-    configured: () => ({ notices: factsOf('notice'), ...(factsOf('required').length === 0 && { allowsEmpty: true }) }),
-    async readResults(tests, result) {
-      const read = await tool.readResults(tests, result);
-      for (const { id, group } of tests) if (read.results.get(id)?.cases.length) groupsWithCases.add(group);
-      return withDetails(read, ({ suite, name, status, outside }) => {
-        const method = outside ? null : (/^([\w$]+)(?:$|[([])/.exec(name)?.[1] ?? null);
-        return status === 'failed' ? { selector: tool.selectorOf(suite, method) } : {};
-      });
-    },
-    conclude() {
-      const empty = factsOf('required').filter((group) => !groupsWithCases.has(group));
-      return empty.length === 0 ? null : { script: `echo ${quote(`no tests ran in ${empty.join(', ')}`)}; exit 1` };
-    },
+    configured: () => ({ allowsEmpty: true }),
+    run: (tests) => ({
+      script: logged(script, 'command'),
+      files: { ...files, classes: formatSelection(tests, listed) },
+    }),
+    readResults: (tests, result) => readBatch(tool, tests, listed, result),
   };
 }
 
-/** Nested classes run with their outer class, if that is listed too. */
-export async function readClasses(result: StepResult): Promise<readonly Test[]> {
-  const lines = new Set(await listedLines(result));
-  const outer = [...lines].filter((line) => !line.includes('$') || !lines.has(outerClass(line)));
-  const classes = outer.map((line) => {
-    const space = line.lastIndexOf(' ');
-    return { group: line.slice(0, Math.max(space, 0)), suite: line.slice(space + 1) };
-  });
-  const bySuite = Map.groupBy(classes, ({ suite }) => suite);
-  return classes.map(({ group, suite }) => {
-    const id = bySuite.get(suite)?.length === 1 ? suite : `${suite} (${group})`;
-    return { id, suite, name: null, group };
-  });
-}
-
-export function formatSelection(tests: readonly Test[]): string {
-  return tests.map(({ group, suite }) => `${group} ${suite}\n`).join('');
-}
-
-/** The test that a class is, or is nested in. */
-export function findOwningTest(tests: readonly Test[], className: string): Test | undefined {
-  return tests.find(({ suite }) => suite === className || className.startsWith(`${suite}$`));
-}
-
-/** Whether a case stands for `@BeforeAll` or `@AfterAll`. */
-export function isHook({ suite, name }: CaseResult): boolean {
-  return ['', suite, 'initializationError', 'executionError', 'classMethod'].includes(name);
-}
-
-export function crashedCase({ id, suite }: Test, output: string): CaseResult {
+export function observerOf(tool: JavaTool): Observer {
   return {
-    suite,
-    name: id,
-    status: 'failed',
-    ms: 0,
-    message: 'the JVM ended during this class',
-    output,
-    outside: true,
+    step: (command) => tool.step(command),
+    readCases: async (result) =>
+      (await tool.observe(result)).classes.flatMap(({ cases }) => cases.map((one) => completeCase(tool, one))),
   };
+}
+
+/** The group of a class is its module. Classes with the same name are one test. */
+export async function readClasses(result: StepResult): Promise<readonly Test[]> {
+  const classes = (await listedLines(result)).flatMap((file) => {
+    const at = Math.max(file.lastIndexOf('/src/test/'), 0);
+    const suite = TEST_SOURCE.exec(file.slice(at))?.groups?.['path']?.replaceAll('/', '.') ?? '';
+    return suite === '' ? [] : [{ suite, module: file.slice(0, at) }];
+  });
+  return [...Map.groupBy(classes, ({ suite }) => suite)].map(([suite, [first, second]]) => {
+    return { id: suite, suite, name: null, group: first && !second ? first.module : SEVERAL_MODULES };
+  });
+}
+
+function formatSelection(batch: readonly Test[], listed: readonly Test[]): string {
+  const own = suitesOf(batch);
+  return (own.has(OTHER_CLASSES) ? ['except', ...suitesOf(listed).difference(own)] : ['only', ...own]).join('\n');
+}
+
+async function readBatch(
+  tool: JavaTool,
+  batch: readonly Test[],
+  listed: readonly Test[],
+  step: StepResult,
+): Promise<BatchResults> {
+  const { classes, running, hasCrashed, damage } = await tool.observe(step);
+  const known = suitesOf(listed);
+  const testOf = (name: string): string => (known.has(outerClass(name)) ? outerClass(name) : OTHER_CLASSES);
+  // Helpers and excluded classes have no cases, nor have those of the modules after a failure.
+  const results = new Map(batch.map(({ id }) => [id, { ms: 0, cases: [] as CaseResult[] }]));
+  for (const { name, scope, ms, cases } of classes) {
+    // The members of a suite class may be reported under their own names.
+    const result =
+      results.get(testOf(name)) ?? (scope === 'selected' ? results.get(batch.at(-1)?.id ?? '') : undefined);
+    if (result === undefined) continue;
+    result.ms += ms;
+    for (const one of cases) result.cases.push(completeCase(tool, one));
+  }
+  const open = running.map(testOf).filter((id) => results.has(id));
+  const last = open.at(-1);
+  if (step.exitCode === null) {
+    const mayRepeat = existsSync(join(step.folder, 'repeats'));
+    for (const { id, group } of batch)
+      if (mayRepeat || group === SEVERAL_MODULES || !results.get(id)?.cases.length || open.includes(id))
+        results.delete(id);
+    return { results, ...(last !== undefined && { unfinished: { test: last } }) };
+  }
+  if (step.exitCode === 0) return { results, ...(damage !== undefined && { error: damage }) };
+  if (hasCrashed && last !== undefined) results.get(last)?.cases.push(crashedCase(last, step.output));
+  return { results, mayHideError: true };
+}
+
+/** Adds the selector, and marks the cases that stand for `@BeforeAll` or `@AfterAll`. */
+function completeCase(tool: JavaTool, one: CaseResult): CaseResult {
+  const { suite, name, status } = one;
+  const named = { ...one, name: name || suite };
+  if (status !== 'failed') return named;
+  if (['', suite, 'initializationError', 'executionError', 'classMethod'].includes(name))
+    return { ...named, outside: true, selector: tool.selectorOf(suite, null) };
+  return { ...named, selector: tool.selectorOf(suite, /^([\w$]+)(?:$|[([])/.exec(name)?.[1] ?? null) };
+}
+
+function crashedCase(suite: string, output: string): CaseResult {
+  const message = 'the JVM ended during this class';
+  return { suite, name: suite, status: 'failed', ms: 0, message, output, outside: true };
+}
+
+function suitesOf(tests: readonly Test[]): ReadonlySet<string> {
+  return new Set(tests.map(({ suite }) => suite));
 }
 
 function outerClass(name: string): string {

@@ -1,174 +1,146 @@
-import { readFileSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { quote } from '../../../../src/base/text.ts';
-import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src/testing/test.ts';
-import { hasFailure } from '../../../../src/testing/verdicts.ts';
-import { UsageError } from '../../../client/usage-error.ts';
 import { readJunit } from '../../results/read-junit.ts';
-import { FIND_ROOT } from '../common/compiled-once.ts';
 import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
-import { shellWords } from '../common/invocation.ts';
-import { readStepLines, logged } from '../common/step-files.ts';
-import { crashedCase, isHook, javaSuite, findOwningTest, QUICK_JVM, formatSelection } from './java-suite.ts';
+import { findProgram, shellWords } from '../common/invocation.ts';
+import { NotDivided } from '../common/not-divided.ts';
+import { readStepLines } from '../common/step-files.ts';
+import { type ClassRun, javaSuite, type JavaTool, type Observed, observerOf } from './java-suite.ts';
 
-const MAVEN_EXTENSION = readFileSync(new URL('../plugins/QuorateExtension.java', import.meta.url), 'utf8');
+const EXTENSION = readFileSync(new URL('../plugins/QuorateExtension.java', import.meta.url), 'utf8');
 
-const LATER_GOAL = /^(?:package|integration-test|verify|install|deploy|failsafe:.*)$/;
-const FLAG_WITH_VALUE = /^(?:-P|-pl|-rf|-f|--activate-profiles|--projects|--resume-from|--file)$/;
+const PROGRAM = /^mvnw?$/;
+const FLAG_WITH_VALUE =
+  /^(?:-(?:[PDTfst]|pl|rf|gs)|--(?:activate-profiles|define|threads|file|settings|projects|resume-from))$/;
+const UP_TO_TEST = /^(?:clean|validate|compile|test-compile|test)$/;
+const UNDIVIDED_FLAG = /^(?:-Dtest(?==)|-DskipTests$|-fn$|--fail-never)/;
+/** The classes of TestNG may depend on each other. The others apply to all classes together. */
+const UNDIVIDED_SETTING =
+  /\b(?:testng|suiteXmlFiles|dependenciesToScan|(?:failOnFlakeCount|skipAfterFailureCount)(?=[>=][^0\s])|(?:failIfNoTests|testFailureIgnore|maven\.test\.failure\.ignore)(?=[>=]true| ))/;
 
-const CLASS_START = /^(?:\[INFO\] )?Running (?<name>[^\s(]+)/;
-const CLASS_END = /Tests run: .* Time elapsed: (?<seconds>[\d.]+)?.* in (?<name>[^\s(]+)/;
+const CLASS_START = /^(?:\[INFO\] )?Running (?<name>[^\s(]+)$/;
+/** Surefire before 2.19 does not name the class. */
+const CLASS_END = /Tests run: [\w ,:]{1,100} Time elapsed: (?<seconds>[\d.]+)?(?:.{1,40} in (?<name>[^\s(]+))?/;
 const FORK_FAILURE = /^\[ERROR\].*(?:forked VM terminated|in the fork|in starting fork)/;
+const REPORT = /^(?<scope>selected|all)-\d+\/TEST-(?<name>[^/-]*)(?:-[^/]*)?\.xml$/;
 
-interface Log {
-  /** The time of each class, which unlike that of its cases includes `@BeforeAll`. */
-  readonly times: ReadonlyMap<string, number>;
-  readonly running: ReadonlySet<string>;
-  readonly hasCrashed: boolean;
-}
+/** Maven ends before the optimizing compiler pays off. Tests run in another process, without this flag. */
+const QUICK_JVM = '-XX:TieredStopAtLevel=1';
 
-interface Reports {
-  readonly reported: Map<Test, CaseResult[]>;
-  readonly damaged: Map<Test, string>;
-}
+/**
+ * Maven judges its results by their times, which copies do not keep. The mark is in the project, so it disappears when
+ * the copy is restored.
+ */
+const EXPIRE_COPIED_RESULTS = `if [ ! -e target/maven-status/quorate ]; then
+  find . -type f \\( -path '*/target/*' -o -name '*.class' \\) ! -path '*/src/*' -exec touch -t 199001010000 {} +
+  mkdir -p target/maven-status && : >target/maven-status/quorate
+fi`;
 
-export async function detectMaven({ command, name }: FrameworkRequest): Promise<Framework | null> {
-  const [program = '', ...args] = command;
-  if (name !== 'maven' && !/^mvnw?$/.test(basename(program))) return null;
-  const goals = args.filter((_, at) => !FLAG_WITH_VALUE.test(args[at - 1] ?? ''));
-  if (!goals.includes('test') || goals.some((goal) => LATER_GOAL.test(goal)))
-    throw new UsageError('only the phase `test` of Maven can be split into batches', `quorate test -- ${program} test`);
+const MAVEN: JavaTool = {
+  name: 'maven',
+  buildFiles: '-name pom.xml -o -name maven.config',
+  findObstacle,
+  step: stepWithExtension,
+  observe: readSurefireReports,
+  selectorOf: (className, method) => [`-Dtest=${className}${method === null ? '' : `#${method}`}`],
+};
+
+export async function detectMaven({ command, name, folder, env }: FrameworkRequest): Promise<Framework | null> {
+  const args = findProgram(command, PROGRAM)?.args ?? (name === 'maven' ? command.slice(1) : null);
+  if (args === null) return null;
+  const files = ['maven.config', 'jvm.config'].map((file) => join(folder, '.mvn', file)).filter(existsSync);
+  const options = [
+    ...args,
+    env?.['MAVEN_OPTS'],
+    env?.['MAVEN_ARGS'],
+    ...files.map((file) => readFileSync(file, 'utf8')),
+  ];
+  if (options.join(' ').includes('maven.ext.class.path')) throw new NotDivided('it sets maven.ext.class.path');
+  const obstacle = findObstacleInArguments(args);
+  if (obstacle !== undefined) throw new NotDivided(obstacle, observerOf(MAVEN));
   // The log shows which class is running.
-  const maven = mavenFunction(command.filter((word) => word !== '-q' && word !== '--quiet'));
-  return {
-    name: 'maven',
-    startupMs: 2500,
-    build: buildStep(program, maven),
-    run: (tests) => runStep(tests, maven),
-    ...javaSuite({
-      readResults: readSurefireReports,
-      selectorOf: (className, method) => [`-Dtest=${className}${method === null ? '' : `#${method}`}`],
-    }),
-  };
+  const verbose = command.filter((word) => word !== '-q' && word !== '--quiet');
+  return javaSuite(MAVEN, verbose);
 }
 
-/** `maven STEP FLAGS…` runs the command with the extension. */
-function mavenFunction(command: readonly string[]): string {
-  return `${FIND_ROOT}
-maven() {
-  step=$1
-  shift
-  QUORATE_MAVEN_ROOT="$root" MAVEN_OPTS="${QUICK_JVM} -Dquorate.step=$step $MAVEN_OPTS" ${shellWords(command)} \\
-    -B -Dstyle.color=never -Dmaven.ext.class.path="$QUORATE_TEST_BUILD/extension" "$@"
-}`;
+function findObstacleInArguments(args: readonly string[]): string | undefined {
+  const goals = args.filter((word, at) => !word.startsWith('-') && !FLAG_WITH_VALUE.test(args[at - 1] ?? ''));
+  if (!goals.includes('test') || !goals.every((goal) => UP_TO_TEST.test(goal)))
+    return 'only the phase `test` is divided';
+  const [flag] = args.flatMap((word) => UNDIVIDED_FLAG.exec(word) ?? UNDIVIDED_SETTING.exec(`${word} `) ?? []);
+  return flag && `it uses ${flag}`;
 }
 
-/** Java ignores `$HOME`, so the local repository has to be named. */
-function buildStep(program: string, maven: string): Step {
-  const script = `set -e
-${maven}
-home=$(readlink -f "$(command -v ${quote(program)})" 2>/dev/null) || :
-home=\${home%/bin/mvn}
-if [ ! -f "$home/bin/m2.conf" ]; then
-  version=$(${quote(program)} -B --version)
-  home=$(printf '%s\\n' "$version" | sed -n 's/^Maven home: //p')
+function findObstacle(poms: string): string | undefined {
+  const setting = UNDIVIDED_SETTING.exec(poms)?.[0];
+  if (setting !== undefined) return `the build uses ${setting}`;
+  const [goal] = poms
+    .split(/<\/?execution>/)
+    .filter((execution) => execution.includes('<phase>test</phase>'))
+    .flatMap((execution) => /<goal>(?!test<|report<)([\w-]+)/.exec(execution)?.[1] ?? []);
+  return goal && `the goal \`${goal}\` runs after the tests`;
+}
+
+function stepWithExtension(command: readonly string[]): Step {
+  const program = quote(findProgram(command, PROGRAM)?.program.at(-1) ?? command[0] ?? '');
+  // Local workers share the build folder, so the extension appears there at once.
+  const script = `export MAVEN_OPTS="${QUICK_JVM} $MAVEN_OPTS"
+extension="\${QUORATE_TEST_CACHE:-$QUORATE_TEST_BUILD}/maven-${hash('sha256', EXTENSION).slice(0, 16)}"
+if [ ! -d "$extension/classes" ]; then
+  home=$(readlink -f "$(command -v ${program})" 2>/dev/null)
+  home=\${home%/bin/mvn}
+  if [ ! -f "$home/bin/m2.conf" ]; then
+    version=$(${program} -B --version) || exit
+    home=$(printf '%s\\n' "$version" | sed -n 's/^Maven home: //p')
+  fi
+  compiled="$QUORATE_TEST_IN/extension/classes"
+  mkdir -p "$extension" "$compiled/META-INF/sisu"
+  echo QuorateExtension >"$compiled/META-INF/sisu/javax.inject.Named"
+  "\${JAVA_HOME:+$JAVA_HOME/bin/}javac" -J${QUICK_JVM} -nowarn -Xlint:-options -proc:none -source 8 -target 8 \\
+    -cp "$home/lib/*" -d "$compiled" "$QUORATE_TEST_IN/QuorateExtension.java" || exit
+  mv "$compiled" "$extension" 2>/dev/null
 fi
-extension="$QUORATE_TEST_BUILD/extension"
-mkdir -p "$extension/META-INF/sisu"
-echo QuorateExtension >"$extension/META-INF/sisu/javax.inject.Named"
-"\${JAVA_HOME:+$JAVA_HOME/bin/}javac" -J${QUICK_JVM} -nowarn -proc:none -source 8 -target 8 \\
-  -cp "$home/lib/*" -d "$extension" "$QUORATE_TEST_IN/QuorateExtension.java"
-: >"$QUORATE_TEST_BUILD/list"
-: >"$QUORATE_TEST_BUILD/facts"
-${maven.includes('maven.repo.local=') ? '' : '[ -z "$QUORATE_TEST_CACHE" ] || set -- -Dmaven.repo.local="$QUORATE_TEST_CACHE"'}
-maven compile "$@"
-[ -z "$QUORATE_TEST_CACHE" ] || maven resolve "$@"`;
-  return { script, files: { 'QuorateExtension.java': MAVEN_EXTENSION } };
+${EXPIRE_COPIED_RESULTS}
+${shellWords(command)} -B -Dmaven.ext.class.path="$extension/classes"`;
+  return { script, files: { 'QuorateExtension.java': EXTENSION } };
 }
 
-function runStep(tests: readonly Test[], maven: string): Step {
-  const script = `${maven}
-[ ! -d "$QUORATE_TEST_BUILD/repository" ] || set -- --offline -Dmaven.repo.local="$QUORATE_TEST_BUILD/repository"
-${logged('maven batch "$@"', 'maven')}`;
-  return { script, files: { tests: formatSelection(tests) } };
-}
-
-/** Reads what a batch has left with the extension. Maven stops after the first execution that fails. */
-export async function readSurefireReports(batch: readonly Test[], result: StepResult): Promise<BatchResults> {
-  const events = new Set(await Array.fromAsync(readStepLines(result, 'events')));
-  const log = await readLog(result);
-  const results = new Map<string, TestResult>();
+/** Reads the reports that the extension has collected. */
+export async function readSurefireReports(result: StepResult): Promise<Observed> {
+  const { times, ...log } = await readLog(result);
+  const classes: ClassRun[] = [];
   const problems: string[] = [];
-  let running: Test | undefined;
-  for (const [group, tests] of Map.groupBy(batch, (test) => test.group)) {
-    if (!events.has(`${group} started`)) continue;
-    const [hasPassed, hasFailed] = [events.has(`${group} passed`), events.has(`${group} failed`)];
-    const { reported, damaged } = await readReports(tests, result, hasPassed || hasFailed ? `${group} TEST-` : 'TEST-');
-    const isComplete = hasPassed || (hasFailed && !log.hasCrashed && reported.size > 0);
-    const open = isComplete ? [] : [...log.running].flatMap((name) => findOwningTest(tests, name) ?? []);
-    running ??= open.at(-1);
-    problems.push(...damaged.values());
-    for (const test of tests.filter((one) => !damaged.has(one) && !open.includes(one))) {
-      // Abstract classes, and those whose tags are not selected, have no report.
-      const cases = reported.get(test) ?? (isComplete ? [] : null);
-      if (cases !== null) results.set(test.id, { ms: classDurationMs(test, cases, log), cases });
-    }
-  }
-  return { ...explainEnd(results, running, log, result), ...(problems.length > 0 && { problem: problems.join('; ') }) };
-}
-
-function explainEnd(
-  results: BatchResults['results'],
-  running: Test | undefined,
-  { hasCrashed }: Log,
-  { exitCode, output }: StepResult,
-): BatchResults {
-  if (exitCode === null) return { results, ...(running && { unfinished: { test: running.id } }) };
-  if (exitCode === 0 || (!hasCrashed && results.values().some(hasFailure))) return { results };
-  if (running === undefined) return { results, error: `Maven ended with exit code ${exitCode}\n${output}` };
-  return { results: new Map(results).set(running.id, { ms: 0, cases: [crashedCase(running, output)] }) };
-}
-
-function classDurationMs({ suite }: Test, cases: readonly CaseResult[], { times }: Log): number {
-  const casesMs = cases.reduce((sum, { ms }) => sum + ms, 0);
-  return Math.max(times.get(suite) ?? 0, casesMs);
-}
-
-async function readLog(result: StepResult): Promise<Log> {
-  const log = { times: new Map<string, number>(), running: new Set<string>(), hasCrashed: false };
-  for await (const line of readStepLines(result, 'maven.log')) {
-    log.hasCrashed ||= FORK_FAILURE.test(line);
-    const started = CLASS_START.exec(line)?.groups?.['name'];
-    if (started !== undefined) log.running.add(started);
-    const { name, seconds = '0' } = CLASS_END.exec(line)?.groups ?? {};
+  for (const file of (await readdir(result.folder, { recursive: true })).toSorted()) {
+    const { scope, name } = REPORT.exec(file)?.groups ?? {};
     if (name === undefined) continue;
-    log.running.delete(name);
-    log.times.set(name, Math.round(Number(seconds) * 1000));
+    const { cases, problem } = await readJunit(join(result.folder, file));
+    const casesMs = cases.reduce((sum, { ms }) => sum + ms, 0);
+    const ms = Math.max(times.get(name) ?? 0, casesMs);
+    if (problem !== null) problems.push(problem);
+    else classes.push({ name, scope: scope === 'all' ? scope : 'selected', ms, cases: [...cases] });
   }
-  return log;
+  return { ...log, classes, ...(problems.length > 0 && { damage: problems.join('; ') }) };
 }
 
-async function readReports(tests: readonly Test[], { folder }: StepResult, prefix: string): Promise<Reports> {
-  const { reported, damaged }: Reports = { reported: new Map(), damaged: new Map() };
-  const strays: CaseResult[] = [];
-  for (const file of (await readdir(folder)).filter((name) => name.startsWith(prefix)).toSorted()) {
-    const owner = findOwningTest(tests, file.slice(prefix.length).replace(/(?:-.*)?\.xml$/, ''));
-    const { cases, problem } = await readJunit(join(folder, file));
-    if (problem !== null) for (const test of owner ? [owner] : tests) damaged.set(test, problem);
-    for (const one of cases.map(markOutside)) {
-      // TestNG has one report for all classes.
-      const test = owner ?? findOwningTest(tests, one.suite);
-      (test === undefined ? strays : reported.getOrInsert(test, [])).push(one);
-    }
+async function readLog(
+  result: StepResult,
+): Promise<Pick<Observed, 'running' | 'hasCrashed'> & { readonly times: ReadonlyMap<string, number> }> {
+  const [times, running] = [new Map<string, number>(), new Set<string>()];
+  let [hasCrashed, last] = [false, ''];
+  for await (const raw of readStepLines(result, 'command.log')) {
+    const line = stripVTControlCharacters(raw);
+    hasCrashed ||= FORK_FAILURE.test(line);
+    const started = CLASS_START.exec(line)?.groups?.['name'];
+    if (started !== undefined) running.add((last = started));
+    const end = CLASS_END.exec(line)?.groups;
+    if (end === undefined) continue;
+    const { name = last, seconds } = end;
+    running.delete(name);
+    times.set(name, Math.round(Number(seconds) * 1000) || 0);
   }
-  // The members of a suite class may be reported under their own names.
-  const suite = tests.find((test) => !reported.has(test)) ?? tests[0];
-  if (suite !== undefined) for (const one of strays) reported.getOrInsert(suite, []).push(one);
-  return { reported, damaged };
-}
-
-function markOutside(one: CaseResult): CaseResult {
-  if (!isHook(one)) return one;
-  return { ...one, name: one.name || one.suite, ...(one.status === 'failed' && { outside: true }) };
+  return { times, running: [...running], hasCrashed };
 }
