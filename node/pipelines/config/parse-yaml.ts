@@ -27,7 +27,7 @@ import {
   type Tree,
 } from './tree.ts';
 
-const OPTIONS = { schema: 'failsafe', uniqueKeys: false, strict: false } as const;
+const OPTIONS = { schema: 'failsafe', uniqueKeys: false, strict: false, keepSourceTokens: true } as const;
 const STRING_TAG = 'tag:yaml.org,2002:str';
 
 /** Lexemes that stand for no text of the source. */
@@ -135,6 +135,7 @@ class TreeBuilder {
   #buildMap(node: YAMLMap.Parsed, at: Position): Tree {
     const pairs = node.items.flatMap((pair): (readonly [string, Tree])[] => {
       const keyAt = this.#positionAt(pair.key.range[0]);
+      if (!node.flow && pair.srcToken !== undefined) checkBlockPair(pair.srcToken, keyAt);
       const key = this.#build(pair.key, keyAt);
       if (key.kind !== 'scalar') fail(keyAt, 'a key cannot be a hash or an array; put text with brackets in quotes');
       const value = this.#build(pair.value, keyAt);
@@ -146,6 +147,16 @@ class TreeBuilder {
     });
     return mapTree(pairs, at);
   }
+}
+
+/** GitLab refuses these cases. The package would make up an empty key, or drop the value. */
+function checkBlockPair({ start, key, sep = [], value }: CST.CollectionItem, at: Position): void {
+  const mark = start.find(({ type }) => type === 'explicit-key-ind');
+  const colon = sep.find(({ type }) => type === 'map-value-ind');
+  const isKeyInLine = key && !sep.some(({ type, offset }) => type === 'newline' && offset < (colon?.offset ?? 0));
+  if (!mark && !isKeyInLine) fail(at, 'invalid YAML syntax: a colon has no key in its line');
+  if (mark && (colon ?? value) && colon?.indent !== mark.indent)
+    fail(at, 'invalid YAML syntax: the value of this key needs a colon directly below the question mark');
 }
 
 function toReference(tree: Tree): Tree {

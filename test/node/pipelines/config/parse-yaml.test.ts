@@ -6,6 +6,7 @@ import { lines } from './load.ts';
 test.each([
   ['booleans', '[yes, Off, y, n, "on", !!str no]', [true, false, 'y', 'n', 'on', 'no']],
   ['numbers', '[010, 09, -0x1f, 1_000, 3.10, 1e3, 1.2.3, 1:30]', [8, '09', -31, 1000, 3.1, '1e3', '1.2.3', 5400]],
+  ['explicit keys', '? "a\nb"\n: c\n? d', { 'a b': 'c', d: null }],
   ['duplicate keys', 'a: {b: 1}\na: {c: 2}', { a: { c: 2 } }],
   ['merge keys', 'a: 0\n<<: [{a: 1, b: 1}, {a: 2, c: 2}]\n<<: {d: 3}\nb: 4', { a: 1, b: 4, c: 2, d: 3 }],
   ['redefined anchors', '[&a 1, *a, &a 2, *a]', [1, 1, 2, 2]],
@@ -25,6 +26,9 @@ test.each([
 
 test.each([
   ['an open quote', 'a: "b\nc: d\ne: f', 'f:1:4: invalid YAML syntax'],
+  ['a colon without a key', 'a: [b,\nc]: d\ne: f', 'a colon has no key'],
+  ['a value without a colon', '? "a\nb" c\n- d', 'invalid YAML syntax'],
+  ['a colon below its key', 'a: b\nc\n  : d', 'a colon has no key'],
   ['a tab', 'a:\n\tb: c', 'f:2:1: invalid YAML syntax'],
   ['an unknown alias', 'a: *b', 'f:1:4: unknown alias: b'],
   ['a recursive anchor', 'a: &a [*a]', 'f:1:8: the anchor a is recursive'],
