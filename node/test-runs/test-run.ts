@@ -12,13 +12,12 @@ import { reserveResultsFolder } from '../client/results-folder.ts';
 import { CoverageMerger } from './coverage/coverage-merger.ts';
 import { detectFramework } from './detect-framework.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
-import { planSharedProcess } from './dispatch/shared-process.ts';
 import { Steps } from './dispatch/steps.ts';
 import { ReturnedFiles } from './files/returned-files.ts';
 import type { Framework } from './frameworks/common/framework.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
-import { hintsFor, noticesOf } from './project/differences.ts';
+import { expectAllTests, hintsFor, noticesOf } from './project/differences.ts';
 import { findEnclosingJob } from './project/enclosing-job.ts';
 import { locateProject, type ProjectLocation } from './project/locate-project.ts';
 import { findProjectFiles, type ProjectFiles, type ProjectRequest } from './project/project-files.ts';
@@ -187,6 +186,7 @@ async function execute(
   const now = (): number => Math.round(performance.now() - began);
   const project = projectRequestOf(run, signal);
   const files = await findProjectFiles(project);
+  expectAllTests(files);
   const notify = (texts: readonly string[]): void =>
     texts.forEach((text) => dependencies.onEvent({ kind: 'notice', text }));
   const explain = (error: unknown): never => {
@@ -204,7 +204,7 @@ async function execute(
   });
   const scheduler = await new Dispatcher({
     site,
-    steps: new Steps(framework, coverage, { ...settings, setup, device, files: returned }),
+    steps: new Steps(framework, coverage, { ...settings, setup, device, files: returned, secrets: run.secrets }),
     schedule(listed) {
       const started = schedule(run, listed, site);
       recorder?.noteResults(started);
@@ -239,7 +239,16 @@ function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectRequest {
   const { location, folder, framework, settings, dependencies } = run;
   const site = dependencies.client === null ? 'local' : 'cluster';
   const jobSecrets = dependencies.env['QUORATE_JOB_ID'] ? run.secrets : undefined;
-  return { ...location, folder, site, framework, workers: settings.workers, jobSecrets, signal };
+  return {
+    ...location,
+    folder,
+    site,
+    framework,
+    workers: settings.workers,
+    results: run.targets.folder,
+    jobSecrets,
+    signal,
+  };
 }
 
 function openSite(
@@ -266,10 +275,12 @@ function schedule(run: TestRun, listed: readonly Test[], { pools, slots }: Site)
   const configured = run.framework.configured?.() ?? {};
   const sharesProcess = run.framework.sharesProcess === true || configured.sharesProcess === true;
   const tests = settings.filter?.(listed) ?? listed;
-  const { strategies, notices } = sharesProcess ? planSharedProcess(settings, tests) : { ...settings, notices: [] };
-  for (const text of [...(configured.notices ?? []), ...notices]) onEvent({ kind: 'notice', text });
+  // A single worker runs all tests in one process, as the framework does.
+  const isOneBatch = sharesProcess && settings.workers.count === 1 && settings.split === undefined;
+  for (const text of configured.notices ?? []) onEvent({ kind: 'notice', text });
   const scheduler = new Scheduler({
-    ...strategies,
+    ...(isOneBatch && { batching: (queue) => queue }),
+    ...settings.strategies,
     ...quarantine,
     tests,
     pools,

@@ -210,17 +210,23 @@ export const LIMITS = {
   testReturnedBytes: 1024 * 1024 * 1024,
   /** A text file among them in which secrets are masked. */
   testMaskedFileBytes: 64 * 1024 * 1024,
-  /** A file or folder that git ignores, and that test workers without a cluster get nevertheless. */
+  /** A file or folder that git ignores, and that test workers get without `--include`. */
   testIgnoredBytes: 128 * 1024 * 1024,
   /** The entries of such a folder. */
   testIgnoredFiles: 5000,
-  /** How long the copy of a project's dependencies for such workers is kept without a run. */
+  /** All such files and folders of a project together. */
+  testAllIgnoredBytes: 512 * 1024 * 1024,
+  /** A git repository whose history test workers on a cluster get without `--include`. */
+  testGitBytes: 1024 * 1024 * 1024,
+  /** One whose history they get with the earlier contents of its files. */
+  testGitContentBytes: 32 * 1024 * 1024,
+  /** How long the copy of a project's dependencies or git history for test workers is kept without a run. */
   testDependenciesTtlMs: 7 * 24 * 60 * 60 * 1000,
   /** Projects in each of the user's caches of dependencies and of digests. Those used in the last hour always stay. */
   testCachedProjects: 16,
   /** A Marathonfile, or a file with names of tests. */
   testFileBytes: 8 * 1024 * 1024,
-  /** The code of tests that is searched for the names of variables and files that workers lack. */
+  /** The code of tests that is searched for the names of variables that workers lack. */
   testScannedBytes: 16 * 1024 * 1024,
   /** Test runs that the cluster remembers. Above it, the project with most loses its oldest one. */
   recordedTestRuns: 10_000,

@@ -1,8 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, delimiter, join, relative } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { UsageError } from '../../client/usage-error.ts';
 import { nameSome } from '../results/describe-case.ts';
 import { editableReferences, namedIn } from './corrections.ts';
+import { type Omitted, TEST_FILE, TEST_FOLDER, walk } from './ignored-files.ts';
 import { mayUse, uses } from './languages.ts';
 import { foldersFrom, isMissing, isWithin } from './places.ts';
 import { type ProjectFiles, type ProjectRequest } from './project-files.ts';
@@ -14,18 +16,25 @@ import { missingNames } from './variables.ts';
 const TEST_CODE = /(?:test|spec)[^.]*(?:\.\w+)*\.(?:py|[cm]?[jt]sx?|go|rs|java|kt|cc|cpp|sh|rb)$|(?:^|\/)t\/[^/]+$/i;
 const CONFIGURATION =
   /(?:^|\/)(?:[^/]*\.config\.[cm]?[jt]s|[^/]*settings[^/]*\.py|noxfile\.py|Makefile|tox\.ini|pom\.xml|[^/]*\.gradle(?:\.kts)?)$/;
-/** Frameworks and their plugins read these without being asked. */
-const READ_UNASKED = /^(?:\.env(?:\.test)?(?:\.local)?|conftest\.py|pytest\.ini|go\.work)$/;
-const TEST_FILE = /^(?:test_.*\.py|.*_test\.(?:py|go)|.*\.(?:test|spec)\.[cm]?[jt]sx?)$/;
+/** The tests in these folders are those of other projects, or copies. */
+const FOREIGN = /(?:^|\/)(?:\.[^/]+|node_modules|lib\/python[^/]*|pkg\/mod|vendor|target|build|_deps)\//;
 const REPORT_FLAG = /^--(?:junit-?xml|html|report-log|json-report|outputFile|cov-report=(?:xml|html|json|lcov))\b/;
 const VARIABLE =
   /(?:\benv\.|\benv:|\$[{(]?|(?:env|environ|Env|Variable|var|var_os|env!)(?:\.get)?\s*[([]\s*(?:named\s*=\s*)?["'`])(\w+)|["'](\w+)["'] (?:not )?in (?:os\.)?environ|\{([\w\s,]{1,200})\}\s*=\s*process\.env/g;
-const NOT_FOUND =
-  /no such file|ENOENT|not found|NotFound|cannot find|can't open|could not (?:find|resolve)|failed to (?:load|resolve)|no module named|does not exist/i;
-const NO_REGISTRY =
-  /name resolution|ENOTFOUND|EAI_AGAIN|no such host|could not resolve host|no matching distribution|certificate.verify|\bE40[134]\b/i;
-const OF_REGISTRIES = /PROXY$|INDEX|REGISTRY|CA_BUNDLE|CA_CERTS|^(?:SSL_CERT_|GOPRIVATE$|NPM_TOKEN$)/i;
-const NEEDS_GIT = /not a git repository|setuptools.scm was unable|InvalidGitRepository/i;
+
+/** A run must not pass without some of its tests, or without the data from which they are made. @throws UsageError */
+export function expectAllTests(files: ProjectFiles): void {
+  const isTest = ({ path }: { readonly path: string }): boolean =>
+    !FOREIGN.test(`${path}/`) && (TEST_FILE.test(path) || TEST_FOLDER.test(path));
+  const [path] = omittedFor(files, 'large').filter(
+    (one) => !FOREIGN.test(`${one}/`) && walk(join(files.root, files.cwd), one).take(LIMITS.treeEntries).some(isTest),
+  );
+  if (path !== undefined)
+    throw new UsageError(
+      `${path} has tests or their data, but git ignores it and it is too large to copy unasked`,
+      `add --include ${path}, or --include with the part of it that the tests need`,
+    );
+}
 
 /** The differences that can change a result without any sign, to be shown before the run. */
 export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonly string[] {
@@ -38,70 +47,36 @@ export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonl
   const original = root !== '/' && namedIn(scripts)({ source: root }) ? [root] : [];
   const everywhere = [
     ...above,
+    ...about(
+      omittedFor(files, 'secret'),
+      (list) => `workers do not get ${list} (likely secrets) without --include PATH`,
+    ),
+    ...about(
+      omittedFor(files, 'large'),
+      (list) => `workers do not get ${list} (ignored and large) without --include PATH`,
+    ),
     ...about(original, (path) => `a command names ${path}, of which workers have only copies; use relative paths`),
     ...(request.framework.name === 'command' ? [] : commandNotices(command)),
   ];
-  if (site === 'local') return everywhere;
-  const { tests, settings } = readCode(files);
-  const isNamed = (path: string): boolean => new RegExp(`["'\`/]${RegExp.escape(basename(path))}["'\`/]`).test(tests);
-  const isRebuilt = (path: string): boolean => /^(?:node_modules|target|build|\.?venv)$/.test(basename(path));
-  const kindOf = (path: string): 'tests' | 'needed' | 'other' | 'none' => {
-    if (TEST_FILE.test(basename(path))) return 'tests';
-    if (isRebuilt(path) || request.framework.generated?.includes(fromCommand(files, [path])[0] ?? '')) return 'none';
-    if (READ_UNASKED.test(basename(path)) || isNamed(path)) return 'needed';
-    // A test may find files by a pattern, and pass if there are none.
-    return path === '.git' ? 'none' : 'other';
-  };
-  const omitted = Object.groupBy([...files.omitted, ...gitFolder(files)], kindOf);
-  const aboutFiles = (paths: readonly string[] | undefined, describe: (list: string) => string): readonly string[] =>
-    about(fromCommand(files, paths ?? []), (list) => `${describe(list)}; add --include PATH`);
-  return [
-    ...aboutFiles(omitted.tests, (list) => `the tests in ${list} do not run, because git ignores them`),
-    ...aboutFiles(omitted.needed, (list) => `the tests may read ${list}, which workers do not get`),
-    ...aboutFiles(omitted.other, (list) => `tests that search for files do not find ${list}, which git ignores`),
-    ...everywhere,
-    ...environmentNotices(request, files, `${tests}\n${settings}`),
-  ];
+  return site === 'local' ? everywhere : [...everywhere, ...environmentNotices(request, files, readCode(files))];
 }
 
-/** The likely causes of a failure. @param output what the failed tests or steps have printed */
-export function hintsFor(request: ProjectRequest, files: ProjectFiles, output: string): readonly string[] {
-  if (request.site === 'local') return [];
-  const lines = output
-    .split('\n')
-    .filter((line) => NOT_FOUND.test(line))
-    .join('\n');
-  const isMentioned = (path: string): boolean =>
-    new RegExp(`(?<![\\w-])${RegExp.escape(basename(path).replace(/(?<=.)\.\w+$/, ''))}(?![\\w-])`).test(lines);
-  const paths = [
-    ...files.omitted.filter(isMentioned),
-    ...files.caches.filter((path) => lines.includes(path)),
-    ...(NEEDS_GIT.test(output) ? gitFolder(files) : []),
-  ];
-  const lacksModule = /no module named/i.test(lines) && files.corrections.environments.length === 0;
-  const programs = [...lines.matchAll(/([\w.+-]{1,64}): (?:command )?not found/g)];
-  const present = [...Object.keys(files.env), ...files.unlisted.names, ...(request.workers.secrets ?? [])];
-  const registries = missingNames(request.env, present).filter((name) => OF_REGISTRIES.test(name));
-  const here = (request.env['PATH'] ?? '').split(delimiter);
-  const installed = programs.flatMap(([, name = '']) => here.map((bin) => join(bin, name)).find(existsSync) ?? []);
+/** What a failure reports as missing, and this machine has. @param output what the failed tests or steps have printed */
+export function hintsFor({ env, site }: ProjectRequest, files: ProjectFiles, output: string): readonly string[] {
+  const lines = output.split('\n').filter((line) => /no such file|not found/i.test(line));
+  const programs =
+    site === 'local' ? [] : lines.flatMap((line) => /([\w.+-]{1,64}): (?:command )?not found/.exec(line)?.[1] ?? []);
+  const here = (env['PATH'] ?? '').split(delimiter);
   return [
     ...about(
-      fromCommand(files, paths),
-      (list) => `workers do not get ${list}; if the tests need that, add --include PATH`,
+      omittedFor(files, 'rebuilt').filter((path) => lines.some((line) => line.includes(`${path}/`))),
+      (list) => `workers do not get ${list} without --include PATH`,
     ),
     ...about(
-      installed,
+      programs.flatMap((name) => here.map((bin) => join(bin, name)).find(existsSync) ?? []),
       (list) =>
         `workers have the programs of their machines, not ${list}; use --image or --prepare, or --env PATH if they have the same folders`,
     ),
-    ...(NO_REGISTRY.test(output)
-      ? [
-          `workers do not have your settings for registries and proxies, such as ${nameSome([...registries, 'files in HOME'])}; add --env NAME or --secret NAME`,
-        ]
-      : []),
-    ...(lacksModule
-      ? ['workers use the Python of their machines; activate a virtual environment, or create one with --prepare']
-      : []),
   ];
 }
 
@@ -179,7 +154,7 @@ function settingsAbove({ root, framework, workers }: ProjectRequest): readonly s
     .filter(existsSync);
 }
 
-function readCode({ sources, cwd }: ProjectFiles): { readonly tests: string; readonly settings: string } {
+function readCode({ sources, cwd }: ProjectFiles): string {
   let room: number = LIMITS.testScannedBytes;
   const read = (pattern: RegExp): string =>
     sources
@@ -193,16 +168,12 @@ function readCode({ sources, cwd }: ProjectFiles): { readonly tests: string; rea
           : '',
       )
       .join('\n');
-  return { settings: read(CONFIGURATION), tests: read(TEST_CODE) };
+  return `${read(CONFIGURATION)}\n${read(TEST_CODE)}`;
 }
 
-function gitFolder({ root, sources }: ProjectFiles): readonly string[] {
-  return existsSync(join(root, '.git')) && !sources.some(({ path }) => path === '.git') ? ['.git'] : [];
-}
-
-/** As `--include` needs them. */
-function fromCommand({ cwd }: ProjectFiles, paths: readonly string[]): readonly string[] {
-  return paths.map((path) => relative(`/${cwd}`, `/${path}`));
+/** Relative to the folder of the command, as `--include` needs them. */
+function omittedFor({ cwd, omitted }: ProjectFiles, reason: Omitted['reason']): readonly string[] {
+  return omitted.filter((one) => one.reason === reason).map(({ path }) => relative(`/${cwd}`, `/${path}`));
 }
 
 function about(names: readonly string[], describe: (list: string) => string): readonly string[] {

@@ -1,84 +1,105 @@
-import { type Dirent, readdirSync, readFileSync } from 'node:fs';
+import { accessSync, constants, type Dirent, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { describeAt, type ScannedEntry, scanFolder, type ScanOptions } from '../../blobs/trees/scan-folder.ts';
+import { describeAt, type ScannedEntry } from '../../blobs/trees/scan-folder.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { foldersFrom, isWithin, realPathOf } from './places.ts';
 
 /** What git ignores in a project. Paths are relative to its root. */
 
-/** Tools create these again. */
-const CACHES =
-  /^(?:\.git|\.hg|\.svn|\.idea|\.vscode|\.DS_Store|\.quorate.*|__pycache__|\.\w+_cache|\.cache|\.tox|\.nox|\.gradle|\.turbo|\.nyc_output|\.coverage(?:\..*)?|coverage|htmlcov|test-results|playwright-report|.*\.(?:pyc|swp|tsbuildinfo))$/;
-/** What installing a Python project in editable mode leaves in its folder. */
-const BUILT_IN_PLACE = /^_version\.py$|\.(?:egg-info|so|pyd|node)$/;
-const VITE_CACHE = /\/\.(?:vite|vite-temp|vitest-cache)$/;
-const ENTRY_FIELDS = ['main', 'module', 'exports', 'imports', 'bin', 'types'];
+/** What workers do not get. `rebuilt`: they build or install it themselves, or the command does not use it. */
+export interface Omitted {
+  readonly path: string;
+  readonly reason: 'secret' | 'large' | 'rebuilt';
+}
 
-/** The topmost files and folders that `sources` lack, without caches. */
+/** The state of tools, which they create again, and reports. */
+const TOOL_STATE =
+  /^(?:\.(?:git|hg|svn|jj|idea|vscode|DS_Store|quorate.*|(?:pytest|mypy|ruff)_cache|tox|nox|gradle|turbo|nyc_output|coverage(?:\..*)?)|__pycache__|htmlcov|lcov-report|test-results|playwright-report|.*\.(?:swp|tsbuildinfo))$/;
+/** Their keys contain the folder of the project. */
+const VITE_CACHE = /\/\.(?:vite|vite-temp|vitest-cache)$/;
+
+export const TEST_FILE =
+  /(?:^|\/)(?:test[^/]*\.py|[^/]*(?:_test\.(?:py|go)|\.(?:test|spec)\.[cm]?[jt]sx?|Test\.(?:java|kt)))$/;
+export const TEST_FOLDER = /(?:^|\/)(?:_*tests?_*|specs?|test[-_]?data|_*fixtures_*)(?:\/|$)/i;
+
+const SECRET_PATH =
+  /(?:^|\/)(?:\.(?:env(?:rc|[._-][^/]*)?|dev\.vars|npmrc|pypirc|netrc|pgpass|htpasswd|git-credentials|\w*history|ssh|aws|azure|kube|docker|gnupg|terraform|direnv|secrets?)|id_(?:[rd]sa|ecdsa|ed25519)|kubeconfig)(?:\/|$)|\.(?:env|key|p12|pfx|jks|keystore|kdbx|tfvars|tfstate(?:\.backup)?)$/;
+const SECRET_WORD = /(?:^|[/._-])(?:secrets?|credentials?|token|passwords?|api[-_]?keys?)(?:$|[/._-])/i;
+const CODE = /\.(?:py[ic]?|[cm]?[jt]sx?|map|go|rs|java|class|kt|[ch](?:c|pp)?|s?o|d|html)$/;
+const SETTINGS =
+  /^\.|config|settings|local|secret|credential|\.(?:json|ya?ml|toml|ini|cfg|conf|properties|xml|pem|sh)$/i;
+const SECRET_TEXT =
+  /PRIVATE KEY-----|:\/\/[^/\s:]{0,64}:[^/\s@$]{1,256}@|(?:secret|token|passw(?:or)?d|(?:api|access|secret|private)[-_]?key)(?:["']? ?[:=] ?["'](?![$^~<>]|\d+\.)[^\s"']{6}|(?: ?[:=] ?|>)[\w+/=!@#%-]{6,256}(?:$|<))/im;
+/** Larger files are data, not settings. */
+const SETTINGS_BYTES = 64 * 1024;
+
+/** The topmost files and folders that `sources` lack, without the state of tools. */
 export function findIgnored(root: string, sources: readonly ScannedEntry[]): readonly string[] {
   const folders = new Set(['', ...new Set(sources.map(({ path }) => dirname(path))).values().flatMap(foldersFrom)]);
   folders.delete('.');
   const known = new Set(sources.map(({ path }) => path)).union(folders);
   return [...folders]
     .flatMap((folder) => listFolder(join(root, folder)).map(({ name }) => join(folder, name)))
-    .filter((path) => !known.has(path) && !CACHES.test(basename(path)));
+    .filter((path) => !known.has(path) && !TOOL_STATE.test(basename(path)));
 }
 
-/** Whether an ignored path has compiled code that the project imports. It is unlikely to hold secrets. */
-export function isImported(root: string, path: string): boolean {
-  if (BUILT_IN_PLACE.test(basename(path))) return true;
+/** A path and what can be read below it, without the state of tools. @param source where it really is */
+export function* walk(root: string, path: string, source = `${root}/${path}`): Generator<ScannedEntry, void> {
   try {
-    const manifest = JSON.parse(readFileSync(join(root, dirname(path), 'package.json'), 'utf8')) as Record<
-      string,
-      unknown
-    >;
-    const entries = JSON.stringify(ENTRY_FIELDS.map((field) => manifest[field]));
-    return new RegExp(`[:,[]"(?:\\./)?${RegExp.escape(basename(path))}["/]`).test(entries);
+    const entry = describeAt(source, path);
+    if (entry.kind === 'file') accessSync(source, constants.R_OK);
+    if (entry.kind !== 'other') yield entry;
+    if (entry.kind !== 'directory') return;
   } catch {
-    return false;
+    // The command alone could not read it either.
+    return;
   }
+  for (const { name } of listFolder(source))
+    if (!TOOL_STATE.test(name)) yield* walk(root, join(path, name), `${source}/${name}`);
 }
 
-/**
- * The caches of tools in a `node_modules` that are not worth sending: those of Vite, whose keys contain the folder of the
- * project, and those with very many files. Others may hold programs that were downloaded.
- */
+/** The entries of those paths that fit into the limits, each and together. The smallest are chosen first. */
+export function withinLimits(root: string, paths: readonly string[]): ReadonlyMap<string, readonly ScannedEntry[]> {
+  const measured = paths.map((path) => {
+    const entries = [...walk(root, path).take(LIMITS.testIgnoredFiles + 1)];
+    return { path, entries, bytes: entries.reduce((sum, one) => sum + (one.kind === 'file' ? one.size : 0), 0) };
+  });
+  let room: number = LIMITS.testAllIgnoredBytes;
+  const fitting = measured
+    .filter(({ entries, bytes }) => entries.length <= LIMITS.testIgnoredFiles && bytes <= LIMITS.testIgnoredBytes)
+    .toSorted((a, b) => a.bytes - b.bytes)
+    .filter(({ bytes }) => (room -= bytes) >= 0);
+  return new Map(fitting.map(({ path, entries }) => [path, entries]));
+}
+
+/** Tests and their data often have invented passwords. @param holdsSecret knows the values of real secrets */
+export function isLikelySecret(entry: ScannedEntry, holdsSecret: (text: string) => boolean): boolean {
+  const { path } = entry;
+  if (entry.kind !== 'file' || TEST_FILE.test(path)) return false;
+  if (SECRET_PATH.test(path)) return true;
+  const isTestData = TEST_FOLDER.test(path) && !/config|settings|secret|credential/i.test(basename(path));
+  if (!isTestData && SECRET_WORD.test(path) && !CODE.test(path)) return true;
+  if (entry.size > SETTINGS_BYTES || !SETTINGS.test(basename(path))) return false;
+  const text = readFileSync(entry.source, 'utf8');
+  return holdsSecret(text) || (!isTestData && !text.includes('\0') && SECRET_TEXT.test(text));
+}
+
+/** The language of the tool whose build folder this is. These folders are of no use to their tools at another path. */
+export function builderOf(folder: string): 'rust' | 'java' | 'native' | null {
+  const has = (...names: string[]): boolean => names.some((name) => existsSync(join(folder, name)));
+  if (has('CMakeCache.txt', 'meson-private')) return 'native';
+  if (basename(folder) === 'target') return has('../Cargo.toml') ? 'rust' : has('../pom.xml') ? 'java' : null;
+  return basename(folder) === 'build' && has('../build.gradle', '../build.gradle.kts', 'classes/java') ? 'java' : null;
+}
+
+/** The caches in a `node_modules` that are not worth copying. Others may hold programs that were downloaded. */
 export function cachesIn(root: string, modules: string): readonly string[] {
-  const foldersIn = (path: string): readonly string[] =>
-    listFolder(join(root, path)).flatMap((entry) => (entry.isDirectory() ? join(path, entry.name) : []));
+  const pathsIn = (path: string): string[] => listFolder(join(root, path)).map(({ name }) => join(path, name));
   return [
-    ...foldersIn(modules).filter((path) => VITE_CACHE.test(path)),
-    ...foldersIn(join(modules, '.cache')).filter((path) => hasManyFiles(join(root, path))),
+    ...pathsIn(modules).filter((path) => VITE_CACHE.test(path)),
+    ...pathsIn(join(modules, '.cache')).filter((path) => !walk(root, path).drop(LIMITS.testIgnoredFiles).next().done),
   ];
-}
-
-function hasManyFiles(top: string): boolean {
-  let count = 0;
-  const folders = [top];
-  for (const folder of folders) {
-    const entries = listFolder(folder);
-    if ((count += entries.length) > LIMITS.testIgnoredFiles) return true;
-    for (const entry of entries) if (entry.isDirectory()) folders.push(join(folder, entry.name));
-  }
-  return false;
-}
-
-/** A file, or a folder with its contents. The path itself may be a link, as to packages that several projects share. */
-export async function entriesAt(
-  source: string,
-  path: string,
-  options: Pick<ScanOptions, 'signal' | 'skips'>,
-): Promise<readonly ScannedEntry[]> {
-  const real = realPathOf(source) ?? source;
-  const entry = describeAt(real, path);
-  if (entry.kind !== 'directory') return [entry];
-  // Python trusts bytecode by the time of its source, which a cluster does not keep.
-  const isSkipped = (inner: string): boolean => basename(inner) === '__pycache__' || options.skips?.(inner) === true;
-  const inner = (await Array.fromAsync(scanFolder(real, { ...options, skips: isSkipped }))).filter(
-    ({ kind }) => kind !== 'other',
-  );
-  return [...(path === '' ? [] : [entry]), ...inner.map((one) => ({ ...one, path: join(path, one.path) }))];
 }
 
 /** @returns the path relative to the root @throws UsageError */
@@ -87,11 +108,6 @@ export function includedPath(root: string, folder: string, given: string): strin
   if (!isWithin(path, root))
     throw new UsageError(`--include ${given} is not in ${root}`, 'use --root to copy a folder that contains both');
   if (realPathOf(path) === null) throw new UsageError(`--include ${given} does not exist`);
-  if (basename(path) === '.git' && describeAt(path, '').kind === 'file')
-    throw new UsageError(
-      `--include ${given} only refers to a repository in another folder`,
-      'run the tests in a clone',
-    );
   return relative(root, path);
 }
 

@@ -1,11 +1,20 @@
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { basename, delimiter, join, relative, resolve } from 'node:path';
 import type { ScannedEntry } from '../../blobs/trees/scan-folder.ts';
 import { folderRepository } from '../../client/folder-repository.ts';
 import type { Framework } from '../frameworks/common/framework.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
 import { type Corrections, editableReferences, findCorrections, namedIn } from './corrections.ts';
-import { cachesIn, entriesAt, findIgnored, includedPath, isImported } from './ignored-files.ts';
+import {
+  builderOf,
+  cachesIn,
+  findIgnored,
+  includedPath,
+  isLikelySecret,
+  type Omitted,
+  walk,
+  withinLimits,
+} from './ignored-files.ts';
 import { mayUse, uses } from './languages.ts';
 import type { ProjectLocation } from './locate-project.ts';
 import { copyOf, foldersFrom, isWithin, type Place, realPathOf } from './places.ts';
@@ -24,8 +33,12 @@ export interface ProjectFiles {
   readonly root: string;
   /** The folder of the command, relative to `root`: '' or `a/b`. */
   readonly cwd: string;
-  /** Relative to `root`. Each worker gets writable copies, and local ones get more. Parent folders need not be listed. */
+  /** Relative to `root`. Each worker gets writable copies. Parent folders need not be listed. */
   readonly sources: readonly ScannedEntry[];
+  /** The paths of the sources that git ignores. */
+  readonly ignored: ReadonlySet<string>;
+  /** The folders `.git` of the project and its submodules, relative to `root`, and whether `--include` names them. */
+  readonly repositories: readonly { readonly path: string; readonly isIncluded: boolean }[];
   /** Folders such as `node_modules`, relative to `root`, which workers may share. Each may be a link to the folder. */
   readonly dependencies: readonly string[];
   /** Dependencies that are not in `root`: the real path of a folder, and its path in the work folder (`outside/…`). */
@@ -37,10 +50,8 @@ export interface ProjectFiles {
   /** Further variables for the steps of workers on a cluster. Others can read specs, so these are in none. */
   readonly unlisted: { readonly names: readonly string[]; readonly exports: string };
   readonly corrections: Corrections;
-  /** The topmost ignored files and folders that workers of a cluster do not get, relative to `root`. */
-  readonly omitted: readonly string[];
-  /** The caches in `dependencies` that they do not get either. */
-  readonly caches: readonly string[];
+  /** Ignored files and folders, and caches in `dependencies`. */
+  readonly omitted: readonly Omitted[];
   /** The names of the settings in the user's shell that `env` lacks. */
   readonly withheld: readonly string[];
 }
@@ -49,7 +60,9 @@ export interface ProjectRequest extends ProjectLocation {
   /** The real path of the command's folder. */
   readonly folder: string;
   readonly site: 'local' | 'cluster';
-  readonly framework: Pick<Framework, 'name' | 'installed' | 'generated'>;
+  readonly framework: Pick<Framework, 'name' | 'installed' | 'build' | 'buildsOutsideProject'>;
+  /** The folder of the reports, which is not copied. */
+  readonly results?: string;
   readonly workers: WorkerSettings;
   /** Those of the job in which the run was started. Absent: it is in no job. */
   readonly jobSecrets?: RunSecrets | undefined;
@@ -63,6 +76,7 @@ export async function findProjectFiles(request: ProjectRequest): Promise<Project
   const { root, folder, site, workers } = request;
   const tracked = await folderRepository(root).entries();
   const ignored = findIgnored(root, tracked);
+  const results = request.results === undefined ? null : relative(root, real(request.results));
   const environments = environmentsToCopy(request);
   const { folders, files } = namedPaths(request, ignored, environments);
   const dependencies = folders.filter((path) => !folders.some((other) => other !== path && isWithin(path, other)));
@@ -76,26 +90,69 @@ export async function findProjectFiles(request: ProjectRequest): Promise<Project
     ...outside,
   ];
   const places = withOtherNames(request, [{ source: root, path: PROJECT }, ...shared], environments);
-  const others = ignored.filter((path) => !isShared(path) && !files.some((one) => isWithin(path, one)));
-  // Ignored files may hold secrets, so only compiled code leaves this machine unasked. `--prepare` builds its own.
-  const imported =
-    site === 'cluster' && workers.prepare === undefined ? others.filter((path) => isImported(root, path)) : [];
-  const added = site === 'local' ? [] : [...imported, ...files.filter((path) => !isShared(path))];
-  const entries = await Array.fromAsync(added, (path) => entriesAt(join(root, path), path, request));
-  const all = new Map([...tracked, ...entries.flat()].map((entry) => [entry.path, entry]));
-  const sources = [...all.values()].filter(({ path }) => !isShared(path));
-  const omitted = site === 'local' ? [] : others.filter((path) => !imported.includes(path));
+  const named = files.filter((path) => !isShared(path) && !path.split('/').includes('.git'));
+  const others = ignored.filter((path) => !isShared(path) && !named.some((one) => isWithin(path, one)));
+  const chosen = chooseIgnored(request, others);
+  const added = [...chosen.entries, ...named.flatMap((path) => [...walk(root, path, real(join(root, path)))])];
+  const all = new Map([...tracked, ...added].map((entry) => [entry.path, entry]));
+  const isReport = (path: string): boolean => results !== null && isWithin(path, results);
+  const sources = [...all.values()].filter(({ path }) => path !== '' && !isShared(path) && !isReport(path));
   const isIncluded = (path: string): boolean => files.some((one) => isWithin(one, path) || isWithin(path, one));
-  const caches = (site === 'local' ? [] : dependencies)
+  const caches = dependencies
     .flatMap((path) => cachesIn(root, path))
-    .filter((path) => !isIncluded(path));
+    .map((path): Omitted => ({ path, reason: 'rebuilt' }));
+  const omitted = [...chosen.omitted, ...caches].filter(({ path }) => !isIncluded(path) && !isReport(path));
+  const repositories = ['', ...tracked.flatMap(({ kind, path }) => (kind === 'directory' ? path : []))]
+    .map((path) => ({ path: join(path, '.git'), isIncluded: isIncluded(join(path, '.git')) }))
+    .filter(({ path }) => existsSync(join(root, path)));
+  const contents = { sources, ignored: new Set(added.map(({ path }) => path)), repositories, omitted };
   const cwd = relative(root, folder);
   const findCopy: FindCopy = (path) => copyOf(places, path);
   const { passed, withheld } = chooseVariables(request.env, findCopy);
   const { env, unlisted } = divideVariables(request, { ...passed, ...workers.env }, findCopy);
   const corrections = { ...findCorrections(places, shared), ...(site === 'local' && { environments: [] }) };
   const exports = await exportsFor(request, env, findCopy);
-  return { root, cwd, sources, dependencies, outside, env, exports, unlisted, corrections, omitted, caches, withheld };
+  return { root, cwd, ...contents, dependencies, outside, env, exports, unlisted, corrections, withheld };
+}
+
+/** Workers get all ignored files, except what they build themselves, what is too large, and likely secrets. */
+function chooseIgnored(
+  request: ProjectRequest,
+  paths: readonly string[],
+): { readonly entries: readonly ScannedEntry[]; readonly omitted: readonly Omitted[] } {
+  const { root, folder, site, command, framework, workers, jobSecrets } = request;
+  const isPreparedThere = site === 'cluster' && workers.prepare !== undefined;
+  const isBuiltHere = site === 'local' && framework.build !== undefined && !framework.buildsOutsideProject;
+  const inProject = (path: string): string => relative(root, resolve(folder, path));
+  const [installed, words] = [(framework.installed ?? []).map(inProject), command.filter((word) => word.includes('/'))];
+  const used = isPreparedThere ? [] : [...installed, ...words.map(inProject)];
+  const kindOf = (path: string): 'rebuilt' | 'needed' | 'other' => {
+    const builder = builderOf(join(root, path));
+    if (isInstalled(root, path) || (builder === 'rust' && uses(framework, builder))) return 'rebuilt';
+    if (used.some((one) => isWithin(one, path))) return 'other';
+    if (site === 'cluster' && builder !== null && (isPreparedThere || mayUse(framework, builder))) return 'rebuilt';
+    return isBuiltHere && builder !== null && builder !== 'rust' ? 'needed' : 'other';
+  };
+  const { rebuilt = [], needed = [], other = [] } = Object.groupBy(paths, kindOf);
+  // The framework may also name the state of a tool, or a part of a large folder.
+  const asked = isPreparedThere ? [] : installed.filter((path) => !/^(?:\.\.(?:\/|$)|$)/.test(path));
+  const whole = [...needed, ...asked.filter((path) => !isInstalled(root, path))];
+  const fitting = withinLimits(root, other);
+  const found = [
+    ...[...fitting.values()].flat(),
+    ...whole.flatMap((path) => [...walk(root, path, real(join(root, path)))]),
+  ];
+  const holdsSecret = (text: string): boolean => jobSecrets?.areIn(text) === true;
+  const { secret = [], entries = [] } = Object.groupBy(found, (entry) =>
+    site === 'cluster' && isLikelySecret(entry, holdsSecret) ? 'secret' : 'entries',
+  );
+  const large = other.filter((path) => !fitting.has(path) && !whole.some((one) => isWithin(one, path)));
+  const omitted = [
+    ...rebuilt.map((path): Omitted => ({ path, reason: 'rebuilt' })),
+    ...large.map((path): Omitted => ({ path, reason: 'large' })),
+    ...secret.map(({ path }): Omitted => ({ path, reason: 'secret' })),
+  ];
+  return { entries, omitted };
 }
 
 function divideVariables(
@@ -126,14 +183,13 @@ function environmentsToCopy(request: ProjectRequest): readonly string[] {
   return inUse.filter((path) => isWithin(real(path), root) || importsProject(path));
 }
 
-/** What the framework, the command and `--include` ask for, relative to the root: folders to share, and other paths. */
+/** The dependencies that the command uses, and the other paths of `--include`, relative to the root. */
 function namedPaths(
   { root, folder, site, framework, workers }: ProjectRequest,
   ignored: readonly string[],
   environments: readonly string[],
 ): { readonly folders: readonly string[]; readonly files: readonly string[] } {
   const installed = workers.prepare === undefined ? (framework.installed ?? []) : [];
-  // Local workers get all ignored files of moderate size, and these may need corrections.
   const isWanted = (path: string): boolean =>
     site === 'local'
       ? isInstalled(root, path)
@@ -147,7 +203,7 @@ function namedPaths(
   const included = (workers.include ?? []).map((given) => includedPath(root, folder, given));
   const paths = [...new Set([...present.map((path) => relative(root, path)), ...included])];
   const isShared = (path: string): boolean => isFolder(join(root, path)) && isInstalled(root, path);
-  return { folders: paths.filter(isShared), files: paths.filter((path) => !isShared(path)) };
+  return { folders: paths.filter(isShared), files: included.filter((path) => !isShared(path)) };
 }
 
 async function exportsFor(request: ProjectRequest, passed: ProjectFiles['env'], findCopy: FindCopy): Promise<string> {

@@ -1,9 +1,17 @@
+import { lstatSync } from 'node:fs';
 import { quote } from '../../../src/base/text.ts';
 import { longestFirst } from './places.ts';
 import { OUTSIDE, PROJECT, type ProjectFiles } from './project-files.ts';
 
 /** The file with the path of the work folder in which the project was prepared. */
 export const ORIGIN = 'origin';
+
+/** The file with `timesScript`. */
+export const TIMES = `${OUTSIDE}/times`;
+export const RESTORE_TIMES = `[ ! -f ${TIMES} ] || sh ${TIMES} || exit`;
+/** The time of all inputs of a job. */
+const INPUT_TIME = Date.UTC(2000, 0, 1);
+const PATHS_PER_COMMAND = 500;
 
 /** The files into which installers write the path of their folder. */
 const INSTALLED = `\\( -path '*/bin/*' -o -path '*/.bin/*' -o -name '*.pth' -o -name '*.egg-link' -o -name '__editable__*.py' -o -name direct_url.json -o -name pyvenv.cfg \\)`;
@@ -53,8 +61,35 @@ export function relocationOf({ corrections }: Pick<ProjectFiles, 'corrections'>)
     ...places.toSorted(longestFirst).map(({ source, path }) => `_rule ${literal(source)} ${literal(`/${path}`)}`),
     ...files.map((path) => `_correct ${quote(path)} || exit`),
     ...environments.map(({ path, source }) => `_interpreter ${quote(path)} ${quote(source)} || exit`),
+    RESTORE_TIMES,
     `rm -f ${ORIGIN} && printf '%s\\n' "$_work" >${ORIGIN}`,
   ].join('\n');
+}
+
+/**
+ * A script that restores the order of the times of the sources. With equal times, make would test a program that was
+ * built before the last edit. Each time costs a process, so neighbours share one if their ages are within a fifth of
+ * each other, and git ignores both or neither.
+ */
+export function timesScript({ sources, ignored }: Pick<ProjectFiles, 'sources' | 'ignored'>): string {
+  const newestFirst = sources
+    .flatMap((entry) => (entry.kind === 'file' ? { path: entry.path, ms: lstatSync(entry.source).mtimeMs } : []))
+    .filter(({ path }) => !/(?:^|\/)(?:node_modules|site-packages)\//.test(path))
+    .toSorted((a, b) => b.ms - a.ms || Number(ignored.has(b.path)) - Number(ignored.has(a.path)));
+  const words: string[] = [];
+  let [time, previous] = [INPUT_TIME, ''];
+  for (const [at, { path, ms }] of newestFirst.entries()) {
+    const ageSeconds = Math.ceil(((newestFirst[0]?.ms ?? ms) - ms) / 1000);
+    const group = `${Math.floor(4 * Math.log2(ageSeconds))} ${ignored.has(path)}`;
+    if (group !== previous) time -= 1000;
+    if (group !== previous || at % PATHS_PER_COMMAND === 0) {
+      const digits = new Date(time).toISOString().replace(/\D/g, '');
+      words.push(`\nTZ=UTC0 touch -c -t ${digits.slice(0, 12)}.${digits.slice(12, 14)}`);
+    }
+    words.push(quote(`${PROJECT}/${path}`));
+    previous = group;
+  }
+  return `set -e${words.join(' ')}\n`;
 }
 
 function literal(text: string): string {

@@ -3,31 +3,37 @@ import {
   chmodSync,
   constants,
   copyFileSync,
-  existsSync,
   linkSync,
   lstatSync,
   mkdirSync,
-  realpathSync,
   renameSync,
   type Stats,
   symlinkSync,
   utimesSync,
 } from 'node:fs';
-import { cp, mkdir, readdir, readFile, rm, stat, symlink, utimes, writeFile } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { mkdir, readdir, rm, stat, symlink, utimes } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import { errorCode } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { askGit } from '../../client/git.ts';
+import { foldersFrom } from '../project/places.ts';
 import { projectCache, trimProjectCache, UNUSED_MS } from '../project/project-cache.ts';
 import { PROJECT } from '../project/project-files.ts';
+import { listWorkFolder } from '../project/work-folder.ts';
 import { nameSome } from '../results/describe-case.ts';
-import { BASE } from './job-layout.ts';
-import { type LocalEntry, localEntries } from './local-entries.ts';
+import { BASE, isCacheOfDependencies } from './job-layout.ts';
+import { SHARED_NAMES } from './listing.ts';
 import type { SiteRequest } from './site-request.ts';
 
 const ENTRIES_PER_TURN = 256;
+
+/** `path` is relative to the work folder. */
+type LocalEntry = { readonly path: string } & (
+  | { readonly kind: 'directory' }
+  | { readonly kind: 'symlink'; readonly target: string }
+  | { readonly kind: 'own' | 'shared'; readonly source: string; readonly stats: Stats }
+);
 
 /** Fills the work folders of this machine from a snapshot of the project, so that later edits do not reach the run. */
 export class LocalCopies {
@@ -43,22 +49,32 @@ export class LocalCopies {
     this.#entries = entries;
   }
 
-  /** @param results the folder of the reports, which is not copied */
-  static async snapshot(request: SiteRequest, temporary: string, results: string): Promise<LocalCopies> {
-    const { files, env, cleanup, signal, onEvent } = request;
+  static async snapshot(request: SiteRequest, temporary: string): Promise<LocalCopies> {
+    const { files, workers, env, cleanup, signal, onEvent } = request;
     const snapshot = join(temporary, 'snapshot');
-    const entries: LocalEntry[] = [];
+    const listed = await listWorkFolder(request, 'local', temporary);
+    const folders = new Set(listed.map(({ kind, path }) => (kind === 'directory' ? path : dirname(path))));
+    // `--setup` may install packages, which writes into their files.
+    const shared = new Set(workers.setup === undefined ? folders.values().filter(isShared) : []);
+    const entries = Array.from(folders, (path): LocalEntry => ({ kind: 'directory', path }));
+    for (const entry of entries) place(entry, snapshot);
     const leftOut: string[] = [];
     let store: DependencyStore | undefined;
-    for (const entry of localEntries(request, realpathSync(results))) {
+    for (const entry of listed) {
       try {
-        if (entry.kind === 'leftOut') leftOut.push(entry.path);
-        else if (entry.kind === 'shared') {
-          store ??= await DependencyStore.open(files.root, env, temporary);
-          entries.push({ ...entry, source: store.add(entry.source, entry.stats) });
-        } else {
+        if (entry.kind === 'symlink') {
           place(entry, snapshot);
-          entries.push(entry.kind === 'own' ? { ...entry, source: join(snapshot, entry.path) } : entry);
+          entries.push(entry);
+        } else if (entry.kind === 'file') {
+          const { path, source } = entry;
+          const stats = lstatSync(source);
+          if (shared.has(dirname(path)) && !isCacheOfDependencies(path)) {
+            store ??= await DependencyStore.open(files.root, env, temporary);
+            entries.push({ kind: 'shared', path, stats, source: store.add(source, stats) });
+          } else {
+            copyWithTime(source, join(snapshot, path), stats);
+            entries.push({ kind: 'own', path, stats, source: join(snapshot, path) });
+          }
         }
       } catch (error) {
         if (!/^(?:EACCES|ENOENT)$/.test(errorCode(error) ?? '')) throw error;
@@ -67,11 +83,7 @@ export class LocalCopies {
       if (entries.length % ENTRIES_PER_TURN === 0) await nextTurn(undefined, { signal });
     }
     cleanup.defer(() => store?.trim());
-    if (leftOut.length > 0) {
-      const text = `workers do not get ${nameSome(leftOut)}: too large for files that git ignores, or not readable. If tests need them, add --include PATH`;
-      onEvent({ kind: 'notice', text });
-    }
-    await copyGitState(files.root, join(snapshot, 'git'));
+    if (leftOut.length > 0) onEvent({ kind: 'notice', text: `workers do not get ${nameSome(leftOut)} (not readable)` });
     return new LocalCopies(snapshot, entries);
   }
 
@@ -85,8 +97,6 @@ export class LocalCopies {
       if (at % ENTRIES_PER_TURN === 0) await nextTurn(undefined, { signal });
     }
     await symlink(join(this.#snapshot, PROJECT), join(work, BASE));
-    const git = join(this.#snapshot, 'git');
-    if (existsSync(git)) await cp(git, join(work, PROJECT, '.git'), { recursive: true });
   }
 }
 
@@ -104,23 +114,9 @@ function place(entry: LocalEntry, folder: string): void {
   }
 }
 
-/** A repository with its own references and index, which borrows the objects. Git never changes borrowed objects. */
-async function copyGitState(root: string, target: string): Promise<void> {
-  if (!existsSync(join(root, '.git'))) return;
-  const found = await askGit(root, ['rev-parse', '--git-dir', '--git-common-dir']);
-  const [own, common] = found?.split('\n').map((path) => resolve(root, path)) ?? [];
-  if (own === undefined || common === undefined) return;
-  const alternates = join(target, 'objects/info/alternates');
-  await mkdir(dirname(alternates), { recursive: true });
-  await writeFile(alternates, `${common}/objects\n`);
-  const parts = [
-    ...['refs', 'packed-refs', 'reftable', 'shallow', 'info'].map((name) => [common, name] as const),
-    ...['HEAD', 'index'].map((name) => [own, name] as const),
-  ];
-  for (const [folder, name] of parts.filter((part) => existsSync(join(...part))))
-    await cp(join(folder, name), join(target, name), { recursive: true, dereference: true });
-  const config = await readFile(join(common, 'config'), 'utf8');
-  await writeFile(join(target, 'config'), config.replace(/^[ \t]*(?:worktree|bare)[ \t]*=.*$/gim, ''));
+function isShared(folder: string): boolean {
+  const names = folder.split('/');
+  return names.some((name) => SHARED_NAMES.includes(name)) && !foldersFrom(folder).some(isCacheOfDependencies);
 }
 
 /**

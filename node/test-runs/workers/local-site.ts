@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { mkdtemp, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, hostname, tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { quote } from '../../../src/base/text.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import type { Step } from '../frameworks/common/framework.ts';
@@ -51,7 +51,7 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
       stamp,
       (await keyOfPreparation({ ...request, files }, prepare, localToolsStamp({ ...request, files }))) ?? '',
     );
-  const copies = await LocalCopies.snapshot({ ...request, files }, temporary, dirname(stamp));
+  const copies = await LocalCopies.snapshot({ ...request, files }, temporary);
   const slotOf = (at: number): Slot => ({
     pool: '',
     async open(stop, onPlaced) {
@@ -65,7 +65,6 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
         mask: (text) => request.secrets.mask(text),
         scriptOf: (step, number) => scriptInWork(step, number, files, build),
         start: async (script, sink) => startShell(work, envOf(at), script, sink),
-        [Symbol.asyncDispose]: async () => undefined,
       };
       return CopyWorkspace.open(host, files, '', stop);
     },

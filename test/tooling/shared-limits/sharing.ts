@@ -70,6 +70,7 @@ const SEPARATE = [
   'testScannedBytes', 'testRunTtlMs', 'testRunSilenceMs', 'testRunTextLength', 'testRunReports', 'testRunChunkBytes',
   'testRunCaseEntries', 'testJunitBytes', 'testJunitCases',
   'testReturnedFiles', 'testReturnedBytes', 'testMaskedFileBytes', 'testIgnoredBytes', 'testIgnoredFiles',
+  'testAllIgnoredBytes', 'testGitBytes', 'testGitContentBytes',
   'testDependenciesTtlMs', 'testCachedProjects',
   'testFileBytes', 'testHistoryBytes', 'testHistorySamples', 'testHistoryBranches', 'testHistoryTtlMs',
   'secretNameLength', 'secretBytes', 'jobSecrets', 'contentNameLength', 'namesAtOnce', 'contentParts',

@@ -1,14 +1,24 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, linkSync, mkdirSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  linkSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  symlinkSync,
+  truncateSync,
+  utimesSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { hintsFor, noticesOf } from '../../../../node/test-runs/project/differences.ts';
+import { expectAllTests, hintsFor, noticesOf } from '../../../../node/test-runs/project/differences.ts';
 import { locateProject } from '../../../../node/test-runs/project/locate-project.ts';
 import { findProjectFiles } from '../../../../node/test-runs/project/project-files.ts';
 import { relocationOf } from '../../../../node/test-runs/project/relocate.ts';
 import { ToolVersions } from '../../../../node/test-runs/project/tool-versions.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { listWorkFolder } from '../../../../node/test-runs/project/upload-project.ts';
+import { listWorkFolder } from '../../../../node/test-runs/project/work-folder.ts';
 import type { WorkerSettings } from '../../../../node/test-runs/settings/settings.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 
@@ -18,7 +28,7 @@ const PATH = '/usr/bin:/bin';
 interface Run {
   readonly env?: NodeJS.ProcessEnv;
   readonly name?: string;
-  readonly generated?: readonly string[];
+  readonly installed?: readonly string[];
   readonly command?: readonly string[];
   readonly workers?: WorkerSettings;
 }
@@ -31,24 +41,30 @@ async function machineWith(files: Readonly<Record<string, string>>, links: Reado
   for (const [name, target] of Object.entries(links)) symlinkSync(target.replace('TOP', top), join(top, name));
   const open = async (
     cwd: string,
-    { env, name = 'generic', generated = [], command = ['sh'], workers = {} }: Run = {},
+    { env, name = 'generic', installed = [], command = ['sh'], workers = {} }: Run = {},
   ) => {
     const folder = join(top, cwd);
     const location = await locateProject(folder, { PATH, HOME: top, ...env }, { command });
-    const request = { ...location, folder, site: 'cluster', framework: { name, generated }, workers, signal } as const;
+    const request = { ...location, folder, site: 'cluster', framework: { name, installed }, workers, signal } as const;
     const found = await findProjectFiles(request);
     const notices = [...noticesOf(request, found)];
-    const entries = await listWorkFolder({
-      files: found,
-      signal,
-      onEvent: (event) => void (event.kind === 'notice' && notices.push(event.text)),
-    });
+    const entries = await listWorkFolder(
+      {
+        files: found,
+        env: location.env,
+        signal,
+        onEvent: (event) => void (event.kind === 'notice' && notices.push(event.text)),
+      },
+      'cluster',
+      (await projectFolder({})).path,
+    );
     const inWorker = async (script: string): Promise<string> => {
       const work = join(realpathSync((await projectFolder({})).path), 'a&b [1]');
       for (const entry of entries) {
         const path = join(work, entry.path);
         mkdirSync(entry.kind === 'directory' ? path : dirname(path), { recursive: true });
-        if (entry.kind === 'file') linkSync(entry.source, path);
+        if (entry.kind === 'file')
+          (found.corrections.files.includes(entry.path) ? linkSync : copyFileSync)(entry.source, path);
         if (entry.kind === 'symlink') symlinkSync(entry.target, path);
       }
       const run = (at: string, input: string) =>
@@ -173,10 +189,7 @@ describe('a worker on a cluster', () => {
 
   it('gets the settings of the shell and none of its secrets, and the user learns what it lacks', async () => {
     const { open } = await machineWith({
-      'r/.gitignore': 'samples\n*.log\n',
-      'r/samples/x': '',
-      'r/run.log': '',
-      'r/test_a.py': `os.environ.get("DATABASE_URL"), "SLOW" in os.environ, os.getenv('GIVEN'), os.getenv('HOME'), exists("samples/x")`,
+      'r/test_a.py': `os.environ.get("DATABASE_URL"), "SLOW" in os.environ, os.getenv('GIVEN'), os.getenv('HOME')`,
     });
     const settings = { CI: '1', TZ: 'UTC', PYTEST_ADDOPTS: '-W error' };
     const secrets = {
@@ -192,59 +205,96 @@ describe('a worker on a cluster', () => {
     });
     expect(files.env).toEqual({ ...settings, GIVEN: 'f' });
     expect(notices).toEqual([
-      expect.stringMatching(/may read samples, .* --include/),
-      expect.stringContaining('do not find run.log'),
       expect.stringMatching(/get DATABASE_URL, GOFLAGS, NODE_OPTIONS, SLOW from your shell.* --env/),
     ]);
   });
 
-  it('does not miss a file that the command generates', async () => {
-    const { open } = await machineWith({
-      'r/.gitignore': 'gen.txt',
-      'r/gen.txt': '',
-      'r/test_a.py': 'open("gen.txt")',
-    });
-    expect((await open('r')).notices).toEqual([expect.stringContaining('may read gen.txt')]);
-    expect((await open('r', { generated: ['gen.txt'] })).notices).toEqual([]);
+  it('gets ignored tests, data and code, but likely secrets only on request', async () => {
+    const sent = {
+      'test_secrets.py': 'password = "hunter22"',
+      'tests/data/login.json': '{"password": "hunter22"}',
+      'dist/token.js': '',
+      'package-lock.json': '{"jsonwebtoken": "^9.0.10"}',
+    };
+    const secrets = {
+      '.env.local': '',
+      'tests/data/.env': '',
+      'deploy/server.pem': '-----BEGIN PRIVATE KEY-----',
+      'credentials.json': '',
+      'local_settings.py': 'SECRET_KEY = "hunter22"',
+      'db.yml': 'url: postgres://me:hunter22@db',
+      'gradle.properties': 'signing.password=hunter22',
+    };
+    const { open } = await machineWith({ '.gitignore': '*', ...sent, ...secrets });
+    const { files, notices } = await open('');
+    expect(files.omitted.map(({ path }) => path).toSorted()).toEqual(Object.keys(secrets).toSorted());
+    expect(files.sources.map(({ path }) => path).filter((path) => path in secrets)).toEqual([]);
+    expect(files.sources.map(({ path }) => path)).toEqual(expect.arrayContaining(Object.keys(sent)));
+    expect(notices).toEqual([expect.stringMatching(/\.env\.local.*--include/)]);
+    expect((await open('', { workers: { include: ['deploy'] } })).paths).toContain('project/deploy/server.pem');
   });
 
-  it('names ignored tests and data, and flags that mean something else for a batch', async () => {
-    const { open } = await machineWith({
-      'r/.gitignore': 'data\ntest_own.py\n',
-      'r/data/a.json': '',
-      'r/test_own.py': '',
-    });
+  it.each(['made/test_a.py', 'testdata/a'])('does not start without the large file %s', async (path) => {
+    const { top, open } = await machineWith({ '.gitignore': '*', [path]: '', 'videos/a': '' });
+    for (const name of [path, 'videos/a']) truncateSync(join(top, name), LIMITS.testIgnoredBytes + 1);
+    const next = expect.stringContaining(`--include ${dirname(path)}`);
+    const without = await open('');
+    expect(() => expectAllTests(without.files)).toThrow(expect.objectContaining({ next }));
+    const { files, notices } = await open('', { workers: { include: [dirname(path)] } });
+    expectAllTests(files);
+    expect(notices).toEqual([expect.stringContaining('not get videos')]);
+  });
+
+  it('gets a build folder only if the command or its framework names it', async () => {
+    const { open } = await machineWith({ '.gitignore': 'out', 'out/CMakeCache.txt': '', 'out/t': '' });
+    const { request, files, paths } = await open('');
+    expect(paths).not.toContain('project/out/t');
+    expect(hintsFor(request, files, 'sh: out/t: not found')).toEqual([expect.stringMatching(/get out .*--include/)]);
+    for (const run of [{ command: ['out/t'] }, { installed: ['out'] }])
+      expect((await open('', run)).paths).toContain('project/out/t');
+    await expect(open('', { workers: { include: ['..'] } })).rejects.toThrow('is not in');
+  });
+
+  it('sees which sources are newer than what was built from them', async () => {
+    const { top, open } = await machineWith({ '.gitignore': 'built', old: '', built: '', edited: '' });
+    for (const [at, name] of ['old', 'built', 'edited'].entries()) utimesSync(join(top, name), 1, 1 + at / 100);
+    expect(await (await open('')).inWorker('ls -t project')).toBe('edited\nbuilt\nold\n');
+  });
+
+  it('has the history of any working copy, without credentials and the stash', async () => {
+    const { top, open, git } = await machineWith({ 'r/a': '', 'r/private': 'hunter2' });
+    const inClone = (...commands: string[]) => commands.map((one) => git('-C', 'r', ...one.split(' '))).at(-1);
+    inClone('init', 'add a', 'commit -m one', 'tag -a v1 -m v1', 'stash -u', 'config http.extraheader hunter2');
+    inClone('remote add origin https://me:hunter2@example.org/r');
+    const first = await open('r');
+    inClone(
+      'commit --allow-empty -m two',
+      'worktree add --detach ../tree',
+      `clone --depth 1 file://${top}/r ../shallow`,
+    );
+    inClone(`-c protocol.file.allow=always submodule add ${top}/shallow sub`);
+    const script = 'git describe --always --dirty; git log --format=%s; git status --short; git diff HEAD --stat';
+    for (const [root, inner] of [
+      ['r', '.'],
+      ['r', 'sub'],
+      ['tree', '.'],
+      ['shallow', '.'],
+    ] as const)
+      expect(await (await open(root)).inWorker(`cd project/${inner}; ${script}`)).toBe(
+        execFileSync('sh', ['-c', script], { cwd: join(top, root, inner), encoding: 'utf8' }),
+      );
+    const { paths, inWorker } = await open('r');
+    const packs = paths.filter((path) => /^project\/\.git.*\.pack$/.test(path));
+    expect(packs.map((path) => first.paths.includes(path))).toEqual([true, false]);
+    const all = await inWorker('cd project; cat .git/config; git cat-file --batch --batch-all-objects');
+    expect([all.includes('https://example.org/r'), all.includes('hunter2')]).toEqual([true, false]);
+  });
+
+  it('names flags that mean something else for a batch', async () => {
+    const { open } = await machineWith({ 'r/x': '' });
     expect((await open('r', { command: ['timeout', '9', 'pytest', '--junitxml=a.xml'] })).notices).toEqual([
-      expect.stringContaining('the tests in test_own.py do not run'),
-      expect.stringContaining('do not find data'),
       expect.stringContaining('timeout limits each batch'),
       expect.stringContaining('--junitxml=a.xml writes no file'),
-    ]);
-  });
-
-  it('fails with a hint at the file that it lacks, which --include adds', async () => {
-    const { open } = await machineWith({
-      'r/.git/HEAD': '',
-      'r/.gitignore': 'gen*\n',
-      'r/generated.py': '',
-      'r/genuine': '',
-      'r/a/x': '',
-    });
-    const output = "No module named 'generated'\nfatal: not a git repository";
-    const without = await open('r/a');
-    expect(hintsFor(without.request, without.files, output)[0]).toContain('get ../.git, ../generated.py; if');
-    const { request, files, paths } = await open('r/a', { workers: { include: ['../.git', '../generated.py'] } });
-    expect(paths).toEqual(expect.arrayContaining(['project/.git/HEAD', 'project/generated.py']));
-    expect(hintsFor(request, files, output).join()).not.toContain('--include');
-    await expect(open('r/a', { workers: { include: ['../..'] } })).rejects.toThrow('is not in');
-  });
-
-  it('names the settings for registries that it lacks when an installation fails', async () => {
-    const { request, files } = await (
-      await machineWith({ 'r/x': '' })
-    ).open('r', { env: { PIP_INDEX_URL: 'hidden', OTHER: '' } });
-    expect(hintsFor(request, files, 'No matching distribution found for shop')).toEqual([
-      expect.stringContaining('such as PIP_INDEX_URL, files in HOME; add --env'),
     ]);
   });
 

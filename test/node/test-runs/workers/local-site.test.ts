@@ -90,7 +90,7 @@ describe('a worker without a cluster', () => {
     expect(output).toBe('p../..\n');
   });
 
-  it('gets ignored files and a repository of its own, and names what is too large', async () => {
+  it('gets ignored files and a repository of its own, but not what is too large', async () => {
     const { at, open, notices } = await projectOf({
       '.gitignore': '.env\ntarget\n',
       '.env': 'A=1\n',
@@ -102,11 +102,7 @@ describe('a worker without a cluster', () => {
     git('commit', '-qm', 'first', '--allow-empty');
     truncateSync(at('target/big'), LIMITS.testIgnoredBytes + 1);
     const { output } = await run((await open())[0], 'cat .env; git log --format=%s; git tag new; ls');
-    expect([output, git('tag'), notices]).toEqual([
-      'A=1\nfirst\n',
-      '',
-      [expect.stringMatching(/not get target:.*--include/)],
-    ]);
+    expect([output, git('tag'), notices]).toEqual(['A=1\nfirst\n', '', []]);
   });
 
   it('is replaced if it cannot be reset', async () => {

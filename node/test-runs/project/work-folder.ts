@@ -1,0 +1,103 @@
+import { readFileSync } from 'node:fs';
+import { mkdtemp, writeFile } from 'node:fs/promises';
+import { basename, dirname, join, relative } from 'node:path';
+import { Rejection } from '../../../src/base/errors.ts';
+import { describeAt, type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
+import { nameSome } from '../results/describe-case.ts';
+import type { TestRunListener } from '../results/run-report.ts';
+import { copyHistory } from './git-history.ts';
+import { isMissing, type Place, realPathOf, targetInCopy } from './places.ts';
+import { PROJECT, type ProjectFiles, type ProjectRequest } from './project-files.ts';
+import { TIMES, timesScript } from './relocate.ts';
+
+export interface WorkFolderRequest {
+  readonly files: ProjectFiles;
+  readonly env: NodeJS.ProcessEnv;
+  readonly signal: AbortSignal;
+  readonly onEvent: TestRunListener;
+}
+
+/** The files of a virtual environment in which users keep passwords. */
+const PRIVATE = /^(?:pip\.conf|bin\/(?:pre|post)(?:de)?activate)$/;
+const SETS_SECRET = /(?:KEY|TOKEN|SECRET|PASSW)\w*[= ]|:\/\/[^/\s]*:[^/\s]*@/;
+
+/**
+ * The entries of a worker's folder, in which links lead to the copies of their targets.
+ * @param scratch a folder for the files that the project does not have itself
+ */
+export async function listWorkFolder(
+  request: WorkFolderRequest,
+  site: ProjectRequest['site'],
+  scratch: string,
+): Promise<readonly ScannedEntry[]> {
+  const { files, signal, onEvent } = request;
+  const { root, cwd, sources, dependencies, outside, corrections } = files;
+  const folders = [
+    ...dependencies.map((path) => ({ source: join(root, path), path: join(PROJECT, path) })),
+    ...outside,
+  ];
+  const leadingOut: string[] = [];
+  const inCopy =
+    (folder: Place) =>
+    (entry: ScannedEntry): ScannedEntry => {
+      const path = join(folder.path, entry.path);
+      if (entry.kind !== 'symlink') return { ...entry, path };
+      const written = join(folder.source, entry.path);
+      const source = join(realPathOf(dirname(written)) ?? dirname(written), relative(dirname(written), written));
+      const target = targetInCopy(corrections.places, { source, path }, entry.target);
+      const isInterpreter = corrections.environments.some((one) => dirname(path) === `${one.path}/bin`);
+      if (!isInterpreter && isMissing(corrections.places, target)) leadingOut.push(relative(join(root, cwd), written));
+      return { ...entry, path, target };
+    };
+  const omitted = new Set(files.omitted.map(({ path }) => join(root, path)));
+  const listShared = async (folder: Place): Promise<readonly ScannedEntry[]> => {
+    // Python trusts bytecode by the time of its source, which a cluster does not keep.
+    const skips = (path: string): boolean =>
+      omitted.has(`${folder.source}/${path}`) || (site === 'cluster' && /^(?:__pycache__|\.git)$/.test(basename(path)));
+    return (await Array.fromAsync(scanFolder(folder.source, { signal, skips })))
+      .filter((entry) => entry.kind !== 'other' && (site === 'local' || !isPrivate(entry)))
+      .map(inCopy(folder));
+  };
+  const [history, shared] = await Promise.all([
+    listRepositories(request, site, scratch),
+    Array.fromAsync(folders, listShared),
+  ]);
+  const entries = [...sources.map(inCopy({ source: root, path: PROJECT })), ...history, ...shared.flat()];
+  if (site === 'cluster') {
+    await writeFile(join(scratch, 'times'), timesScript(files));
+    entries.push(describeAt(join(scratch, 'times'), TIMES));
+  }
+  if (site === 'cluster' && leadingOut.length > 0)
+    onEvent({
+      kind: 'notice',
+      text: `workers do not get what these links lead to: ${nameSome(leadingOut)}; add --include PATH`,
+    });
+  const listed = new Set(entries.map(({ path }) => path));
+  const tops = [join(PROJECT, cwd), ...folders.map(({ path }) => path)].filter((path) => !listed.has(path));
+  return [...tops.map((path) => ({ kind: 'directory', path }) as const), ...entries];
+}
+
+/** Users also add their passwords to the script that activates an environment. */
+function isPrivate(entry: ScannedEntry): boolean {
+  const isActivation = entry.kind === 'file' && /^bin\/activate(?:\.\w+)?$/.test(entry.path);
+  return PRIVATE.test(entry.path) || (isActivation && SETS_SECRET.test(readFileSync(entry.source, 'latin1')));
+}
+
+async function listRepositories(
+  { files, env, signal, onEvent }: WorkFolderRequest,
+  site: ProjectRequest['site'],
+  temporary: string,
+): Promise<readonly ScannedEntry[]> {
+  const copies = await Array.fromAsync(files.repositories, async ({ path, isIncluded }) => {
+    const objects = site === 'local' ? 'borrowed' : isIncluded ? 'all' : 'limited';
+    const [folder, scratch] = [join(files.root, dirname(path)), await mkdtemp(join(temporary, 'git-'))];
+    const entries = await copyHistory({ folder, objects, scratch, env, signal }).catch((error: unknown) => {
+      if (!(error instanceof Rejection)) throw error;
+      signal.throwIfAborted();
+      onEvent({ kind: 'notice', text: `workers do not get ${path}: ${error.message.split('\n', 1)[0]}` });
+      return [];
+    });
+    return entries.map((entry) => ({ ...entry, path: join(PROJECT, path, entry.path) }));
+  });
+  return copies.flat();
+}
