@@ -5,25 +5,24 @@ import type { Detect, Framework, FrameworkRequest } from './frameworks/common/fr
 import { findProgram } from './frameworks/common/invocation.ts';
 import { genericFramework, findPlaceholders } from './frameworks/generic/generic.ts';
 import { detectGo } from './frameworks/go/go.ts';
-import { detectGoogleTest } from './frameworks/googletest.ts';
+import { detectGoogleTest } from './frameworks/cpp/googletest.ts';
 import { detectGradle } from './frameworks/java/gradle.ts';
 import { detectMaven } from './frameworks/java/maven.ts';
-import { detectJest } from './frameworks/javascript/jest.ts';
 import { JAVASCRIPT_FRAMEWORK } from './frameworks/javascript/node-plugin.ts';
 import { detectNodeTest } from './frameworks/javascript/node-test.ts';
-import { detectPlaywright } from './frameworks/javascript/playwright.ts';
-import { detectVitest } from './frameworks/javascript/vitest.ts';
-import { detectPytest } from './frameworks/pytest.ts';
+import { detectJest, detectMocha, detectPlaywright, detectVitest } from './frameworks/javascript/tools.ts';
+import { detectDjango, detectPytest, detectUnittest } from './frameworks/python.ts';
 import { detectCargoTest } from './frameworks/rust/cargo-test.ts';
 import { detectNextest } from './frameworks/rust/nextest.ts';
-import { detectUnittest } from './frameworks/unittest.ts';
 
 /** By their names for `--framework`, in the order in which they are tried. */
 const FRAMEWORKS: Readonly<Record<string, Detect>> = {
   pytest: detectPytest,
   unittest: detectUnittest,
+  django: detectDjango,
   vitest: detectVitest,
   jest: detectJest,
+  mocha: detectMocha,
   playwright: detectPlaywright,
   node: detectNodeTest,
   go: detectGo,

@@ -1,5 +1,6 @@
 import type { Detect, Framework, FrameworkRequest } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
+import { detectCtest } from '../cpp/ctest.ts';
 import { detectCoverageTool } from './coverage-tool.ts';
 import { compositeFramework, type Plan } from './composite.ts';
 import { CommandDivider, noticesOf } from './divide-command.ts';
@@ -27,6 +28,8 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect, a
     async (inner) =>
       (await detectCoverageTool(inner, detect)) ?? detectTox(inner) ?? detectNox(inner) ?? (await detect(inner)),
   );
+  const ctest = detectCtest(request);
+  if (ctest !== null) return (await detectAny(request)) ?? ctest;
   const divider = new CommandDivider(detectAny, request);
   const whole = (reason: string): Framework => {
     const id = textOf(literalWords(command));

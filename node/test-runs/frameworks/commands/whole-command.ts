@@ -7,13 +7,15 @@ import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { isFailed, readResults } from '../common/plugin-events.ts';
 import { readExitCode, readStepLines } from '../common/step-files.ts';
 import { readTap } from '../generic/read-tap.ts';
-import { observePytest } from '../pytest.ts';
+import { readGoText } from '../go/go-output.ts';
+import { readCargoText } from '../rust/libtest-output.ts';
+import { observePython } from '../python.ts';
 import { literalWords, textOf } from './shell-chain.ts';
 
 export const ASKS_FOR_UPDATE =
   /\s(--snapshot-update|--update-?[sS]napshots?|--test-update-snapshots)\b|\b(jest|vitest|ava)\b.*\s(-u|--update)\b/;
-const HIDES_PLUGIN = /PYTHONPATH|python\S*['", ]+-[a-z]*[IE]|\b(tox|docker)\b/;
-const COVERAGE_SETTINGS = ['.coveragerc', 'pyproject.toml', 'setup.cfg', 'tox.ini'];
+/** Such a default would not apply once the observer has set the variable. */
+const DEFAULT_PYTHONPATH = /PYTHONPATH\s*\?=|\{PYTHONPATH:?[-=][^}]/;
 
 export interface WholeCommand {
   /** The id of its test. */
@@ -36,13 +38,13 @@ export function wholeCommand(command: WholeCommand, reason: string): Framework {
     ...(ASKS_FOR_UPDATE.test(command.source) && { updatesFiles: true }),
     list: { script: ':' },
     readList: async () => [test],
-    run: () => runWhole(command, mayObservePytest(command.source, command.folder) ? 'pytest' : 'output'),
+    run: () => runWhole(command, DEFAULT_PYTHONPATH.test(command.source) ? 'output' : 'python'),
     readResults: (_, result) => readWhole(test, result),
   };
 }
 
 /** The command of a framework that cannot divide it. */
-function undivided({ command, folder }: FrameworkRequest, { message, observer }: NotDivided): Framework {
+export function undivided({ command, folder }: FrameworkRequest, { message, observer }: NotDivided): Framework {
   const id = textOf(literalWords(command));
   const whole = wholeCommand({ id, script: shellWords(command), source: id, folder }, message);
   if (observer === undefined) return whole;
@@ -89,16 +91,6 @@ export function testOfCommand(id: string): Test {
   return { id, suite: id, name: null, group: id };
 }
 
-/**
- * pytest would fail if it got the name of our plugin without the path to it, and coverage.py would count the lines of
- * the plugin unless it is limited to the sources.
- */
-export function mayObservePytest(source: string, folder: string): boolean {
-  if (!/\bpy\.?test\b/.test(source) || HIDES_PLUGIN.test(source)) return false;
-  if (!/\bcoverage\W+run\b|--cov\b(?![=-])/.test(source) || /--(source|include)\b/.test(source)) return true;
-  return /^source(_pkgs|_dirs)?\s*=|^run\.source/m.test(textOfFiles(folder, COVERAGE_SETTINGS));
-}
-
 /** Of those that exist. */
 export function textOfFiles(folder: string, names: readonly string[]): string {
   const paths = names
@@ -108,8 +100,8 @@ export function textOfFiles(folder: string, names: readonly string[]): string {
 }
 
 /** Leaves the files `command.*`. A daemon that keeps the output open does not delay the end. */
-export function runWhole({ id, script }: Pick<WholeCommand, 'id' | 'script'>, observed: 'pytest' | 'output'): Step {
-  const observer = observed === 'pytest' ? observePytest(id) : { script: '', files: {} };
+export function runWhole({ id, script }: Pick<WholeCommand, 'id' | 'script'>, observed: 'python' | 'output'): Step {
+  const observer = observed === 'python' ? observePython(id) : { script: '', files: {} };
   return {
     files: observer.files,
     script: `${observer.script}
@@ -149,6 +141,9 @@ export async function readWhole(test: Test, result: StepResult, observer?: Obser
 async function reportedCases(test: Test, result: StepResult): Promise<readonly CaseResult[]> {
   const observed = (await readResults([test], result)).results.get(test.id)?.cases ?? [];
   if (observed.length > 0) return observed;
+  const lines = (): AsyncIterable<string> => readStepLines(result, 'command.log');
+  const compiled = [...(await readGoText(lines())), ...(await readCargoText(lines()))];
+  if (compiled.length > 0) return compiled;
   const printed = (await readTap(join(result.folder, 'command.log')))?.cases ?? [];
   return printed.map((one) => ({ ...one, suite: one.suite || test.suite, selector: [] }));
 }

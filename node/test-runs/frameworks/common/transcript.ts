@@ -42,9 +42,7 @@ export class Transcript {
   }
 
   print(line: string): void {
-    const target = this.current ?? this.#outside;
-    target.output += `${line}\n`;
-    if (target.output.length > 2 * LIMITS.testOutputLength) target.output = clipOutput(target.output);
+    appendLine(this.current ?? this.#outside, line);
   }
 
   /** @param exitCode null if the process was stopped */
@@ -90,6 +88,11 @@ function resultOf(started: readonly StartedCase[]): TestResult {
 function caseOf({ test: { suite }, name, ms, output }: StartedCase, status: CaseResult['status']): CaseResult {
   if (status === 'passed' || output.trim() === '') return { suite, name, status, ms };
   return { suite, name, status, ms, message: summaryOf(output), output: clipOutput(output) };
+}
+
+export function appendLine(target: { output: string }, line: string): void {
+  target.output += `${line}\n`;
+  if (target.output.length > 2 * LIMITS.testOutputLength) target.output = clipOutput(target.output);
 }
 
 export function summaryOf(output: string): string {

@@ -1,17 +1,16 @@
 import { RE2JS, RE2JSException } from 're2js';
-import { Rejection } from '../../../../src/base/errors.ts';
 import type { Test } from '../../../../src/testing/test.ts';
-import { wholeProgram } from '../common/compiled-once.ts';
 import type { FrameworkRequest, Step } from '../common/framework.ts';
+import { NotDivided } from '../common/not-divided.ts';
+import type { GoCommand } from './go-command.ts';
 
-/** No binary runs for this, so `TestMain` runs as often as with `go test`. */
-export const LIST_PACKAGES: Step = {
-  script: `set -e
-cd "$QUORATE_TEST_BUILD/kept"
-sed 's/^/broken /' broken >"$QUORATE_TEST_OUT/list"
-sort packages | sed 's|.*|./&@/declared|' | xargs cat /dev/null >>"$QUORATE_TEST_OUT/list"
-[ ! -s packages ] || cp "./$(head -n 1 packages)@/flags" "$QUORATE_TEST_OUT"`,
-};
+const FILES = ['TestGoFiles', 'XTestGoFiles'].map((field) => `{{range .${field}}}\nfile {{$.Dir}}/{{.}}{{end}}`);
+/** Follows each file with the lines that may declare a test, or the output of an example. */
+const ADD_DECLARATIONS = `$1 != "file" { print; next }
+{ path = substr($0, 6); print "file " (index(path, start) == 1 ? substr(path, length(start) + 1) : path)
+  while ((getline line < path) > 0) if (line ~ /func[ \\t]+(Test|Fuzz|Example)/ || tolower(line) ~ /output:/) print " " line
+  close(path) }`;
+const DECLARATION = /\bfunc\s+((?:Test|Fuzz|Example)(?!\p{Ll})[\p{L}\p{N}_]*)\s*\((?![\w ]*\*[\w.]*M\))/gu;
 
 /** A pattern such as `A/x|B` has the alternatives `A/x` and `B`. */
 interface Alternative {
@@ -20,39 +19,39 @@ interface Alternative {
   readonly subtests: readonly string[];
 }
 
-export interface GoPackage {
-  readonly isBroken: boolean;
-  /** The selected tests, in the order in which they run. */
-  readonly names: string[];
-  /** By the name of a test. */
-  readonly files: Map<string, string>;
+/** For each import path, the files of the selected tests by their names. */
+export type GoPackages = ReadonlyMap<string, ReadonlyMap<string, string>>;
+
+/** It compiles nothing, so `TestMain` runs as often as with `go test`. A package outside of modules has no portable name. */
+export function listPackages(go: GoCommand): Step {
+  return {
+    script: `${go.prelude}
+${go.list(`package {{.ImportPath}}${FILES.join('')}`)} >"$QUORATE_TEST_IN/files" || exit
+! grep -q '^package _/' "$QUORATE_TEST_IN/files" &&
+  LC_ALL=C awk -v start="$start/" '${ADD_DECLARATIONS}' "$QUORATE_TEST_IN/files" >"$QUORATE_TEST_OUT/list"`,
+  };
 }
 
-/** @returns the packages by their import paths */
-export function packagesIn(lines: readonly string[], selection: GoSelection): ReadonlyMap<string, GoPackage> {
-  const packages = new Map<string, GoPackage>();
-  let current: GoPackage | undefined;
-  let folder = '';
-  for (const line of lines) {
-    const [, kind, value = ''] = /^(\w+) (.*)/.exec(line) ?? [];
-    if (kind === 'package' || kind === 'broken') {
-      current = packages.getOrInsert(value, { isBroken: kind === 'broken', names: [], files: new Map() });
-    } else if (kind === 'folder') folder = value;
-    else if (kind === 'test' && !value.startsWith('Benchmark') && selection.has(value)) current?.names.push(value);
-    else if (kind === 'source') {
-      const [, file, name] = /^([^:]+):func ([^\s(]+)/.exec(value) ?? [];
-      if (name !== undefined) current?.files.set(name, folder + file);
-    }
+export async function packagesIn(lines: AsyncIterable<string>, selection: GoSelection): Promise<GoPackages> {
+  const packages = new Map<string, Map<string, string>>();
+  let [tests, file, example] = [new Map<string, string>(), '', ''];
+  for await (const line of lines) {
+    if (line.startsWith('package ')) packages.set(line.slice('package '.length), (tests = new Map()));
+    if (line.startsWith('file ')) [file, example] = [line.slice('file '.length), ''];
+    for (const [, name = ''] of line.matchAll(DECLARATION))
+      if (name.startsWith('Example')) example = name;
+      else if (selection.has(name)) tests.set(name, file);
+    if (example !== '' && /output:/i.test(line) && selection.has(example)) tests.set(example, file);
   }
   return packages;
 }
 
-/** A package without selected tests runs too, because its `init` or `TestMain` can fail. */
-export function listTests(packages: ReadonlyMap<string, GoPackage>, split: FrameworkRequest['split']): readonly Test[] {
-  return [...packages].flatMap(([suite, { names, isBroken }]) => {
-    if (isBroken || names.length === 0) return [wholeProgram(suite)];
+/** A package without selected tests runs too, because compiling it, its `init` or `TestMain` can fail. */
+export function listTests(packages: GoPackages, split: FrameworkRequest['split']): readonly Test[] {
+  return [...packages].flatMap(([suite, files]): readonly Test[] => {
+    if (files.size === 0) return [{ id: suite, suite, name: null, group: suite }];
     const unit = split === 'test' ? {} : { unit: suite };
-    return names.map((name) => ({ id: `${suite}.${name}`, suite, name, group: suite, ...unit }));
+    return Array.from(files.keys(), (name) => ({ id: `${suite}.${name}`, suite, name, group: suite, ...unit }));
   });
 }
 
@@ -61,12 +60,9 @@ export class GoSelection {
   readonly #run: readonly Alternative[];
   readonly #skip: readonly Alternative[];
 
-  /** @param flags of a test binary @throws Rejection for an invalid pattern */
-  constructor(flags: readonly string[]) {
-    const valueOf = (prefix: string): string =>
-      flags.findLast((flag) => flag.startsWith(prefix))?.slice(prefix.length) ?? '';
-    const skip = valueOf('-test.skip=');
-    this.#run = compileAlternatives(valueOf('-test.run='));
+  /** @throws NotDivided */
+  constructor(run = '', skip = '') {
+    this.#run = compileAlternatives(run);
     this.#skip = skip === '' ? [] : compileAlternatives(skip);
   }
 
@@ -95,7 +91,7 @@ function compileAlternatives(pattern: string): readonly Alternative[] {
       return { test: RE2JS.compile(test.replaceAll(/\s/g, '_')), subtests };
     });
   } catch (error) {
-    throw error instanceof RE2JSException ? new Rejection('invalidRequest', `-run or -skip: ${error.message}`) : error;
+    throw error instanceof RE2JSException ? new NotDivided('its -run or -skip is invalid') : error;
   }
 }
 

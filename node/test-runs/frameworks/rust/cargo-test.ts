@@ -1,42 +1,38 @@
-import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
-import { UsageError } from '../../../client/usage-error.ts';
-import {
-  claimedInTurn,
-  compileStep,
-  timed,
-  wholeProgram,
-  withCompiled,
-  withTimeOfProgram,
-} from '../common/compiled-once.ts';
-import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import { readExitCode, readStepLines, listedLines } from '../common/step-files.ts';
+import { NotDivided, type Observer } from '../common/not-divided.ts';
+import { logged, readExitCode, readStepLines } from '../common/step-files.ts';
 import { combined, withDetails } from '../common/transcript.ts';
-import { cargoCompilation, updatesSnapshots } from './cargo.ts';
-import { readLibtestOutput } from './libtest-output.ts';
+import { cargoPrelude, updatesSnapshots } from './cargo.ts';
+import { readCargoText, readLibtestOutput } from './libtest-output.ts';
 
-const FILES = {
-  'keep.awk': readFileSync(new URL('../plugins/keep-command.awk', import.meta.url), 'utf8'),
-  rustdoc: `#!/bin/sh
-case " $* " in *' --test '*) exec awk -f "$QUORATE_TEST_IN/keep.awk" -- "$QUORATE_RUSTDOC" "$@" ;; esac
-exec "$QUORATE_RUSTDOC" "$@"
-`,
-};
+/**
+ * Cargo starts this before each test program and instead of rustdoc. It prints a key for the program, and runs it only if
+ * that is a line of the file `selected`. What the program starts in turn, such as doctests, runs unchanged.
+ */
+const SELECT = `[ -z "$QUORATE_CARGO_SELECTED" ] || exec "$@"
+name=\${1##*/}
+key="$CARGO_PKG_NAME \${name%-*}"
+echo "$key" >>"$QUORATE_TEST_IN/seen"
+key="$key $(grep -cxF "$key" "$QUORATE_TEST_IN/seen")"
+echo "quorate-program $key"
+line=$(grep -nxF "$key" "$QUORATE_TEST_IN/selected") || exit 0
+export QUORATE_CARGO_SELECTED=1 RUSTDOC="$QUORATE_RUSTDOC"
+${logged('"$@"', '${line%%:*}')}`;
+const RUSTDOC = `#!/bin/sh
+case " $* " in *' --test '*) exec sh "$QUORATE_TEST_IN/select" "$QUORATE_RUSTDOC" "$@" ;; esac
+exec "$QUORATE_RUSTDOC" "$@"`;
 const BEFORE_CARGO = `chmod +x "$QUORATE_TEST_IN/rustdoc"
-export QUORATE_RUSTDOC="\${RUSTDOC:-rustdoc}" RUSTDOC="$QUORATE_TEST_IN/rustdoc"
-export QUORATE_CARGO_KEPT="$kept" QUORATE_CARGO_ROOT="$root" QUORATE_CARGO_WORK="$_work"
-awk -f "$QUORATE_TEST_IN/keep.awk" >"$QUORATE_TEST_IN/variables"`;
-const RUNNER = `--config "target.'cfg(all())'.runner = ['awk', '-f', '$QUORATE_TEST_IN/keep.awk', '--']"`;
+export QUORATE_RUSTDOC="\${RUSTDOC:-rustdoc}" RUSTDOC="$QUORATE_TEST_IN/rustdoc" QUORATE_CARGO_SELECTED=
+export CARGO_TERM_QUIET=false CARGO_TERM_VERBOSE=false`;
+const ADDED = `--no-fail-fast --config "target.'cfg(all())'.runner = ['sh', '$QUORATE_TEST_IN/select']"`;
 
-/** Tests write to `target`, or start programs in it. */
-const LINK_TARGET = `if [ -f Cargo.lock ] && ln -s "$kept/target" . 2>/dev/null; then trap 'rm -f target' EXIT; fi`;
-
-/** They change only where Cargo writes and what it prints, and a batch needs its own values. */
+/** They decide nothing about a test, and a batch needs its own values. */
 const REPLACED = {
-  cargo: /^(?:-q|--quiet|-v+|--verbose|--(?:color|message-format|target-dir)(?:=.*)?)$/,
+  cargo: /^(?:-q|--quiet|-v+|--verbose|--no-fail-fast|--(?:color|message-format|target-dir)(?:=.*)?)$/,
   harness: /^(?:-q|--quiet|--format(?:=.*)?)$/,
 };
 const WITH_VALUE = /^--(?:color|message-format|target-dir|format)$/;
@@ -45,8 +41,7 @@ const DOCTESTS = 'doctests';
 
 /** A test binary, or the doctests of a library. */
 interface Program {
-  /** Of the script that starts it. */
-  readonly number: number;
+  readonly key: string;
   readonly packageName: string;
   /** Its main file, or `DOCTESTS`. */
   readonly source: string;
@@ -59,71 +54,72 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
     (word, at) => at > 0 && !/^[-+]/.test(word) && !WITH_VALUE.test(command[at - 1] ?? ''),
   );
   if (!['test', 't'].includes(command[verb] ?? '')) return null;
-  const compilation = cargoCompilation(`${BEFORE_CARGO}\n${cargoCommand(command)}`, folder, FILES);
-  const updates = await updatesSnapshots(request);
+  const observer: Observer = {
+    step: (whole) => ({ script: `${cargoPrelude(folder)}\n${shellWords(whole)}` }),
+    readCases: (result) => readCargoText(readStepLines(result, 'command.log')),
+  };
+  const flag = command.find((word) => /^(?:--no-run|-h|--help|--list)$/.test(word));
+  if (flag !== undefined) throw new NotDivided(`${flag} runs no tests`, observer);
+  const select = (keys: readonly (string | undefined)[]): Step => ({
+    script: `${cargoPrelude(folder)}\n${BEFORE_CARGO}\n${logged(cargoCommand(command), 'cargo')}`,
+    files: { select: SELECT, rustdoc: RUSTDOC, selected: `${keys.join('\n')}\n` },
+  });
   let programs: ReadonlyMap<string, Program> = new Map();
   return {
     name: 'cargo',
-    startupMs: 50,
-    claimsUnits: true,
-    ...(updates && { updatesFiles: true }),
+    // Each further worker has to compile the project.
+    startupMs: 10_000,
+    usesCache: true,
+    ...((await updatesSnapshots(request)) && { updatesFiles: true }),
     ...(split === 'test' && {
       notices: ['--split test does not divide the binaries of cargo test; use cargo nextest'],
     }),
-    build: compileStep(compilation),
-    list: { script: 'cp "$QUORATE_TEST_BUILD/kept/build.log" "$QUORATE_TEST_OUT/list"' },
+    list: select([]),
     configured: () => ({ allowsEmpty: true }),
     async readList(result) {
-      programs = programsIn(await listedLines(result));
-      return Array.from(programs.keys(), wholeProgram);
+      if (/^error: (?:could not compile|failed to)/m.test(result.output) && result.exitCode !== 0)
+        throw new Rejection('invalidRequest', `compiling failed with exit code ${result.exitCode}`);
+      const found = result.exitCode === 0 ? await programsIn(readStepLines(result, 'cargo.log')) : null;
+      if (found === null) throw new NotDivided('Cargo does not list its programs, as with a `runner`', observer);
+      programs = found;
+      return Array.from(programs.keys(), (id) => ({ id, suite: id, name: null, group: id }));
     },
-    run(tests) {
-      const scripts = tests.map(({ id }, at) => timed(`. "$kept/${programs.get(id)?.number}.sh"`, String(at)));
-      return withCompiled(compilation, `${updates ? '' : LINK_TARGET}\n${claimedInTurn(scripts)}`);
-    },
+    run: (tests) => select(tests.map(({ id }) => programs.get(id)?.key)),
     async readResults(tests, result) {
-      const parts = await Array.fromAsync(tests, (test, at) => readProgram(test, String(at), result));
+      const parts = await Array.fromAsync(tests, (test, at) => readProgram(test, String(at + 1), result));
       return withDetails(combined(parts), (one, id) => detailsOf(one, programs.get(id)));
     },
   };
 }
 
-/** @throws UsageError */
 function cargoCommand(command: readonly string[]): string {
   const end = command.includes('--') ? command.indexOf('--') : command.length;
-  const unsupported = command.find((word, at) => (at < end ? /^(?:--no-run|-h|--help)$/ : /^--list$/).test(word));
-  if (unsupported !== undefined)
-    throw new UsageError(`cargo test ${unsupported} runs no tests`, 'run it with `quorate run`');
   const without = (words: readonly string[], flag: RegExp): string => {
     const isValue = (before = ''): boolean => flag.test(before) && WITH_VALUE.test(before);
     return shellWords(words.filter((word, at) => !flag.test(word) && !isValue(words[at - 1])));
   };
-  return `${without(command.slice(0, end), REPLACED.cargo)} ${RUNNER} ${without(command.slice(end), REPLACED.harness)}`;
+  return `${without(command.slice(0, end), REPLACED.cargo)} ${ADDED} ${without(command.slice(end), REPLACED.harness)}`;
 }
 
-/** Cargo announces each program, and then the runner prints its number. @throws Rejection if another runner has run */
-function programsIn(lines: readonly string[]): ReadonlyMap<string, Program> {
+/** Cargo announces each program, and then `SELECT` prints its key. Null: another runner has started them. */
+async function programsIn(lines: AsyncIterable<string>): Promise<ReadonlyMap<string, Program> | null> {
   const programs = new Map<string, Program>();
   const sources: string[] = [];
-  for (const line of lines) {
+  for await (const line of lines) {
     const announced = ANNOUNCED.exec(line);
     if (announced !== null) sources.push(announced.groups?.['source'] ?? DOCTESTS);
-    const [, number, packageName] = /^quorate-kept (\d+) (\S+)$/.exec(line) ?? [];
+    const [, key = '', packageName] = /^quorate-program ((\S+) .+)$/.exec(line) ?? [];
     if (packageName === undefined) continue;
     const source = sources.at(-1) ?? '';
     const id = `${packageName} ${source}`;
-    programs.set(programs.has(id) ? `${id} (${number})` : id, { number: Number(number), packageName, source });
+    programs.set(programs.has(id) ? `${id} (${programs.size})` : id, { key, packageName, source });
   }
-  if (sources.length === programs.size) return programs;
-  throw new Rejection('notSupported', 'Cargo has started the tests itself, as it does if a `runner` is configured');
+  return sources.length === programs.size ? programs : null;
 }
 
 async function readProgram({ id, suite }: Test, name: string, result: StepResult): Promise<BatchResults> {
   const [exitCode, lines] = [await readExitCode(result, name), readStepLines(result, `${name}.log`)];
-  if (exitCode !== null) {
-    const results = new Map([[id, await readLibtestOutput(suite, lines, exitCode)]]);
-    return await withTimeOfProgram({ results }, result, name);
-  }
+  if (exitCode !== null) return { results: new Map([[id, await readLibtestOutput(suite, lines, exitCode)]]) };
   const { done } = await lines.next();
   await lines.return();
   return { results: new Map(), ...(!done && { unfinished: { test: id } }) };

@@ -1,43 +1,47 @@
 import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Compilation } from '../common/compiled-once.ts';
 import type { FrameworkRequest } from '../common/framework.ts';
 
 /** Jobs have their own `$HOME`, where rustup finds no toolchains. */
-const PRELUDE = `eval "account=~$(id -un 2>/dev/null)"
+const FIND_RUST = `eval "account=~$(id -un 2>/dev/null)"
 cargo=$(command -v cargo) || PATH="$PATH:$account/.cargo/bin"
 for home in "$HOME" "\${cargo%/.cargo/bin/cargo}" "$account"; do
   [ -n "$RUSTUP_HOME" ] || [ ! -d "$home/.rustup/toolchains" ] || export RUSTUP_HOME="$home/.rustup"
 done`;
 
 /**
- * Without a cluster, compiled dependencies are kept between runs. Cargo compares only the times of the project's own
- * files, which say nothing in a copy. So those packages, which it announces with a path, are never kept.
+ * Cargo compiles a dependency again if its path has changed, and the cache has another one in each job. So the cache keeps
+ * the name of a link to itself. Copies of a cache on one machine choose other names when they meet.
  */
-const SAVE_DEPENDENCIES = `own=$(sed -n 's|^ *Compiling \\([^ ]*\\) [^ ]* (/.*|\\1|p' "$kept/build.log")
-if [ -z "$QUORATE_TEST_CACHE" ] && [ -n "$own" ] && grep '^ *Compiling ' "$kept/build.log" | grep -qv ' (/'; then (
-  mkdir -p "\${saved%/*}" && cp -Rp "$CARGO_TARGET_DIR" "$saved.$$" || exit
-  for name in $own; do
-    find "$saved.$$"/* -type d \\( -name "$name" -o -name "$name-????????????????" \\) -prune -exec rm -rf {} + || exit
-  done
-  rm -rf "$saved" && mv "$saved.$$" "$saved"
-) || rm -rf "$saved.$$"; fi`;
+const TARGET_ON_CLUSTER = `link=/tmp/quorate-cargo-$(cat "$QUORATE_TEST_CACHE/cargo-link" 2>/dev/null | tr -cd 0-9)
+if [ -e "$link" ] || ! ln -sn "$QUORATE_TEST_CACHE" "$link" 2>/dev/null; then
+  link=/tmp/quorate-cargo-$(echo "$$$(date +%s)" | tee "$QUORATE_TEST_CACHE/cargo-link")
+  [ ! -e "$link" ] && ln -sn "$QUORATE_TEST_CACHE" "$link" || exit
+fi
+[ "$CARGO_HOME" != "$QUORATE_TEST_CACHE/cargo" ] || CARGO_HOME=$link/cargo
+target=$link/cargo-target`;
+
+/** A folder in `$saved` belongs to a worker for as long as the link next to it leads to that worker. */
+const LOCAL_TARGET = `mkdir -p "$saved" && [ -w "$saved" ] || saved=$_work
+target=$saved/$QUORATE_TEST_WORKER
+until [ "$target.owner" -ef "$_work" ]; do
+  [ -e "$target.owner" ] || rm -f "$target.owner" || exit
+  ln -sn "$_work" "$target.owner" 2>/dev/null || { [ -L "$target.owner" ] && target=$target+; } || exit
+done`;
 
 /**
- * `env!("CARGO_MANIFEST_DIR")`, `env!("CARGO_BIN_EXE_…")`, macros and build scripts put paths into programs. Debug
- * information has them too, but no test reads that. Doctests use libraries, for which the compiler names the variables.
+ * Cargo compares only the times of the project's own files, which say nothing in a copy. All that other workers have
+ * compiled therefore becomes older than any source. Crates from registries and git stay valid, since versions identify them.
+ * Tests may write to `target`, or start programs in it.
  */
-const FIND_PLACES = `find "$CARGO_TARGET_DIR" -type f -perm -100 ! -path '*/build/*/build?script*' ! -name '*.so' ! -name '*.dylib' |
-  while IFS= read -r program; do
-    strip -S -o "$QUORATE_TEST_IN/stripped" "$program" 2>/dev/null && program="$QUORATE_TEST_IN/stripped"
-    for place in "$root" "$QUORATE_TEST_BUILD"; do
-      ! LC_ALL=C grep -qaF "$place" "$program" || printf '%s\\n' "$place"
-    done
-  done >"$kept/places"
-if find "$CARGO_TARGET_DIR" -name '*.d' -exec grep -h '^# env-dep:' {} + | grep -qF "$root"; then
-  printf '%s\\n' "$root" >>"$kept/places"
-fi`;
+const USE_TARGET = `if [ "$(cat "$_work/cargo-target" 2>/dev/null)" != "$target" ]; then
+  mkdir -p "$target" && TZ=UTC find "$target" -type f -exec touch -t 197001010000 {} + || exit
+  printf %s "$target" >"$_work/cargo-target"
+fi
+export CARGO_TARGET_DIR="$target" CARGO_BUILD_BUILD_DIR="$target" CARGO_INCREMENTAL=0 CARGO_TERM_COLOR=never
+[ ! -f Cargo.toml ] || [ -e target ] || ln -sfn "$target" target
+trap '[ ! -L target ] || rm target; [ -z "$link" ] || rm "$link"' EXIT`;
 
 /** The values with which insta, expect-test, trybuild, trycmd, snapbox and goldenfile write their expected results. */
 const UPDATING: Readonly<Record<string, RegExp>> = {
@@ -51,21 +55,14 @@ const UPDATING: Readonly<Record<string, RegExp>> = {
 };
 
 /**
- * Runs a command of Cargo with the target folder `$kept/target`, and leaves its output in `$kept/build.log`.
+ * Starts each step. It gives the worker a target folder of its own, which keeps the dependencies between runs.
  * @param folder of the command on this machine
  */
-export function cargoCompilation(command: string, folder: string, files: Compilation['files'] = {}): Compilation {
-  const script = `[ -z "$QUORATE_TEST_CACHE" ] || export CARGO_HOME="\${CARGO_HOME:-$QUORATE_TEST_CACHE}"
-export CARGO_TARGET_DIR="$kept/target" CARGO_BUILD_BUILD_DIR="$kept/target" CARGO_INCREMENTAL=0
-export CARGO_TERM_COLOR=never CARGO_TERM_QUIET=false CARGO_TERM_VERBOSE=false
-saved="\${XDG_CACHE_HOME:-$HOME/.cache}/quorate/cargo/${hash('sha256', folder).slice(0, 16)}"
-[ ! -d "$saved" ] || cp -Rp "$saved" "$CARGO_TARGET_DIR" || rm -rf "$CARGO_TARGET_DIR"
-{ (${command}) 2>&1; echo $? >"$kept/exit"; } | tee "$kept/build.log"
-[ "$(cat "$kept/exit")" = 0 ] || exit "$(cat "$kept/exit")"
-[ "$kept" = "$QUORATE_TEST_BUILD/kept" ] || exit 0
-${SAVE_DEPENDENCIES}
-${FIND_PLACES}`;
-  return { prelude: PRELUDE, script, files };
+export function cargoPrelude(folder: string): string {
+  return `${FIND_RUST}
+link= saved="\${XDG_CACHE_HOME:-$HOME/.cache}/quorate/cargo/${hash('sha256', folder).slice(0, 16)}"
+case $QUORATE_TEST_CACHE in "$_work"/*) ${TARGET_ON_CLUSTER} ;; *) ${LOCAL_TARGET} ;; esac
+${USE_TARGET}`;
 }
 
 export async function updatesSnapshots({ command, folder, env = {} }: FrameworkRequest): Promise<boolean> {

@@ -1,9 +1,10 @@
 import { stripVTControlCharacters } from 'node:util';
-import { LIMITS } from '../../../../src/base/limits.ts';
 import type { CaseResult, TestResult } from '../../../../src/testing/test.ts';
 import { clipOutput } from '../../results/describe-case.ts';
-import { summaryOf } from '../common/transcript.ts';
+import { appendLine, summaryOf } from '../common/transcript.ts';
 
+/** The exit code of libtest. */
+const FAILED = 101;
 const MODE = / - (?:should panic|compile fail|compile)$/;
 const SECTION = /^---- (?<name>.+?)(?: stdout)? ----$/;
 const SUMMARY = /^test result: .*finished in (?<seconds>[\d.]+)s/;
@@ -15,12 +16,15 @@ const REASONS = [
 ];
 
 interface Case {
+  readonly name: string;
   /** Null: its status has not followed its name. */
   status: CaseResult['status'] | null;
   output: string;
 }
 
 interface Output {
+  readonly started: Case[];
+  /** The latest with each name. */
   readonly cases: Map<string, Case>;
   /** Everything that the program has printed. */
   readonly all: { output: string };
@@ -37,17 +41,27 @@ export async function readLibtestOutput(
   lines: AsyncIterable<string>,
   exitCode: number,
 ): Promise<TestResult> {
-  const { cases: found, all, ms } = await scan(lines);
-  const cases = Array.from(found, ([name, { status, output }]): CaseResult => {
+  const { started: found, all, ms } = await scan(lines);
+  const cases = found.map(({ name, status, output }): CaseResult => {
     if (exitCode === 0 || status === 'passed' || status === 'skipped')
       return { suite, name, status: status === 'skipped' ? status : 'passed', ms: 0 };
     return { suite, name, ...failure(output || all.output, exitCode) };
   });
   const whole = { suite, name: suite };
   if (exitCode !== 0 && !cases.some(({ status }) => status === 'failed'))
-    cases.push({ ...whole, ...failure(all.output, exitCode), ...(found.size > 0 && { outside: true }) });
-  else if (ms === null && found.size === 0) cases.push({ ...whole, status: 'passed', ms: 0 });
+    cases.push({ ...whole, ...failure(all.output, exitCode), ...(found.length > 0 && { outside: true }) });
+  else if (ms === null && found.length === 0) cases.push({ ...whole, status: 'passed', ms: 0 });
   return { ms: ms ?? 0, cases };
+}
+
+/** The cases in the output of a whole `cargo test`. Those of different programs may have equal names. */
+export async function readCargoText(lines: AsyncIterable<string>): Promise<readonly CaseResult[]> {
+  const { started, ms } = await scan(lines);
+  return (ms === null ? [] : started).map(({ name, status, output }) => ({
+    suite: 'cargo test',
+    name,
+    ...(status === 'passed' || status === 'skipped' ? { status, ms: 0 } : failure(output, FAILED)),
+  }));
 }
 
 /** The line that explains the failure of a test, which is usually the message of its panic. */
@@ -63,12 +77,12 @@ function failure(output: string, exitCode: number): Omit<CaseResult, 'suite' | '
 
 /** Tests and their children print between a name and its status, so the list of failures at the end decides. */
 async function scan(lines: AsyncIterable<string>): Promise<Output> {
-  const read: Output = { cases: new Map(), all: { output: '' }, ms: null };
+  const read: Output = { started: [], cases: new Map(), all: { output: '' }, ms: null };
   let [section, listed]: [Case | undefined, Case[] | null] = [undefined, null];
   let unsettled: Case[] = [];
   for await (const raw of lines) {
     const line = stripVTControlCharacters(raw);
-    append(read.all, line);
+    appendLine(read.all, line);
     const seconds = SUMMARY.exec(line)?.groups?.['seconds'];
     const heading = read.cases.get(SECTION.exec(line)?.groups?.['name'] ?? '');
     // Captured output may contain that of another test program.
@@ -83,13 +97,13 @@ async function scan(lines: AsyncIterable<string>): Promise<Output> {
     } else if (line === 'failures:') listed = [];
     else if (heading !== undefined) [section, listed] = [heading.status === 'passed' ? undefined : heading, null];
     else if (listed !== null && read.cases.has(line.slice(4))) listed.push(read.cases.get(line.slice(4)) as Case);
-    else if (section !== undefined) append(section, line);
+    else if (section !== undefined) appendLine(section, line);
     else unsettled.push(...startCase(read, line));
   }
   return read;
 }
 
-function startCase({ cases }: Output, line: string): readonly Case[] {
+function startCase({ started, cases }: Output, line: string): readonly Case[] {
   const end = line.indexOf(' ... ');
   const start = end === -1 ? -1 : line.indexOf('test ');
   if (start === -1 || start + 'test '.length >= end) return [];
@@ -98,12 +112,8 @@ function startCase({ cases }: Output, line: string): readonly Case[] {
   if (start > 0 && name.replace(MODE, '').includes(' ')) return [];
   const word = /^(?:ok$|FAILED$|ignored\b)/.exec(line.slice(end + ' ... '.length))?.[0];
   const status = word === undefined ? null : word === 'ok' ? 'passed' : word === 'FAILED' ? 'failed' : 'skipped';
-  const one: Case = { status, output: '' };
-  cases.set(name.replace(MODE, ''), one);
+  const one: Case = { name: name.replace(MODE, ''), status, output: '' };
+  cases.set(one.name, one);
+  started.push(one);
   return [one];
-}
-
-function append(target: { output: string }, line: string): void {
-  target.output += `${line}\n`;
-  if (target.output.length > 2 * LIMITS.testOutputLength) target.output = clipOutput(target.output);
 }

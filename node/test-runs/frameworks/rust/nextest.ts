@@ -1,33 +1,20 @@
 import { readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
-import { Rejection } from '../../../../src/base/errors.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
-import type { BatchResults, Test } from '../../../../src/testing/test.ts';
-import { UsageError } from '../../../client/usage-error.ts';
-import { compileStep, withCompiled } from '../common/compiled-once.ts';
+import type { CaseResult, Test } from '../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
-import { shellWords } from '../common/invocation.ts';
-import { readExitCode, readStepLines, listedLines, logged } from '../common/step-files.ts';
-import { type StartedCase, Transcript, withDetails } from '../common/transcript.ts';
-import { cargoCompilation, updatesSnapshots } from './cargo.ts';
+import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
+import { NotDivided, type Observer } from '../common/not-divided.ts';
+import { logged, readStepLines } from '../common/step-files.ts';
+import { appendLine } from '../common/transcript.ts';
+import { cargoPrelude, updatesSnapshots } from './cargo.ts';
 import { panicIn } from './libtest-output.ts';
 
 /** Each test is an argument, and macOS allows 1 MiB for all of them. */
 const BATCH_TESTS = 1000;
-const COMPILED = [
-  '--binaries-metadata "$kept/target/nextest/binaries-metadata.json"',
-  '--cargo-metadata "$kept/target/nextest/cargo-metadata.json"',
-  '--target-dir-remap "$kept/target"',
-  '--workspace-remap "$root/$(cat "$kept/workspace")"',
-].join(' ');
-/** Without capturing, tests run one at a time and their start is reported. The listing has applied the filters. */
-const RUN_FLAGS = [
-  '--no-capture --no-fail-fast --color never --status-level pass --final-status-level none',
-  '--run-ignored all --ignore-default-filter',
-].join(' ');
-const EVENT =
-  /(?:TRY \d+ )?(?<status>[A-Z][A-Z\d +-]{0,15}?) +(?:\[ *(?:(?<seconds>[\d.]+)s)?\] +| {8})(?:\(.*?\) )?(?<id>\S+ .+)$/;
+const REPORTING = 'export NEXTEST_STATUS_LEVEL=skip NEXTEST_FAILURE_OUTPUT=immediate';
+const EVENT = /^ {0,12}(?:TRY \d+ )?([A-Z][A-Z\d +-]{0,15}) \[ *(?:([\d.]+)s)?\] (?:\([^)]*\))? *(\S+) +(\S.*)$/;
 const PASSED = /^(?:PASS|LEAK|TIMEOUT-PASS|TMPASS)$/;
 
 const LISTING = z.object({
@@ -37,87 +24,67 @@ const LISTING = z.object({
   ),
 });
 
-/** `=` marks the flags that have a value. Any other flag is one of Cargo without a value. */
-const FLAGS: Readonly<Record<keyof NextestFlags | 'unsupported', string>> = {
-  build: `-p= --package= --exclude= --bin= --example= --test= --bench= -F= --features= --build-jobs= --cargo-profile=
-    --target= --target-dir= --cargo-message-format= --config= -Z=`,
-  filter: '-E= --filterset= --filter-expr= --run-ignored= --partition= --ignore-default-filter',
-  run: '--retries= --flaky-result=',
-  config: '-P= --profile= --config-file= --user-config-file= --tool-config-file= --override-version-check',
-  replaced: `-j= --jobs= --test-threads= --fail-fast --ff --no-fail-fast --nff --max-fail= --no-tests= --no-capture
-    --nocapture --color= --failure-output= --success-output= --status-level= --final-status-level= --no-output-indent
-    --show-progress= --hide-progress-bar --no-input-handler --max-progress-running= --message-format=
-    --message-format-version= -v --verbose`,
-  unsupported: `--no-run -R= --rerun= --debugger= --tracer= --stress-count= --stress-duration= --archive-file=
-    --cargo-metadata= --binaries-metadata= --workspace-remap= --manifest-path=`,
+/** A batch has its own values for these. */
+const REPLACED: Flags = { '--color': 1, '--statusLevel': 1, '--failureOutput': 1, '--noFailFast': 0, '--failFast': 0 };
+/** The listing has applied them. */
+const FILTERS: Flags = { '-E': 1, '--filterset': 1, '--filterExpr': 1, '--partition': 1 };
+/** `list` does not accept them. With any other such flag, the command runs whole. */
+const OF_RUN: Flags = {
+  '-j': 1,
+  '--testThreads': 1,
+  '--retries': 1,
+  '--noTests': 1,
+  '--successOutput': 1,
+  '--finalStatusLevel': 1,
+  '--hideProgressBar': 0,
 };
-
-const USES = new Map(
-  Object.entries(FLAGS).flatMap(([use, flags]) => flags.split(/\s+/).map((flag) => [flag, use as keyof typeof FLAGS])),
-);
-
-/** The arguments of `cargo nextest run`, by the steps that need them. */
-interface NextestFlags {
-  readonly build: string[];
-  readonly filter: string[];
-  readonly run: string[];
-  /** For all steps. */
-  readonly config: string[];
-  /** A batch has its own values for these. */
-  readonly replaced: string[];
-}
+/** In flags and in the configuration. nextest applies these limits only to the tests of one process. */
+const LIMITS_THREADS = /^[ \t]*(?:test-group|threads-required)|(?: -j|test-threads)[ =]*1\b/m;
 
 export async function detectNextest(request: FrameworkRequest): Promise<Framework | null> {
   const { command, name, folder } = request;
   const at = command.indexOf('nextest');
   if (name !== 'nextest' && !/^cargo(?:-nextest)?$/.test(basename(command[0] ?? ''))) return null;
   if (at === -1 || !['run', 'r'].includes(command[at + 1] ?? '')) return null;
-  const flags = sortNextestFlags(command.slice(at + 2));
-  const nextest = shellWords([...command.slice(0, at + 1), ...flags.config]);
-  const compilation = cargoCompilation(buildCommand(nextest, flags), folder);
-  const list = `${nextest} list ${COMPILED} -T json ${shellWords(flags.filter)} >"$QUORATE_TEST_OUT/list"`;
+  const prelude = `${cargoPrelude(folder)}\n${REPORTING}`;
+  const observer: Observer = {
+    step: (whole) => ({ script: `${prelude}\n${shellWords(whole)}` }),
+    readCases: async (result) => [...(await readCases(result)).values()],
+  };
+  const config = await readFile(join(folder, '.config/nextest.toml'), 'utf8').catch(() => '');
+  if (LIMITS_THREADS.test(`${command.join(' ')}\n${config}`))
+    throw new NotDivided('its test groups or thread limits would not hold between workers', observer);
+  const [nextest, args] = [shellWords(command.slice(0, at + 1)), withoutFlags(command.slice(at + 2), REPLACED)];
+  const list = `${nextest} list -T json ${shellWords(withoutFlags(args, OF_RUN))} >"$QUORATE_TEST_OUT/list"`;
   return {
     name: 'nextest',
-    startupMs: 200,
+    // Each further worker has to compile the project.
+    startupMs: 10_000,
+    usesCache: true,
     batchTests: BATCH_TESTS,
-    notices: await concurrencyNotices(flags, folder),
     ...((await updatesSnapshots(request)) && { updatesFiles: true }),
-    build: compileStep(compilation),
-    list: withCompiled(compilation, list),
-    configured: () => (/--no-tests[ =](?:pass|warn)/.test(flags.replaced.join(' ')) ? { allowsEmpty: true } : {}),
-    readList,
-    run(tests) {
-      const args = shellWords([...flags.run, ...tests.flatMap((test) => ['-E', exactFilter(test)])]);
-      return withCompiled(compilation, logged(`${nextest} run ${COMPILED} ${RUN_FLAGS} ${args}`, 'nextest'));
+    list: { script: `${prelude}\n${list}` },
+    async readList(result) {
+      const tests = await readList(result);
+      if (result.exitCode !== 0 || tests.length === 0) throw new NotDivided('nextest lists no tests for it', observer);
+      return tests;
     },
-    readResults,
+    run(tests) {
+      const words = [...tests.flatMap((test) => ['-E', exactFilter(test)]), ...withoutFlags(args, FILTERS)];
+      const run = `NEXTEST_STATUS_LEVEL=pass ${nextest} run --no-fail-fast ${shellWords(words)}`;
+      return { script: `${prelude}\n${logged(run, 'command')}` };
+    },
+    async readResults(tests, result) {
+      const ids = new Set(tests.map(({ id }) => id));
+      const cases = (await readCases(result)).entries().filter(([id]) => ids.has(id));
+      return { results: new Map(cases.map(([id, one]) => [id, { ms: one.ms, cases: [one] }])) };
+    },
   };
 }
 
-/** Batches run the binaries where they were built, or in a copy of that folder. */
-function buildCommand(nextest: string, { build }: NextestFlags): string {
-  return `set -e
-mkdir -p "$kept/target/nextest"
-${nextest} list --list-type binaries-only -T json ${shellWords(build)} >"$kept/target/nextest/binaries-metadata.json"
-cargo metadata --format-version 1 --all-features >"$kept/target/nextest/cargo-metadata.json"
-manifest=$(cargo locate-project --workspace --message-format plain)
-dirname "\${manifest#"$root"/}" >"$kept/workspace"`;
-}
-
-/** Limits that nextest applies to the tests of one process. */
-async function concurrencyNotices({ replaced }: NextestFlags, folder: string): Promise<readonly string[]> {
-  const config = await readFile(join(folder, '.config/nextest.toml'), 'utf8').catch(() => '');
-  const isSerial = /(?:^| )(?:-j|--jobs|--test-threads)[ =]?1(?: |$)/.test(replaced.join(' '));
-  if (!isSerial && !/^[ \t]*(?:test-group|threads-required|test-threads *= *1\b)/m.test(config)) return [];
-  return [
-    'the test groups and thread limits of nextest do not hold between workers; use --workers 1 if tests need them',
-  ];
-}
-
 async function readList(result: StepResult): Promise<readonly Test[]> {
-  const { data } = LISTING.safeParse(parseJson((await listedLines(result)).join('\n')));
-  if (data === undefined) throw new Rejection('notSupported', 'nextest listed the tests in an unknown format');
-  return Object.entries(data['rust-suites']).flatMap(([suite, { testcases }]) =>
+  const { data } = LISTING.safeParse(parseJson((await Array.fromAsync(readStepLines(result, 'list'))).join('\n')));
+  return Object.entries(data?.['rust-suites'] ?? {}).flatMap(([suite, { testcases }]) =>
     Object.entries(testcases)
       .filter(([, one]) => one['filter-match'].status === 'matches')
       .map(([name]) => ({ id: `${suite} ${name}`, suite, name, group: suite })),
@@ -129,39 +96,19 @@ function exactFilter({ suite, name }: Pick<Test, 'suite' | 'name'>): string {
 }
 
 /** The JUnit file of nextest can be requested only in the configuration of the project, so its log is read. */
-async function readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults> {
-  const transcript = new Transcript(tests);
-  const byId = new Map(tests.map((test) => [test.id, test]));
-  const started = new Map<Test, StartedCase>();
-  for await (const line of readStepLines(result, 'nextest.log')) {
-    const { status = '', seconds, id = '' } = EVENT.exec(line)?.groups ?? {};
-    const test = byId.get(id.replace(/ +/, ' '));
-    if (test !== undefined && status === 'START') {
-      // A retry by nextest replaces the earlier result.
-      transcript.current = started.getOrInsertComputed(test, () => transcript.start(test, test.name ?? id));
-      transcript.current.status = 'running';
-      continue;
-    }
-    if (line !== 'running 1 test') transcript.print(line);
-    if (test === transcript.current?.test && seconds !== undefined)
-      transcript.end(PASSED.test(status) ? 'passed' : 'failed', Math.round(Number(seconds) * 1000));
+async function readCases(result: StepResult): Promise<ReadonlyMap<string, CaseResult>> {
+  const cases = new Map<string, CaseResult & { output: string }>();
+  let current = { output: '' };
+  for await (const line of readStepLines(result, 'command.log')) {
+    if (line.startsWith('     Summary [')) break;
+    const [, word = '', seconds, suite = '', name = ''] = EVENT.exec(line) ?? [];
+    const status = PASSED.test(word) ? 'passed' : word === 'SKIP' ? 'skipped' : 'failed';
+    const one = { suite, name, status, ms: Math.round(Number(seconds) * 1000) || 0, output: '' } as const;
+    // A retry by nextest replaces the earlier result.
+    if (word === 'SKIP' || (seconds && !word.startsWith('SETUP'))) cases.set(`${suite} ${name}`, (current = one));
+    else appendLine(current, line);
   }
-  return withDetails(transcript.conclude(await readExitCode(result, 'nextest')), (one) => {
-    const message = panicIn(one.output ?? '');
-    return one.status === 'failed' ? { selector: ['-E', exactFilter(one)], ...(message && { message }) } : {};
-  });
-}
-
-/** @throws UsageError */
-export function sortNextestFlags(args: readonly string[]): NextestFlags {
-  const sorted: NextestFlags = { build: [], filter: [], run: [], config: [], replaced: [] };
-  const rest = [...args];
-  while (rest[0] !== undefined && rest[0] !== '--') {
-    const flag = /^--[^=]+|^-./.exec(rest[0])?.[0];
-    const use = flag === undefined ? 'filter' : (USES.get(flag) ?? USES.get(`${flag}=`) ?? 'build');
-    if (use === 'unsupported') throw new UsageError(`cargo nextest run ${flag} cannot be split into batches`);
-    sorted[use].push(...rest.splice(0, USES.has(`${rest[0]}=`) ? 2 : 1));
-  }
-  sorted.filter.push(...rest);
-  return sorted;
+  for (const one of cases.values().filter(({ status }) => status === 'failed'))
+    Object.assign(one, { selector: ['-E', exactFilter(one)], message: panicIn(one.output) });
+  return cases;
 }

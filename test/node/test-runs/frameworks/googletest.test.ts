@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { detectGoogleTest } from '../../../../node/test-runs/frameworks/googletest.ts';
+import { detectGoogleTest } from '../../../../node/test-runs/frameworks/cpp/googletest.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 import { casesOf, frameworkFor, recorded, requestFor } from './open-suite.ts';
 

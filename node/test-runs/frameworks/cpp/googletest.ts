@@ -1,11 +1,13 @@
 import { randomInt } from 'node:crypto';
 import { createReadStream, statSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import type { BatchResults, CaseResult, Test, TestResult } from '../../../src/testing/test.ts';
-import type { Framework, FrameworkRequest, StepResult } from './common/framework.ts';
-import { shellWords } from './common/invocation.ts';
-import { readExitCode, readStepLines, listedLines, logged } from './common/step-files.ts';
-import { summaryOf, Transcript, withDetails } from './common/transcript.ts';
+import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src/testing/test.ts';
+import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
+import { shellWords } from '../common/invocation.ts';
+import { NotDivided } from '../common/not-divided.ts';
+import { logged, readExitCode, readStepLines } from '../common/step-files.ts';
+import { summaryOf, Transcript, withDetails } from '../common/transcript.ts';
+import { namedBuilds, withMovedBuild } from './cmake-build.ts';
 
 /** A program has the help text of the library, or loads it. */
 const SIGNATURE = /--gtest_list_tests|libgtest/;
@@ -30,21 +32,25 @@ export async function detectGoogleTest(request: FrameworkRequest): Promise<Frame
   // A retry in another order would hide the failure that `--gtest_shuffle` has found.
   const seed = `export GTEST_RANDOM_SEED=\${GTEST_RANDOM_SEED:-${randomInt(1, LARGEST_SEED)}}`;
   const start = `${ENVIRONMENT}\n${seed}\n${shellWords(words)}`;
+  const builds = namedBuilds({ command: [program], folder });
+  const moved = (step: Step): Step => (builds.length > 0 ? withMovedBuild(step) : step);
   return {
     name: 'gtest',
     startupMs: 50,
     sharesProcess: true,
-    installed: inProject === null ? [] : [inProject],
-    list: { script: `${start} --gtest_list_tests >"$QUORATE_TEST_OUT/list"` },
-    readList: async (result) =>
-      (await readList(result)).map((test) => (split === 'test' ? test : { ...test, unit: test.suite })),
-    configured: () => ({
-      ...(!args.some((word) => word.startsWith('--gtest_fail_if_no_test')) && { allowsEmpty: true }),
-    }),
-    run: (tests) => ({
-      script: logged(`${start} --gtest_flagfile="$QUORATE_TEST_IN/flags"`, 'gtest'),
-      files: { flags: `--gtest_filter=${tests.map(({ id }) => id).join(':')}\n` },
-    }),
+    installed: inProject === null ? builds : [...builds, inProject],
+    list: moved({ script: `${start} --gtest_list_tests >"$QUORATE_TEST_OUT/list"` }),
+    async readList(result) {
+      const tests = await readList(result);
+      if (result.exitCode !== 0 || tests.length === 0)
+        throw new NotDivided('it lists no tests', { step: (whole) => moved({ script: shellWords(whole) }) });
+      return tests.map((test) => (split === 'test' ? test : { ...test, unit: test.suite }));
+    },
+    run: (tests) =>
+      moved({
+        script: logged(`${start} --gtest_flagfile="$QUORATE_TEST_IN/flags"`, 'gtest'),
+        files: { flags: `--gtest_filter=${tests.map(({ id }) => id).join(':')}\n` },
+      }),
     readResults,
   };
 }
@@ -62,7 +68,7 @@ async function hasSignature(path: string): Promise<boolean> {
 async function readList(result: StepResult): Promise<readonly Test[]> {
   const tests: Test[] = [];
   let suite = '';
-  for (const line of await listedLines(result)) {
+  for await (const line of readStepLines(result, 'list')) {
     // What the program prints at its start may precede the first suite in the same line.
     suite = /^(?! )(?:.*? )??(\S+)\.(?: {2}#|$)/.exec(line)?.[1] ?? suite;
     const name = /^ {2}(\S+)(?: {2}#|$)/.exec(line)?.[1];
@@ -77,7 +83,11 @@ async function readResults(tests: readonly Test[], result: StepResult): Promise<
   // A crash has another exit code, and may have prevented tests that `--gtest_also_run_disabled_tests` selects.
   if (exitCode !== 0 && exitCode !== 1) return read;
   const disabled = tests.filter(({ id }) => /(?:^|[./])DISABLED_/.test(id));
-  return { ...read, results: new Map([...disabled.map(skipped), ...read.results]) };
+  return {
+    ...read,
+    ...(exitCode === 1 && { mayHideError: true }),
+    results: new Map([...disabled.map(skipped), ...read.results]),
+  };
 }
 
 function detailsOf({ status, output = '' }: CaseResult, id: string): Partial<CaseResult> {

@@ -1,0 +1,36 @@
+import { existsSync, globSync, readFileSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
+import { foldersFrom } from '../../project/places.ts';
+import type { FrameworkRequest, Step } from '../common/framework.ts';
+
+const CACHE_FILE = 'CMakeCache.txt';
+const MOVE = readFileSync(new URL('../plugins/move-cmake-build.pl', import.meta.url), 'utf8');
+
+/** The paths are replaced in a further copy, because changed files would be returned. What tests write is copied back. */
+const ENTER_COPY = `if [ -n "$(find "$_work/project" -name ${CACHE_FILE})" ]; then
+  copy=$QUORATE_TEST_IN/project
+  cp -RpP "$_work/project" "$copy" && link=$(cd "$copy" && perl ../move.pl) && : >"$copy.moved" || exit 1
+  leave_copy() {
+    cd "$copy" && find . -name CMakeFiles -prune -o -type f -newer "$copy.moved" ! -perm -100 -exec grep -LF "$link" {} + |
+      tar cf - -T - | tar xf - -C "$_work/project"
+    rm "$link" && rm -rf "$copy" "$(printf %s "$link" | cut -d / -f 1-3)"
+  } 2>/dev/null
+  trap leave_copy EXIT
+  cd "$link\${PWD#"$_work/project"}" || exit
+fi`;
+
+/** A step whose build folders name the worker's files instead of the user's. */
+export function withMovedBuild({ script, files }: Step): Step {
+  return { script: `${ENTER_COPY}\n${script}`, files: { ...files, 'move.pl': MOVE } };
+}
+
+/** The build folders around the command's folder and the paths that it names, relative to the former. */
+export function namedBuilds({ command, folder }: Pick<FrameworkRequest, 'command' | 'folder'>): readonly string[] {
+  const paths = command.flatMap((word) => foldersFrom(resolve(folder, word.replace(/^--[\w-]+=|^-C/, ''))));
+  return [...new Set(paths)].filter((path) => existsSync(join(path, CACHE_FILE))).map((path) => relative(folder, path));
+}
+
+/** Presets and scripts may use any of these. */
+export function buildsIn(folder: string): readonly string[] {
+  return globSync(`{*,.*,*/*,*/*/*}/${CACHE_FILE}`, { cwd: folder }).map((path) => dirname(path));
+}
