@@ -35,6 +35,8 @@ export function resultsOf(
   if (end === 'lost') return null;
   if (end === 'stopped') return found.size > 0 ? found : null;
   const running = missing.filter(({ test }) => test.id === unfinished?.test);
+  // The framework has stopped at a failure, as with `--bail`.
+  if (end === 'exited' && hasFailed && running.length === 0 && found.values().some(hasFailure)) return found;
   const isOnlyUnreported = end === 'exited' && !hasFailed;
   const suspects = running.length > 0 ? running : isOnlyUnreported ? missing : missing.slice(0, 1);
   const causes = batch.tasks === 1 ? suspects : hasFailed ? running : [];

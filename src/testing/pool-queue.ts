@@ -3,7 +3,7 @@ import type { Outlook } from './batching.ts';
 import { Estimates } from './estimates.ts';
 import type { Conclusion } from './report.ts';
 import type { Strategies } from './strategies.ts';
-import { type Member, newTask, type Task, unitsOf } from './task.ts';
+import { addsTo, type Member, newTask, type Task, unitsOf } from './task.ts';
 import { type History, qualifiedName, type Test } from './test.ts';
 import { hasFailure, judge, type Run, type VerdictRules } from './verdicts.ts';
 
@@ -17,7 +17,7 @@ export interface QueueOptions extends Strategies, VerdictRules {
 }
 
 /** The worker that requests a batch, and the others of its pool. */
-export interface Demand extends Pick<Outlook, 'workers' | 'runningMs'> {
+export interface Demand extends Pick<Outlook, 'workers' | 'runningMs' | 'hasStarted'> {
   readonly machine: string;
   readonly machines: readonly string[];
 }
@@ -128,6 +128,10 @@ export class PoolQueue {
       return this.repeat([task], task.neighbours);
     }
     task.batched -= 1;
+    if (task.recheck === 'running') {
+      task.recheck = 'none';
+      if (!runs.entries().some(([member, run]) => addsTo(member, run))) return;
+    }
     for (const [member, run] of runs) {
       member.runs.push(run);
       if (!hasFailure(run)) this.estimates.recordTest(member, run.ms);
@@ -147,6 +151,11 @@ export class PoolQueue {
     task.batched += 1;
     if (task.passesAlone && task.neighbours !== null) this.repeat([task], task.neighbours);
     else this.putBack(task);
+  }
+
+  /** Queues the tasks again whose process may have hidden an error. Passing there is not recorded as an attempt. */
+  recheck(): void {
+    for (const task of this.#tasks) if (task.recheck === 'due') [task.recheck, task.queued] = ['running', 1];
   }
 
   /** Queues a run again that had no result through no fault of its test. */
@@ -181,10 +190,14 @@ export class PoolQueue {
   /** One for each task. */
   conclusions(): readonly Conclusion[] {
     const { passes, lostRetries } = this.#options;
+    const isOpen = this.open > 0;
     return this.#tasks.map((task) => {
       const lacksRuns = task.queued + task.batched > 0 || task.losses > lostRetries;
       if (this.#isFailing(task)) return lacksRuns && passes === 'any' ? 'incomplete' : 'failed';
-      const lacksResult = task.members.some(({ runs }) => runs.length === 0);
+      const lacksResult =
+        task.recheck === 'running' ||
+        (task.recheck === 'due' && isOpen) ||
+        task.members.some(({ runs }) => runs.length === 0);
       return lacksResult || (lacksRuns && passes === 'all') ? 'incomplete' : 'passed';
     });
   }

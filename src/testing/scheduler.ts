@@ -4,8 +4,8 @@ import { DividedFailures } from './divided-failures.ts';
 import { PoolQueue, type QueueOptions, type Selection } from './pool-queue.ts';
 import type { BatchReport, CaseReport, Conclusion, Report } from './report.ts';
 import { DEFAULT_STRATEGIES, type Strategies } from './strategies.ts';
-import { unitsToTake } from './take-over.ts';
-import type { Member, Task } from './task.ts';
+import { type Rest, unitsToTake } from './take-over.ts';
+import { addsTo, type Member, type Task } from './task.ts';
 import type { CaseResult, History, Test, TestResult } from './test.ts';
 import { hasFailure, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
@@ -63,6 +63,10 @@ interface RunningBatch extends Selection {
   dueMs: number;
   /** When others may next try to take units over. */
   offeredFromMs: number;
+  /** How long the framework had been starting before the batch began. */
+  readonly startedMs: number;
+  /** How many of its tasks have ended, and since when. Null: it is not known whether it has begun. */
+  progress: { readonly ended: number; readonly sinceMs: number } | null;
 }
 
 const DEFAULTS = {
@@ -82,14 +86,13 @@ export class Scheduler {
   readonly #running = new Map<Batch, RunningBatch>();
   readonly #batches: BatchReport[] = [];
   readonly #errors: CaseReport[] = [];
-  readonly #divided: DividedFailures;
+  readonly #divided = new DividedFailures();
   #awaitsCheck: boolean;
 
   constructor({ pools = [''], hasFinalCheck = false, ...options }: SchedulerOptions) {
     this.#options = { ...DEFAULT_STRATEGIES, ...DEFAULTS, ...options };
     this.#awaitsCheck = hasFinalCheck;
     this.#pools = new Map(pools.map((name) => [name, new PoolQueue(this.#options)]));
-    this.#divided = new DividedFailures(this.#options);
   }
 
   /** The number of tests that have no verdict yet, in one pool or in all. */
@@ -111,14 +114,15 @@ export class Scheduler {
   /**
    * Null: there is nothing for this worker, until a batch finishes or a worker leaves.
    * @param starting the number of workers that are about to join its pool
+   * @param startedMs how long the framework has taken to start, if it waits for this batch already
    */
-  next(worker: Worker, now: number, starting = 0): Batch | null {
+  next(worker: Worker, now: number, starting = 0, startedMs: number | null = null): Batch | null {
     const { machine, pool } = worker;
     const queue = this.#queueOf(pool);
     const machines = [...this.#workers].filter((one) => one.pool === pool).map((one) => one.machine);
-    // The later a batch is already, the longer it is likely to continue.
-    const runningMs = this.#runningIn(pool).map(([, { dueMs }]) => Math.abs(dueMs - now));
-    const selection = queue.take({ machine, machines, workers: machines.length + starting, runningMs });
+    const runningMs = this.#runningIn(pool).map(([, running]) => restOf(running, queue, now).ms);
+    const hasStarted = startedMs !== null;
+    const selection = queue.take({ machine, machines, workers: machines.length + starting, runningMs, hasStarted });
     if (selection === null) return null;
     const { sharesProcess, claimsUnits } = this.#options;
     // Short units at the end are easier to take over. Otherwise the order is that of the framework alone.
@@ -126,7 +130,7 @@ export class Scheduler {
       claimsUnits && !sharesProcess ? items : items.toSorted((a, b) => positionOf(a) - positionOf(b));
     const tasks = inOrder(selection.tasks, positionOfTask);
     const all = inOrder([...new Set([...(selection.repeats ?? []), ...tasks])], positionOfTask);
-    const { startupMs } = queue.estimates;
+    const startupMs = hasStarted ? 0 : queue.estimates.startupMs;
     const batch = {
       index: this.#batches.length,
       worker,
@@ -146,9 +150,19 @@ export class Scheduler {
       all,
       dueMs: now + batch.expectedMs,
       offeredFromMs: now + startupMs,
+      startedMs: startedMs ?? 0,
+      progress: hasStarted ? { ended: 0, sinceMs: now } : null,
     });
     this.#batches.push(reportOf(batch, { endMs: now, failed: 0, end: 'stopped' }));
     return batch;
+  }
+
+  /** Optional: with the results so far of running batches, the work is divided better. Only those of `finish` count. */
+  noteProgress(batch: Batch, results: BatchOutcome['results'], now: number): void {
+    const running = this.#running.get(batch);
+    if (running === undefined) return;
+    const ended = running.tasks.filter(({ members }) => members.every(({ test }) => results.has(test.id))).length;
+    if (ended > (running.progress?.ended ?? 0)) running.progress = { ended, sinceMs: now };
   }
 
   /**
@@ -158,17 +172,13 @@ export class Scheduler {
   findTakeOver({ pool }: Worker, now: number): TakeOver | null {
     if (!this.#options.claimsUnits) return null;
     const queue = this.#queueOf(pool);
-    const longestFirst = this.#runningIn(pool).toSorted(
-      ([, a], [, b]) => Math.abs(b.dueMs - now) - Math.abs(a.dueMs - now),
-    );
-    for (const [batch, running] of longestFirst) {
-      const { tasks, dueMs, repeats, offeredFromMs } = running;
+    const longestFirst = this.#runningIn(pool)
+      .map(([batch, running]) => ({ batch, running, rest: restOf(running, queue, now) }))
+      .sort((a, b) => b.rest.ms - a.rest.ms);
+    for (const { batch, running, rest } of longestFirst) {
+      const { tasks, repeats, offeredFromMs } = running;
       if (repeats !== null || now < offeredFromMs) continue;
-      const count = unitsToTake(
-        { dueMs, unitsMs: tasks.map((task) => queue.expectedMs(task)) },
-        now,
-        queue.estimates.startupMs,
-      );
+      const count = unitsToTake(rest, queue.estimates.startupMs);
       if (count === 0) continue;
       running.offeredFromMs = Infinity;
       return { batch, first: tasks.length - count, last: tasks.length - 1 };
@@ -219,13 +229,21 @@ export class Scheduler {
     const missing = tasks.filter((task) => found.get(task) === null);
     if (missing.length > 0) this.#runAgain(batch, running, missing, outcome);
     else if (repeats === null && tasks.every(isWhole))
-      queue.estimates.recordStartup(results.reduce((rest, { ms }) => rest - ms, now - startMs));
+      queue.estimates.recordStartup(results.reduce((rest, { ms }) => rest - ms, now - startMs + running.startedMs));
     const { end, attachments, error } = outcome;
     const tests = (repeats === null ? tasks : all).reduce((sum, { members }) => sum + members.length, 0);
     const report = reportOf(batch, { endMs: now, failed: results.filter(hasFailure).length, end });
     this.#batches[index] = { ...report, tests, ...(attachments && { attachments }) };
     const failures = results.flatMap(({ cases }) => cases.filter(({ status }) => status === 'failed'));
-    return error === undefined ? failures : [...failures, this.#recordError(index, worker.pool, error)];
+    if (error !== undefined) failures.push(this.#recordError(index, worker.pool, error));
+    if (end === 'exited') for (const task of all.filter(isWhole)) noteRecheck(task, running, outcome);
+    if (queue.open === 0 && !queue.conclusions().includes('failed') && this.#errors.length === 0) queue.recheck();
+    return failures;
+  }
+
+  /** Fails the run because of a process that had no batch. As a rule all workers report the same, so one error is enough. */
+  fail({ pool }: Worker, error: string): void {
+    if (this.#errors.length === 0) this.#recordError(Math.max(this.#batches.length - 1, 0), pool, error);
   }
 
   /** Whether it is time for the final check. */
@@ -287,21 +305,20 @@ export class Scheduler {
   }
 
   /** None of this counts as a failure of these tests. */
-  #runAgain(batch: Batch, { all, repeats }: RunningBatch, missing: readonly Task[], outcome: BatchOutcome): void {
+  #runAgain(batch: Batch, { repeats }: RunningBatch, missing: readonly Task[], outcome: BatchOutcome): void {
     const { end, unfinished, results } = outcome;
     const queue = this.#queueOf(batch.worker.pool);
     if (end === 'lost') return missing.forEach((task) => queue.lose(task, repeats));
     if (end === 'stopped') return missing.forEach((task) => queue.putBack(task));
-    if (batch.tests.some(({ id }) => id === unfinished?.test) && repeats === null) {
+    if (batch.tests.some(({ id }) => id === unfinished?.test && !results.has(id)) && repeats === null) {
       const suspects = missing.filter(({ members }) => members.some(({ test }) => test.id === unfinished?.test));
       queue.split(suspects, null);
       for (const task of missing) if (!suspects.includes(task)) queue.putBack(task);
       return;
     }
     const isExplained = end === 'exited' && (outcome.error !== undefined || results.values().some(hasFailure));
-    const next = outcome.hasFailed && !isExplained ? this.#divided.add(batch, missing, outcome) : 'divided';
-    if (next === 'repeated') queue.repeat(missing, all);
-    else queue.split(missing, missing.some(({ passesAlone }) => passesAlone) ? repeats : null);
+    if (outcome.hasFailed && !isExplained) this.#divided.add(batch, missing, outcome);
+    queue.split(missing, missing.some(({ passesAlone }) => passesAlone) ? repeats : null);
   }
 
   #runningIn(pool: string): readonly (readonly [Batch, RunningBatch])[] {
@@ -324,6 +341,21 @@ export class Scheduler {
     assert(queue !== undefined, 'a worker belongs to one of the pools');
     return queue;
   }
+}
+
+/** The later a batch or its current unit is already, the longer it is likely to continue. */
+function restOf({ tasks, dueMs, progress }: RunningBatch, queue: PoolQueue, now: number): Rest {
+  const [currentMs = 0, ...waitingMs] = tasks.slice(progress?.ended).map((task) => queue.expectedMs(task));
+  if (progress === null) return { ms: Math.abs(dueMs - now), waitingMs };
+  return { ms: waitingMs.reduce((sum, ms) => sum + ms, Math.abs(progress.sinceMs + currentMs - now)), waitingMs };
+}
+
+/** A task that has only accompanied a retry has no recorded run, so it stays due if its result would matter. */
+function noteRecheck(task: Task, { tasks }: RunningBatch, { results, mayHideError }: BatchOutcome): void {
+  if (task.recheck === 'running') return;
+  const matters = task.members.some((member) => addsTo(member, results.get(member.test.id) ?? { ms: 0, cases: [] }));
+  if (!matters) task.recheck = mayHideError ? 'due' : 'none';
+  else if (tasks.includes(task)) task.recheck = 'none';
 }
 
 function positionOfTask({ members }: Task): number {

@@ -1,6 +1,6 @@
 import { durationOf } from './estimates.ts';
-import type { History, Sample, Test } from './test.ts';
-import type { Run } from './verdicts.ts';
+import type { History, Sample, Test, TestResult } from './test.ts';
+import { hasFailure, type Run } from './verdicts.ts';
 
 /** A test in one pool. */
 export interface Member {
@@ -26,6 +26,8 @@ export interface Task {
   neighbours: readonly Task[] | null;
   /** It has failed with its neighbours, and passed without them. */
   passesAlone: boolean;
+  /** `due`: it has passed in a process whose exit code may hide an error. `running`: it is repeated because of that. */
+  recheck: 'none' | 'due' | 'running';
   /** Its runs that wait in the queue. */
   queued: number;
   /** Its runs that are in a batch, which may be waiting. */
@@ -48,7 +50,21 @@ export function unitsOf(tests: readonly Test[], history: History): readonly Task
 export function newTask(members: Task['members'], queued: number): Task {
   const counts = { queued, batched: 0, starts: 0, retries: 0, losses: 0 };
   const samples = members.length === 1 ? members[0].samples : combinedSamples(members);
-  return { members, samples, runs: [], failedOn: new Set(), neighbours: null, passesAlone: false, ...counts };
+  return {
+    members,
+    samples,
+    runs: [],
+    failedOn: new Set(),
+    neighbours: null,
+    passesAlone: false,
+    recheck: 'none',
+    ...counts,
+  };
+}
+
+/** Whether a further result is worth recording: it has failed, or has reached cases that no run has. */
+export function addsTo({ runs }: Member, result: TestResult): boolean {
+  return hasFailure(result) || runs.every(({ cases }) => cases.length < result.cases.length);
 }
 
 /** One sample for each earlier run, with the first attempt of each test. */

@@ -61,6 +61,11 @@ export interface BatchResults {
   readonly problem?: string;
   /** A failure that belongs to no test and fails the run, such as an unhandled error. */
   readonly error?: string;
+  /**
+   * Failed tests explain the exit code, but such an error would have had the same. If the run would pass nevertheless,
+   * the other units of the batch run once more.
+   */
+  readonly mayHideError?: true;
 }
 
 /** An earlier execution of a test. */

@@ -2,12 +2,14 @@ import { addAbortListener, setMaxListeners } from 'node:events';
 import { sleep } from '../../../src/async/sleep.ts';
 import { Condition } from '../../../src/async/wait.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
+import { assert } from '../../../src/base/errors.ts';
 import type { Batch, Scheduler, TakeOver, Worker } from '../../../src/testing/scheduler.ts';
 import { TAKE_OVER_CHECK_MS } from '../../../src/testing/take-over.ts';
 import type { Test } from '../../../src/testing/test.ts';
 import type { TestRunListener } from '../results/run-report.ts';
 import { type Site, type Slot, WorkerLost, type Workspace } from '../workers/workspace.ts';
-import type { Steps } from './steps.ts';
+import type { RunningStep } from './running-step.ts';
+import type { BatchRequest, Steps } from './steps.ts';
 
 /** A slot is abandoned after this many consecutive workers that finished no batch. */
 const MAX_TRIES = 5;
@@ -19,14 +21,14 @@ const SILENT_BATCHES = 100;
 
 export interface DispatcherDependencies {
   readonly site: Site;
-  readonly steps: Pick<Steps, 'setUp' | 'list' | 'batch' | 'hasCheck' | 'conclude'>;
+  readonly steps: Steps;
   readonly schedule: (tests: readonly Test[]) => Scheduler;
   /** Milliseconds since the start of the run. */
   readonly now: () => number;
   readonly onEvent: TestRunListener;
 }
 
-/** Keeps a worker in each slot, lets the first one list the tests, and gives a batch to each that is free. */
+/** Keeps a worker in each slot, schedules the first list of tests, and gives a batch to each that is free. */
 export class Dispatcher {
   readonly #dependencies: DispatcherDependencies;
   readonly #end = new AbortController();
@@ -38,6 +40,8 @@ export class Dispatcher {
   readonly #running = new Map<Batch, RunningBatch>();
   /** Whether a worker is running the final check. */
   #isChecking = false;
+  /** The number of workers that have listed, and whose process may still fail the run outside of a batch. */
+  #unsettled = 0;
   readonly #changed = new Condition();
   #scheduler: Scheduler | 'unlisted' | 'listing' = 'unlisted';
   /** Null once a batch has reported something. */
@@ -101,7 +105,7 @@ export class Dispatcher {
   }
 
   async #runWorker(slot: Slot, id: string, onBatch: () => void): Promise<WorkerLost['next'] | 'done'> {
-    const { site, steps, onEvent } = this.#dependencies;
+    const { site, steps, now, onEvent } = this.#dependencies;
     const { signal } = this.#end;
     let machine: string | null = null;
     try {
@@ -110,12 +114,19 @@ export class Dispatcher {
       machine = workspace.machine;
       if (!site.pools.includes(pool)) throw new WorkerLost(`the run has no pool ${pool}`, 'giveUp');
       await steps.setUp(workspace, signal);
-      const scheduler = await this.#listed(workspace);
-      this.#starting.delete(slot);
+      if (!steps.listsEverywhere()) while (this.#scheduler === 'listing') await this.#changed.next();
+      signal.throwIfAborted();
+      const began = now();
+      const lists = steps.listsEverywhere() || this.#scheduler === 'unlisted';
+      await using listing = lists ? steps.startListing(workspace, signal) : null;
+      if (steps.listsEverywhere()) await listing?.paused();
+      const scheduler = await this.#listed(listing);
       const worker = { id, machine, pool };
-      for await (const work of this.#workFor(scheduler, worker, slot)) {
+      if (listing !== null) await this.#settle(scheduler, worker, steps.checkListing(listing, signal));
+      this.#starting.delete(slot);
+      for await (const work of this.#workFor(scheduler, worker, slot, { listing, ms: now() - began })) {
         if (work === 'check') await this.#check(scheduler, workspace, worker);
-        else await this.#runBatch(scheduler, workspace, work);
+        else await this.#runBatch(scheduler, workspace, work, listing);
         onBatch();
       }
       return 'done';
@@ -133,14 +144,15 @@ export class Dispatcher {
     }
   }
 
-  async #listed(workspace: Workspace): Promise<Scheduler> {
+  async #listed(listing: RunningStep | null): Promise<Scheduler> {
     const { steps, schedule } = this.#dependencies;
     while (this.#scheduler === 'listing') await this.#changed.next();
     this.#end.signal.throwIfAborted();
     if (this.#scheduler !== 'unlisted') return this.#scheduler;
+    assert(listing !== null, 'a worker lists unless the tests are known');
     this.#scheduler = 'listing';
     try {
-      return (this.#scheduler = schedule(await steps.list(workspace, this.#end.signal)));
+      return (this.#scheduler = schedule(await steps.list(listing, this.#end.signal)));
     } catch (error) {
       this.#scheduler = 'unlisted';
       if (!(error instanceof WorkerLost)) this.#finish();
@@ -150,38 +162,57 @@ export class Dispatcher {
     }
   }
 
-  async *#workFor(scheduler: Scheduler, worker: Worker, slot: Slot): AsyncGenerator<Batch | 'check', void> {
+  /** The run does not end before this check of a listing does. */
+  async #settle(scheduler: Scheduler, worker: Worker, check: Promise<string | null>): Promise<void> {
+    this.#unsettled += 1;
+    const error = await check.finally(() => (this.#unsettled -= 1));
+    if (error !== null) scheduler.fail(worker, error);
+  }
+
+  async *#workFor(
+    scheduler: Scheduler,
+    worker: Worker,
+    slot: Slot,
+    { listing, ms }: { readonly listing: RunningStep | null; readonly ms: number },
+  ): AsyncGenerator<Batch | 'check', void> {
+    const { steps, now } = this.#dependencies;
     scheduler.join(worker);
     try {
       while (!this.#end.signal.aborted) {
+        const changed = this.#changed.next();
         const starting = [...this.#starting].filter(({ pool }) => pool === slot.pool).length;
-        const batch = scheduler.next(worker, this.#dependencies.now(), starting);
+        const batch = scheduler.next(worker, now(), starting, listing?.isWaiting ? ms : null);
         if (batch !== null) yield batch;
+        else if (listing?.isWaiting) {
+          if (await this.#takeOver(scheduler, worker)) continue;
+          await this.#settle(scheduler, worker, steps.dismiss(listing, this.#end.signal));
+        } else if (scheduler.open() === 0 && this.#unsettled > 0) await changed;
         else if (scheduler.needsCheck()) {
-          if (this.#isChecking) await this.#changed.next();
+          if (this.#isChecking) await changed;
           else yield 'check';
         } else if (scheduler.open() === 0) this.#finish();
         // A device stays reserved, because otherwise a worker that is meant for another pool would get it.
         else if (slot.pool !== null && this.#isSpare(scheduler, worker)) return;
         else if (this.#idle.add(worker).size === this.#slots.size) this.#finish();
-        else await this.#takeOverOrWait(scheduler, worker);
+        // A batch becomes late without any event, so an idle worker also looks at the others from time to time.
+        else if (!(await this.#takeOver(scheduler, worker))) await withTimeout(changed, TAKE_OVER_CHECK_MS);
       }
     } finally {
       scheduler.leave(worker);
     }
   }
 
-  /** A batch becomes late without any event, so an idle worker also looks at the others from time to time. */
-  async #takeOverOrWait(scheduler: Scheduler, worker: Worker): Promise<void> {
+  /** @returns whether another worker has given up units */
+  async #takeOver(scheduler: Scheduler, worker: Worker): Promise<boolean> {
     const { now } = this.#dependencies;
     const wanted = scheduler.findTakeOver(worker, now());
-    if (wanted !== null) {
-      const running = this.#running.get(wanted.batch);
-      // Its worker may not have begun it yet.
-      if (running === undefined) scheduler.release(wanted.batch, 0, now());
-      else if ((await running.giveUp(wanted, now)) > 0) return this.#notify();
-    }
-    await withTimeout(this.#changed.next(), TAKE_OVER_CHECK_MS);
+    if (wanted === null) return false;
+    const running = this.#running.get(wanted.batch);
+    // Its worker may not have begun it yet.
+    if (running === undefined) scheduler.release(wanted.batch, 0, now());
+    if (running === undefined || (await running.giveUp(wanted, now)) === 0) return false;
+    this.#notify();
+    return true;
   }
 
   async #check(scheduler: Scheduler, workspace: Workspace, worker: Worker): Promise<void> {
@@ -201,12 +232,27 @@ export class Dispatcher {
     return others.length >= scheduler.open(pool);
   }
 
-  async #runBatch(scheduler: Scheduler, workspace: Workspace, batch: Batch): Promise<void> {
+  async #runBatch(
+    scheduler: Scheduler,
+    workspace: Workspace,
+    batch: Batch,
+    listing: RunningStep | null,
+  ): Promise<void> {
     const { steps, now, onEvent } = this.#dependencies;
     const running = new RunningBatch(scheduler, workspace, batch);
     this.#running.set(batch, running);
+    const request: BatchRequest = {
+      ...batch,
+      listing,
+      kept: () => running.close(),
+      onOutput: (text) => onEvent({ kind: 'output', batch, text }),
+      onResults(results) {
+        scheduler.noteProgress(batch, results, now());
+        onEvent({ kind: 'testsEnded', batch, results });
+      },
+    };
     const outcome = await steps
-      .batch(workspace, { ...batch, kept: () => running.close() }, this.#end.signal)
+      .batch(workspace, request, this.#end.signal)
       .catch(async (error: unknown) => {
         await running.close();
         scheduler.finish(batch, { end: 'lost', results: new Map() }, now());
@@ -218,6 +264,7 @@ export class Dispatcher {
     const givesUp = batch.units === 1 && outcome.end !== 'stopped' && (this.#silentBatches ?? 0) >= SILENT_BATCHES;
     const error = givesUp ? { error: 'giving up, because the command reports no results at all' } : {};
     const failures = scheduler.finish(batch, { ...outcome, ...error }, now());
+    onEvent({ kind: 'testsEnded', batch, results: outcome.results });
     onEvent({ kind: 'batchEnded', batch, failures, open: scheduler.open() });
     if (missing > 0 && batch.units > 1 && outcome.end !== 'stopped') {
       onEvent({ kind: 'batchSplit', batch, missing, reason: outcome.problem });

@@ -1,5 +1,4 @@
-import { mkdtempDisposable, readdir, readFile, stat } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -10,12 +9,17 @@ import { hasFailure } from '../../../src/testing/verdicts.ts';
 import type { CoverageMerger } from '../coverage/coverage-merger.ts';
 import type { ReturnedFiles } from '../files/returned-files.ts';
 import type { Framework, Step } from '../frameworks/common/framework.ts';
-import { type FinishedStep, StepFailed, type StepLimits, WorkerLost, type Workspace } from '../workers/workspace.ts';
+import { listedUnits, unexplainedExit } from '../frameworks/common/plugin-events.ts';
+import type { RunSecrets } from '../project/run-secrets.ts';
+import { nameSome } from '../results/describe-case.ts';
+import { StepFailed, WorkerLost, type Workspace } from '../workers/workspace.ts';
+import { type EndedStep, RunningStep, type StepLimits } from './running-step.ts';
 
 /** The exit codes of a shell that cannot start a program. */
 const NOT_STARTED: readonly (number | null)[] = [126, 127];
 
-export interface StepsOptions extends Omit<StepLimits, 'signal'> {
+export interface StepsOptions extends StepLimits {
+  readonly secrets: Pick<RunSecrets, 'streamMask'>;
   /** A command that each worker runs first. */
   readonly setup: string | undefined;
   /** The kind of device that each worker has. */
@@ -27,6 +31,12 @@ export interface StepsOptions extends Omit<StepLimits, 'signal'> {
 export interface BatchRequest extends Pick<Batch, 'tests' | 'isRetry'> {
   /** Called when the command has ended. Returns the tests that no other worker has taken over. */
   readonly kept: () => Promise<readonly Test[]>;
+  /** The process of the worker that has listed. It runs the batch if it still waits. */
+  readonly listing: RunningStep | null;
+  /** Called with all results so far, while the command runs. */
+  readonly onResults: (results: BatchResults['results']) => void;
+  /** Only for `Step.showsOutput`. */
+  readonly onOutput: (text: string) => void;
 }
 
 /** Runs the steps of a framework on workers, and reads what they report. All methods throw WorkerLost. */
@@ -35,6 +45,8 @@ export class Steps {
   readonly #coverage: CoverageMerger;
   readonly #options: StepsOptions;
   readonly #finalParts = new FinalParts();
+  /** The listing that the run follows. */
+  #listed: { readonly exitCode: number | null; readonly units: ReadonlySet<string> } | null = null;
 
   constructor(framework: Framework, coverage: CoverageMerger, options: StepsOptions) {
     this.#framework = framework;
@@ -45,36 +57,62 @@ export class Steps {
   async setUp(workspace: Workspace, signal: AbortSignal): Promise<void> {
     const { setup: script } = this.#options;
     if (script === undefined) return;
-    const { exitCode, output, timeout, files } = await this.#run(
-      workspace,
-      { script },
-      this.#startLimits(signal),
-      async (ran) => ran,
-    );
+    await using running = this.#start(workspace, { script }, signal);
+    const { exitCode, output, timeout, files } = await running.ended;
     if (exitCode === 0) return await files?.keep(signal);
     throw new WorkerLost(`--setup ${timeout ?? `failed with exit code ${exitCode}`}: ${lastLine(output)}`, 'giveUp');
   }
 
-  /** @throws StepFailed */
-  list(workspace: Workspace, signal: AbortSignal): Promise<readonly Test[]> {
-    return this.#run(workspace, this.#framework.list, this.#startLimits(signal), async (ran) => {
-      signal.throwIfAborted();
-      if (ran.timeout !== null) throw new StepFailed(`listing the tests ${ran.timeout}`, ran.output);
-      if (NOT_STARTED.includes(ran.exitCode)) throw new CommandMissing(ran.output);
-      const listed = await this.#framework.readList(ran).catch((error: unknown) => {
-        throw error instanceof Rejection ? new StepFailed(workspace.mask(error.message), ran.output) : error;
-      });
-      if (listed.length > LIMITS.tests)
-        throw new Rejection('tooLarge', `the suite has more than ${LIMITS.tests} tests (tests)`);
-      // The batches of this worker start from the same files as those of the others.
-      if ((ran.files?.written.length ?? 0) + (ran.files?.deleted.length ?? 0) > 0) await workspace.reset(signal);
-      return [...new Map(listed.map((test) => [test.id, test])).values()];
+  /** Whether each worker should list, because that process goes on to run tests. */
+  listsEverywhere(): boolean {
+    return this.#framework.select !== undefined && !(this.#listed !== null && this.#framework.configured?.().isOneTest);
+  }
+
+  startListing(workspace: Workspace, signal: AbortSignal): RunningStep {
+    return this.#start(workspace, this.#framework.list, signal, { mayWait: this.listsEverywhere() });
+  }
+
+  /** Reads the tests of the run. @throws StepFailed */
+  async list(listing: RunningStep, signal: AbortSignal): Promise<readonly Test[]> {
+    const ran = await untilListed(listing, signal);
+    if (ran.timeout !== null) throw new StepFailed(`listing the tests ${ran.timeout}`, ran.output);
+    const listed = await this.#framework.readList(ran).catch((error: unknown) => {
+      throw error instanceof Rejection ? new StepFailed(listing.workspace.mask(error.message), ran.output) : error;
     });
+    if (listed.length > LIMITS.tests)
+      throw new Rejection('tooLarge', `the suite has more than ${LIMITS.tests} tests (tests)`);
+    this.#listed = { exitCode: ran.exitCode, units: new Set((await listedUnits(ran)).flat()) };
+    return [...new Map(listed.map((test) => [test.id, test])).values()];
+  }
+
+  /** Makes a worker that has listed ready for batches. @returns why its listing fails the run, or null */
+  async checkListing(listing: RunningStep, signal: AbortSignal): Promise<string | null> {
+    const ran = await untilListed(listing, signal);
+    const extra = new Set((await listedUnits(ran)).flat()).difference(this.#listed?.units ?? new Set());
+    const isWhole = this.#framework.configured?.().isOneTest === true;
+    if (isWhole || !listing.isWaiting) {
+      await listing[Symbol.asyncDispose]();
+      // Its batches start from the same files as those of the others.
+      await listing.workspace.reset(signal);
+    }
+    if (isWhole) return null;
+    if (ran.exitCode !== 0 && ran.exitCode !== this.#listed?.exitCode)
+      return `listing the tests ${ran.timeout ?? `failed with exit code ${ran.exitCode}`}\n${ran.output}`;
+    if (extra.size === 0) return null;
+    return listing.workspace.mask(`only some workers find these tests, so they did not run: ${nameSome([...extra])}`);
+  }
+
+  /** Ends a process that waits, and for which there are no tests. @returns why it fails the run, or null */
+  async dismiss(listing: RunningStep, signal: AbortSignal): Promise<string | null> {
+    await using running = listing;
+    running.select(this.#framework.select?.([]) ?? '', this.#options);
+    const { error = null } = await this.#read([], await running.ended, running.workspace);
+    await running.workspace.reset(signal);
+    return error;
   }
 
   /** All tests fail once a device is gone. So if the last one has not passed, the setup shows whether it still works. */
   async batch(workspace: Workspace, request: BatchRequest, signal: AbortSignal): Promise<BatchOutcome> {
-    if (request.isRetry) await workspace.reset(signal);
     const outcome = await this.#runTests(workspace, request, signal);
     const tests = await request.kept();
     const isSuspect = outcome.results.size < tests.length || [...outcome.results.values()].slice(-1).some(hasFailure);
@@ -95,12 +133,8 @@ export class Steps {
       return `the data for the final check exceeds ${LIMITS.testFinalCheckBytes} bytes (testFinalCheckBytes)`;
     const step = this.#framework.conclude?.(parts) ?? null;
     if (step === null) return null;
-    const { exitCode, output, timeout } = await this.#run(
-      workspace,
-      step,
-      this.#startLimits(signal),
-      async (ran) => ran,
-    );
+    await using running = this.#start(workspace, step, signal);
+    const { exitCode, output, timeout } = await running.ended;
     signal.throwIfAborted();
     if (exitCode === 0) return null;
     return timeout === null
@@ -109,43 +143,70 @@ export class Steps {
   }
 
   /** For setting up and listing, which may be silent for longer than a test. */
-  #startLimits(signal: AbortSignal): StepLimits {
-    return { signal, outputTimeoutMs: Math.max(this.#options.outputTimeoutMs ?? 0, LIMITS.testSilenceMs) };
+  #start(workspace: Workspace, step: Step, signal: AbortSignal, { mayWait = false } = {}): RunningStep {
+    const outputTimeoutMs = Math.max(this.#options.outputTimeoutMs ?? 0, LIMITS.testSilenceMs);
+    return new RunningStep(workspace, step, { signal, outputTimeoutMs, mayWait });
   }
 
-  #runTests(workspace: Workspace, request: BatchRequest, signal: AbortSignal): Promise<BatchOutcome> {
-    return this.#run(workspace, this.#framework.run(request.tests), { ...this.#options, signal }, async (ran) => {
-      const tests = await request.kept();
-      const { exitCode, output, timeout } = ran;
-      const reported = masked(await this.#framework.readResults(tests, ran), workspace);
-      const returned = await this.#options.files?.collect(ran, reported.results, (text) => workspace.mask(text));
-      const read = { ...reported, ...returned };
-      const { results, unfinished } = read;
-      if (exitCode === null && timeout === null) return { results, end: 'stopped' };
-      if (results.size === 0 && unfinished === undefined && NOT_STARTED.includes(exitCode))
-        throw new CommandMissing(output);
+  async #runTests(workspace: Workspace, request: BatchRequest, signal: AbortSignal): Promise<BatchOutcome> {
+    const { listing, tests } = request;
+    if (listing?.isWaiting) {
+      listing.select(this.#framework.select?.(tests) ?? '', this.#options);
+      const outcome = await this.#follow(listing, request);
+      const [before, after] = [await listedUnits(await listing.paused()), await listedUnits(await listing.ended)];
+      const error = 'the command started the framework again, and those tests did not run';
+      await listing[Symbol.asyncDispose]();
+      return after.length > before.length ? { ...outcome, error } : outcome;
+    }
+    if (request.isRetry) await workspace.reset(signal);
+    const [step, mask, decoder] = [this.#framework.run(tests), this.#options.secrets.streamMask(), new TextDecoder()];
+    const show = (bytes: Uint8Array): void => request.onOutput(decoder.decode(bytes, { stream: true }));
+    const onOutput = step.showsOutput && ((chunk: Uint8Array): void => show(mask.push(Buffer.from(chunk))));
+    await using running = new RunningStep(workspace, step, { ...this.#options, signal, onOutput });
+    const outcome = await this.#follow(running, request);
+    if (step.showsOutput) show(mask.end());
+    return outcome;
+  }
+
+  async #follow(running: RunningStep, { tests, kept, onResults }: BatchRequest): Promise<BatchOutcome> {
+    const { workspace } = running;
+    const ran = await running.follow(async (soFar) =>
+      onResults(masked(await this.#framework.readResults(tests, soFar), workspace).results),
+    );
+    const outcome = await this.#read(await kept(), ran, workspace);
+    const returned = await this.#options.files?.collect(ran, outcome.results, (text) => workspace.mask(text));
+    if (outcome.end !== 'stopped') {
       await this.#coverage.add(ran);
       if (this.#framework.conclude !== undefined) await this.#finalParts.add(ran.folder);
-      const failure = exitCode === null ? ran.isHung : exitCode !== 0;
-      const common = { output, ...(failure && { hasFailed: true as const }) };
-      if (exitCode !== null)
-        return { problem: `it has no result; the exit code was ${exitCode}`, ...read, ...common, end: 'exited' };
-      const error =
-        results.size === tests.length ? { error: `the command ${timeout} after its last test\n${output}` } : {};
-      return { ...read, ...error, ...common, problem: `it ${timeout}`, end: 'timedOut' };
-    });
+    }
+    return { ...outcome, ...returned };
   }
 
-  async #run<Result>(
-    workspace: Workspace,
-    step: Step,
-    limits: StepLimits,
-    read: (ran: FinishedStep) => Promise<Result>,
-  ): Promise<Result> {
-    await using folder = await mkdtempDisposable(join(tmpdir(), 'quorate-step-'));
-    const ran = await workspace.run(step, folder.path, limits);
-    return await read({ ...ran, output: workspace.mask(ran.output) });
+  /** If results are missing, the scheduler looks for the test that explains a failure, and fails the run without one. */
+  async #read(tests: readonly Test[], ran: EndedStep, workspace: Workspace): Promise<BatchOutcome> {
+    const { exitCode, output, timeout } = ran;
+    const read = masked(await this.#framework.readResults(tests, ran), workspace);
+    const { results, unfinished } = read;
+    if (exitCode === null && timeout === null) return { results, end: 'stopped' };
+    const isComplete = tests.every(({ id }) => results.has(id));
+    if (!isComplete && results.size === 0 && unfinished === undefined && NOT_STARTED.includes(exitCode))
+      throw new CommandMissing(output);
+    const failure = exitCode === null ? ran.isHung : exitCode !== 0;
+    const common = { ...read, output, ...(failure && { hasFailed: true as const }) };
+    if (exitCode === null) {
+      const error = isComplete && { error: `the command ${timeout} after its last test\n${output}` };
+      return { ...common, ...error, problem: `it ${timeout}`, end: 'timedOut' };
+    }
+    const error = isComplete && !results.values().some(hasFailure) && unexplainedExit(ran);
+    return { problem: `it has no result; the exit code was ${exitCode}`, ...error, ...common, end: 'exited' };
   }
+}
+
+async function untilListed(listing: RunningStep, signal: AbortSignal): Promise<EndedStep> {
+  const ran = await listing.paused();
+  signal.throwIfAborted();
+  if (NOT_STARTED.includes(ran.exitCode)) throw new CommandMissing(ran.output);
+  return ran;
 }
 
 /** This machine lacks the framework. Others may have it. */

@@ -31,8 +31,12 @@ export class RunSecrets {
 
   mask(text: string): string {
     if (this.#values.size === 0) return text;
-    const mask = new SecretMask(this.#texts);
+    const mask = this.streamMask();
     return Buffer.concat([mask.push(Buffer.from(text)), mask.end()]).toString();
+  }
+
+  streamMask(): SecretMask {
+    return new SecretMask(this.#texts);
   }
 
   areIn(text: string): boolean {

@@ -1,12 +1,15 @@
-import { readFile, rm } from 'node:fs/promises';
-import { join, posix } from 'node:path';
+import { appendFile, mkdir, readFile, rm } from 'node:fs/promises';
+import { dirname, join, posix } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { unpackTar } from 'modern-tar/fs';
+import { abortable } from '../../../src/async/wait.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { quote } from '../../../src/base/text.ts';
 import type { Step } from '../frameworks/common/framework.ts';
 import { PROJECT, type ProjectFiles } from '../project/project-files.ts';
-import { ORIGIN, relocationOf } from '../project/relocate.ts';
+import { ORIGIN, relocationOf, RESTORE_TIMES } from '../project/relocate.ts';
+import { ControlShell } from './control-shell.ts';
 import { BASE, SAVED, stepFolder } from './job-layout.ts';
 import {
   copying,
@@ -16,29 +19,36 @@ import {
   forPaths,
   inGroups,
   isOpaque,
-  LIST,
+  listFolder,
   type Listing,
   listingOf,
 } from './listing.ts';
-import { type Shell, type Sink, supervise } from './run-step.ts';
-import { type FinishedStep, type StepFiles, type StepLimits, WorkerLost, type Workspace } from './workspace.ts';
+import { type Input, type Shell, type Sink, supervise } from './run-step.ts';
+import { type FinishedStep, type StepControl, type StepFiles, WorkerLost, type Workspace } from './workspace.ts';
 
 /** The name of the listing among the files of a step. */
 const LISTING = '.quorate-listing';
 /** Descriptor 3 carries an archive, and standard output everything else. */
 const CHANNELS = 'exec 3>&2 2>&1';
 const TAR = 'COPYFILE_DISABLE=1 TAR_OPTIONS= tar -cf -';
+const LIST = listFolder(PROJECT);
+/** Sent before the archive, which cannot begin with it, when the step waits for its selection. */
+const WAITING = '?';
+/** Further and larger files of a step arrive only at its end. */
+const MIRRORED = { files: 1000, fileBytes: 256 * 1024 * 1024 };
 const UNCHANGED = 'unchanged';
 /** The files outside of the shared folders that may name the work folder. Correcting them searches all dependencies. */
 const RELOCATED = /(?:^|\/)\.?bin\/|(?:pyvenv\.cfg|\.pth|\.egg-link|direct_url\.json)$|__editable__/;
 
 /** A work folder with the layout of job-layout.ts, on this machine or in a job. */
-export interface WorkerHost extends Pick<Workspace, 'machine' | 'pool' | 'mask'>, AsyncDisposable {
+export interface WorkerHost extends Pick<Workspace, 'machine' | 'pool' | 'mask'> {
   /** Its real path. */
   readonly work: string;
   scriptOf(step: Step, number: number): string;
   /** Runs a script in the work folder. @throws WorkerLost, as does the output */
-  start(script: string, sink: Sink): Promise<Shell>;
+  start(script: Input, sink?: Sink): Promise<Shell>;
+  /** Absent: it has none yet. */
+  readonly control?: ControlShell;
 }
 
 type Ended = Awaited<ReturnType<typeof supervise>>;
@@ -49,6 +59,8 @@ export class CopyWorkspace implements Workspace {
   readonly machine: string;
   readonly pool: string;
   readonly #host: WorkerHost;
+  readonly #control: ControlShell;
+  readonly #root: string;
   readonly #files: ProjectFiles;
   /** What `reset` restores. */
   #start: Listing = new Map();
@@ -56,13 +68,15 @@ export class CopyWorkspace implements Workspace {
   #saved: ReadonlySet<string> | null = null;
   #current: Listing = new Map();
   #steps = 0;
-  /** Null: no step is running. */
-  #claims: Promise<number>[] | null = null;
+  /** The bytes of each file of the running step that `mirror` has copied. Null: no step is running. */
+  #mirrored: Map<string, number> | null = null;
 
   private constructor(host: WorkerHost, files: ProjectFiles) {
     this.machine = host.machine;
     this.pool = host.pool;
     this.#host = host;
+    this.#control = host.control ?? new ControlShell((input) => host.start(input));
+    this.#root = posix.join(host.work, PROJECT, files.cwd);
     this.#files = files;
   }
 
@@ -74,7 +88,7 @@ export class CopyWorkspace implements Workspace {
       workspace.#start = await workspace.#change('copying the project', script, signal);
       return workspace;
     } catch (error) {
-      await host[Symbol.asyncDispose]();
+      workspace.#control.close();
       throw error;
     }
   }
@@ -83,33 +97,49 @@ export class CopyWorkspace implements Workspace {
     return this.#host.mask(text);
   }
 
-  async run(step: Step, folder: string, limits: StepLimits): Promise<FinishedStep> {
+  async run(step: Step, folder: string, control: StepControl): Promise<FinishedStep> {
     const [before, number] = [this.#current, (this.#steps += 1)];
     const own = stepFolder(number);
-    const finish = (compare: string): string => `mkdir -p ${own}/out
+    const finish = (compare: string): string => `[ -d ${own}/out ] || mkdir -p ${own}/out
 ${LIST} >${own}/${LISTING}
 ${compare}
 ${TAR} -C ${own} out ${LISTING} >&3 2>/dev/null`;
     const script = `${CHANNELS}
-rm -rf ${stepFolder(number - 1)}
+${number > 1 ? `rm -rf ${stepFolder(number - 1)}` : ''}
+${control.onWaiting ? feedSelection(`${own}/in`) : ''}
 (
 ${this.#host.scriptOf(step, number)}
-) 3>&-
+) 3>&- 4<&- </dev/null
 _code=$?
 exec >/dev/null 2>&1
+[ ! -p ${own}/in/selection ] || kill $!
 ${finish(`if cmp -s ${own}/${LISTING} listing; then echo ${UNCHANGED} >${own}/${LISTING}; else cp ${own}/${LISTING} listing; fi`)}
 exit "$_code"`;
-    const claims: Promise<number>[] = [];
-    this.#claims = claims;
-    const ended = await this.#unpack(script, folder, resultFiles(), limits).finally(() => (this.#claims = null));
-    await Promise.all(claims);
+    this.#mirrored = new Map();
+    const ended = await this.#unpack(script, folder, resultFiles(), control).finally(() => (this.#mirrored = null));
     // A step that was stopped or killed has not sent its files.
     if (!(await this.#readListing(folder))) {
       await this.#unpack(`${CHANNELS}\n${finish('rm -f listing')}`, folder, resultFiles());
       if (!(await this.#readListing(folder))) throw new WorkerLost('tar could not return the results');
     }
-    const root = posix.join(this.#host.work, PROJECT, this.#files.cwd);
-    return { ...ended, folder, root, files: this.#filesSince(before, own) };
+    return { ...ended, folder, root: this.#root, files: this.#filesSince(before, own) };
+  }
+
+  async mirror(folder: string): ReturnType<Workspace['mirror']> {
+    const [out, mirrored] = [`${stepFolder(this.#steps)}/out`, this.#mirrored ?? new Map<string, number>()];
+    const grown = [...(listingOf((await this.#control.run(listFolder(out))).toString()) ?? [])]
+      .filter(([path, { kind }]) => kind === 'file' && !/^(?:coverage|final)/.test(path))
+      .slice(0, MIRRORED.files)
+      .filter(([path, { size }]) => size > (mirrored.get(path) ?? -1) && size <= MIRRORED.fileBytes);
+    for (const [path] of grown) {
+      const offset = mirrored.get(path) ?? 0;
+      const added = await this.#control.run(`tail -c +${offset + 1} ${quote(`${out}/${path}`)}`);
+      await mkdir(dirname(join(folder, path)), { recursive: true });
+      await appendFile(join(folder, path), added);
+      mirrored.set(path, offset + added.length);
+      if (this.#mirrored === null) break;
+    }
+    return { exitCode: null, output: '', folder, root: this.#root, hasGrown: grown.length > 0 };
   }
 
   async reset(signal: AbortSignal): Promise<void> {
@@ -146,7 +176,7 @@ exit "$_code"`;
         ...[...byMode].flatMap(([mode, paths]) => forPaths(`chmod ${mode}`, PROJECT, paths)),
         ...(lacking.some((path) => start.get(path)?.kind === 'symlink' || RELOCATED.test(path))
           ? [`[ ! -f ${BASE}.${ORIGIN} ] || cp -f ${BASE}.${ORIGIN} ${ORIGIN}`, relocationOf(this.#files)]
-          : []),
+          : [RESTORE_TIMES]),
       ],
       signal,
     );
@@ -155,26 +185,16 @@ exit "$_code"`;
     this.#start = after;
   }
 
-  claim(from: number, to: number): Promise<number> {
-    if (this.#claims === null) return Promise.resolve(0);
-    const made = this.#claim(`${stepFolder(this.#steps)}/in`, from, to);
-    this.#claims.push(made);
-    return made;
+  async claim(from: number, to: number): Promise<number> {
+    if (this.#mirrored === null) return 0;
+    const folder = `${stepFolder(this.#steps)}/in`;
+    const script = `_n=${to}; while [ $_n -ge ${from} ] && mkdir ${folder}/claim-$_n; do printf .; _n=$((_n - 1)); done`;
+    // The step reports the loss of the worker.
+    return (await this.#control.run(script).catch(() => '')).length;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#host[Symbol.asyncDispose]();
-  }
-
-  async #claim(folder: string, from: number, to: number): Promise<number> {
-    const script = `_n=${to}; while [ $_n -ge ${from} ] && mkdir ${folder}/claim-$_n; do printf .; _n=$((_n - 1)); done`;
-    let made = 0;
-    try {
-      for await (const chunk of (await this.#host.start(script, async () => undefined)).output) made += chunk.length;
-    } catch {
-      // The step reports the loss of the worker.
-    }
-    return made;
+    this.#control.close();
   }
 
   #filesSince(before: Listing, step: string): StepFiles {
@@ -214,13 +234,9 @@ exit "$_code"`;
 
   /** Runs commands that change the project. @returns the listing after them */
   async #change(what: string, commands: readonly string[], signal: AbortSignal): Promise<Listing> {
-    const chunks: Uint8Array[] = [];
-    const script = [CHANNELS, '{ :', ...commands, '} </dev/null', `${LIST} >listing`, 'cat listing >&3'].join('\n');
-    const { output } = await supervise(await this.#host.start(script, async (chunk) => void chunks.push(chunk)), {
-      signal,
-    });
-    signal.throwIfAborted();
-    const listing = listingOf(Buffer.concat(chunks).toString());
+    const script = ['exec 2>&1', ...commands, "printf '\\0'", `${LIST} | tee listing`].join('\n');
+    const [output = '', listed = ''] = (await abortable(this.#control.run(script), signal)).toString().split('\0');
+    const listing = listingOf(listed);
     if (listing !== null) return (this.#current = listing);
     const reason = this.mask(output).trim().split('\n').at(-1) || 'a worker needs the programs find and stat';
     throw new WorkerLost(`${what} failed: ${reason}`, 'giveUp');
@@ -236,20 +252,28 @@ exit "$_code"`;
   }
 
   /** Runs a script that sends an archive. Of a damaged archive, files are missing. */
-  async #unpack(script: string, folder: string, options: Unpacking, limits?: StepLimits): Promise<Ended> {
+  async #unpack(script: string, folder: string, options: Unpacking, control?: StepControl): Promise<Ended> {
     const archive = new PassThrough();
     const unpacked = pipeline(archive, unpackTar(folder, options)).then(
       () => null,
       (error: unknown) => error,
     );
-    const sink: Sink = async (chunk) => {
+    const input = new PassThrough({ encoding: 'utf8' });
+    // The shell reads the whole group before it runs any of it, so further input is left for its commands.
+    input.write(`{\n${script}\nexit\n}\n`);
+    let chunks = 0;
+    const sink: Sink = async (received) => {
+      const isWaiting = (chunks += 1) === 1 && received[0] === WAITING.charCodeAt(0);
+      if (isWaiting) control?.onWaiting?.((selection) => input.writable && input.end(selection));
+      const chunk = received.subarray(isWaiting ? 1 : 0);
       await Promise.race([new Promise((resolve) => archive.write(chunk, resolve)), unpacked]);
     };
     let ended: Ended;
     try {
-      const shell = await this.#host.start(`${script}\n`, sink);
-      ended = await supervise(shell, limits ?? { signal: new AbortController().signal });
+      const shell = await this.#host.start(input, sink);
+      ended = await supervise(shell, control ?? { signal: new AbortController().signal });
     } finally {
+      input.end();
       archive.end();
       await unpacked;
     }
@@ -257,6 +281,13 @@ exit "$_code"`;
     if (error instanceof Error && 'syscall' in error) throw error;
     return ended;
   }
+}
+
+/** Passes the rest of the shell's input to the first process that opens the FIFO. Until then, opening it here blocks. */
+function feedSelection(folder: string): string {
+  return `mkdir -p ${folder} && mkfifo ${folder}/selection || exit
+exec 4<&0
+{ exec 2>/dev/null >${folder}/selection; rm ${folder}/selection; printf '${WAITING}' >&3; exec cat <&4 3>&-; } &`;
 }
 
 /** Unpacks the folder `out` of a step, and its listing. */

@@ -1,6 +1,5 @@
 import { posix } from 'node:path';
 import { quote } from '../../../src/base/text.ts';
-import { PROJECT } from '../project/project-files.ts';
 
 /** Lists the files of a worker's project with programs that every system has, and compares such listings. */
 
@@ -26,16 +25,18 @@ export interface ListedEntry {
 /** By the path in the project, which itself is `.`. Folders come before their contents. */
 export type Listing = ReadonlyMap<string, ListedEntry>;
 
-/** Run once in the work folder, before `LIST`. */
+/** Run once in the work folder, before `listFolder`. */
 export const DETECT_STAT = 'stat -c %s . >/dev/null 2>&1 || : >bsd-stat';
 
-/** Prints the listing. */
-export const LIST = `(
+/** A command that prints the listing. */
+export function listFolder(folder: string): string {
+  return `(
   if [ -e bsd-stat ]; then set -- -f '%Xp %z %i %Fm/%N//'; else set -- -c '%f %s %i %y/%n//'; fi
-  cd ${PROJECT} && find . ${foldersNamed(UNLISTED_NAMES)} -prune -o \\
+  cd ${folder} && find . ${foldersNamed(UNLISTED_NAMES)} -prune -o \\
     \\( ${foldersNamed(OPAQUE_NAMES)} -prune -o ! -name '' \\) -exec stat "$@" {} +
   echo //
 ) 2>/dev/null`;
+}
 
 /** A condition for `find`. */
 export function foldersNamed(names: readonly string[]): string {

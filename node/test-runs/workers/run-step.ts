@@ -1,20 +1,18 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { addAbortListener } from 'node:events';
-import type { Readable, Writable } from 'node:stream';
+import { Readable, type Writable } from 'node:stream';
 import { errorCode } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { quote } from '../../../src/base/text.ts';
-import { formatDuration } from '../../client/format.ts';
 import { exitCodeOfSignal } from '../../client/job-exit.ts';
 import type { Step } from '../frameworks/common/framework.ts';
-import type { FinishedStep, StepLimits } from './workspace.ts';
+import type { FinishedStep, StepControl } from './workspace.ts';
 
 /** Receives what a shell writes to standard error. It never rejects. */
 export type Sink = (chunk: Uint8Array) => Promise<void>;
 
-/** A longer timer would expire at once. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
-const EXCEEDED = { duration: 'did not end within', silence: 'printed nothing for' } as const;
+/** The standard input of a shell, whole or in pieces. */
+export type Input = string | AsyncIterable<string>;
 
 /** How long a daemon that has left the process group may keep the output open. */
 const LINGER_MS = 1000;
@@ -57,36 +55,24 @@ export function scriptOf({ script, files = {} }: Step, folders: StepFolders): st
   ].join('\n');
 }
 
-/** Waits for the end of a shell, and stops it at its limits. */
+/** Waits for the end of a shell, and stops it when the signal aborts. */
 export async function supervise(
   shell: Shell,
-  { signal, batchTimeoutMs, outputTimeoutMs }: StepLimits,
-): Promise<Pick<FinishedStep, 'exitCode' | 'output' | 'timeout' | 'isHung'>> {
-  let end: Pick<FinishedStep, 'timeout' | 'isHung'> = { timeout: null, isHung: false };
-  const limit = (ms: number | undefined, what: keyof typeof EXCEEDED): NodeJS.Timeout | null => {
-    if (ms === undefined) return null;
-    const expire = (): void => {
-      if (end.timeout === null)
-        end = { timeout: `${EXCEEDED[what]} ${formatDuration(ms)}`, isHung: what === 'silence' };
-      shell.stop();
-    };
-    return setTimeout(expire, Math.min(ms, LONGEST_TIMER_MS));
-  };
-  using _whole = limit(batchTimeoutMs, 'duration');
-  using silence = limit(outputTimeoutMs, 'silence');
+  { signal, onOutput }: StepControl,
+): Promise<Pick<FinishedStep, 'exitCode' | 'output'>> {
   using _abort = addAbortListener(signal, () => shell.stop());
   const decoder = new TextDecoder();
   let output = '';
   for (;;) {
     const next = await shell.output.next();
-    if (next.done) return { exitCode: next.value, output: output.toWellFormed(), ...end };
-    silence?.refresh();
+    if (next.done) return { exitCode: next.value, output: output.toWellFormed() };
+    onOutput?.(next.value);
     output = (output + decoder.decode(next.value, { stream: true })).slice(-LIMITS.testOutputLength);
   }
 }
 
 /** Runs a script on this machine. Its processes end with it. */
-export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string, sink?: Sink): Shell {
+export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: Input, sink?: Sink): Shell {
   const child = spawn('/bin/sh', ['-c', GUARDED_SHELL], {
     cwd,
     env,
@@ -101,7 +87,7 @@ export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string, 
     }
   };
   let isStopped = false;
-  child.stdin.on('error', () => undefined).end(script);
+  Readable.from(script).pipe(child.stdin.on('error', () => undefined));
   child.on('error', (error) => child.stdout.destroy(error));
   const exited = Promise.withResolvers<number | null>();
   child.on('exit', (code, signal) => {

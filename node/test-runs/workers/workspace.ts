@@ -23,7 +23,9 @@ export interface Workspace extends AsyncDisposable {
   /** Replaces the values of secrets. */
   mask(text: string): string;
   /** @param folder an empty one of this machine, for the files of the step @throws WorkerLost */
-  run(step: Step, folder: string, limits: StepLimits): Promise<FinishedStep>;
+  run(step: Step, folder: string, control: StepControl): Promise<FinishedStep>;
+  /** Appends to the files in a folder of this machine what the running step has added to its own. @throws WorkerLost */
+  mirror(folder: string): Promise<StepResult & { readonly hasGrown: boolean }>;
   /** Makes the project again as it was after preparing, compiling and `--setup`. @throws WorkerLost */
   reset(signal: AbortSignal): Promise<void>;
   /**
@@ -34,18 +36,15 @@ export interface Workspace extends AsyncDisposable {
   claim(from: number, to: number): Promise<number>;
 }
 
-export interface StepLimits {
+export interface StepControl {
   /** Stops the step. What it has written so far is still returned. */
   readonly signal: AbortSignal;
-  readonly batchTimeoutMs?: number | undefined;
-  readonly outputTimeoutMs?: number | undefined;
+  readonly onOutput?: (chunk: Uint8Array) => void;
+  /** Called when the step opens the FIFO of `Framework.select`, with a function that fills it. Absent: it has none. */
+  readonly onWaiting?: (select: (selection: string) => void) => void;
 }
 
 export interface FinishedStep extends StepResult {
-  /** Which limit has stopped it, as a part of a sentence. */
-  readonly timeout: string | null;
-  /** Whether that limit was the one for silence. */
-  readonly isHung: boolean;
   readonly files?: StepFiles;
 }
 

@@ -3,13 +3,14 @@ import { stripVTControlCharacters } from 'node:util';
 import { z } from 'zod';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
+import { type FoundTest, reportedAsListed } from '../../../../src/testing/found-tests.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import { clipOutput } from '../../results/describe-case.ts';
 import type { FrameworkRequest, StepResult } from './framework.ts';
 import { linesIn } from './step-files.ts';
 
-/** The exit code of all frameworks with a plugin if tests have failed. */
-const TESTS_FAILED = 1;
+/** The exit codes of the frameworks and of make if tests have failed. mocha exits with their number, up to 255. */
+const TESTS_FAILED = [1, 2];
 
 const Text = z.string().transform((text) => clipOutput(stripVTControlCharacters(text)));
 const Listed = z.object({
@@ -39,6 +40,8 @@ const Case = z.object({
  */
 const Event = z.discriminatedUnion('event', [
   z.object({ event: z.literal('list'), tests: z.array(Listed) }),
+  // What this process has found in the units of its batch. Its other events use these ids.
+  z.object({ event: z.literal('selected'), tests: z.array(Listed.pick({ id: true, unit: true })) }),
   z.object({ event: z.literal('start'), test: z.string(), name: z.string().exactOptional() }),
   z.object({ event: z.literal('end'), test: z.string(), ms: z.number(), cases: z.array(Case) }),
   z.object({ event: z.enum(['error', 'problem']), text: Text }),
@@ -68,26 +71,36 @@ export async function readList({ folder, exitCode }: StepResult): Promise<readon
   );
 }
 
+/** For each list of a step, the unit of each test. */
+export async function listedUnits({ folder }: StepResult): Promise<readonly (readonly string[])[]> {
+  const lists: string[][] = [];
+  for await (const one of eventsIn(folder))
+    if (one.event === 'list') lists.push(one.tests.map(({ id, unit = id }) => unit));
+  return lists;
+}
+
 export async function readResults(tests: readonly Test[], step: StepResult): Promise<BatchResults> {
-  const ids = new Set(tests.map(({ id }) => id));
   const results = new Map<string, { ms: number; cases: CaseResult[] }>();
-  let isFinished = false;
+  const selections: (readonly FoundTest[])[] = [];
   const running = new Map<string, NonNullable<BatchResults['unfinished']>>();
   const notes: { error?: string; problem?: string } = {};
   for await (const one of eventsIn(step.folder)) {
     if ('text' in one) notes[one.event] ??= one.text;
+    else if (one.event === 'selected') selections.push(one.tests);
     else if (one.event === 'start') running.set(one.test, { test: one.test, ...(one.name && { name: one.name }) });
-    else if (one.event === 'end' && ids.has(one.test)) {
+    else if (one.event === 'end') {
       const { ms, cases } = results.get(one.test) ?? { ms: 0, cases: [] };
       for (const added of one.cases) cases.push(added);
       results.set(one.test, { ms: ms + one.ms, cases });
       running.delete(one.test);
-    } else if (one.event === 'finished') isFinished = true;
+    }
   }
   const unfinished = [...running.values()].at(-1);
-  const hasFailed = step.exitCode === TESTS_FAILED && results.values().some(({ cases }) => cases.some(isFailed));
-  const isExplained = isFinished ? unfinished !== undefined : hasFailed || results.size < ids.size;
-  return { results, ...(unfinished && { unfinished }), ...(!isExplained && unexplainedExit(step)), ...notes };
+  const read = reportedAsListed(tests, selections.flat(), { results, ...(unfinished && { unfinished }) });
+  const failures = [...results.values()].flatMap(({ cases }) => cases.filter(isFailed)).length;
+  if (!step.exitCode || (failures === 0 && !unfinished)) return { ...read, ...notes };
+  const isExplained = unfinished || [...TESTS_FAILED, Math.min(failures, 255)].includes(step.exitCode);
+  return { ...read, ...(isExplained ? { mayHideError: true } : unexplainedExit(step)), ...notes };
 }
 
 export function isFailed({ status }: CaseResult): boolean {

@@ -3,11 +3,12 @@ import { CoverageMerger } from '../../../../node/test-runs/coverage/coverage-mer
 import { Dispatcher } from '../../../../node/test-runs/dispatch/dispatcher.ts';
 import { Steps } from '../../../../node/test-runs/dispatch/steps.ts';
 import type { Framework } from '../../../../node/test-runs/frameworks/common/framework.ts';
+import { RunSecrets } from '../../../../node/test-runs/project/run-secrets.ts';
 import {
   type FinishedStep,
   lossOfAccess,
   type Slot,
-  type StepLimits,
+  type StepControl,
   WorkerLost,
 } from '../../../../node/test-runs/workers/workspace.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
@@ -15,7 +16,7 @@ import { fixedSize, isolate } from '../../../../src/testing/batching.ts';
 import { Scheduler, type SchedulerOptions } from '../../../../src/testing/scheduler.ts';
 import { times } from '../../../../src/testing/strategies.ts';
 
-type Answer = Partial<FinishedStep> | ((limits: StepLimits) => Promise<Partial<FinishedStep>>);
+type Answer = Partial<FinishedStep> | ((control: StepControl) => Promise<Partial<FinishedStep>>);
 
 const OK = { exitCode: 0 };
 const FAILS = { exitCode: 1 };
@@ -49,11 +50,12 @@ function slotOf(machine: string, ...answers: readonly Answer[]): Slot {
       pool: '',
       mask: (text) => text,
       reset: async () => undefined,
+      mirror: async (folder) => ({ exitCode: null, output: '', folder, root: '/', hasGrown: false }),
       claim: async () => 0,
-      async run({ script }, folder, limits) {
+      async run({ script }, folder, control) {
         const answer: Answer = script === 'list' ? OK : (answers[at++] ?? answers.at(-1)!);
-        const ran = typeof answer === 'function' ? await answer(limits) : answer;
-        return { exitCode: 0, output: '', timeout: null, isHung: false, folder, root: '/', ...ran };
+        const ran = typeof answer === 'function' ? await answer(control) : answer;
+        return { exitCode: 0, output: '', folder, root: '/', ...ran };
       },
       [Symbol.asyncDispose]: async () => undefined,
     }),
@@ -77,7 +79,11 @@ async function dispatch(
 ) {
   const scheduler = await new Dispatcher({
     site: { pools: [''], slots },
-    steps: new Steps({ ...frameworkOf(length), ...framework }, new CoverageMerger(), { setup, device }),
+    steps: new Steps({ ...frameworkOf(length), ...framework }, new CoverageMerger(), {
+      setup,
+      device,
+      secrets: new RunSecrets({}, null),
+    }),
     schedule: (tests) => new Scheduler({ tests, batching: isolate(), ...options }),
     now,
     onEvent,
@@ -181,10 +187,10 @@ describe('Dispatcher', () => {
     expect([log[0], ...log.slice(1).toSorted()]).toEqual(['claim 1-1', 't0', 't1']);
   });
 
-  it('restores the files of a worker before a retry', async () => {
+  it('restores the files of a worker after listing and before a retry', async () => {
     const [slot, reset] = [slotOf('a', OK, FAILS, OK), vi.fn(async () => undefined)];
     await dispatch([{ ...slot, open: async (...args) => ({ ...(await slot.open(...args)), reset }) }], { length: 2 });
-    expect(reset).toHaveBeenCalledOnce();
+    expect(reset).toHaveBeenCalledTimes(2);
   });
 
   it('fails a command that reports no results, although retries are left', async () => {
@@ -193,11 +199,16 @@ describe('Dispatcher', () => {
   });
 
   it('gives up a worker whose setup hangs', async () => {
-    const slot = slotOf('a', async ({ outputTimeoutMs }) => ({
-      exitCode: null,
-      timeout: `hung for ${outputTimeoutMs}`,
-    }));
-    await expect(dispatch([slot], phone)).rejects.toThrow('--setup hung for 600000');
+    const slot = slotOf('a', async ({ signal }) => {
+      vi.runAllTimers();
+      return { exitCode: signal.aborted ? null : 0 };
+    });
+    onTestFinished(() => void vi.useRealTimers());
+    const open: Slot['open'] = (...args) => {
+      vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+      return slot.open(...args);
+    };
+    await expect(dispatch([{ ...slot, open }], phone)).rejects.toThrow('--setup printed nothing for 10');
   });
 
   it('returns the results after an interrupt although a machine is frozen', async () => {

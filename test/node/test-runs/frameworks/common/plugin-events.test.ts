@@ -20,12 +20,26 @@ test('reads the complete events of a truncated file', async () => {
 
 test.each([
   ['passed', 0, false],
-  ['passed', 1, true],
   ['failed', 1, false],
   ['failed', 139, true],
 ])('after a test has %s, the exit code %d is an error: %s', async (status, exitCode, isError) => {
   const read = await readResults(TESTS, await stepOf([end('a', 'passed'), end('b', status)], exitCode));
   expect('error' in read).toBe(isError);
+});
+
+test.each([
+  ['another id', ['a', 'c'], { a: ['x'], b: ['b'] }],
+  ['a further test', ['c', 'a', 'b'], { a: ['x'], b: ['x', 'x'] }],
+  ['fewer tests', ['b'], { a: [], b: ['x'] }],
+])('reports a unit in which the process finds %s', async (_, ids, names) => {
+  const listed = TESTS.map((one) => ({ ...one, name: one.id, unit: 'u' }));
+  const selected = JSON.stringify({ event: 'selected', tests: ids.map((id) => ({ id, unit: 'u' })) });
+  const read = async (ended: readonly string[]) => {
+    const { results } = await readResults(listed, await stepOf([selected, ...ended.map((id) => end(id, 'passed'))], 0));
+    return Object.fromEntries(results.entries().map(([id, { cases }]) => [id, cases.map(({ name }) => name)]));
+  };
+  expect(await read(ids)).toEqual(names);
+  expect(Object.keys(await read(ids.slice(1))).length).toBeLessThan(2);
 });
 
 test('does not mistake a plugin that was never loaded for an empty suite', async () => {

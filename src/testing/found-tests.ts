@@ -1,0 +1,44 @@
+import type { BatchResults, Test, TestResult } from './test.ts';
+
+/** A test as the process of a batch has found it. An id that contains the time, say, differs from the listed one. */
+export type FoundTest = Pick<Test, 'id' | 'unit'>;
+
+/** Translates what a process has reported about the tests that it found into results of the listed tests. */
+export function reportedAsListed(
+  listed: readonly Test[],
+  found: readonly FoundTest[],
+  reported: Pick<BatchResults, 'results' | 'unfinished'>,
+): BatchResults {
+  const unitOf = ({ id, unit = id }: FoundTest): string => unit;
+  const foundByUnit = Map.groupBy(found, unitOf);
+  const results = new Map<string, TestResult>();
+  let { unfinished } = reported;
+  for (const [unit, tests] of Map.groupBy(listed, unitOf)) {
+    const ids = new Set((foundByUnit.get(unit) ?? tests).map(({ id }) => id));
+    const hasBegun = ids.values().some((id) => reported.results.has(id));
+    for (const [test, own] of pair(tests, ids)) {
+      if (unfinished !== undefined && own.includes(unfinished.test)) unfinished = { ...unfinished, test: test.id };
+      const ended = own.flatMap((id) => reported.results.get(id) ?? []);
+      if (hasBegun && ended.length === own.length) results.set(test.id, joined(test, own, ended));
+    }
+  }
+  return { results, ...(unfinished && { unfinished }) };
+}
+
+/** The found ids for each listed test of a unit: equal ones first, then by position. The last test gets the surplus. */
+function pair(tests: readonly Test[], found: ReadonlySet<string>): readonly (readonly [Test, readonly string[]])[] {
+  const unlisted = found.difference(new Set(tests.map(({ id }) => id))).values();
+  return tests.map((test, at) => {
+    const id = found.has(test.id) ? test.id : unlisted.next().value;
+    return [test, [...(id === undefined ? [] : [id]), ...(at === tests.length - 1 ? unlisted : [])]];
+  });
+}
+
+/** A case keeps its listed name, because under another one each retry would count as a further case. */
+function joined({ id, name }: Test, ids: readonly string[], results: readonly TestResult[]): TestResult {
+  const isRenamed = name !== null && ids[0] !== id && results[0]?.cases.length === 1;
+  return {
+    ms: results.reduce((sum, { ms }) => sum + ms, 0),
+    cases: results.flatMap(({ cases }) => cases).map((one, at) => (isRenamed && at === 0 ? { ...one, name } : one)),
+  };
+}
