@@ -64,8 +64,8 @@ class _Cache(TypedDict):
 class Cache(_Cache, total=False):
     fallback: list[str]
     """Key prefixes to try if no cache has the key. The newest match is used."""
-    mode: Literal["both", "read", "write"]
-    """`read`: only restore the folder. `write`: only store it. Default: `both`."""
+    mode: Literal["both", "read", "write", "resident"]
+    """`read`: only restore the folder. `write`: only store it. `resident`: a machine passes the folder from job to job without copying it, and stores it only when it has grown. Default: `both`."""
     on: Literal["succeeded", "failed", "finished"]
     """After which attempts the folder is stored. `finished`: after successful and failed ones, but not after cancelled, timed-out or lost ones. Default: `succeeded`."""
     ttl: str

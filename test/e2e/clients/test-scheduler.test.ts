@@ -75,6 +75,27 @@ describe('quorate test on three nodes', () => {
     expect(await ended).toMatchObject({ code: 0, stdout: expect.stringContaining('passed: 1 passed') });
   });
 
+  it('shares the caches of tools among suites, and nothing between protected and other refs', async () => {
+    const project = await projectFolder({
+      'x/bin/virtualenv': 'touch ~/prepared',
+      check: 'printf %s "$1" >>"$PIP_CACHE_DIR"; [ "$(cat "$PIP_CACHE_DIR")" = "$2" ]',
+    });
+    chmodSync(join(project.path, 'x/bin/virtualenv'), 0o755);
+    const run = async (flags: string[], words: string[], more = {}) => {
+      const { ended } = startHere(['test', '-C', project.path, ...flags, '--', 'sh', 'check', ...words], {
+        ...env,
+        ...more,
+      });
+      expect(await ended).toMatchObject({ code: 0 });
+      await untilWorkersEnded();
+    };
+    await run(['--suite', 'one'], ['a', 'a']);
+    await run(['--prepare', 'x/bin/virtualenv venv'], ['p', 'p'], { GITHUB_REF_PROTECTED: 'true' });
+    await run(['--suite', 'two'], ['b', 'ab']);
+    const names = await Array.fromAsync(client.names.list({ space: 'cache' }), ({ name }) => name);
+    expect(names).toContainEqual(expect.stringMatching(/^test-prepare-\w+ \[protected\]$/));
+  });
+
   it('masks secrets, passes on CI, and uploads ignored files only on request', async () => {
     await client.secrets.set({ name: 'KEY' }, 'a long s3cret');
     const { run, project, report } = await shellSuite(

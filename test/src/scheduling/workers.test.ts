@@ -141,6 +141,7 @@ describe.each([3, 100])('with %i workers', (count) => {
       for (const { record } of fleet.state.allocationList) {
         allocate(fleet.state, { ...record, labels: { 'isolation.image': 'yes' } });
       }
+      fleet.apply({ kind: 'raiseLevel', level: 4 });
       fleet.apply(submit(1, { spec: files }), assign(1, 1, worker(1)));
       fleet.at += startMs;
       fleet.apply(started(1, 1, I1, fleet.at), ended(1, 1));
@@ -166,6 +167,12 @@ describe.each([3, 100])('with %i workers', (count) => {
     it('outweigh some use if they are an image or took long to load', () => {
       expect(isPreferred(warmed({ image: 'debian' }, 1), { image: 'debian' })).toEqual([true, true]);
       expect(isPreferred(warmed(TREE, 1, 5000), TREE)).toEqual([true, true]);
+    });
+
+    it('include the resident caches of its own project', () => {
+      const files: Partial<JobSpec> = { project: 'a', caches: [{ key: 'go', path: 'cache', mode: 'resident' }] };
+      expect(isPreferred(warmed(files, 1), files)).toEqual([true, true]);
+      expect(isPreferred(warmed(files, 1), { ...files, project: 'b' })).toEqual([false, false]);
     });
 
     it('never keep it waiting', () => {

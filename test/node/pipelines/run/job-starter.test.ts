@@ -17,12 +17,21 @@ const OLD_CLUSTER = { status: 409, code: 'needsUpgrade' };
  * @param refusal what the cluster answers to a spec with `access`
  * @returns the `access` of each submission
  */
-async function submissions(template: Pick<JobSpec, 'access'>, refusal: object | null, specs: JobSpec[] = []) {
-  const variables = { predefined: [{ key: 'CI_COMMIT_BRANCH', value: 'main' }], project: [], pipeline: [] };
+async function submissions(
+  template: Pick<JobSpec, 'access'>,
+  refusal: object | null,
+  specs: JobSpec[] = [],
+  event: Record<string, string> = {},
+) {
+  const predefined = Object.entries({ CI_COMMIT_BRANCH: 'main', ...event }).map(([key, value]) => ({ key, value }));
+  const variables = { predefined, project: [], pipeline: [] };
   const { plan } = await planPipeline({
     root: { kind: 'file', path: 'ci.yml' },
     inputs: {},
-    repository: { paths: async () => [], read: async () => Buffer.from('a: { script: "true" }') },
+    repository: {
+      paths: async () => [],
+      read: async () => Buffer.from('a: { script: "true", variables: { CI_COMMIT_REF_PROTECTED: "true" } }'),
+    },
     others: {} as OtherSources,
     variables,
     changes: async () => null,
@@ -56,6 +65,12 @@ it.each([
   const specs: JobSpec[] = [];
   await submissions({}, { status: 422, code: 'unknownSecret', detail: `no secret ${name}` }, specs);
   expect(JSON.stringify(specs[1])).toContain(advice);
+});
+
+it('marks the jobs of a protected ref by the event, whatever their configuration says', async () => {
+  const specs: JobSpec[] = [];
+  for (const value of ['true', 'false']) await submissions({}, null, specs, { CI_COMMIT_REF_PROTECTED: value });
+  expect(specs.map(({ labels }) => labels?.['ref.protected'])).toEqual(['true', 'true', undefined, undefined]);
 });
 
 describe('access to the project', () => {

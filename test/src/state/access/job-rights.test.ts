@@ -383,3 +383,44 @@ describe('a job that does not stop', () => {
     expect([groups.of('a'), idempotencyKeys.of('a')]).toEqual([1, 1]);
   });
 });
+
+describe('protected caches', () => {
+  const cache = { key: 'go [protected]', path: 'cache' };
+  const MARKED = { access: 'project', labels: { 'ref.protected': 'true' } } as const;
+  const SET = changeNames(['cache', 'a', cache.key]);
+  const DENIED = refused('forbidden', 'caches');
+
+  function withJob(spec?: Partial<JobSpec>) {
+    const replica = withTeam();
+    replica.system({ kind: 'raiseLevel', level: 4 });
+    return { replica, job: run(replica, TEAM, 1, spec) };
+  }
+
+  it('are changed by a job of a protected ref and by its children', () => {
+    const { replica, job } = withJob(MARKED);
+    expect([...replica.propose(job, [SET]), ask(replica, job, 2, { caches: [cache] })]).toEqual([OK, OK]);
+  });
+
+  it('are only read by other jobs', () => {
+    const { replica, job } = withJob();
+    expect(replica.propose(job, [SET, NAME])).toEqual([DENIED, OK]);
+    for (const mode of ['both', 'write', 'resident'] as const)
+      expect(ask(replica, job, 2, { caches: [{ ...cache, mode }] })).toEqual(DENIED);
+    expect(ask(replica, job, 2, { caches: [{ ...cache, mode: 'read' }] })).toEqual(OK);
+  });
+
+  it('are out of reach of a child or a pipeline that such a job calls protected', () => {
+    const { replica, job } = withJob();
+    expect(replica.propose(run(replica, job, 2, MARKED), [SET])).toEqual([DENIED]);
+    replica.propose(job, [createGroup(1, { project: 'a' })]);
+    const spec = { ...MARKED, project: 'a', group: groupId(1) };
+    const keyed = { ...submit(3, { spec, idempotency: { key: 'test', bodyHash: 'h' } }), keyScope: 'group' };
+    expect(replica.propose(TEAM, [keyed as Command])).toEqual([OK]);
+    expect(replica.state.jobs.get(jobId(3))?.spec.labels).toEqual({});
+  });
+
+  it('are ordinary ones in the logs of level 3', () => {
+    const replica = withTeam();
+    expect(replica.propose(run(replica, TEAM, 1), [SET])).toEqual([OK]);
+  });
+});

@@ -287,3 +287,10 @@ it('a job has access to its project and the command line only if the connection 
   const { spec } = translate({}, { ...CONNECTION, template: { access: 'project' } });
   expect(spec).toMatchObject({ access: 'project', commandLine: true });
 });
+
+it('only the server can mark a job as one of a protected ref', () => {
+  const labelsOf = (job: Parameters<typeof translate>[0]) =>
+    translate(job, { ...CONNECTION, template: { access: 'project' } }).spec.labels;
+  expect(labelsOf({ git_info: { protected: true } })).toHaveProperty(['ref.protected'], 'true');
+  expect(labelsOf({ variables: [variable('CI_COMMIT_REF_PROTECTED', 'true')] })).not.toHaveProperty(['ref.protected']);
+});
