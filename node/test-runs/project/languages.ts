@@ -2,7 +2,7 @@ type Language = 'python' | 'node' | 'go' | 'java' | 'rust' | 'native';
 type Named = { readonly name: string };
 
 const FRAMEWORKS: Readonly<Record<Language, RegExp>> = {
-  python: /^(?:pytest|unittest)$/,
+  python: /^(?:pytest|unittest|django)$/,
   node: /^(?:vitest|jest|playwright|node)\b/,
   go: /^go$/,
   java: /^(?:maven|gradle)$/,

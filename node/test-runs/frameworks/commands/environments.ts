@@ -1,10 +1,9 @@
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
 import type { Framework, Step, StepResult } from '../common/framework.ts';
-import { shellWords } from '../common/invocation.ts';
+import { NotDivided } from '../common/not-divided.ts';
 import { readStepLines } from '../common/step-files.ts';
-import { literalWords, textOf } from './shell-chain.ts';
 import { joinResults, joinSteps, resultOfSubStep } from './sub-steps.ts';
-import { ASKS_FOR_UPDATE, readWhole, runWhole, testOfCommand } from './whole-command.ts';
+import { ASKS_FOR_UPDATE, readWhole, testOfCommand } from './whole-command.ts';
 
 /** tox or nox. */
 export interface EnvironmentTool {
@@ -24,8 +23,6 @@ export interface EnvironmentTool {
 /** Each environment is one test, so it is created once, and all its commands run as the tool runs them. */
 export function environmentsFramework(command: readonly string[], tool: EnvironmentTool): Framework {
   const { name, term, list, conclude } = tool;
-  const whole = { id: textOf(literalWords(command)), script: shellWords(command) };
-  let isListed = true;
   const readOne = async (test: Test, key: number, batch: StepResult): Promise<BatchResults> => {
     const result = await resultOfSubStep(batch, { key, folder: '.' });
     if (result === null) return { results: new Map() };
@@ -36,9 +33,7 @@ export function environmentsFramework(command: readonly string[], tool: Environm
     for await (const line of readStepLines(result, 'command.log'))
       message ??= tool.skipReason(line, test.id, result.exitCode);
     const own = cases.map((one) =>
-      one.suite === test.suite
-        ? { ...one, selector: isListed ? ['-e', test.id] : [] }
-        : { ...one, suite: `[${test.id}] ${one.suite}` },
+      one.suite === test.suite ? { ...one, selector: ['-e', test.id] } : { ...one, suite: `[${test.id}] ${one.suite}` },
     );
     const skipped = { suite: test.suite, name: test.id, status: 'skipped', ms, message: message ?? '' } as const;
     return {
@@ -53,27 +48,17 @@ export function environmentsFramework(command: readonly string[], tool: Environm
     async readList(result) {
       // Older versions cannot list. If the configuration is wrong instead, the command itself reports that.
       const listed = result.exitCode === 0 ? await tool.readList(result) : [];
-      isListed = listed.length > 0;
-      if (!isListed) return [testOfCommand(whole.id)];
+      if (listed.length === 0) throw new NotDivided(`${name} did not list its ${term}s`);
       return listed.map(({ name: id, unit }) => ({
         ...testOfCommand(id),
         ...(unit !== undefined && { unit, group: unit }),
       }));
     },
-    configured: () => ({
-      notices: [
-        isListed
-          ? `each ${term} of ${name} runs as one test on one worker; to divide its tests, pass the command that it runs`
-          : `\`${whole.id}\` runs as one test on one worker, because ${name} did not list its ${term}s`,
-      ],
-    }),
-    run: (tests) =>
-      joinSteps(
-        tests.map(({ id }, key) => ({ key, folder: '.', step: isListed ? tool.run(id) : runWhole(whole, 'output') })),
-      ),
+    notices: [`each ${term} of ${name} runs whole on one worker; to divide its tests, pass the command that it runs`],
+    run: (tests) => joinSteps(tests.map(({ id }, key) => ({ key, folder: '.', step: tool.run(id) }))),
     readResults: async (tests, result) =>
       joinResults(await Promise.all(tests.map((test, key) => readOne(test, key, result)))),
-    ...(conclude && { conclude: (finals) => (isListed ? conclude(finals) : null) }),
+    ...(conclude && { conclude }),
   };
 }
 

@@ -5,7 +5,7 @@ import { findProgram, shellWords } from '../common/invocation.ts';
 import { listedLines } from '../common/step-files.ts';
 import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
-import { mayObservePytest, runWhole, textOfFiles } from './whole-command.ts';
+import { runWhole, textOfFiles } from './whole-command.ts';
 
 const FLAGS = {
   selecting: flagsOf('(-[septk]|--(sessions?|pythons?|tags))( V)+', '--keywords[ =]V', '--(sessions?|pythons?|tags)=V'),
@@ -29,7 +29,6 @@ export function detectNox({ command, folder }: FrameworkRequest): Framework | nu
   if (/\.notify\(|\brequires\s*=/.test(noxfile)) throw new NotDivided('its sessions start each other');
   // Each session is a function at the top level.
   const isOneUnit = noxfile.split(/^(?=def )/m).some(sharesCoverage);
-  const observed = mayObservePytest(noxfile, folder) ? 'pytest' : 'output';
   const nox = (...own: string[]): string =>
     shellWords([...found.program, '--nocolor', ...args.kept, ...own, ...args.positional]);
   return environmentsFramework(command, {
@@ -40,7 +39,7 @@ export function detectNox({ command, folder }: FrameworkRequest): Framework | nu
       const names = sessionsIn((await listedLines(result)).findLast((line) => line.startsWith('[')) ?? '');
       return names.map((name) => ({ name, ...(isOneUnit && { unit: 'noxfile.py' }) }));
     },
-    run: (id) => runWhole({ id, script: nox('--sessions', id) }, observed),
+    run: (id) => runWhole({ id, script: nox('--sessions', id) }, 'python'),
     skipReason: (line, name, exitCode) =>
       exitCode === 0 && line.startsWith(`nox > Session ${name} skipped`) ? line.replace('nox > ', '') : undefined,
   });

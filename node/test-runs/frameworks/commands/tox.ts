@@ -1,14 +1,10 @@
-import { readFileSync } from 'node:fs';
-import { Rejection } from '../../../../src/base/errors.ts';
 import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
 import { listedLines } from '../common/step-files.ts';
 import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
-import { mayObservePytest, runWhole } from './whole-command.ts';
+import { runWhole } from './whole-command.ts';
 import { matchesName } from './workspace-packages.ts';
-
-const TOX_PLUGIN = readFileSync(new URL('../plugins/python/quorate_tox.py', import.meta.url), 'utf8');
 
 const FLAGS = {
   selecting: flagsOf('-e ?V', '-[mf]( V)+'),
@@ -20,10 +16,6 @@ const FLAGS = {
   ),
   dropped: flagsOf('(-p|--parallel)([ =]?(auto|all|\\d+))?', '--parallel-(no-spinner|live)', '-o'),
 };
-/** tox finds its plugins through the metadata of the packages on PYTHONPATH. */
-const INSTALL_PLUGIN = `mkdir "$QUORATE_TEST_IN/quorate_tox-1.dist-info" || exit
-printf 'Name: quorate_tox\\nVersion: 1\\n' >"$QUORATE_TEST_IN/quorate_tox-1.dist-info/METADATA"
-printf '[tox]\\nquorate = quorate_tox\\n' >"$QUORATE_TEST_IN/quorate_tox-1.dist-info/entry_points.txt"`;
 const SKIPPED = String.raw`: SKIP \(`;
 const NOTE_SKIP = `if grep -Eq '^ +[^ ]+${SKIPPED}' "$QUORATE_TEST_OUT/command.log"; then echo skipped; else echo ran; fi >"$QUORATE_TEST_OUT/final"`;
 
@@ -34,7 +26,7 @@ interface Environment {
 }
 
 /** tox 4. Null: it is another command. @throws NotDivided */
-export function detectTox({ command, folder }: FrameworkRequest): Framework | null {
+export function detectTox({ command }: FrameworkRequest): Framework | null {
   const found = findProgram(command, /^tox$/);
   if (found === null) return null;
   const args = sortArguments(found.args.slice(/^(r|run|p|run-parallel)$/.test(found.args[0] ?? '') ? 1 : 0), FLAGS);
@@ -42,29 +34,16 @@ export function detectTox({ command, folder }: FrameworkRequest): Framework | nu
   const tox = (mode: string, selecting: readonly string[]): string =>
     shellWords([...found.program, mode, '--colored', 'no', ...args.kept, ...selecting, ...args.positional]);
   const keys = ['-k', 'depends', 'commands_pre', 'commands', 'commands_post'];
-  const observed = new Set<string>();
   return environmentsFramework(command, {
     name: 'tox',
     term: 'environment',
     list: {
       script: `${tox('config', [...args.selecting, ...keys])} >"$QUORATE_TEST_OUT/list"`,
     },
-    async readList(result) {
-      const environments = environmentsIn(await listedLines(result));
-      // The paths in the commands lead to the folder `.tox`.
-      for (const { name, commands } of environments)
-        if (mayObservePytest(commands.replace(/\btox\b/g, ''), folder)) observed.add(name);
-      return inUnits(environments);
-    },
+    readList: async (result) => inUnits(environmentsIn(await listedLines(result))),
     run(id): Step {
-      const script = tox('run', ['-e', id]);
-      const step = observed.has(id)
-        ? runWhole({ id, script: `${INSTALL_PLUGIN}\n${script}` }, 'pytest')
-        : runWhole({ id, script }, 'output');
-      return {
-        script: `(${step.script})\nquorate_code=$?\n${NOTE_SKIP}\nexit $quorate_code`,
-        files: { ...step.files, 'quorate_tox.py': TOX_PLUGIN },
-      };
+      const step = runWhole({ id, script: tox('run', ['-e', id]) }, 'python');
+      return { ...step, script: `(${step.script})\nquorate_code=$?\n${NOTE_SKIP}\nexit $quorate_code` };
     },
     skipReason: (line, name) =>
       new RegExp(`^ +${RegExp.escape(name)}${SKIPPED}`).test(line)
@@ -106,8 +85,7 @@ function inUnits(all: readonly Environment[]): readonly { readonly name: string;
   while (ordered.size < all.length) {
     const waiting = all.filter((one) => !ordered.has(one));
     const next = waiting.find((one) => needs(one).every((other) => ordered.has(other)));
-    if (next === undefined)
-      throw new Rejection('invalidRequest', 'the environments of tox depend on each other in a cycle');
+    if (next === undefined) throw new NotDivided('its environments depend on each other in a cycle');
     ordered.add(next);
   }
   return Array.from(ordered, (one) => ({ name: one.name, unit: units.get(one) ?? one.name }));

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { suiteOf } from './suite-of.ts';
@@ -17,28 +17,28 @@ def test_p(x): pass
 @pytest.mark.skip(reason="later")
 def test_skipped(): pass
 def test_unwanted(): pass`,
-  't/test_broken.py': 'import missing',
+  't/test_absent.py': 'import pytest\npytest.importorskip("missing")',
   't/test_other.py': 'def test_other(): pass',
 };
 
 describe('with pytest', needs('pytest'), () => {
-  test('runs exactly the batch, within the selection of the user, continuing after failures', async () => {
-    const suite = await suiteOf(FILES, [...PYTEST, 't', '-x', '-k', 'not unwanted', '--junitxml=own.xml']);
+  test('runs exactly the batch, within the selection of the user, with its reporters', async () => {
+    const suite = await suiteOf(FILES, [...PYTEST, 't', '-k', 'not unwanted', '--junitxml=own.xml']);
     const tests = await suite.list();
     const { summary, cases, error } = await suite.run(tests.slice(0, -1));
     expect(summary).toEqual([
-      'failed t.test_broken',
+      'skipped t.test_absent',
       'failed t.test_a.TestK#test_fails',
       "passed t.test_a#test_p['\\xfc\\n]",
       'passed t.test_a#test_p[t/test_a.py]',
       'skipped t.test_a#test_skipped',
     ]);
     expect(tests[4]).toMatchObject({ id: 't/test_a.py::test_skipped', unit: 't/test_a.py', tags: ['skip'] });
-    expect(cases[0]).toMatchObject({ outside: true, message: "ModuleNotFoundError: No module named 'missing'" });
+    expect(cases[3]?.selector).toEqual(['t/test_a.py::test_p']);
     expect(cases[1]).toMatchObject({ file: 't/test_a.py', selector: ['t/test_a.py::TestK::test_fails'] });
     expect(cases[1]).toMatchObject({ message: 'assert 1 == 2', output: expect.stringContaining('---\na clue') });
     expect(error).toBeUndefined();
-    expect(existsSync(join(suite.root, 'own.xml'))).toBe(false);
+    expect(existsSync(join(suite.root, 'own.xml'))).toBe(true);
   });
 
   test('lists whole files on request', async () => {
@@ -95,7 +95,7 @@ def shared():
     raise RuntimeError("rows are left")`,
       'test_a.py': 'import os\ndef test_a(): os.mkdir(os.environ["QUORATE_TEST_IN"] + "/claim-1")',
       'test_b.py': 'def test_b(): pass',
-      'test_c.py': 'import missing',
+      'test_c.py': FILES['t/test_absent.py'],
     };
     const suite = await suiteOf(files, PYTEST);
     const ran = await suite.run((await suite.list()).toSorted((a, b) => a.id.localeCompare(b.id)));
@@ -103,15 +103,30 @@ def shared():
     expect(ran.problem).toBeUndefined();
   });
 
+  test('runs a test whose id changes, but has no result for one that is gone', async () => {
+    const over = (values: string) =>
+      `import glob, pytest, uuid\n@pytest.mark.parametrize("x", ${values})\ndef test_x(x): pass`;
+    const files = { 'test_a.py': over('[str(uuid.uuid4())]'), 'test_b.py': over('sorted(glob.glob("*.txt"))') };
+    const suite = await suiteOf({ ...files, '1.txt': '', '2.txt': '' }, PYTEST);
+    const tests = await suite.list();
+    rmSync(join(suite.root, '2.txt'));
+    const { results, cases } = await suite.run(tests);
+    expect(tests.map(({ id }) => results.has(id))).toEqual([true, true, false]);
+    expect(cases[0]).toMatchObject({ name: tests[0]?.name, selector: ['test_a.py::test_x'] });
+  });
+
   test.each([
-    ['a wrapper that only passes on the failure', '', '|| exit 2', false],
-    ['a later command of a wrapper', '', '&& false', true],
-    ['a plugin', 'def pytest_sessionfinish(session): session.exitstatus = 1', '', true],
-  ])('distinguishes a failed test from the exit code of %s', async (_, conftest, rest, isError) => {
-    const files = { 'conftest.py': conftest, 'test_a.py': 'def test_a(): assert False' };
-    const suite = await suiteOf(files, ['sh', '-c', `${PYTEST.toSpliced(2, 1).join(' ')} ${rest}`], { name: 'pytest' });
-    const ran = await suite.run([{ id: 'test_a.py::test_a', suite: 'test_a', name: 'test_a', group: 'test_a.py' }]);
-    expect([ran.summary, 'error' in ran]).toEqual([['failed test_a#test_a'], isError]);
+    ['pytest cannot collect test_b.py', { 'test_b.py': 'import missing' }],
+    ['it stops after a failure', { 'pytest.ini': '[pytest]\naddopts = -x' }],
+    ['--max-warnings needs', { 'pytest.ini': '[pytest]\nmax_warnings = 0' }],
+    ['pytest 6.2.5 is not tested', { 'lib/sitecustomize.py': 'import pytest\npytest.__version__ = "6.2.5"' }],
+  ])('runs whole because %s', async (reason, files) => {
+    const suite = await suiteOf({ ...files, 'test_a.py': 'def test_a(): pass' }, PYTEST);
+    await suite.list();
+    expect(suite.framework.configured?.()).toMatchObject({
+      isOneTest: true,
+      notices: [expect.stringContaining(reason)],
+    });
   });
 
   test.for([
@@ -140,31 +155,9 @@ def test_a(seed): pass`;
     expect(cases[0]?.selector?.join(' ')).toMatch(/^test_a.py::test_a\[(\d+)\] --randomly-seed=\1$/);
   });
 
-  test('updates and removes only the snapshots of its own files', needs('pytestPlugins'), async () => {
-    const old = (name: string) =>
-      `# serializer version: 1\n# name: ${name}\n  0\n# ---\n# name: test_gone\n  0\n# ---\n`;
-    const files = {
-      'test_a.py': 'def test_a(snapshot): assert 1 == snapshot',
-      'test_b.py': 'def test_b(snapshot): assert 1 == snapshot',
-      '__snapshots__/test_a.ambr': old('test_a'),
-      '__snapshots__/test_b.ambr': old('test_b'),
-    };
-    const suite = await suiteOf(files, [...PYTEST, '-psyrupy', '--snapshot-update']);
-    await suite.run((await suite.list()).slice(0, 1));
-    const folder = join(suite.root, '__snapshots__');
-    expect(suite.framework.updatesFiles).toBe(true);
-    expect(readdirSync(folder).map((name) => readFileSync(join(folder, name), 'utf8'))).toEqual([
-      '# serializer version: 1\n# name: test_a\n  1\n# ---\n',
-      old('test_b'),
-    ]);
-  });
-
-  test('allows an empty suite if a hook does, and names that hook', async () => {
-    const suite = await suiteOf({ 'conftest.py': 'def pytest_sessionfinish(session): session.exitstatus = 0' }, PYTEST);
-    expect(await suite.list()).toEqual([]);
-    expect(suite.framework.configured?.()).toEqual({
-      allowsEmpty: true,
-      notices: [expect.stringContaining('pytest_sessionfinish of conftest')],
-    });
+  test('counts failed subtests as pytest does', async () => {
+    const source = 'def test_a(subtests):\n    for n in (0, 1):\n        with subtests.test(n=n): assert n';
+    const { summary } = await (await suiteOf({ 'test_a.py': source }, PYTEST)).run();
+    expect(summary).toEqual(['failed test_a#test_a', 'failed test_a#test_a (n=0)']);
   });
 });

@@ -15,11 +15,11 @@ describe('with unittest', needs('python'), () => {
       'test_module.py': `${PASSES}def setUpModule(): raise OSError("no server")`,
       'test_skipped.py': `${PASSES}def setUpModule(): raise unittest.SkipTest("not here")`,
     };
-    const { cases, error } = await (await suiteOf(files, [...UNITTEST, '-f'])).run();
+    const { cases, error } = await (await suiteOf(files, UNITTEST)).run();
     expect(cases.map(({ status, selector, message }) => [status, selector?.join(), message])).toEqual([
       ['failed', 'test_broken', "ModuleNotFoundError: No module named 'missing'"],
-      ['failed', 'test_class.A.test_a', 'setUpClass (test_class.A): OSError: no database'],
-      ['failed', 'test_module.A.test_a', 'setUpModule (test_module): OSError: no server'],
+      ['failed', 'test_class.A.test_a', 'OSError: no database'],
+      ['failed', 'test_module.A.test_a', 'OSError: no server'],
       ['skipped', 'test_skipped.A.test_a', 'not here'],
     ]);
     expect(error).toBeUndefined();
@@ -39,6 +39,12 @@ describe('with unittest', needs('python'), () => {
       summary: ['passed test_a.A#test_a'],
       unfinished: { test: 'test_a.A.test_b' },
     });
+  });
+
+  test('reports the cases of a script, but not those of a suite that a test starts', async () => {
+    const starts = classWith(`def test_b(self): assert not os.system("${UNITTEST.join(' ')} inner")`);
+    const suite = await suiteOf({ 'inner.py': PASSES, 'run.py': `${starts}unittest.main()` }, [PYTHON, 'run.py']);
+    expect((await suite.run()).summary).toEqual(['passed __main__.A#test_b']);
   });
 
   test('allows an empty suite if this version of Python does', async () => {

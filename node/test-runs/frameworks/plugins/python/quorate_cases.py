@@ -8,8 +8,7 @@ from collections import defaultdict
 from typing import Any, Generator, Sequence
 
 import pytest
-from _pytest.junitxml import bin_xml_escape, mangle_test_address
-from quorate_step import PROJECT, REQUEST, emit
+from quorate_step import PROJECT, REQUEST, Fields, emit, function_of
 
 HookWrapper = Generator[None, Any, None]
 
@@ -24,8 +23,11 @@ def group_of(node: pytest.Item | pytest.Collector) -> str:
 
 
 def names_of(node_id: str) -> dict[str, str]:
-    *suite, name = mangle_test_address(node_id)
-    return dict(suite=".".join(suite), name=bin_xml_escape(name))
+    """The names that the test has in the JUnit XML of pytest."""
+    function, bracket, parameters = node_id.partition("[")
+    path, *inner = function.split("::")
+    *suite, name = [re.sub(r"\.py$", "", path).replace("/", "."), *inner]
+    return dict(suite=".".join(suite), name=name + bracket + parameters)
 
 
 def reason_of(report: Any) -> str:
@@ -40,16 +42,17 @@ def reason_of(report: Any) -> str:
     return errors[-1] if errors else text.strip().rpartition("\n")[2]
 
 
-def case_of(config: pytest.Config, node_id: str, reports: Sequence[Any]) -> dict[str, Any]:
+def case_of(config: pytest.Config, reports: Sequence[Any], selected: str) -> Fields:
     ms = 1000 * sum({one.when: getattr(one, "duration", 0) for one in reports}.values())
-    path, separator, rest = node_id.partition("::")
-    file = path if str(config.rootpath) == PROJECT[:-1] else os.path.relpath(config.rootpath / path, PROJECT)
+    path, separator, rest = (function_of(selected) if PROJECT in selected else selected).partition("::")
+    root = str(getattr(config, "rootpath", None) or config.rootdir)
+    file = path if root == PROJECT[:-1] else os.path.relpath(os.path.join(root, path), PROJECT)
     selector = [file + separator + rest]
     if getattr(config.option, "randomly_seed", None) is not None:
         selector.append("--randomly-seed=%s" % config.option.randomly_seed)
-    case = dict(names_of(node_id), status="passed", ms=ms, file=file, selector=selector)
+    case = dict(names_of(id_of(reports[0])), status="passed", ms=ms, file=file, selector=selector)
     failed = [one for one in reports if one.failed]
-    skipped = [one for one in reports if one.skipped and not hasattr(one, "context")]
+    skipped = [one for one in reports if one.skipped]
     if failed:
         output = [one.longreprtext for one in failed] + ["--- %s ---\n%s" % one for one in reports[-1].sections]
         case.update(status="failed", message=reason_of(failed[0]), output="\n".join(output))
@@ -62,8 +65,20 @@ def case_of(config: pytest.Config, node_id: str, reports: Sequence[Any]) -> dict
     return case
 
 
-def collector_case(config: pytest.Config, report: pytest.CollectReport) -> dict[str, Any]:
-    return dict(case_of(config, id_of(report), [report]), **({"outside": True} if report.failed else {}))
+def cases_of(config: pytest.Config, reports: Sequence[Any], selected: str) -> list[Fields]:
+    """The case of a test, and one for each subtest that pytest counts among its failed or skipped tests."""
+    own = [one for one in reports if not hasattr(one, "context")]
+    cases = [case_of(config, own, selected)] if own else []
+    for subtest in (one for one in reports if hasattr(one, "context") and not one.passed):
+        if subtest.failed or config.hook.pytest_report_teststatus(report=subtest, config=config)[0]:
+            case = outside_case(config, subtest)
+            cases.append(dict(case, name=case["name"] + subtest.head_line[len(subtest.location[2]) :]))
+    return cases
+
+
+def outside_case(config: pytest.Config, report: Any) -> Fields:
+    """For a collector or a subtest, which have no case if they pass."""
+    return dict(case_of(config, [report], report.nodeid), **({"outside": True} if report.failed else {}))
 
 
 def attachments_of(item: pytest.Item, output_folder: object) -> list[dict[str, str]]:
@@ -84,13 +99,13 @@ class Observer:
 
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
         if not report.passed:
-            emit("end", test=REQUEST["observed"], ms=0, cases=[collector_case(self.config, report)])
+            emit("end", test=REQUEST["observed"], ms=0, cases=[outside_case(self.config, report)])
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         self.reports[report.nodeid].append(report)
         if report.when not in ("setup", "call") and all(one.outcome != "rerun" for one in self.reports[report.nodeid]):
-            case = case_of(self.config, id_of(report), self.reports.pop(report.nodeid))
-            emit("end", test=REQUEST["observed"], ms=case["ms"], cases=[case])
+            cases = cases_of(self.config, self.reports.pop(report.nodeid), report.nodeid)
+            emit("end", test=REQUEST["observed"], ms=0, cases=cases)
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         # pytest-rerunfailures starts a test again.

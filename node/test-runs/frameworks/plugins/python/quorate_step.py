@@ -1,4 +1,4 @@
-"""What the plugins for pytest and unittest share: the request, the claims and the events of plugin-events.ts."""
+"""What the plugins share: the request, the selection, the claims and the events of plugin-events.ts."""
 
 from __future__ import annotations
 
@@ -7,17 +7,22 @@ import json
 import os
 import sys
 import time
+from collections import Counter, defaultdict
 from functools import partial
-from typing import Any
+from typing import Any, Dict
+
+Fields = Dict[str, Any]
 
 IN, OUT = os.environ["QUORATE_TEST_IN"], os.environ["QUORATE_TEST_OUT"]
 PROJECT = os.path.join(os.getcwd(), "")
-EVENTS = open(os.path.join(OUT, "events.jsonl"), "a", buffering=1)
+EVENTS = open(os.path.join(OUT, "events.jsonl"), "ab", buffering=0)
 atexit.register(EVENTS.close)
-with open(os.path.join(IN, "request.json"), encoding="utf-8") as source:
+with open(os.path.join(IN, "request.json"), "rb") as source:
     REQUEST = json.load(source)
+STEP, SPLIT = REQUEST["step"], REQUEST.get("split")
+WORKER = "gw%d" % (int(os.environ.get("QUORATE_TEST_WORKER", "1")) - 1)
 LCOV = os.path.join(OUT, "coverage.%d.lcov" % os.getpid())
-NOT_FOUND = "the framework did not find it again; the ids of tests and parameters must be the same in each run"
+STOPS_EARLY = "it stops after a failure; --split file runs all tests instead"
 
 # Tests may replace the clock and the file system, but not the functions that these objects hold.
 now = partial(time.clock_gettime, time.CLOCK_MONOTONIC)
@@ -26,13 +31,24 @@ exists = partial(os.access, mode=os.F_OK)
 
 
 def emit(event: str, **fields: object) -> None:
-    EVENTS.write(json.dumps(dict(fields, event=event)) + "\n")
+    EVENTS.write(json.dumps(dict(fields, event=event)).encode() + b"\n")
 
 
 def note(text: str) -> None:
-    """Adds a line for the user: a notice of the listing, or why the last step fails the run."""
+    """Adds a line for the user: why the command must run whole, or why the last step fails the run."""
     with open(os.path.join(OUT, "notes"), "a", encoding="utf-8") as file:
         print(text, file=file)
+
+
+def hide_plugins() -> dict[str, str]:
+    """A framework that a test or xdist starts must not load our plugins. Returns the previous variables."""
+    names = ("QUORATE_TEST_PYTHON", "PYTHONPATH", "PYTEST_PLUGINS")
+    previous = {name: os.environ.pop(name) for name in names if name in os.environ}
+    for name, separator, own in (("PYTHONPATH", os.pathsep, IN), ("PYTEST_PLUGINS", ",", "quorate_pytest")):
+        others = [one for one in previous.get(name, own).split(separator) if one != own]
+        if others:
+            os.environ[name] = separator.join(others)
+    return previous
 
 
 def create(name: str) -> bool:
@@ -44,16 +60,46 @@ def create(name: str) -> bool:
     return True
 
 
-class Claims:
-    """The units of the batch, which another worker may take until they are claimed."""
+def select(found: list[Fields]) -> Selection | None:
+    """Returns which of these tests to run, if any. A process that lists them waits here for the answer."""
+    request, answer = REQUEST, os.path.join(IN, "selection")
+    if STEP == "list":
+        emit("list", tests=found)
+        if not found or not exists(answer):
+            return None
+        with open(answer, "rb") as fifo:
+            request = json.load(fifo)
+    if not request["tests"]:
+        return None
+    export_coverage_run()
+    return Selection(found, request)
 
-    def __init__(self) -> None:
-        numbers: dict[str, int] = {}
-        self.unit_of: dict[str, int] = {}
-        for test in REQUEST["tests"]:
-            self.unit_of[test["id"]] = numbers.setdefault(test.get("unit", test["id"]), len(numbers))
-        self.units = len(numbers)
-        self.claimed = 0
+
+def function_of(test: str) -> str:
+    return test.partition("[")[0]
+
+
+class Selection:
+    """The units of a batch, as this process has found them. Another worker may take them until they are claimed."""
+
+    def __init__(self, found: list[Fields], request: Fields) -> None:
+        self.listed = {test["id"]: test.get("unit", test["id"]) for test in request["tests"]}
+        numbers = {unit: number for number, unit in enumerate(dict.fromkeys(self.listed.values()))}
+        # Parameters with the time or a random value have other ids here than in the list.
+        excluded = set(request["excluded"])
+        functions = set(map(function_of, excluded)) - set(map(function_of, self.listed))
+        allowed = [test for test in found if test["id"] not in excluded and function_of(test["id"]) not in functions]
+        units = {test["id"]: self.listed.get(test["id"], test.get("unit", test["id"])) for test in allowed}
+        self.unit_of = {test: numbers[unit] for test, unit in units.items() if unit in numbers}
+        selected = {test: units[test] for test in self.unit_of}
+        # A listed test that is gone, with no other in its place, must be left without a result.
+        stable = set(selected.values()) - {unit for test, unit in selected.items() if test not in self.listed}
+        selected.update({test: unit for test, unit in self.listed.items() if unit in stable})
+        emit("selected", tests=[dict(id=test, unit=unit) for test, unit in selected.items()])
+        self.units, self.claimed = len(numbers), 0
+        # How many calls of `add` each test still needs: it may be a file, or occur twice.
+        self.remaining: Counter[str] = Counter()
+        self.results: dict[str, Fields] = defaultdict(lambda: dict(ms=0, cases=[]))
 
     def claim(self, unit: int) -> bool:
         """Claims the units up to this one. A forked test or an earlier run of the framework may have done so."""
@@ -65,6 +111,13 @@ class Claims:
                 return False
             self.claimed += 1
         return True
+
+    def add(self, test: str, cases: list[Fields], ms: float) -> None:
+        self.results[test]["ms"] += ms
+        self.results[test]["cases"] += cases
+        self.remaining[test] -= 1
+        if self.remaining[test] <= 0:
+            emit("end", test=test, **self.results.pop(test))
 
 
 def export_coverage_run() -> None:

@@ -1,21 +1,20 @@
-"""Runs `python -m unittest` with the same arguments, to list its tests or to run those of a batch."""
+"""Lets unittest load as usual, and then run only the tests of one batch. Django's plugin uses the same parts."""
 
 from __future__ import annotations
 
 import copy
 import os
 import re
-import runpy
 import sys
-import traceback
 import unittest
-from collections import Counter, defaultdict
+from functools import partial
 from typing import Any, Callable, Iterator
 
-from quorate_step import NOT_FOUND, PROJECT, REQUEST, Claims, emit, export_coverage_run, now
+from quorate_results import Observer, module_of, name_of, names_of
+from quorate_step import SPLIT, STEP, STOPS_EARLY, Fields, Selection, emit, hide_plugins, note, select
 
 SET_UP = re.compile(r"setUp(?:Class|Module) \((.*)\)")
-run_tests = unittest.TestProgram.runTests
+parse_arguments, run_suite = unittest.TestProgram.parseArgs, unittest.TestSuite.run
 
 
 def leaves_of(test: Any) -> Iterator[Any]:
@@ -41,199 +40,124 @@ def partition(test: Any, key_of: Callable[[Any], int | None]) -> dict[int, Any]:
     return parts
 
 
-def is_placeholder(test: Any) -> bool:
-    """The loader creates such a test for a module that fails or skips itself while it is imported."""
-    return type(test).__module__ == "unittest.loader"
-
-
-def name_of(test: Any) -> str:
-    return (test.id() if hasattr(test, "id") else type(test).__qualname__).replace(PROJECT, "")
-
-
-def module_of(test: Any) -> str:
-    if is_placeholder(test):
-        return test._testMethodName
-    doctest = getattr(test, "_dt_test", None)
-    return type(test).__module__ if doctest is None else doctest.globs.get("__name__", doctest.name)
-
-
 def id_of(test: Any) -> str:
-    return module_of(test) if REQUEST["split"] == "file" else name_of(test)
+    return module_of(test) if SPLIT == "file" else name_of(test)
 
 
-def names_of(test: Any) -> dict[str, str]:
-    suite, _, name = name_of(test).rpartition(".")
-    return dict(suite=suite, name=name)
-
-
-def place_of(test: Any) -> dict[str, Any]:
-    doctest = getattr(test, "_dt_test", None)
-    path = getattr(sys.modules.get(module_of(test)), "__file__", None) if doctest is None else doctest.filename
-    place: dict[str, Any] = dict(file=os.path.relpath(path, PROJECT)) if path else {}
-    if doctest is None:
-        place.update(selector=[module_of(test) if is_placeholder(test) else name_of(test)])
-    return place
-
-
-def list_tests(program: Any) -> None:
+def select_from(suite: Any) -> Selection | None:
+    """Ends the process if it has no batch. None: there are no tests, and the framework decides whether that fails."""
     tests = {}
-    for test in leaves_of(program.test):
+    for test in leaves_of(suite):
         module = module_of(test)
-        listed = dict(suite=module, name=None) if REQUEST["split"] == "file" else names_of(test)
-        unit = {} if REQUEST["split"] else dict(unit=module)
-        tests[id_of(test)] = dict(listed, id=id_of(test), group=module, **unit)
-    emit("list", tests=list(tests.values()))
-    if not tests:
-        # The exit code of an empty run depends on the version.
-        run_tests(program)
+        listed = dict(suite=module, name=None) if SPLIT == "file" else names_of(test)
+        tests[id_of(test)] = dict(listed, id=id_of(test), group=module, **({} if SPLIT else dict(unit=module)))
+    selection = select(list(tests.values()))
+    if tests and selection is None:
+        sys.exit()
+    return selection
+
+
+class BatchObserver(Observer):
+    def __init__(self, selection: Selection) -> None:
+        super().__init__()
+        self.selection = selection
+        # The ids of the current part's tests, by their identity: equal tests may occur twice.
+        self.ids: dict[int, str] = {}
+        self.reported: set[int] = set()
+        # How setUpClass or setUpModule has ended if it did not pass, by the name of the class or module.
+        self.set_ups: dict[str, Fields] = {}
+
+    def begin_part(self, tests: list[Any]) -> None:
+        self.ids, self.reported = {id(test): id_of(test) for test in tests}, set()
+        self.selection.remaining.update(map(id_of, tests))
+        emit("start", test=id_of(tests[0]))
+
+    def end_part(self, tests: list[Any]) -> None:
+        """Each test fails if its set-up has, so that retries and quarantines apply to it. A skip counts only once."""
+        for test in [test for test in tests if id(test) not in self.reported]:
+            names = (unittest.util.strclass(type(test)), type(test).__module__)
+            name = next((name for name in names if name in self.set_ups), None)
+            if name is not None:
+                self.report(test, self.set_ups[name] if "output" in self.set_ups[name] else self.set_ups.pop(name))
+            else:
+                self.selection.add(self.ids[id(test)], [], 0)
+
+    def startTest(self, test: Any) -> None:
+        super().startTest(test)
+        if id(test) in self.ids:
+            emit("start", test=self.ids[id(test)], name=names_of(test)["name"])
+
+    def report(self, test: Any, outcome: Fields) -> None:
+        # A test or a suite may run others in its place, as those of testscenarios do.
+        case, key = self.case_of(test, outcome), self.ids.get(id(test)) or next(iter(self.ids.values()))
+        self.selection.remaining[key] += id(test) not in self.ids
+        self.reported.add(id(test))
+        self.selection.add(key, [case], case["ms"])
+
+    def report_fixture(self, name: str, outcome: Fields) -> None:
+        set_up = SET_UP.fullmatch(name)
+        if set_up and "output" not in self.set_ups.get(set_up.group(1), {}):
+            self.set_ups[set_up.group(1)] = outcome
+        elif not set_up and "output" in outcome:
+            emit("error", text="%s failed: %s\n%s" % (name, outcome["message"], outcome["output"]))
 
 
 class Batch(unittest.TestSuite):
-    """A suite that claims each of its units just before it runs."""
+    """A suite that claims each of its parts, by the number of a unit, just before it runs."""
 
     _cleanup = False
 
-    def __init__(self, suite: Any) -> None:
+    def __init__(self, parts: dict[int, Any], selection: Selection) -> None:
         super().__init__()
-        self.claims = Claims()
-        self.units = partition(suite, lambda test: self.claims.unit_of.get(id_of(test)))
-        self.places = {name_of(test): place_of(test) for unit in self.units.values() for test in leaves_of(unit)}
-        self.remaining = Counter(id_of(test) for unit in self.units.values() for test in leaves_of(unit))
-        self.cases: dict[str, list[dict[str, Any]]] = defaultdict(list)
-        # The tests of the current unit that have no case yet, by their identity: equal tests may occur twice.
-        self.waiting: dict[int, Any] = {}
-        # How setUpClass or setUpModule has ended if it did not pass, by the name of the class or module.
-        self.set_ups: dict[str, dict[str, str]] = {}
-        self.since = now()
+        self.parts, self.selection, self.observer = parts, selection, BatchObserver(selection)
 
     def __iter__(self) -> Iterator[Any]:
-        for number in range(self.claims.units):
-            if not self.claims.claim(number):
-                return
-            unit = self.units.pop(number, None)
-            if unit is None:
-                continue
-            self.waiting = {id(test): test for test in leaves_of(unit)}
-            emit("start", test=id_of(next(leaves_of(unit))))
-            yield unit
-            for test in list(self.waiting.values()):
-                kind = type(test)
-                set_up = self.set_ups.get(unittest.util.strclass(kind)) or self.set_ups.get(kind.__module__)
-                self.add(test, set_up or dict(status="skipped", message="unittest did not run it"))
+        for number in filter(self.selection.claim, sorted(self.parts)):
+            tests = list(leaves_of(self.parts[number]))
+            self.observer.begin_part(tests)
+            yield self.parts.pop(number)
+            if not self.observer.result.shouldStop:
+                self.observer.end_part(tests)
 
-    def add(self, test: Any, outcome: dict[str, str]) -> None:
-        ms, self.since = 1000 * (now() - self.since), now()
-        key = id_of(test)
-        self.waiting.pop(id(test), None)
-        case = dict(names_of(test), **self.places[name_of(test)], **outcome, ms=ms)
-        self.cases[key].append(dict(case, outside=True) if is_placeholder(test) and "output" in case else case)
-        self.remaining[key] -= 1
-        if self.remaining[key] <= 0:
-            cases = self.cases.pop(key)
-            emit("end", test=key, ms=sum(one["ms"] for one in cases), cases=cases)
+    def run(self, result: Any, debug: bool = False) -> Any:
+        with self.observer.watching(result):
+            return super().run(result, debug)
 
 
-class Result(unittest.TextTestResult):
-    """Makes one case of a test and its subtests."""
-
-    batch: Batch
-    current: Any = None
-
-    def __init__(self, *args: Any, **options: Any) -> None:
-        super().__init__(*args, **options)
-        self.reasons: list[str] = []
-        self.outputs: list[str] = []
-        self.skip: str | None = None
-
-    def startTest(self, test: Any) -> None:
-        if self.current is None and hasattr(test, "id") and name_of(test) in self.batch.places:
-            self.current, self.reasons, self.outputs, self.skip = test, [], [], None
-            emit("start", test=id_of(test), name=names_of(test)["name"])
-        super().startTest(test)
-
-    def stopTest(self, test: Any) -> None:
-        super().stopTest(test)
-        if test is not self.current or sys.exc_info()[0] is KeyboardInterrupt:
-            return
-        self.current = None
-        if self.reasons:
-            self.batch.add(test, dict(status="failed", message=self.reasons[0], output="\n".join(self.outputs)))
-        elif self.skip is not None:
-            self.batch.add(test, dict(status="skipped", message=self.skip))
-        else:
-            self.batch.add(test, dict(status="passed"))
-
-    def note_failure(self, test: Any, reason: str, output: str) -> None:
-        set_up = SET_UP.fullmatch(str(test))
-        if self.current is not None:
-            self.reasons.append(reason)
-            self.outputs.append("%s\n%s" % (test, output))
-        elif set_up:
-            failure = dict(status="failed", message="%s: %s" % (test, reason), output=output)
-            if self.batch.set_ups.setdefault(set_up.group(1), failure)["status"] != "failed":
-                self.batch.set_ups[set_up.group(1)] = failure
-        else:
-            emit("error", text="%s failed: %s\n%s" % (test, reason, output))
-
-    def note_error(self, test: Any, error: Any, output: str) -> None:
-        if is_placeholder(test):
-            reason = output.strip().rpartition("\n")[2]
-        elif hasattr(test, "_dt_test"):
-            reason = " ".join(output.rpartition("Failed example:")[2].split())
-        else:
-            reason = traceback.format_exception_only(error[0], error[1])[-1]
-        self.note_failure(test, reason, output)
-
-    def addError(self, test: Any, error: Any) -> None:
-        super().addError(test, error)
-        self.note_error(test, error, self.errors[-1][1])
-
-    def addFailure(self, test: Any, error: Any) -> None:
-        super().addFailure(test, error)
-        self.note_error(test, error, self.failures[-1][1])
-
-    def addSubTest(self, test: Any, subtest: Any, error: Any) -> None:
-        super().addSubTest(test, subtest, error)
-        if error is not None:
-            added = self.failures if issubclass(error[0], test.failureException) else self.errors
-            self.note_error(subtest, error, added[-1][1])
-
-    def addUnexpectedSuccess(self, test: Any) -> None:
-        super().addUnexpectedSuccess(test)
-        self.note_failure(test, "unexpected success", "it is marked as an expected failure, but it has passed")
-
-    def addExpectedFailure(self, test: Any, error: Any) -> None:
-        super().addExpectedFailure(test, error)
-        self.skip = "expected failure"
-
-    def addSkip(self, test: Any, reason: str) -> None:
-        super().addSkip(test, reason)
-        set_up = SET_UP.fullmatch(str(test))
-        if test is self.current:
-            self.skip = str(reason)
-        elif set_up:
-            self.batch.set_ups[set_up.group(1)] = dict(status="skipped", message=str(reason))
-        elif id(test) in self.batch.waiting:
-            # Python 3.12.1 does not start a test that a decorator skips.
-            self.batch.add(test, dict(status="skipped", message=str(reason)))
+def run_selected(program: Any) -> None:
+    if program.failfast and not SPLIT:
+        return note(STOPS_EARLY)
+    selection = select_from(program.test)
+    if selection is not None:
+        program.test = Batch(partition(program.test, lambda test: selection.unit_of.get(id_of(test))), selection)
+        # Python 3.12 has an exit code for a run that starts no test, which says nothing about a part of the suite.
+        program.failfast = program.exit = False
+    type(program).runTests(program)
+    sys.exit(not program.result.wasSuccessful())
 
 
-def run_batch(program: Any) -> None:
-    export_coverage_run()
-    program.test = Result.batch = Batch(program.test)
-    if Result.batch.claims.unit_of.keys() - Result.batch.remaining.keys():
-        emit("problem", text=NOT_FOUND)
-    program.testRunner = type("TextTestRunner", (unittest.TextTestRunner,), dict(resultclass=Result))
-    program.failfast = program.exit = False
-    run_tests(program)
-    emit("finished")
-
-
-def run_step(program: Any) -> None:
+def start_program(program: Any, arguments: list[str]) -> None:
     # Tests may use unittest.main themselves.
-    unittest.TestProgram.runTests = run_tests
-    (list_tests if REQUEST["step"] == "list" else run_batch)(program)
+    unittest.TestProgram.parseArgs = parse_arguments
+    hide_plugins()
+    program.runTests = partial(run_selected, program)
+    parse_arguments(program, arguments)
 
 
-unittest.TestProgram.runTests = run_step
-runpy.run_module("unittest", run_name="__main__", alter_sys=True)
+def run_observed(suite: Any, result: Any, debug: bool = False) -> Any:
+    # The variable is absent within a suite or a session of pytest that is being observed.
+    if "QUORATE_TEST_PYTHON" not in os.environ:
+        return run_suite(suite, result, debug)
+    variables = hide_plugins()
+    try:
+        with Observer().watching(result):
+            return run_suite(suite, result, debug)
+    finally:
+        os.environ.update(variables)
+
+
+def attach() -> None:
+    if STEP == "observe":
+        unittest.TestSuite.run = run_observed
+    else:
+        unittest.TestProgram.parseArgs = start_program

@@ -1,0 +1,86 @@
+"""Lets Django's command `test` run only the tests of one batch, with databases of its own."""
+
+from __future__ import annotations
+
+import sys
+from typing import Any, Iterator
+
+import django
+from django.conf import settings
+from django.core.management.commands.test import Command
+from django.db import connections
+from django.test.runner import DiscoverRunner
+from django.test.utils import get_runner
+from quorate_step import REQUEST, SPLIT, STOPS_EARLY, WORKER, hide_plugins, note
+from quorate_unittest import Batch, id_of, partition, select_from
+
+# A runner that replaces one of these may run other tests, use other databases, or judge the run as a whole.
+RUNNER_PARTS = ("run_tests", "run_suite", "suite_result", "test_runner", "get_resultclass", "setup_databases")
+execute = Command.execute
+
+
+def reasons_to_run_whole(command: Command, runner: type, options: dict[str, Any]) -> Iterator[str]:
+    if not (3, 2) <= django.VERSION < (7,):
+        yield "Django %s is not tested" % django.get_version()
+    if type(command) is not Command:
+        yield "%s replaces the command `test`" % type(command).__module__
+    for name in RUNNER_PARTS:
+        if getattr(runner, name, None) is not getattr(DiscoverRunner, name):
+            yield "the runner %s has its own %s" % (runner.__name__, name)
+    for connection in connections.all():
+        # The vendor is unknown if the project has no database.
+        if connection.vendor not in ("sqlite", "postgresql", "mysql", "unknown"):
+            yield "workers cannot have their own databases in %s" % connection.display_name
+    if options.get("failfast") and not SPLIT:
+        yield STOPS_EARLY
+
+
+def rename_databases() -> None:
+    # Two aliases may share their settings, so all names are read first.
+    for test, name in [(one.settings_dict["TEST"], shared_name(one)) for one in connections.all()]:
+        if name:
+            test["NAME"] = "%s_%s" % (name, WORKER)
+
+
+def shared_name(connection: Any) -> str | None:
+    """The name of its test database, unless that exists only in this process."""
+    name = connection.settings_dict["TEST"]["NAME"]
+    if connection.vendor == "sqlite":
+        return None if not name or connection.creation.is_in_memory_db(name) else name
+    return name or "test_%s" % connection.settings_dict["NAME"]
+
+
+def execute_selected(command: Command, *labels: str, **options: Any) -> Any:
+    Command.execute = execute
+    hide_plugins()
+    runner = get_runner(settings, options["testrunner"])
+    for reason in reasons_to_run_whole(command, runner, options):
+        note(reason)
+        sys.exit()
+
+    class Runner(runner):
+        def build_suite(self, *args: Any, **named: Any) -> Any:
+            # Django would ask before it replaces the database that a stopped batch has left.
+            self.parallel, self.failfast, self.interactive = 0, False, False
+            suite = super().build_suite(*args, **named)
+            self.selection = select_from(suite)
+            rename_databases()
+            # The whole suite decides which databases are set up. Otherwise, a plain TestCase could reach a real one.
+            return suite
+
+        def run_suite(self, suite: Any, **named: Any) -> Any:
+            if self.selection is not None:
+                # A single part keeps Django's order, in which the tests that flush the database come last.
+                parts = partition(suite, lambda test: 0 if id_of(test) in self.selection.unit_of else None)
+                suite = Batch(parts, self.selection)
+            return super().run_suite(suite, **named)
+
+    # Django imports the runner by its name.
+    globals().update(Runner=Runner)
+    if options.get("shuffle", False) is None:
+        options.update(shuffle=REQUEST["seed"])
+    return execute(command, *labels, **dict(options, testrunner=__name__ + ".Runner"))
+
+
+def attach() -> None:
+    Command.execute = execute_selected

@@ -1,0 +1,111 @@
+"""The plugin for pytest. It registers the classes for the kind of step, and takes the place of xdist."""
+
+from __future__ import annotations
+
+import gc
+import os
+import shutil
+import sys
+import tempfile
+from argparse import Namespace
+from typing import Any
+
+import pytest
+from quorate_batch import Selector
+from quorate_cases import HookWrapper, Observer
+from quorate_coverage import Conclusion, CoveragePart
+from quorate_listing import xdist_mode
+from quorate_step import IN, LCOV, REQUEST, SPLIT, STEP, WORKER, hide_plugins, note
+
+TESTED_VERSIONS = ("7.", "8.", "9.")
+COLLECTION_THRESHOLD = 500_000
+WORKERS = os.environ.get("QUORATE_TEST_WORKERS", "1")
+# Other code takes `workerinput` as the sign that a controller does the rest, so only these fixtures see it.
+WORKER_FIXTURES = ("worker_id", "testrun_uid", "django_db_modify_db_settings_xdist_suffix")
+
+hide_plugins()
+if STEP == "list" and not pytest.__version__.startswith(TESTED_VERSIONS):
+    note("pytest %s is not tested" % pytest.__version__)
+    sys.exit()
+
+
+def override(options: Namespace) -> None:
+    values: dict[str, Any] = dict(numprocesses=0, dist="no", distload=False, tx=[], looponfail=False, usepdb=False)
+    values.update(no_cov_on_fail=False, cov_report={"term": None} if STEP == "conclude" else {"lcov": LCOV})
+    if xdist_mode(options) or SPLIT:
+        # What runs after a failure is a matter of chance then, and a unit must not be cut in two.
+        values.update(maxfail=0)
+    if xdist_mode(options):
+        os.environ.update(
+            PYTEST_XDIST_WORKER=WORKER, PYTEST_XDIST_WORKER_COUNT=WORKERS, PYTEST_XDIST_TESTRUNUID=REQUEST["run"]
+        )
+    if getattr(options, "randomly_seed", None) == "default":
+        values.update(randomly_seed=REQUEST["seed"])
+    if str(getattr(options, "random_order_seed", None)).startswith("default:"):
+        values.update(random_order_seed="default:%d" % REQUEST["seed"])
+    vars(options).update({name: value for name, value in values.items() if hasattr(options, name)})
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_load_initial_conftests(early_config: pytest.Config) -> HookWrapper:
+    if STEP != "observe":
+        # pytest-cov starts here, with an earlier copy of the options.
+        override(early_config.known_args_namespace)
+        os.environ["COVERAGE_FILE"] = os.path.join(IN, ".coverage")
+        for name in sys.modules.keys() & {"xdist", "xdist.plugin"}:
+            sys.modules[name].get_xdist_worker_id = lambda request_or_session: WORKER
+    yield
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
+    register = config.pluginmanager.register
+    if STEP == "observe":
+        register(Observer(config))
+        yield
+        return
+    mode = xdist_mode(config.option)
+    override(config.option)
+    register(Worker(config))
+    selector = Selector(mode)
+    for plugin in [Conclusion()] if STEP == "conclude" else [CoveragePart(), selector]:
+        register(plugin)
+    outcome = yield
+    # What plugins think of a session that has run nothing is no verdict.
+    if selector.has_only_listed and outcome.excinfo is None:
+        outcome.force_result(pytest.ExitCode.OK)
+
+
+class Worker:
+    """Gives this process the identity of a worker of xdist, while it keeps the duties of a whole run."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        self.config = config
+        if config.option.basetemp or "xdist" in sys.modules:
+            # Workers of xdist share files in the parent of their temporary folder, which must not outlive the run.
+            parent = tempfile.mkdtemp(prefix="pytest-")
+            config.option.basetemp = os.path.join(parent, WORKER)
+            config.add_cleanup(lambda: shutil.rmtree(parent, ignore_errors=True))
+
+    def pytest_configure(self) -> None:
+        # A conftest.py may have turned xdist on.
+        if getattr(self.config.option, "tx", None):
+            self.config.option.tx = []
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_fixture_setup(self, fixturedef: Any) -> HookWrapper:
+        is_shown = fixturedef.argname in WORKER_FIXTURES
+        if is_shown:
+            self.config.workerinput = dict(workerid=WORKER, workercount=int(WORKERS), testrunuid=REQUEST["run"])
+        yield
+        if is_shown:
+            vars(self.config).pop("workerinput", None)
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_collection(self) -> HookWrapper:
+        # Collecting creates many objects and little garbage. Looking for garbage would take a quarter of its time.
+        thresholds = gc.get_threshold()
+        gc.set_threshold(COLLECTION_THRESHOLD)
+        yield
+        if gc.get_threshold()[0] == COLLECTION_THRESHOLD:
+            gc.set_threshold(*thresholds)

@@ -1,0 +1,67 @@
+"""Python runs this at its start. It attaches our plugins when a framework is imported, so no command has to change.
+
+`QUORATE_TEST_PYTHON` names the frameworks. This file must compile in every Python 3 that a command may start.
+"""
+
+import os
+import sys
+from importlib import import_module
+from importlib.machinery import ModuleSpec, PathFinder
+from types import ModuleType
+
+FOLDER = os.path.dirname(__file__)
+# coverage.py does not measure files with such names, and pytest leaves them out of tracebacks.
+HIDDEN = "<quorate>/%s.py"
+FRAMEWORKS = {
+    "_pytest.config": "pytest",
+    "unittest": "unittest",
+    "django.core.management.commands.test": "django",
+    "tox.plugin": "tox",
+}
+
+
+def attach(framework: str) -> None:
+    if framework == "pytest":
+        os.environ["PYTEST_PLUGINS"] = (os.environ.get("PYTEST_PLUGINS", "") + ",quorate_pytest").lstrip(",")
+    elif framework == "tox":
+        # tox finds its plugins through the metadata of packages.
+        sys.path.append(FOLDER)
+    else:
+        import_module("quorate_" + framework).attach()
+
+
+class Importer:
+    """Notices frameworks, and loads our modules. They are not on `sys.path`, so pytest does not rewrite them."""
+
+    def find_spec(self, name: str, path: "list[str] | None" = None, target: object = None) -> "ModuleSpec | None":
+        if name.startswith("quorate_") and os.path.exists(os.path.join(FOLDER, name + ".py")):
+            return ModuleSpec(name, self)
+        is_wanted = name in FRAMEWORKS and FRAMEWORKS[name] in os.environ.get("QUORATE_TEST_PYTHON", "")
+        spec = PathFinder.find_spec(name, path) if is_wanted else None
+        if spec is None or not os.path.isfile(spec.origin or ""):
+            return None
+
+        def execute_and_attach(module: ModuleType) -> None:
+            del spec.loader.exec_module
+            spec.loader.exec_module(module)
+            attach(FRAMEWORKS[name])
+
+        spec.loader.exec_module = execute_and_attach
+        return spec
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        return None
+
+    def exec_module(self, module: ModuleType) -> None:
+        with open(os.path.join(FOLDER, module.__name__ + ".py"), "rb") as file:
+            exec(compile(file.read(), HIDDEN % module.__name__, "exec"), vars(module))
+
+
+__file__ = HIDDEN % __name__
+sys.path[:] = [path for path in sys.path if path != FOLDER]
+if sys.version_info >= (3, 7) and os.path.abspath(os.environ.get("QUORATE_TEST_IN", "/")) == FOLDER:
+    sys.meta_path.insert(0, Importer())
+# The project or the system may have a module with this name too.
+if PathFinder.find_spec(__name__):
+    del sys.modules[__name__]
+    import_module(__name__)
