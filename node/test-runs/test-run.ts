@@ -6,7 +6,7 @@ import { shorten } from '../../src/base/text.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { isClientError } from '../../src/client/http/client-error.ts';
 import { Scheduler, type SchedulerOptions } from '../../src/testing/scheduler.ts';
-import type { Test } from '../../src/testing/test.ts';
+import type { History, Test } from '../../src/testing/test.ts';
 import { formatCommand } from '../client/format.ts';
 import { reserveResultsFolder } from '../client/results-folder.ts';
 import { CoverageMerger } from './coverage/coverage-merger.ts';
@@ -52,7 +52,6 @@ export interface TestRun extends AsyncDisposable, SuiteIdentity {
   readonly folder: string;
   readonly location: ProjectLocation;
   readonly framework: Framework;
-  readonly history: SuiteHistory | null;
   readonly quarantine: Pick<SchedulerOptions, 'isQuarantined'>;
   readonly targets: ReportTargets;
   /** The job in which it was started. */
@@ -63,19 +62,26 @@ export interface TestRun extends AsyncDisposable, SuiteIdentity {
 }
 
 /**
- * Detects the framework, removes the reports of the previous run and reads the history. It starts no job.
+ * Detects the framework and removes the reports of the previous run. It starts no job.
  * @throws UsageError
  */
 export async function openTestRun(dependencies: TestRunDependencies, settings: TestRunSettings): Promise<TestRun> {
-  const { directory, framework: name = null, list = null, split = null, quarantineFile, project } = settings;
+  const { directory, framework: name = null, list = null, split = null, quarantineFile } = settings;
   const folder = await realpath(directory);
-  const location = await locateProject(folder, dependencies.env, settings);
-  const { command, env } = location;
-  const quarantine = quarantineFile === undefined ? {} : { isQuarantined: await readQuarantine(quarantineFile) };
-  const [framework, identity] = await Promise.all([
-    detectFramework({ command, folder, name, list, split, env: { ...env, ...settings.workers.env } }),
+  const [location, identity] = await Promise.all([
+    locateProject(folder, dependencies.env, settings),
     identifySuite(folder, dependencies.env, settings),
   ]);
+  const { command, env } = location;
+  const quarantine = quarantineFile === undefined ? {} : { isQuarantined: await readQuarantine(quarantineFile) };
+  const framework = await detectFramework({
+    command,
+    folder,
+    name,
+    list,
+    split,
+    env: { ...env, ...settings.workers.env },
+  });
   const targets = {
     folder: settings.outputFolder ?? join(directory, '.quorate-test'),
     junit: settings.junitFile ?? null,
@@ -85,10 +91,9 @@ export async function openTestRun(dependencies: TestRunDependencies, settings: T
   await using cleanup = new AsyncDisposableStack();
   cleanup.use(await reserveResultsFolder(targets.folder));
   await clearReports(targets);
-  const history = settings.history === 'use' ? await openHistory(dependencies, { ...identity, project }) : null;
   const around = await surroundingsOf(dependencies);
   const owned = cleanup.move();
-  const run = { ...identity, dependencies, settings, folder, location, framework, history, quarantine, targets };
+  const run = { ...identity, dependencies, settings, folder, location, framework, quarantine, targets };
   return { ...run, ...around, [Symbol.asyncDispose]: () => owned.disposeAsync() };
 }
 
@@ -115,9 +120,12 @@ async function surroundingsOf(
  *   of the signal if it aborts before that; RunCancelled if the run is cancelled through the API before that
  */
 export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunReport> {
-  const { dependencies, history, targets, secrets } = run;
+  const { dependencies, settings, suite, branch, targets, secrets } = run;
+  const history =
+    settings.history === 'use' ? openHistory(dependencies, { suite, branch, project: settings.project }) : null;
+  // It is read while the files are sent, and a failure is thrown after that.
+  history?.catch(() => undefined);
   const coverage = new CoverageMerger();
-  // The site is closed last, because that takes long if a node is frozen.
   await using cleanup = new AsyncDisposableStack();
   const notices = new Set<string>();
   const onEvent: TestRunListener = (event) => {
@@ -129,13 +137,16 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
   const recorder = recorderOf(run, onEvent);
   const stop = recorder === null ? signal : AbortSignal.any([signal, recorder.cancelled]);
   try {
+    const site = new AsyncDisposableStack();
     const observed = { ...run, dependencies: { ...dependencies, onEvent } };
-    const results = await execute(observed, { coverage, recorder }, cleanup, stop);
+    const results = await execute(observed, { coverage, recorder, history }, cleanup.use(site), stop);
+    // The site closes meanwhile. The result does not wait for that, which takes long if a node is frozen.
+    cleanup.adopt(site.disposeAsync(), (closed) => closed).catch(() => undefined);
     const report = maskReport({ ...results, ...(notices.size > 0 && { notices: [...notices] }) }, secrets);
     const page = await writeReports(report, targets);
     for (const event of await coverage.write(targets.folder)) dependencies.onEvent(event);
-    await history?.record(report);
-    await recorder?.finish({ ...endOf(run, report), written: { report, folder: targets.folder } });
+    const end = { ...endOf(run, report), written: { report, folder: targets.folder } };
+    await Promise.all([(await history)?.record(report), recorder?.finish(end)]);
     dependencies.onEvent({ kind: 'finished', report, page });
     return report;
   } catch (error) {
@@ -174,9 +185,15 @@ function endOf(run: TestRun, { result, cases }: RunReport): RunEnd {
   return { result: cases.some(({ verdict }) => verdict === 'notRun') ? 'incomplete' : result };
 }
 
+interface Records {
+  readonly coverage: CoverageMerger;
+  readonly recorder: RunRecorder | null;
+  readonly history: Promise<SuiteHistory> | null;
+}
+
 async function execute(
   run: TestRun,
-  { coverage, recorder }: { readonly coverage: CoverageMerger; readonly recorder: RunRecorder | null },
+  { coverage, recorder, history }: Records,
   cleanup: AsyncDisposableStack,
   signal: AbortSignal,
 ): Promise<RunReport> {
@@ -196,6 +213,7 @@ async function execute(
   };
   notify([...(framework.notices ?? []), ...noticesOf(project, files)]);
   const site = await openSite(run, files, cleanup, signal).catch(explain);
+  const samplesOf = (await history)?.samplesOf ?? (() => []);
   const returned = new ReturnedFiles({
     root: run.location.root,
     results: run.targets.folder,
@@ -206,7 +224,7 @@ async function execute(
     site,
     steps: new Steps(framework, coverage, { ...settings, setup, device, files: returned, secrets: run.secrets }),
     schedule(listed) {
-      const started = schedule(run, listed, site);
+      const started = schedule(run, listed, site, samplesOf);
       recorder?.noteResults(started);
       return started;
     },
@@ -268,8 +286,8 @@ function openSite(
   return client === null ? openLocalSite(request, join(targets.folder, '.prepared')) : openClusterSite(client, request);
 }
 
-function schedule(run: TestRun, listed: readonly Test[], { pools, slots }: Site): Scheduler {
-  const { settings, history, quarantine } = run;
+function schedule(run: TestRun, listed: readonly Test[], { pools, slots }: Site, history: History): Scheduler {
+  const { settings, quarantine } = run;
   const { onEvent } = run.dependencies;
   const { name, startupMs, batchTests = Infinity, claimsUnits = false } = run.framework;
   const configured = run.framework.configured?.() ?? {};
@@ -289,7 +307,7 @@ function schedule(run: TestRun, listed: readonly Test[], { pools, slots }: Site)
     sharesProcess,
     claimsUnits,
     hasFinalCheck: run.framework.conclude !== undefined,
-    history: (test) => history?.samplesOf(test) ?? [],
+    history,
   });
   onEvent({ kind: 'listed', framework: name, tests, pools, workers: slots.length });
   return scheduler;

@@ -17,9 +17,9 @@ import { relocationOf } from '../project/relocate.ts';
 import { uploadProject } from '../project/upload-project.ts';
 import type { BuildStep } from '../results/run-report.ts';
 import type { Preparation } from '../settings/settings.ts';
-import { KEPT, OUTSIDE_PROJECT, scriptInJob } from './job-layout.ts';
+import { KEPT, scriptInJob } from './job-layout.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
-import { cacheAccess, submitWithCache, toolCache, USE_CACHES } from './tool-caches.ts';
+import { cacheAccess, submitWithCache, toolCache, USE_CACHES, USE_GO_MODULES } from './tool-caches.ts';
 import { StepFailed, WorkerLost } from './workspace.ts';
 
 export type JobTemplate = Omit<JobSpec, 'command'>;
@@ -45,17 +45,11 @@ export class ClusterInputs {
 
   /** The project after `--prepare` and the framework's build, on the machines of these jobs. */
   async readyFor(template: JobTemplate): Promise<string> {
-    const { framework, workers, signal } = this.#request;
+    const { framework, workers } = this.#request;
     const prepared = workers.prepare === undefined ? this.#sources : await this.#prepared(workers.prepare, template);
     if (framework.build === undefined) return prepared;
-    const built = await this.#run(framework.buildName ?? 'compiling', framework.build, prepared, {
-      ...template,
-      outputs: framework.buildsOutsideProject ? OUTSIDE_PROJECT : KEPT,
-      caches: [toolCache(this.#request, template)],
-    });
-    return framework.buildsOutsideProject
-      ? retryRequest(() => overlayTrees(this.#client, prepared, built), signal)
-      : built;
+    const step = { ...framework.build, script: `${USE_GO_MODULES}\n${framework.build.script}` };
+    return this.#run(framework.buildName ?? 'compiling', step, prepared, template);
   }
 
   /** Only the files that installing dependencies has added are cached, so that they can be combined with newer sources. */
@@ -63,7 +57,7 @@ export class ClusterInputs {
     const [client, { files, signal }] = [this.#client, this.#request];
     const { suffix, mayWrite } = cacheAccess(this.#request);
     const prepare = (script: string, from: string): Promise<string> =>
-      this.#run('preparing', { script }, from, { ...template, outputs: KEPT });
+      this.#run('preparing', { script }, from, template);
     // Installing into an uploaded environment also changes and removes files.
     if (files.corrections.environments.length > 0) return prepare(preparation.script, this.#sources);
     const parts = dividePreparation(preparation.script, files);
@@ -91,14 +85,13 @@ export class ClusterInputs {
 
   async #run(what: BuildStep, step: Step, rootDigest: string, template: JobTemplate): Promise<string> {
     const [{ jobs }, { signal, onEvent, suite, files }] = [this.#client, this.#request];
-    const script = scriptInJob(step, 0, template, files);
-    // The template of `--prepare` has no caches, so that it installs its packages into the home folder.
-    const stdin = [relocationOf(files), template.caches ? '' : USE_CACHES, script].join('\n');
+    const stdin = [relocationOf(files), USE_CACHES, scriptInJob(step, 0, template, files)].join('\n');
     const spec = {
       ...template,
       name: `${what} ${suite}`,
       command: ['sh', '-s'],
       stdin,
+      outputs: KEPT,
       caches: [toolCache(this.#request, template)],
       inputs: { rootDigest, writable: true },
     };

@@ -13,7 +13,7 @@ import { USE_CACHES, USE_PACKAGE_STORES } from './tool-caches.ts';
 export const BASE = 'base';
 /** What `--setup` has changed in the project. */
 export const SAVED = 'saved';
-export const OUTSIDE_PROJECT = ['home', 'build'];
+const OUTSIDE_PROJECT = ['home', 'build'];
 /** What one job passes on to the next. */
 export const KEPT = [PROJECT, OUTSIDE, ORIGIN, ...OUTSIDE_PROJECT];
 /** Tools rewrite the hidden entries of `node_modules`, such as `.vite`, except for these, which hold packages. */

@@ -10,15 +10,18 @@ const CACHE = 'cache';
  * The caches that nothing installed depends on. Go trusts the size and time of a file in its index of packages and in its
  * cached test results, and a cluster gives all files the same time, so neither may be used.
  */
-export const USE_CACHES = `_cache="$(pwd -P)/${CACHE}"
+export const USE_CACHES = `export QUORATE_TEST_CACHE="$(pwd -P)/${CACHE}"
+_cache=$QUORATE_TEST_CACHE
 [ -d "$_cache/go-build" ] || mkdir -p "$_cache/go-build"
 echo 9000000000000000000 >"$_cache/go-build/testexpire.txt"
-export QUORATE_TEST_CACHE="$_cache" GOCACHE="\${GOCACHE:-$_cache/go-build}" GODEBUG="\${GODEBUG:+$GODEBUG,}goindex=0"
+export GOCACHE="\${GOCACHE:-$_cache/go-build}" GODEBUG="\${GODEBUG:+$GODEBUG,}goindex=0"
 export npm_config_cache="\${npm_config_cache:-\${NPM_CONFIG_CACHE:-$_cache/npm}}" PIP_CACHE_DIR="\${PIP_CACHE_DIR:-$_cache/pip}"
 export UV_CACHE_DIR="\${UV_CACHE_DIR:-$_cache/uv}" UV_LINK_MODE="\${UV_LINK_MODE:-copy}"`;
 
-/** Where packages are installed. `--prepare` leaves them in the home folder, which reaches all machines and comes first. */
-export const USE_PACKAGE_STORES = `[ -d "\${GOPATH:-$HOME/go}/pkg/mod" ] || export GOMODCACHE="\${GOMODCACHE:-$_cache/go-modules}"
+export const USE_GO_MODULES = `[ -d "\${GOPATH:-$HOME/go}/pkg/mod" ] || export GOMODCACHE="\${GOMODCACHE:-$QUORATE_TEST_CACHE/go-modules}"`;
+
+/** For workers. Earlier jobs install into the home folder, because a worker's cache may have what an older run installed. */
+export const USE_PACKAGE_STORES = `${USE_GO_MODULES}
 [ -d "$HOME/.cargo" ] || export CARGO_HOME="\${CARGO_HOME:-$_cache/cargo}"
 [ -d "$HOME/.gradle" ] || export GRADLE_USER_HOME="\${GRADLE_USER_HOME:-$_cache/gradle}"
 [ -d "$HOME/.m2" ] || export MAVEN_USER_HOME="\${MAVEN_USER_HOME:-$_cache/maven-wrapper}"
