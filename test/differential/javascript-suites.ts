@@ -1,9 +1,7 @@
-import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect } from 'vitest';
 import { z } from 'zod';
-import { suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
+import type { suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
 import type { PlantedSuite } from './compare-with-framework.ts';
 
 type Files = Readonly<Record<string, string>>;
@@ -29,30 +27,6 @@ export function jsonReport(flag: string, separator: string): Pick<PlantedSuite, 
 export function coveredLibrary(exported: string): Files {
   const body = `(x) {\n  if (x > 0) {\n    return 1;\n  }\n  if (x === 0) {\n    return 0;\n  }\n  return -1;\n};\n`;
   return { 'src/sign.js': `${exported} function ${body}`, 'src/unused.js': `${exported} function ${body}` };
-}
-
-/** Runs two files in different copies of the project, and expects the complaints of the framework alone. */
-export async function expectSameThresholds(files: Files, command: readonly string[], complaint: RegExp): Promise<void> {
-  const [first, second] = [await suiteOf(files, command), await suiteOf(files, command)];
-  const [program = '', ...args] = command;
-  const env = { PATH: process.env['PATH'], NO_COLOR: '1' };
-  const alone = spawnSync(program, args, { cwd: first.root, env, encoding: 'utf8', timeout: 60_000 });
-  const complaints = (text: string, root: string) => text.replaceAll(root, '').match(complaint);
-  const expected = complaints(alone.stdout + alone.stderr, first.root);
-  expect(expected, alone.stdout + alone.stderr).not.toBeNull();
-  const tests = await second.list();
-  const parts = [];
-  for (const [at, suite] of [first, second].entries()) {
-    const { exitCode, output, folder } = await suite.execute(second.framework.run(tests.slice(at, at + 1)));
-    expect(exitCode, output).toBe(0);
-    expect(readFileSync(join(folder, 'coverage.lcov'), 'utf8')).toContain('src/sign.js');
-    parts.push({ 'final.json': readFileSync(join(folder, 'final.json'), 'utf8') });
-  }
-  const { exitCode, output } = await second.execute(second.framework.conclude?.(parts) ?? { script: '' });
-  expect({ exitCode, complaints: complaints(output, second.root) }, output).toEqual({
-    exitCode: 1,
-    complaints: expected,
-  });
 }
 
 /** Runs all tests as worker 3 of 4, after another worker has taken the unit at this position. */

@@ -1,7 +1,8 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
-import { coveredLibrary, expectSameThresholds, jsonReport, runAsThirdWorker } from './javascript-suites.ts';
+import { coveredLibrary, jsonReport, runAsThirdWorker } from './javascript-suites.ts';
 import { needs } from '../support/needs/needs.ts';
 
 const configOf = (options: object) => ({
@@ -27,25 +28,44 @@ describe('with jest', needs('jest'), () => {
     ...jsonReport('--json', ' '),
   });
 
-  test.each(['babel', 'v8'])('checks thresholds on the merged coverage of %s', async (coverageProvider) => {
-    const all = { lines: 100, branches: 100, functions: 100, statements: 100 };
+  test('runs whole if it has coverage thresholds', async () => {
     const files = {
-      ...configOf({
-        coverageProvider,
-        collectCoverageFrom: ['src/*'],
-        coverageThreshold: { global: all, './src/s*.js': all },
-      }),
+      ...configOf({ transform: {}, coverageProvider: 'v8', coverageThreshold: { global: { lines: 100 } } }),
       ...coveredLibrary('module.exports ='),
       'a.test.js': `test('a', () => { require('./src/sign.js')(1); })`,
-      'b.test.js': `test('b', () => { require('./src/sign.js')(-1); })`,
     };
-    await expectSameThresholds(files, ['jest', '--coverage'], /Jest: .*/g);
+    const { summary, output, folder } = await (await suiteOf(files, ['jest', '--coverage'])).run();
+    expect(summary, output).toEqual(['passed a.test.js#a', expect.stringMatching(/^failed jest --coverage/)]);
+    expect(readFileSync(`${folder}/coverage.lcov`, 'utf8')).toContain('src/sign.js');
+  });
+
+  test.each([
+    ['a reporter', `getLastError() { return new Error('no'); }`],
+    [
+      'an error after the last test',
+      `onRunComplete() { process.once('beforeExit', () => { throw new Error('no'); }); }`,
+    ],
+  ])('fails because of %s', async (_, method) => {
+    const files = {
+      ...configOf({ transform: {}, reporters: ['./own.js'] }),
+      'own.js': `module.exports = class { ${method} }`,
+      'a.test.js': `test('a', () => {})`,
+    };
+    const file = { id: 'a.test.js', group: 'a.test.js', suite: 'a.test.js', name: null };
+    expect(await (await suiteOf(files, ['jest'])).run([file])).toMatchObject({
+      exitCode: 1,
+      summary: ['passed a.test.js#a'],
+    });
   });
 
   test('has the number of the worker, and ends when a file is taken', async () => {
     const source = `setInterval(() => {}, 1000); test(process.env.JEST_WORKER_ID, () => {})`;
-    const suite = await suiteOf({ ...configOf({ transform: {} }), 'a.test.js': source, 'b.test.js': source }, ['jest']);
-    const { exitCode, output } = await runAsThirdWorker(suite, 1);
-    expect({ exitCode, ran: output.match(/^passed .*/gm) }, output).toEqual({ exitCode: 0, ran: ['passed 3'] });
+    const suite = await suiteOf({ ...configOf({ transform: {} }), 'a.test.js': source, 'b.test.js': source }, [
+      'jest',
+      '-w2',
+    ]);
+    const { exitCode, output, cases } = await runAsThirdWorker(suite, 1);
+    expect({ exitCode, ran: output.match(/^(PASS|FAIL)/gm) }, output).toEqual({ exitCode: 0, ran: ['PASS'] });
+    expect(cases).toMatchObject([{ name: '3' }]);
   });
 });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { readTap } from '../../node/test-runs/frameworks/generic/read-tap.ts';
 import { suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
-import { coveredLibrary, expectSameThresholds } from './javascript-suites.ts';
+import { coveredLibrary } from './javascript-suites.ts';
 
 const IMPORT = `const { test, describe, before, after } = require('node:test');\n`;
 const FILES = {
@@ -36,14 +36,20 @@ compareWithFramework('node --test', {
   },
 });
 
-test('checks thresholds on the merged coverage', async () => {
+test('runs whole if it has coverage thresholds, with the reporter of the user', async () => {
   const files = {
     ...coveredLibrary('module.exports ='),
     'a.test.js': `require('./src/sign.js')(1)`,
     'b.test.js': `require('./src/sign.js')(-1)`,
   };
   const flags = ['--experimental-test-coverage', '--test-coverage-lines', '100', '--test-coverage-branches=100'];
-  await expectSameThresholds(files, ['node', '--test', ...flags, '*.test.js'], /Error: .*/g);
+  const { summary, output } = await (await suiteOf(files, ['node', '--test', ...flags, '--test-reporter=tap'])).run();
+  expect(summary).toEqual([
+    'passed a.test.js#a.test.js',
+    'passed b.test.js#b.test.js',
+    expect.stringMatching(/^failed node/),
+  ]);
+  expect(output).toMatch(/^# Error: .*threshold/m);
 });
 
 test('keeps files together that share a process', async () => {

@@ -1,7 +1,8 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
-import { coveredLibrary, expectSameThresholds, jsonReport, runAsThirdWorker } from './javascript-suites.ts';
+import { coveredLibrary, jsonReport, runAsThirdWorker } from './javascript-suites.ts';
 
 const VITEST = ['vitest', 'run', '--globals'];
 const configOf = (options: object) => ({ 'vitest.config.mjs': `export default { test: ${JSON.stringify(options)} }` });
@@ -12,10 +13,7 @@ const project = (name: string, options: object) => ({
 compareWithFramework('vitest', {
   files: {
     ...configOf({
-      projects: [
-        project('free', { retry: 1 }),
-        project('serial', { isolate: false, fileParallelism: false, sequence: { groupOrder: 1 } }),
-      ],
+      projects: [project('free', { retry: 1 }), project('serial', { isolate: false, fileParallelism: false })],
     }),
     'free/a.test.js': `let runs = 0, state;
       test('passes in a retry', () => expect(++runs).toBe(2));
@@ -35,15 +33,28 @@ compareWithFramework('vitest', {
   ...jsonReport('--reporter=json', ' > '),
 });
 
-test('checks thresholds on the merged coverage', async () => {
+test('runs whole if it has coverage thresholds', async () => {
   const thresholds = { lines: 100, statements: -1, 'src/sign.js': { branches: 100, lines: 100, functions: 100 } };
   const files = {
     ...configOf({ coverage: { include: ['src/**'], thresholds } }),
     ...coveredLibrary('export default'),
     'a.test.js': `import sign from './src/sign.js'; test('a', () => sign(1))`,
-    'b.test.js': `import sign from './src/sign.js'; test('b', () => sign(-1))`,
   };
-  await expectSameThresholds(files, [...VITEST, '--coverage'], /ERROR: .*/g);
+  const { summary, output, folder } = await (await suiteOf(files, [...VITEST, '--coverage'])).run();
+  expect(summary, output).toEqual(['passed a.test.js#a', expect.stringMatching(/^failed vitest run/)]);
+  expect(readFileSync(`${folder}/coverage.lcov`, 'utf8')).toContain('src/sign.js');
+});
+
+test('shows all files to a reporter of the project, which fails the run', async () => {
+  const reporter = `{ onTestRunEnd(files) { if (files.length > 1) process.exitCode = 7; } }`;
+  const config = { 'vitest.config.mjs': `export default { test: { reporters: [${reporter}] } }` };
+  const suite = await suiteOf(
+    { ...config, 'a.test.js': `test('a', () => {})`, 'b.test.js': `test('b', () => {})` },
+    VITEST,
+  );
+  const tests = await suite.list();
+  expect(tests.map(({ unit }) => unit)).toEqual(['serial files', 'serial files']);
+  expect((await suite.run(tests)).exitCode).toBe(7);
 });
 
 test('keeps its process and the number of the worker, until a file is taken', async () => {
@@ -52,7 +63,8 @@ test('keeps its process and the number of the worker, until a file is taken', as
   const files = Object.fromEntries(['a', 'b', 'c', 'd'].map((name) => [`${name}.test.js`, source]));
   const suite = await suiteOf(files, [...VITEST, '--no-isolate']);
   const { cases, exitCode, output } = await runAsThirdWorker(suite, 2);
-  expect(output.match(/^passed .*/gm)).toEqual(['passed 3,3,1', 'passed 3,7,2']);
+  expect(cases.map(({ name }) => name)).toEqual(['3,3,1', '3,3,2']);
+  expect(output).toMatch(/Tests.*2 passed/);
   expect({ exitCode, cases: cases.length }).toEqual({ exitCode: 0, cases: 2 });
   expect(suite.framework.configured?.()).toEqual({ notices: [], sharesProcess: true });
 });

@@ -100,6 +100,7 @@ export const REQUIREMENTS = {
   googletest: { probe: 'test -f "$(c++ -print-file-name=libgtest_main.a)"', packages: { apt: 'g++ libgtest-dev' } },
   jest: program('jest', 'npm', 'jest@30.5.2'),
   maven: program('mvn javac', 'apt', 'maven default-jdk-headless'),
+  mocha: program('mocha', 'npm', 'mocha@12.0.3'),
   nextest: program('cargo-nextest', 'conda', 'cargo-nextest=0.9.132'),
   nyc: program('nyc', 'npm', 'nyc@18.0.0'),
   playwright: { probe: 'grep -q "env node" "$(command -v playwright)"', packages: { npm: '@playwright/test@1.66.1' } },

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Detect, Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { findProgram, type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { finalStep, JAVASCRIPT_FRAMEWORK, SET_PATH, lastFlagValue } from '../javascript/node-plugin.ts';
+import { JAVASCRIPT_FRAMEWORK, SET_PATH, lastFlagValue } from '../javascript/node-plugin.ts';
 import { NotDivided } from '../common/not-divided.ts';
-import { joinSteps, withReasonFirst } from './sub-steps.ts';
+import { withReasonFirst } from './sub-steps.ts';
 import { textOfFiles } from './whole-command.ts';
 
 const PLUGIN = readFileSync(new URL('../plugins/coverage-tool.cjs', import.meta.url), 'utf8');
@@ -49,6 +49,8 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
   const name = basename(found.program.at(-1) ?? '');
   const at = startOfCommand(found.args);
   const flags = found.args.slice(0, at).filter((word) => word !== '--');
+  // These commands read the data of earlier tests.
+  if (/^(report|check-coverage|merge|instrument)$/.test(found.args[at] ?? '')) return null;
   const framework = await detect({ ...request, command: found.args.slice(at) });
   if (framework === null || !JAVASCRIPT_FRAMEWORK.test(framework.name) || found.program.includes('npm'))
     throw new NotDivided(`${name} is not directly before a framework that can be divided`);
@@ -58,23 +60,20 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
   const tool = (words: readonly string[]): string => `${SET_PATH}\n${shellWords([...found.program, ...words])}`;
   const measured = (step: Step, after = ''): Step => ({
     script: `${tool(withoutFlags(flags, REPLACED))} ${IN_BATCH} sh "$QUORATE_TEST_IN/measured"\n${after}`,
-    // The plugin of node moves the files that end with .cjs.
+    // The step moves the files that end with .cjs.
     files: { ...step.files, measured: step.script, 'coverage-tool': PLUGIN },
   });
   return {
     ...framework,
     startupMs: framework.startupMs + STARTUP_MS,
     list: measured(framework.list),
+    select: undefined,
     run: (tests) => measured(framework.run(tests), SAVE),
     conclude(parts) {
       const script = `${tool(flags)} node "$QUORATE_TEST_IN/coverage-tool.cjs" ${name}`;
       const saved = parts.flatMap((part) => part['final-tool.json'] ?? []);
-      const check = withReasonFirst(
-        finalStep({ script, files: { 'coverage-tool.cjs': PLUGIN } }, saved),
-        'grep ^ERROR "$log"',
-      );
-      const steps = [check, framework.conclude?.(parts) ?? []].flat();
-      return joinSteps(steps.map((step, key) => ({ key, step, folder: '.' })));
+      const data = Object.fromEntries(saved.map((text, part) => [`part-${part}`, text]));
+      return withReasonFirst({ script, files: { ...data, 'coverage-tool.cjs': PLUGIN } }, 'grep ^ERROR "$log"');
     },
   };
 }

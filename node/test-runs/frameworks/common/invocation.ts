@@ -6,7 +6,7 @@ const LAUNCHER =
   /^(env|cross-env|dotenv|nice|time|timeout|xvfb-run|(python|pypy)[\d.]*|coverage|uvx?|poetry|pipenv|pdm|hatch|pixi|conda|node|np[mx]|pnp[mx]|yarn|bunx?)$/;
 
 /** What follows them are their own arguments, such as a folder with the name of another framework. */
-const FRAMEWORK = /^(pytest|vitest|jest|playwright)$/;
+const FRAMEWORK = /^(pytest|vitest|jest|mocha|playwright)$/;
 
 /** A command, divided after the name of the framework. */
 export interface Invocation {

@@ -1,59 +1,63 @@
-import { readFileSync } from 'node:fs';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findProgram, type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
-import { type Listing, pluginSteps, lastFlagValue } from './node-plugin.ts';
+import { NotDivided } from '../common/not-divided.ts';
+import { lastFlagValue, pluginSteps, SET_PATH, withPlugins } from './node-plugin.ts';
 
-const NODE_TEST_REPORTER = readFileSync(new URL('../plugins/node-test-reporter.cjs', import.meta.url), 'utf8');
-
-const REFUSED = /^--(test-shard|test-rerun-failures|watch)(=|$)/;
-const REMOVED: Flags = { '--testReporter': 1, '--testReporterDestination': 1, '--testConcurrency': 1 };
-const THRESHOLDS: Flags = { '--testCoverageLines': 1, '--testCoverageBranches': 1, '--testCoverageFunctions': 1 };
+const UNDIVIDED = /^--(test-(shard|rerun-failures|coverage-(lines|branches|functions))|experimental-.*config-file)\b/;
+const REPORTERS: Flags = { '--testReporter': 1, '--testReporterDestination': 1 };
 /** They make node run the user's code in its own process, even if it starts no file. */
 const OWN_PROCESS: Flags = { '--testIsolation': 1, '--experimentalTestIsolation': 1, '--testGlobalSetup': 1 };
 
-/** In a folder with this name, the plugin is no part of the coverage. */
-const INSTALL = `mkdir "$QUORATE_TEST_IN/node_modules" && mv "$QUORATE_TEST_IN"/*.cjs "$QUORATE_TEST_IN/node_modules"`;
-const ADDED = `--test-concurrency=1 --test-reporter="$QUORATE_TEST_IN/node_modules/reporter.cjs" --test-reporter-destination=stdout`;
+const TO_OUTPUT = '--test-reporter-destination=stdout';
+const REPORTER = `--test-reporter="$QUORATE_TEST_IN/node_modules/node-test-reporter.cjs" ${TO_OUTPUT}`;
 const LCOV = '--test-reporter=lcov --test-reporter-destination="$QUORATE_TEST_OUT/coverage.lcov"';
 
-/** The test runner of Node 20.11 or newer. It lists only whole files. */
+/** The test runner of Node. It lists only whole files. */
 export async function detectNodeTest(request: FrameworkRequest): Promise<Framework | null> {
   const found = findProgram(request.command, /^(node|tsx)$/);
   if (found === null || !found.args.includes('--test') || !found.args[0]?.startsWith('-')) return null;
-  const refused = found.args.find((word) => REFUSED.test(word));
-  if (refused !== undefined) throw new UsageError(`${refused} cannot be used with quorate test`, 'remove it');
-  const args = withoutFlags(found.args, REMOVED);
-  const node = `${shellWords(found.program)} ${ADDED}`;
-  const hasCoverage = args.includes('--experimental-test-coverage');
-  const hasThresholds = hasCoverage && withoutFlags(args, THRESHOLDS).length < args.length;
-  const flagsOf = ({ paths }: Listing, removed: Flags): string =>
-    shellWords(withoutFlags(args.slice(0, args.length - (paths?.count ?? 0)), removed));
+  const { program, args } = found;
+  if (args.includes('--watch')) throw new UsageError('--watch never ends', 'remove it');
+  if (request.env?.['NODE_OPTIONS']?.includes('--test-')) throw new NotDivided('NODE_OPTIONS has flags for its tests');
+  const observed = (words: readonly string[]): string => `${SET_PATH}\n${shellWords(words)} ${addedReporters(args)}`;
+  const flag = args.find((word) => UNDIVIDED.test(word));
+  if (flag !== undefined)
+    throw new NotDivided(`it uses ${flag}`, {
+      step: (command, whole) =>
+        withPlugins({ script: `${observed(command.slice(0, -args.length))} ${shellWords(args)}` }, { whole }),
+    });
+  const listed = shellWords(withoutFlags(args, { ...REPORTERS, ...OWN_PROCESS }));
   return {
     name: 'node',
     startupMs: 80,
-    installed: ['node_modules'],
     ...(args.includes('--test-update-snapshots') && { updatesFiles: true }),
     ...pluginSteps({
       split: request.split,
-      files: { 'reporter.cjs': NODE_TEST_REPORTER },
       options: {
-        hasThresholds,
-        isSerial: lastFlagValue(found.args, /^--test-concurrency$/) === '1',
+        reporters: args.join(' ').match(/(?<=--test-reporter[= ])\S+/g) ?? [],
+        isSerial: lastFlagValue(args, /^--test-concurrency$/) === '1',
         sharesProcess: lastFlagValue(args, /^--(experimental-)?test-isolation$/) === 'none',
       },
-      list: `${INSTALL}\n${node} ${shellWords(withoutFlags(args, { ...THRESHOLDS, ...OWN_PROCESS }))}`,
-      run(tests, listing) {
-        const files = tests.map(({ id }) => (listing.paths?.areGlobs ? id.replace(/[[*?(]/g, '[$&]') : id));
-        const paths = shellWords(files.map((file) => file.replace(/^-/, './-')));
-        const keep = hasThresholds ? 'export NODE_V8_COVERAGE="$QUORATE_TEST_IN/v8"' : '';
-        return {
-          script: [INSTALL, keep, `${node} ${hasCoverage ? LCOV : ''} ${flagsOf(listing, THRESHOLDS)} ${paths}`].join(
-            '\n',
-          ),
-        };
+      list: `${SET_PATH}\n${shellWords(program)} ${REPORTER} ${listed}`,
+      run(tests, { paths }) {
+        const flags = withoutFlags(args.slice(0, args.length - (paths?.count ?? 0)), { '--testConcurrency': 1 });
+        const files = tests.map(({ id }) => (paths?.areGlobs ? id.replace(/[[*?(]/g, '[$&]') : id));
+        const words = [...flags, ...files.map((file) => file.replace(/^-/, './-'))];
+        return { script: `${observed(program)} --test-concurrency=1 ${shellWords(words)}` };
       },
-      conclude: (listing) => `${INSTALL}\n${node} ${flagsOf(listing, OWN_PROCESS)} "$QUORATE_TEST_IN/options.json"`,
     }),
   };
+}
+
+/** They precede the user's flags. Beside another reporter, node no longer adds its default one or a destination. */
+function addedReporters(args: readonly string[]): string {
+  const lacks = (flag: RegExp): boolean => lastFlagValue(args, flag) === undefined;
+  const flags = [
+    REPORTER,
+    args.includes('--experimental-test-coverage') && LCOV,
+    lacks(/^--test-reporter$/) && '--test-reporter=spec',
+    lacks(/^--test-reporter-destination$/) && TO_OUTPUT,
+  ];
+  return flags.filter(Boolean).join(' ');
 }

@@ -3,26 +3,38 @@
 /** @import { CaseResult, Test } from '../../../../src/testing/test.ts' */
 
 const { ChildProcess } = require('node:child_process');
-const { mkdirSync, openSync, readFileSync, writeFileSync } = require('node:fs');
+const { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } = require('node:fs');
 const { join, relative } = require('node:path');
-const { pathToFileURL } = require('node:url');
 
 const { QUORATE_TEST_IN: IN, QUORATE_TEST_OUT: OUT, QUORATE_TEST_WORKER, QUORATE_TEST_WORKERS } = process.env;
-const read = (name) => JSON.parse(readFileSync(join(IN, name), 'utf8'));
 
-/** @type {{ tests: Pick<Test, 'id' | 'group' | 'unit'>[] | null, split: 'file' | 'test' | null }} */
-const { tests, split } = read('request.json');
+/** @typedef {Pick<Test, 'id' | 'group' | 'unit'>[]} Selection */
+/** @type {{ tests?: Selection, whole?: string, split?: 'file' | 'test' | null, options?: object }} */
+const { tests, whole, split, options = {} } = JSON.parse(readFileSync(join(IN, 'batch.json'), 'utf8'));
 
 const events = openSync(join(OUT, 'events.jsonl'), 'a');
 const project = process.cwd();
 /** @type {Map<string, { parts: number, ms: number, cases: CaseResult[] }>} */
 const open = new Map();
+let [claimed, claimable, unwritten] = [0, Infinity, ''];
 
-exports.tests = tests;
+/** @param {Selection | undefined} selection */
+function select(selection) {
+  const units = [...new Set(selection?.map(({ id, unit }) => unit ?? id))];
+  const positions = new Map(units.map((unit, at) => [unit, at]));
+  exports.tests = selection;
+  exports.ids = new Set(selection?.map(({ id }) => id));
+  /** The position of each test's unit in the batch, by the id of the test. */
+  exports.unitOf = new Map(selection?.map(({ id, unit }) => [id, positions.get(unit ?? id)]));
+}
+select(tests);
+
+/** The id of the command if it runs whole. Plugins then only report its cases. */
+exports.whole = whole;
+exports.isListing = () => !whole && !exports.tests;
 exports.split = split;
-exports.ids = new Set(tests?.map(({ id }) => id));
-/** What the command line says, and for the step that checks the coverage the number of its parts. */
-exports.options = read('options.json');
+/** What the command line says. */
+exports.options = options;
 /** @type {(file: string) => string} */
 exports.pathOf = (file) => relative(project, file);
 /** @type {(name: string | undefined, file: string) => string} */
@@ -30,36 +42,71 @@ exports.groupOf = (name, file) => (name ? `[${name}] ` : '') + exports.pathOf(fi
 /** A regular expression that matches only this text. @type {(text: string) => string} */
 exports.escaped = (text) => text.replace(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`);
 
-/** @type {(event: 'list' | 'start' | 'end' | 'error' | 'problem' | 'finished', fields: object) => void} */
+/** @type {(event: 'list' | 'start' | 'end' | 'error' | 'problem', fields: object) => void} */
 exports.emit = (event, fields) => {
-  writeFileSync(events, JSON.stringify({ event, ...fields }) + '\n');
+  unwritten += JSON.stringify({ event, ...fields }) + '\n';
+  try {
+    writeFileSync(events, unwritten);
+    unwritten = '';
+  } catch {
+    // A test may have replaced the file system for now. If the event is never written, its test has no result.
+  }
 };
 
 /**
  * @param {Test[]} listed
- * @param {{ notices?: unknown[], sharesProcess?: boolean, allowsEmpty?: boolean, paths?: object }} configured
+ * @param {{ notices?: unknown[], sharesProcess?: boolean, allowsEmpty?: boolean }} configured `Listing` in node-plugin.ts
  */
 exports.list = (listed, { notices = [], ...rest }) => {
-  writeFileSync(join(OUT, 'configured.json'), JSON.stringify({ notices: notices.filter(Boolean), ...rest }));
-  exports.emit('list', { tests: listed });
+  const set = Object.entries(rest).filter(([, value]) => value);
+  exports.emit('list', { tests: listed, notices: notices.filter(Boolean), ...Object.fromEntries(set) });
+};
+
+/** @type {(files: Pick<Test, 'id' | 'suite'>[], serialSetting: string | false, configured: object) => void} */
+exports.listFiles = (files, serialSetting, configured) => {
+  const unit = serialSetting && !split ? exports.SERIAL : undefined;
+  const listed = files.map((file) => ({ ...file, group: file.id, name: null, unit }));
+  exports.list(listed, { ...configured, notices: [unit && files.length > 1 && exports.serialNotice(serialSetting)] });
+};
+
+/** Blocks after the list until this process gets a batch. False: it has nothing to run. */
+exports.awaitSelection = () => {
+  if (existsSync(join(IN, 'selection'))) select(JSON.parse(readFileSync(join(IN, 'selection'), 'utf8')));
+  return exports.ids.size > 0;
+};
+
+/** Ends the listing. @type {(reason: string) => never} */
+exports.runWhole = (reason) => {
+  exports.list([], { undivided: reason });
+  process.exit(0);
+};
+exports.THRESHOLDS = 'its coverage thresholds need all tests';
+
+/** @type {(name: string, version: string, first: string, below: string) => void} */
+exports.requireVersion = (name, version, first, below) => {
+  const isBefore = (other) => version.localeCompare(other, 'en', { numeric: true }) < 0;
+  if (isBefore(first) || !isBefore(below)) exports.runWhole(`dividing is not tested with ${name} ${version}`);
 };
 
 /** The unit of all files that the user runs one after the other. They may rely on the order, or on being alone. */
 exports.SERIAL = 'serial files';
 /** @type {(setting: string) => string} */
-exports.serialNotice = (setting) =>
-  `the files with ${setting} run in order on one worker; if they are independent, add --split file`;
+exports.serialNotice = (setting) => `files run on one worker because of ${setting}; to divide them, add --split file`;
 
 /**
- * Reporters from packages only write reports, but those of the project may also fail a run.
- * @param {unknown} reporters as in the configuration
+ * A reporter of the project may judge the run as a whole, so it must see all files.
+ * @param {unknown[]} reporters names, paths or objects, each alone or in a pair with its options
  */
-exports.reportersNotice = (reporters = []) =>
-  [reporters]
-    .flat()
-    .map((one) => (Array.isArray(one) ? one[0] : one))
-    .some((one) => typeof one !== 'string' || /^[./<]/.test(one)) &&
-  "the project's own reporters do not run, so they cannot fail the run";
+exports.ownReporter = (reporters) =>
+  reporters
+    .map((one) => (Array.isArray(one) ? one[0] : (one ?? '')))
+    .some((one) => typeof one !== 'string' || /^(?!.*node_modules\/)([./]|.*\.[cm]?[jt]s$)/.test(one)) &&
+  "the project's own reporter";
+
+/** @type {(test: string, name?: string) => void} */
+exports.start = (test, name) => {
+  if (!whole) exports.emit('start', { test, name });
+};
 
 /**
  * A test ends when `finish` has been called as often as this.
@@ -69,18 +116,11 @@ exports.expect = (test) => open.set(test, { parts: (open.get(test)?.parts ?? 0) 
 
 /** @type {(test: string, ms: number, cases: CaseResult[]) => void} */
 exports.finish = (test, ms, cases) => {
-  const before = open.get(test);
+  const before = whole ? { parts: 1, ms: 0, cases: [] } : open.get(test);
   const sum = { parts: before.parts - 1, ms: before.ms + ms, cases: before.cases.concat(cases) };
   open.set(test, sum);
-  if (sum.parts === 0) exports.emit('end', { test, ms: sum.ms, cases: sum.cases });
+  if (sum.parts === 0) exports.emit('end', { test: whole ?? test, ms: sum.ms, cases: sum.cases });
 };
-
-const units = [...new Set(tests?.map(({ id, unit }) => unit ?? id))];
-const positions = new Map(units.map((unit, at) => [unit, at]));
-let [claimed, claimable] = [0, units.length];
-
-/** The position of each test's unit in the batch, by the id of the test. */
-exports.unitOf = new Map(tests?.map(({ id, unit }) => [id, positions.get(unit ?? id)]));
 
 /**
  * Claims this unit and the earlier ones. False: another worker has taken it.
@@ -99,26 +139,6 @@ exports.claim = (unit) => {
   return unit < claimed;
 };
 
-/**
- * Leaves the failures that the events report out of the exit code. A wrapper such as make then goes on, and its own
- * failure is not mistaken for theirs.
- */
-function settleExitCode() {
-  const isReported = ({ id }) => open.get(id)?.parts === 0 || exports.unitOf.get(id) >= claimable;
-  if (!tests?.length || !tests.every(isReported)) return;
-  const hasFailed = [...open.values()].some(({ cases }) => cases.some(({ status }) => status === 'failed'));
-  if (hasFailed && Number(process.exitCode) === 1) process.exitCode = 0;
-  exports.emit('finished', {});
-}
-
-// The frameworks set the exit code in listeners of their own, so this must follow all listeners.
-const emitOfProcess = process.emit.bind(process);
-process.emit = (name, ...rest) => {
-  const result = emitOfProcess(name, ...rest);
-  if (name === 'exit') settleExitCode();
-  return result;
-};
-
 /** From 1. */
 exports.worker = Number(QUORATE_TEST_WORKER ?? 1);
 /** A number from 1 that no other worker has, for each count from 0. @type {(count: number) => number} */
@@ -130,36 +150,30 @@ exports.uniqueNumber = (count) => exports.worker + count * Number(QUORATE_TEST_W
  */
 exports.rewriteMessages = (rewrite) => {
   const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
-  ChildProcess.prototype.spawn = function (options) {
-    const result = spawn.call(this, options);
+  ChildProcess.prototype.spawn = function (child) {
+    const result = spawn.call(this, child);
     const send = this.send?.bind(this);
     if (send) this.send = (message, ...rest) => send(rewrite(message), ...rest);
     return result;
   };
 };
 
-/** Keeps coverage data for the step that checks the thresholds. @param {unknown} data */
-exports.saveCoverage = (data) => writeFileSync(join(OUT, 'final.json'), `${project}\n${JSON.stringify(data)}`);
-
-/** What the batches have saved, with the paths of this worker. */
-exports.savedCoverage = function* () {
-  for (let part = 0; part < exports.options.parts; part += 1) {
-    const text = readFileSync(join(IN, `part-${String(part)}`), 'utf8');
-    const end = text.lastIndexOf('\n');
-    yield JSON.parse(relocated(text.slice(end), text.slice(0, end)));
-  }
+/** @param {(options: { args: string[], envPairs: string[] }) => void} change is called before a child process starts */
+exports.beforeSpawn = (change) => {
+  const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
+  ChildProcess.prototype.spawn = function (child) {
+    change(child);
+    return spawn.call(this, child);
+  };
 };
 
-/**
- * Files above the folder of the command have moved too, so only the beginnings in which the copies differ are replaced.
- * @type {(json: string, origin: string) => string}
- */
-function relocated(json, origin) {
-  const [from, to] = [origin.split('/'), project.split('/')];
-  while (from.length > 1 && from.at(-1) === to.at(-1)) for (const path of [from, to]) path.pop();
-  const forms = (path) => [
-    JSON.stringify(`${path.join('/')}/`).slice(0, -1),
-    `"${pathToFileURL(`${path.join('/')}/`).href}`,
-  ];
-  return forms(from).reduce((text, old, at) => text.replaceAll(old, () => forms(to)[at]), json);
-}
+/** Gives this variable of child processes the number of the worker. @param {string} name */
+exports.numberChildren = (name) => {
+  const numbered = (pair) => (pair === `${name}=1` ? `${name}=${String(exports.worker)}` : pair);
+  exports.beforeSpawn((child) => (child.envPairs = child.envPairs.map(numbered)));
+};
+
+/** Where the user's coverage reports go if they cover only a batch. */
+exports.PARTIAL_COVERAGE = join(IN, 'coverage');
+/** A reporter of Istanbul that returns the coverage. @param {string} folder that of the other reports */
+exports.lcovReporter = (folder) => ['lcovonly', { file: relative(folder, join(OUT, 'coverage.lcov')) }];

@@ -2,6 +2,7 @@
 
 const { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } = require('node:fs');
 const { join, resolve } = require('node:path');
+const { pathToFileURL } = require('node:url');
 
 const { NODE_V8_COVERAGE, NYC_CONFIG, QUORATE_TEST_IN: IN, QUORATE_TEST_OUT: OUT } = process.env;
 
@@ -25,7 +26,7 @@ function readData(path) {
   }
 }
 
-/** In the format of `saveCoverage` in batch.cjs. @param {string} folder */
+/** Writes the folder of the command, and a line with the data. @param {string} folder */
 function save(folder) {
   const names = (existsSync(folder) ? readdirSync(folder) : []).filter((name) => name.endsWith('.json'));
   const processes = names.flatMap((name) => readData(join(folder, name)).map(withoutDependencies));
@@ -35,10 +36,26 @@ function save(folder) {
 /** The tool reads these files as if its own processes had written them. @param {string} folder */
 function restore(folder) {
   mkdirSync(folder, { recursive: true });
-  let count = 0;
-  for (const processes of require('./batch.cjs').savedCoverage())
-    for (const one of processes)
-      writeFileSync(join(folder, `batch-${String(process.pid)}-${String(count++)}.json`), JSON.stringify(one));
+  for (const part of readdirSync(IN).filter((name) => name.startsWith('part-'))) {
+    const text = readFileSync(join(IN, part), 'utf8');
+    const end = text.lastIndexOf('\n');
+    for (const [at, one] of JSON.parse(relocated(text.slice(end), text.slice(0, end))).entries())
+      writeFileSync(join(folder, `${part}-${String(process.pid)}-${String(at)}.json`), JSON.stringify(one));
+  }
+}
+
+/**
+ * Files above the folder of the command have moved too, so only the beginnings in which the copies differ are replaced.
+ * @type {(json: string, origin: string) => string}
+ */
+function relocated(json, origin) {
+  const [from, to] = [origin.split('/'), process.cwd().split('/')];
+  while (from.length > 1 && from.at(-1) === to.at(-1)) for (const path of [from, to]) path.pop();
+  const forms = (path) => [
+    JSON.stringify(`${path.join('/')}/`).slice(0, -1),
+    `"${pathToFileURL(`${path.join('/')}/`).href}`,
+  ];
+  return forms(from).reduce((text, old, at) => text.replaceAll(old, () => forms(to)[at]), json);
 }
 
 if (process.argv[2] === 'save') save(join(IN, 'tool-data'));

@@ -1,14 +1,24 @@
-// Reports the results of jest 29 or newer.
+// Reports the results of jest.
 
-/** @import { AggregatedResult, Test, TestCaseResult, TestResult } from '@jest/reporters' */
+/** @import { AggregatedResult, Test, TestResult } from '@jest/reporters' */
 
 const { stripVTControlCharacters } = require('node:util');
 const batch = require('./batch.cjs');
 const { idOf } = require('./jest-sequencer.cjs');
-require('./jest-coverage.cjs');
 
-/** @type {(file: Test) => boolean} */
-const claim = (file) => batch.claim(batch.unitOf.get(idOf(file)));
+if (!batch.whole) batch.numberChildren('JEST_WORKER_ID');
+
+/** A reporter can keep files from running only by interrupting jest, which then ends as usual. */
+async function interrupt() {
+  // jest would drop the result of the previous file.
+  await new Promise(setImmediate);
+  for (const [path, { exports }] of Object.entries(require.cache))
+    if (path.endsWith('/jest-watcher/build/index.js')) exports.TestWatcher.prototype.isInterrupted = () => true;
+  throw new Error('another worker has taken this file');
+}
+
+/** @type {(text: string) => string} */
+const withoutOwnFrames = (text) => String(text).replace(/\n +at .*(node_modules\/@?jest|node:internal|\(<anon).*/g, '');
 
 /** The first line of a failed expectation only repeats the call. @type {(text: string | undefined) => string} */
 function reasonOf(text = '') {
@@ -17,20 +27,37 @@ function reasonOf(text = '') {
   return [first.replace(/ \/\/ .*/, ''), ...values].join('; ');
 }
 
-// A failure of the global teardown shows only in the exit code, where a failed test would hide it.
+/**
+ * jest collects the output of a whole file. This leaves out what its stack trace shows to come from another test.
+ * @type {(result: TestResult, ownLine: number | undefined) => string[]}
+ */
+function printedBy({ testFilePath, testResults, console: logs }, ownLine) {
+  const starts = [...new Set(testResults.map(({ location }) => location?.line))];
+  const isOwn = ({ origin }) => {
+    const line = parseInt(origin.split(`${testFilePath}:`).at(-1));
+    const start = Math.max(0, ...starts.filter((one) => one <= line));
+    return !ownLine || start === 0 || start === ownLine;
+  };
+  return (logs ?? []).filter(isOwn).map(({ message }) => message);
+}
+
+// A failure of the global teardown shows only in the exit code, where a quarantined test would hide it.
 process.on('exit', () => {
   const [began, ended] = ['start', 'end'].map((mark) => performance.getEntriesByName(`jest/globalTeardown:${mark}`));
   if (began.length > ended.length) batch.emit('error', { text: 'the global teardown of jest failed' });
 });
 
 module.exports = class {
+  /** @type {Map<string, number>} */
+  since = new Map();
+
   /** @param {Test} file */
-  onTestFileStart(file) {
-    // A reporter has no other way to keep a file from running.
-    if (!claim(file)) throw new Error('another worker has taken this file');
+  async onTestStart(file) {
+    this.since.set(idOf(file), performance.now());
+    if (batch.whole) return;
+    if (!batch.claim(batch.unitOf.get(idOf(file)))) await interrupt();
     process.env.JEST_WORKER_ID = String(batch.worker);
-    this.since = performance.now();
-    batch.emit('start', { test: idOf(file) });
+    batch.start(idOf(file));
   }
 
   /**
@@ -38,42 +65,28 @@ module.exports = class {
    * @param {{ fullName: string }} started
    */
   onTestCaseStart(file, { fullName }) {
-    batch.emit('start', { test: idOf(file), name: fullName });
-  }
-
-  /**
-   * @param {Test} _file
-   * @param {TestCaseResult} result
-   */
-  onTestCaseResult(_file, { status, fullName }) {
-    console.log(status, fullName);
+    batch.start(idOf(file), fullName);
   }
 
   /**
    * @param {Test} file
    * @param {TestResult} result
-   * @param {AggregatedResult} total
    */
-  onTestFileResult(file, { testResults, testExecError, failureMessage, console: logs = [] }, total) {
-    if (!claim(file)) {
-      total.testResults.pop();
-      for (const count of ['numRuntimeErrorTestSuites', 'numFailedTestSuites', 'numTotalTestSuites']) total[count] -= 1;
-      return;
-    }
+  onTestResult(file, result) {
+    const { testResults, testExecError, failureMessage } = result;
     const suite = batch.pathOf(file.path);
-    const printed = logs.map(({ message }) => message);
-    const failure = (message, texts) => ({
+    const failure = (message, texts, line) => ({
       status: 'failed',
       message: reasonOf(message),
-      output: [...texts, ...printed].join('\n'),
+      output: [...texts.map(withoutOwnFrames), ...printedBy(result, line)].join('\n'),
     });
-    const cases = testResults.map(({ fullName, status, duration, failureMessages }) => ({
+    const cases = testResults.map(({ title, fullName = title, status, duration, failureMessages, location }) => ({
       name: fullName,
       ms: duration ?? 0,
       status: status === 'passed' ? status : 'skipped',
       ...(status === 'failed' && {
-        ...failure(failureMessages[0], failureMessages),
-        selector: [suite, '-t', batch.escaped(fullName)],
+        ...failure(failureMessages[0], failureMessages, location?.line),
+        selector: [suite, '-t', `^${batch.escaped(fullName)}$`],
       }),
     }));
     if (testExecError) {
@@ -82,7 +95,7 @@ module.exports = class {
     }
     batch.finish(
       idOf(file),
-      performance.now() - this.since,
+      performance.now() - this.since.get(idOf(file)) || 0,
       cases.map((one) => ({ ...one, suite, file: suite })),
     );
   }
@@ -91,7 +104,7 @@ module.exports = class {
    * @param {unknown} _contexts
    * @param {AggregatedResult} total
    */
-  onRunComplete(_contexts, { snapshot: { failure, uncheckedKeysByFile, filesRemovedList = [] } }) {
+  onRunComplete(_contexts, { snapshot: { failure, uncheckedKeysByFile = [], filesRemovedList = [] } }) {
     const files = [...uncheckedKeysByFile.map(({ filePath }) => filePath), ...filesRemovedList].map(batch.pathOf);
     if (failure && files.length > 0) batch.emit('error', { text: `obsolete snapshots of ${files.join(', ')}` });
   }

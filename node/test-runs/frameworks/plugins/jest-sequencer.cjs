@@ -1,39 +1,76 @@
-// Receives the files that the user has selected, and lists them or returns those of the batch.
+// Adds our reporter to the configuration that jest has read. As its sequencer, it receives the files that the user has
+// selected, and lists them or returns those of the batch.
 
-/** @import { Test } from '@jest/reporters' */
+/** @import { Config, Test } from '@jest/reporters' */
 
-const { createRequire } = require('node:module');
 const batch = require('./batch.cjs');
-
-/** Loads a package of the jest that is running. */
-const ofJest = createRequire(Object.keys(require.cache).find((path) => /\/@jest\/core\/build\//.test(path)));
 
 /** @type {(file: Test) => string} */
 const idOf = ({ context, path }) => batch.groupOf(context.config.displayName?.name, path);
 
-/** The configuration without our flags. */
-async function usersSettings() {
-  const { config: path, sequencer, workers } = batch.options;
-  const { readInitialOptions, normalize } = ofJest('jest-config');
-  // With `--projects`, there may be no configuration above them.
-  const orNone = (error) => {
-    if (!error.message.startsWith('Could not find a config file')) throw error;
-    return { config: {} };
+/**
+ * The package jest-config, the flags, and the configuration before and after our changes.
+ * @type {{ reader: NodeJS.Module, argv: Config.Argv, users: Config.GlobalConfig, ours: Config.GlobalConfig }}
+ */
+let jest;
+
+/** @type {(reader: NodeJS.Module, detach: () => void) => void} */
+function install(reader, detach) {
+  const { readConfigs } = reader.exports;
+  reader.exports.readConfigs = (argv, ...rest) => {
+    reader.exports.readConfigs = readConfigs;
+    detach();
+    if (batch.isListing()) batch.requireVersion('jest', reader.require('../package.json').version, '29.5', '31');
+    const extend = (read) => {
+      jest = { reader, argv, users: read.globalConfig, ours: withPlugin(read.globalConfig) };
+      return { ...read, globalConfig: jest.ours };
+    };
+    const added = { watch: false, watchAll: false, testLocationInResults: true };
+    const result = readConfigs(Object.assign(argv, added), ...rest);
+    return result.then ? result.then(extend) : extend(result);
   };
-  const { config } = path?.startsWith('{')
-    ? { config: JSON.parse(path) }
-    : await readInitialOptions(path).catch(orNone);
-  const { rootDir = process.cwd(), preset, testSequencer, maxWorkers, passWithNoTests, reporters } = config;
-  const own = { rootDir, preset, testSequencer: sequencer ?? testSequencer };
-  const { options } = await normalize(JSON.parse(JSON.stringify(own)), {});
-  return { sequencer: options.testSequencer, workers: workers ?? maxWorkers, passWithNoTests, reporters };
+}
+
+/** @type {(config: Config.GlobalConfig) => Config.GlobalConfig} */
+function withPlugin(config) {
+  const reporters = [[require.resolve('./jest-reporter.cjs'), {}], ...(config.reporters ?? [['default', {}]])];
+  const coverageDirectory = batch.whole ? config.coverageDirectory : batch.PARTIAL_COVERAGE;
+  const coverageReporters = [...config.coverageReporters, batch.lcovReporter(coverageDirectory)];
+  const observed = { ...config, reporters, coverageDirectory, coverageReporters };
+  // A verbose jest does not give reporters what the tests print.
+  return batch.whole ? observed : { ...observed, testSequencer: __filename, maxWorkers: 1, bail: 0, verbose: false };
+}
+
+/** On a small machine, the default and a percentage give one worker too. */
+async function asksForOneWorker() {
+  const { argv, reader, users } = jest;
+  if (users.maxWorkers > 1) return false;
+  // With `--projects`, there may be no configuration above them.
+  const { config } = await reader.exports.readInitialOptions(argv.config).catch(() => ({ config: {} }));
+  return argv.runInBand || String(argv.maxWorkers ?? config.maxWorkers) === '1';
+}
+
+/** @type {(found: Test[], options: object) => Promise<void>} */
+async function list(found, options) {
+  const { testSequencer, reporters, collectCoverage, coverageThreshold, testResultsProcessor } = jest.users;
+  if (found.length === 0) batch.runWhole('jest finds no tests');
+  if (collectCoverage && Object.keys(coverageThreshold ?? {}).length > 0) batch.runWhole(batch.THRESHOLDS);
+  if (Number(jest.users.testFailureExitCode) !== 1) batch.runWhole('it sets `testFailureExitCode`');
+  const serial =
+    (!testSequencer.includes('/@jest/test-sequencer/') && 'a sequencer') ||
+    ((await asksForOneWorker()) && '--runInBand or `maxWorkers: 1`') ||
+    batch.ownReporter([...(reporters ?? []), testResultsProcessor]);
+  // A sequencer may also leave files out.
+  const Sequencer = serial && (await jest.reader.require('jest-util').requireOrImportModule(testSequencer));
+  const files = Sequencer ? await new Sequencer(options).sort(found) : found;
+  const listed = files.map((one) => ({ id: idOf(one), suite: batch.pathOf(one.path) }));
+  batch.listFiles(listed, serial, {});
+  if (!batch.awaitSelection()) process.exit(0);
 }
 
 module.exports = class {
   static idOf = idOf;
-  static ofJest = ofJest;
-  /** Those of all selected files, for the coverage of the files that no test loads. */
-  static contexts = new Set();
+  static install = install;
 
   constructor(options) {
     this.options = options;
@@ -44,35 +81,16 @@ module.exports = class {
    * @returns {Promise<Test[]>}
    */
   async sort(files) {
-    for (const { context } of files) module.exports.contexts.add(context);
-    if (!batch.tests) await this.list(files.sort((a, b) => (idOf(a) < idOf(b) ? -1 : 1)));
+    files.sort((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
+    if (batch.isListing()) await list(files, this.options);
+    // jest ends a child process in which tests have left a timer, but waits for its own. So a batch uses a child if the
+    // whole suite would, which a memory limit brings about.
+    const isParallel = jest.users.maxWorkers > 1 || (batch.options.processors > 2 && !(await asksForOneWorker()));
+    if (isParallel && files.length > 1) jest.ours.workerIdleMemoryLimit ??= Number.MAX_SAFE_INTEGER;
     const order = new Map([...batch.ids].map((id, at) => [id, at]));
     const selected = files.filter((file) => order.has(idOf(file)));
     selected.map(idOf).forEach(batch.expect);
     return selected.sort((a, b) => order.get(idOf(a)) - order.get(idOf(b)));
-  }
-
-  /** @param {Test[]} found */
-  async list(found) {
-    const { sequencer, workers, passWithNoTests, reporters } = await usersSettings();
-    const isCustom = !sequencer.includes('/@jest/test-sequencer/');
-    const inBand = String(workers) === '1' && '--runInBand or `maxWorkers: 1`';
-    const serial = !batch.split && (isCustom ? 'a sequencer' : inBand);
-    // A sequencer may also leave files out.
-    const Sequencer = (serial || isCustom) && (await ofJest('jest-util').requireOrImportModule(sequencer));
-    const files = Sequencer ? await new Sequencer(this.options).sort(found) : found;
-    const unit = serial ? batch.SERIAL : undefined;
-    batch.list(
-      files.map((one) => ({ id: idOf(one), group: idOf(one), suite: batch.pathOf(one.path), name: null, unit })),
-      {
-        notices: [serial && batch.serialNotice(serial), batch.reportersNotice(reporters)],
-        allowsEmpty: Boolean(passWithNoTests || batch.options.allowsEmpty),
-      },
-    );
-  }
-
-  allFailedTests() {
-    throw new Error('--onlyFailures cannot be used; use `quorate test --failed-first`');
   }
 
   cacheResults() {}

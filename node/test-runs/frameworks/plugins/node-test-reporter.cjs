@@ -1,64 +1,32 @@
-// Lists and reports the files of `node --test`, which runs them one after the other.
+// Lists and reports the files of `node --test`. A batch runs them one after the other.
 
 /** @import { TestEvent } from 'node:test/reporters' */
 /** @import { CaseResult } from '../../../../src/testing/test.ts' */
 
-const { ChildProcess } = require('node:child_process');
-const { existsSync, readdirSync, readFileSync, writeFileSync } = require('node:fs');
-const { join, resolve } = require('node:path');
+const { resolve } = require('node:path');
 const { inspect } = require('node:util');
 const batch = require('./batch.cjs');
 
-const { hasThresholds, isSerial, parts, sharesProcess } = batch.options;
+const { isSerial, reporters, sharesProcess } = batch.options;
 /** @type {(path: string) => string} */
 const idOf = (path) => batch.pathOf(resolve(path));
 
-/** Node cannot list its files or only check coverage, so we step in when it starts the process of a file. */
-function beforeEachFile(change) {
-  const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
-  ChildProcess.prototype.spawn = function (options) {
-    if (options.envPairs.includes('NODE_TEST_CONTEXT=child-v8')) change(options);
-    return spawn.call(this, options);
-  };
-}
-
+/** Node cannot list its files, so we step in when it starts the process of each. */
 function list() {
+  batch.requireVersion('Node', process.versions.node, '20.11', '27');
   const files = [];
-  beforeEachFile(({ args }) => {
-    files.push(idOf(args.at(-1)));
+  batch.beforeSpawn(({ args, envPairs }) => {
+    if (!envPairs.includes('NODE_TEST_CONTEXT=child-v8')) return;
+    files.push({ id: idOf(args.at(-1)), suite: idOf(args.at(-1)) });
     throw new Error('it is only listed');
   });
   process.on('exit', () => {
-    const serial = !batch.split && ((sharesProcess && '--test-isolation=none') || (isSerial && '--test-concurrency=1'));
+    const serial = (sharesProcess && '--test-isolation=none') || (isSerial && '--test-concurrency=1');
     const paths = { count: process.argv.length - 1, areGlobs: parseInt(process.versions.node) > 20 };
-    batch.list(
-      files.map((id) => ({ id, group: id, suite: id, name: null, unit: serial ? batch.SERIAL : undefined })),
-      { notices: [serial && batch.serialNotice(serial)], sharesProcess, allowsEmpty: true, paths },
-    );
+    const undivided = files.length === 0 && 'node finds no tests';
+    batch.listFiles(files, serial || batch.ownReporter(reporters), { sharesProcess, paths, undivided });
     process.exitCode = 0;
   });
-}
-
-function saveCoverage(folder) {
-  const isOwn = (url) => url.startsWith('file:') && !url.includes('/node_modules/');
-  const processes = (existsSync(folder) ? readdirSync(folder) : []).map((name) => {
-    const { result, 'source-map-cache': maps } = JSON.parse(readFileSync(join(folder, name), 'utf8'));
-    const ownMaps = maps && Object.fromEntries(Object.entries(maps).filter(([url]) => isOwn(url)));
-    return { result: result.filter(({ url }) => isOwn(url)), 'source-map-cache': ownMaps };
-  });
-  batch.saveCoverage(processes);
-}
-
-/** Node reads the files in this folder as if its own processes had written them. */
-function restoreCoverage(options) {
-  let count = 0;
-  for (const processes of batch.savedCoverage()) {
-    for (const one of processes) {
-      const name = `coverage-0-${String(Date.now())}-${String(count++)}.json`;
-      writeFileSync(join(process.env.NODE_V8_COVERAGE, name), JSON.stringify(one));
-    }
-  }
-  options.args = [options.args[0], '--eval', '0'];
 }
 
 /** What one file has reported. */
@@ -76,7 +44,7 @@ class FileReport {
   constructor(id) {
     this.id = id;
     batch.expect(id);
-    batch.emit('start', { test: id });
+    batch.start(id);
   }
 
   /** @type {(type: 'test:pass' | 'test:fail', data: any) => void} */
@@ -102,7 +70,7 @@ class FileReport {
         ? this.reasonOfFile(error)
         : String(cause.message ?? cause).replace(/:\n+(.*!==.*)/, ': $1');
       const selector = isFile ? [this.id] : this.selectorOf(path);
-      const output = typeof cause === 'string' ? cause : inspect(cause);
+      const output = typeof cause === 'string' ? cause : inspect(cause).replace(/\n +at .*node:.*[)\d]$/gm, '');
       this.cases.push({
         ...common,
         status: 'failed',
@@ -140,13 +108,18 @@ class FileReport {
 
   /** @param {number} ms */
   finish(ms) {
-    const withOutput = (one) => (one.status === 'failed' ? { ...one, output: `${one.output}\n${this.printed}` } : one);
-    batch.finish(this.id, ms, this.cases.map(withOutput));
+    // Node does not say which test has printed what, so it is shown once.
+    const failed = this.cases.findLast(({ status }) => status === 'failed');
+    if (failed && this.printed) failed.output += `\n\nOutput of ${this.id}:\n${this.printed}`;
+    batch.finish(this.id, ms, this.cases);
   }
 }
 
 /** @param {AsyncIterable<TestEvent>} events */
+// oxlint-disable-next-line require-yield -- Node needs a generator, and the user's reporters do the printing.
 async function* report(events) {
+  // In one process, files have no events of their own, and may still fail after their tests.
+  const overlaps = sharesProcess || batch.whole;
   /** @type {Map<string, FileReport>} */
   const files = new Map();
   /** @type {FileReport | undefined} */
@@ -157,40 +130,28 @@ async function* report(events) {
     since = performance.now();
   };
   for await (const { type, data } of events) {
-    // In one process, files have no events of their own, and may still fail after their tests.
-    const path = sharesProcess ? type === 'test:start' && data.file : type === 'test:dequeue' && data.name;
+    const path = overlaps ? type === 'test:start' && data.file : type === 'test:dequeue' && data.name;
     const id = path && data.nesting === 0 ? idOf(path.replace(/^file:\/\//, '')) : undefined;
-    if (batch.ids.has(id) && (sharesProcess || !files.has(id))) {
-      if (!sharesProcess) finishCurrent();
+    if ((batch.whole ? id : batch.ids.has(id)) && (overlaps || !files.has(id))) {
+      if (!overlaps) finishCurrent();
       current = files.get(id) ?? new FileReport(id);
       files.set(id, current);
     }
     if (current === undefined) continue;
     if (type === 'test:start') current.start(data);
-    else if (type === 'test:pass' || type === 'test:fail') {
-      current.add(type, data);
-      yield `${type.slice('test:'.length)} ${data.name}\n`;
-    } else if (['test:stdout', 'test:stderr', 'test:diagnostic'].includes(type)) {
+    else if (type === 'test:pass' || type === 'test:fail') current.add(type, data);
+    else if (['test:stdout', 'test:stderr', 'test:diagnostic'].includes(type)) {
       const text = type === 'test:diagnostic' ? `${data.message}\n` : data.message;
       if (type !== 'test:diagnostic' || data.file || /^(Error|Warning)/.test(text)) current.printed += text;
-      yield text;
     }
   }
-  if (!sharesProcess) finishCurrent();
-  else for (const id of batch.ids) (files.get(id) ?? new FileReport(id)).finish(files.get(id)?.ms ?? 0);
+  if (!overlaps) finishCurrent();
+  else
+    for (const id of batch.whole ? files.keys() : batch.ids)
+      (files.get(id) ?? new FileReport(id)).finish(files.get(id)?.ms ?? 0);
 }
 
-/** @param {AsyncIterable<TestEvent>} events */
-async function* showErrors(events) {
-  for await (const { type, data } of events)
-    if (type === 'test:diagnostic' && /^(Error|Warning)/.test(data.message)) yield `${data.message}\n`;
-}
+if (batch.isListing()) list();
+else if (batch.tests) batch.numberChildren('NODE_TEST_WORKER_ID');
 
-if (parts > 0) beforeEachFile(restoreCoverage);
-else if (batch.tests) {
-  const numbered = (pair) => pair.replace(/^(NODE_TEST_WORKER_ID=).*/, `$1${String(batch.worker)}`);
-  beforeEachFile((options) => (options.envPairs = options.envPairs.map(numbered)));
-  if (hasThresholds) process.on('exit', () => saveCoverage(join(process.env.QUORATE_TEST_IN, 'v8')));
-} else list();
-
-module.exports = parts === 0 && batch.tests ? report : showErrors;
+module.exports = report;

@@ -58,16 +58,23 @@ async function usersConfig({ configFile }) {
 
 /** @type {(config: FullConfig, root: Suite) => Promise<void>} */
 async function list(config, root) {
+  batch.requireVersion('Playwright', config.version, '1.58', '2');
   const { workers, projects = [], webServer, reporter } = await usersConfig(config);
   const { options } = batch;
   const limitsOf = (project) => [
     options.workers ?? workers,
     projects.find(({ name = '' }) => name === project.title)?.workers,
   ];
-  const isSerial = (project) => !batch.split && limitsOf(project).some((limit) => String(limit) === '1');
+  // Workers on one machine would compete for the port of a server.
+  const shared = webServer ? 'the `webServer`' : batch.ownReporter(options.reporters ?? [reporter].flat());
+  const isSerial = (project) => !batch.split && (shared || limitsOf(project).some((limit) => String(limit) === '1'));
   // Projects that set up and tear down others run with each batch of those.
   const support = root.suites.map((one) => one.project()).flatMap((one) => [...one.dependencies, one.teardown]);
   const listed = root.suites.filter(({ title }) => !support.includes(title));
+  if (!batch.split && (config.globalTimeout > 0 || listed.length < root.suites.length))
+    batch.runWhole(
+      `it has ${config.globalTimeout > 0 ? 'a `globalTimeout`' : 'setup projects'}; to divide it, add --split file`,
+    );
   const only = new Set(root.suites.flatMap(focused));
   const tests = listed.flatMap((project) =>
     project.suites
@@ -79,11 +86,7 @@ async function list(config, root) {
       })),
   );
   const notices = [
-    batch.reportersNotice(reporter),
-    listed.some(isSerial) && batch.serialNotice('`workers: 1`'),
-    webServer &&
-      !listed.every(isSerial) &&
-      'each batch starts the `webServer`, so workers on one machine may compete for its port',
+    listed.some(isSerial) && batch.serialNotice(shared || '`workers: 1`'),
     config.failOnFlakyTests &&
       '`failOnFlakyTests` covers the retries of Playwright; add --retries 0 to allow no others',
     ['all', 'changed'].includes(config.updateSnapshots) &&

@@ -13,10 +13,13 @@ const EXTENSIONS = { 'text/plain': '.txt', 'application/json': '.json', 'image/p
 /** @type {(error: TestError) => string} */
 const textOf = ({ stack, message, value, snippet }) => [stack ?? message ?? value, snippet ?? ''].join('\n');
 
+// Tests may start a Playwright of their own.
+delete process.env.PW_TEST_REPORTER;
+
 // Each Playwright numbers its own workers from 0.
 batch.rewriteMessages((message) => {
   const own = message?.params?.runnerParams;
-  if (own?.parallelIndex === undefined) return message;
+  if (batch.whole || own?.parallelIndex === undefined) return message;
   const numbers = { parallelIndex: batch.worker - 1, workerIndex: batch.uniqueNumber(own.workerIndex) - 1 };
   return { ...message, params: { ...message.params, runnerParams: { ...own, ...numbers } } };
 });
@@ -24,7 +27,7 @@ batch.rewriteMessages((message) => {
 /** @type {(test: TestCase) => string | undefined} */
 function idOf(test) {
   const { id, group } = describe(test);
-  return [group, id].find((one) => batch.ids.has(one));
+  return batch.whole ?? [group, id].find((one) => batch.ids.has(one));
 }
 
 /** Those in memory or outside of the project become files in it. @type {(test: TestCase) => Attachment[]} */
@@ -77,7 +80,7 @@ function caseOf(test, { failOnFlakyTests }) {
  * @type {(test: TestCase) => boolean}
  */
 function isConclusive(test) {
-  const isAlone = () => batch.tests.some(({ id, unit }) => id === describe(test).id && unit === undefined);
+  const isAlone = () => batch.tests?.some(({ id, unit }) => id === describe(test).id && unit === undefined);
   const wasLeftOut = test.outcome() === 'skipped' && test.expectedStatus !== 'skipped' && isAlone();
   return test.results.at(-1).status !== 'interrupted' && !wasLeftOut;
 }
@@ -98,7 +101,7 @@ module.exports = class {
   /** @param {TestCase} test */
   onTestBegin(test) {
     this.since = performance.now();
-    if (idOf(test)) batch.emit('start', { test: idOf(test), name: describe(test).name });
+    if (idOf(test)) batch.start(idOf(test), describe(test).name);
   }
 
   /**
@@ -106,7 +109,6 @@ module.exports = class {
    * @param {TestResult} result
    */
   onTestEnd(test, { status, duration }) {
-    console.log(status, describe(test).name);
     if (!idOf(test)) return;
     this.open.set(test, (this.open.get(test) ?? 0) + Math.max(performance.now() - this.since, duration));
     // A serial suite is retried as a whole.
@@ -122,12 +124,11 @@ module.exports = class {
 
   /** @param {TestError} error */
   onError(error) {
-    console.log(textOf(error));
     batch.emit('error', { text: textOf(error) });
   }
 
   async onEnd() {
-    if (batch.tests) this.reportRest();
+    if (!batch.isListing()) this.reportRest();
     else await list(this.config, this.root);
   }
 

@@ -1,16 +1,19 @@
-// Lists or selects the tests of vitest 3 or newer, and reports them. Arguments cannot select files exactly, because
+// Lists or selects the tests of vitest, and reports them. Arguments cannot select files exactly, because
 // they match parts of paths. So it wraps the method with which vitest finds its files.
 
 /** @import { SerializedError, TestCase, TestModule, TestSpecification, TestSuite, Vitest } from 'vitest/node' */
 /** @import { CaseResult, Test } from '../../../../src/testing/test.ts' */
 
-import { relative } from 'node:path';
-import { batch, checkCoverage, configured, groupOf, idsIn, numberWorkers, runByUnits, unitOf } from './vitest-run.mjs';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import batch from './batch.cjs';
+import { configured, groupOf, idsIn, numberWorkers, runByUnits, unitOf } from './vitest-run.mjs';
 
 /** @type {(test: TestCase) => string} */
 const lineOf = (test) => `${groupOf(test.module)}:${String(test.location?.line)}`;
 /** @type {(test: TestCase) => string} */
-const idOf = (test) => (batch.ids.has(groupOf(test.module)) ? groupOf(test.module) : lineOf(test));
+const idOf = (test) => (batch.whole || batch.ids.has(groupOf(test.module)) ? groupOf(test.module) : lineOf(test));
 /** @type {(test: TestCase) => boolean} */
 const isSkipped = (test) => test.result().state === 'skipped';
 
@@ -33,37 +36,67 @@ function attachmentsOf(test) {
   return files.length > 0 ? files.map(({ name, path }) => ({ name, path: batch.pathOf(path) })) : undefined;
 }
 
-export default class {
+/** Adds our reporter to those of the user, for which vitest has no flag. @param {string} folder its package */
+export async function install(folder) {
+  const { version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+  if (batch.isListing()) batch.requireVersion('vitest', version, '3', '6');
+  const isOld = parseInt(version) < 3;
+  const path = readdirSync(join(folder, 'dist'), { recursive: true }).find((name) =>
+    isOld ? name === 'node.js' : /\/cli-api.*js$/.test(name),
+  );
+  // oxlint-disable-next-line import/no-dynamic-require -- It is part of the vitest that is running.
+  const exported = path ? Object.values(await import(pathToFileURL(join(folder, 'dist', path)).href)) : [];
+  // Old versions show their instance only to the sequencer.
+  const [owner, method] = isOld ? ['BaseSequencer', 'sort'] : ['Vitest', 'start'];
+  const { prototype = {} } = exported.find((one) => one?.name === owner) ?? {};
+  const original = prototype[method];
+  prototype[method] = function (...args) {
+    prototype[method] = original;
+    const vitest = isOld ? this.ctx : this;
+    vitest.config.watch = false;
+    vitest.reporters.push(isOld ? { onFinished: reportOldFiles } : new Reporter(vitest));
+    return original.apply(this, args);
+  };
+}
+
+/** Reports a whole run of vitest 2 or older. @param {import('vitest').RunnerTestFile[]} files */
+function reportOldFiles(files = []) {
+  const casesOf = (file, path, { tasks, result: { state, duration: ms = 0, errors = [] } = {} }) => {
+    const status = { pass: 'passed', fail: 'failed' }[state] ?? 'skipped';
+    const failure = state === 'fail' && { message: errors[0]?.message, output: errors.map(textOf).join('\n') };
+    const selector = [file, '-t', batch.escaped(path.join(' '))];
+    const own = { suite: file, file, name: path.join(' > ') || file, status, ms, selector, ...failure };
+    if (!tasks) return [own];
+    const inner = tasks.flatMap((task) => casesOf(file, [...path, task.name], task));
+    return errors.length > 0 ? [...inner, { ...own, outside: true }] : inner;
+  };
+  for (const file of files) batch.finish(batch.whole, 0, casesOf(batch.pathOf(file.filepath), [], file));
+}
+
+class Reporter {
   /** @type {Map<string | undefined, string>} */
   logs = new Map();
   /** @type {Set<string>} */
   ended = new Set();
 
   /** @param {Vitest} vitest */
-  onInit(vitest) {
+  constructor(vitest) {
     const { config, projects, specifications } = (this.vitest = vitest);
-    if (!specifications) throw new Error('quorate needs vitest 3 or newer');
+    if (!batch.whole) config.coverage.reportsDirectory = batch.PARTIAL_COVERAGE;
+    config.coverage.reporter = [
+      ...config.coverage.reporter,
+      batch.lcovReporter(resolve(config.root, config.coverage.reportsDirectory)),
+    ];
+    if (batch.whole) return;
+    config.coverage.reportOnFailure = true;
+    this.configs = [config, ...projects.map((project) => project.config)];
+    for (const one of this.configs) one.includeTaskLocation ||= batch.split === 'test';
     const find = specifications.getRelevantTestSpecifications.bind(specifications);
     specifications.getRelevantTestSpecifications = async (filters) => {
-      if (batch.options.parts > 0) return this.exitAfter(checkCoverage(vitest));
-      if (!batch.tests) return this.exitAfter(this.list(await find(filters)));
-      return this.select(await specifications.globTestSpecifications(filters));
+      const found = await (batch.tests ? specifications.globTestSpecifications(filters) : find(filters));
+      if (batch.isListing()) await this.list(found);
+      return this.select(found);
     };
-    const configs = [config, ...projects.map((project) => project.config)];
-    for (const one of configs) one.includeTaskLocation ||= batch.split === 'test';
-    if (!batch.tests || batch.options.parts > 0) return;
-    for (const one of configs) Object.assign(one, { bail: 0, minWorkers: 1, maxWorkers: 1 });
-    this.hasThresholds = config.coverage.thresholds !== undefined;
-    config.coverage.thresholds = undefined;
-    numberWorkers();
-    this.queueNext = runByUnits(vitest, () => (this.since = performance.now()));
-  }
-
-  /** @param {Promise<void>} work */
-  async exitAfter(work) {
-    await work;
-    await this.vitest.close();
-    process.exit();
   }
 
   /** @param {TestSpecification[]} found */
@@ -77,9 +110,12 @@ export default class {
     const units = new Map(files.filter(unitOf).map((file) => [groupOf(file), unitOf(file)]));
     const testsOf = (file) => this.testsOf(file, units.has(groupOf(file)) ? undefined : modules.get(groupOf(file)));
     const tests = files.flatMap(testsOf).map((test) => ({ ...test, unit: units.get(test.group) }));
-    batch.list(tests, configured(this.vitest, files));
+    const settings = configured(this.vitest, files);
+    batch.list(tests, settings);
+    if (!settings.undivided && tests.length > 0 && batch.awaitSelection()) return;
+    await this.vitest.close();
     // A file that cannot be imported fails when it runs.
-    process.exitCode = 0;
+    process.exit(0);
   }
 
   /**
@@ -103,6 +139,9 @@ export default class {
    * @returns {TestSpecification[]}
    */
   select(files) {
+    for (const one of this.configs) Object.assign(one, { bail: 0, minWorkers: 1, maxWorkers: 1 });
+    numberWorkers();
+    runByUnits(this.vitest, () => (this.since = performance.now()));
     return files
       .filter((file) => idsIn(file).length > 0)
       .map((file) => {
@@ -115,40 +154,28 @@ export default class {
 
   /** @param {TestModule} module */
   onTestModuleQueued(module) {
-    if (batch.ids.has(groupOf(module))) batch.emit('start', { test: groupOf(module) });
+    if (batch.ids.has(groupOf(module))) batch.start(groupOf(module));
   }
 
   /** @param {TestCase} test */
   onTestCaseReady(test) {
-    if (batch.ids.has(idOf(test)) && !isSkipped(test)) batch.emit('start', { test: idOf(test), name: test.fullName });
-  }
-
-  /** @param {TestCase} test */
-  onTestCaseResult(test) {
-    console.log(test.result().state, test.fullName);
+    if (batch.ids.has(idOf(test)) && !isSkipped(test)) batch.start(idOf(test), test.fullName);
   }
 
   /** @param {{ taskId?: string, content: string }} log */
   onUserConsoleLog({ taskId, content }) {
     this.logs.set(taskId, (this.logs.get(taskId) ?? '') + content);
-    process.stdout.write(content);
   }
 
   /** @param {TestModule} module */
-  async onTestModuleEnd(module) {
-    this.report(module);
-    await this.queueNext?.(module);
-  }
-
-  /** @param {TestModule} module */
-  report(module) {
-    if (!batch.tests || this.ended.has(module.id)) return;
+  onTestModuleEnd(module) {
+    if (batch.isListing() || this.ended.has(module.id)) return;
     this.ended.add(module.id);
-    const tests = [...module.children.allTests()].filter((test) => batch.ids.has(idOf(test)));
+    const tests = [...module.children.allTests()].filter((test) => batch.whole || batch.ids.has(idOf(test)));
     const broken = [module, ...module.children.allSuites()].filter((suite) => suite.errors().length > 0);
     if (broken.length === 0 && tests.some((test) => test.result().state === 'pending')) return;
     const msOf = (some) => some.reduce((sum, test) => sum + (test.diagnostic()?.duration ?? 0), 0);
-    const [ids, now] = [idsIn(module), performance.now()];
+    const [ids, now] = [batch.whole ? [groupOf(module)] : idsIn(module), performance.now()];
     const sharedMs = Math.max(now - (this.since ?? now) - msOf(tests), 0) / ids.length;
     this.since = now;
     for (const id of ids) {
@@ -169,30 +196,21 @@ export default class {
    */
   onTestRunEnd(modules, errors) {
     // vitest 3 reports no end of a file that cannot be imported.
-    for (const module of modules) if (module.errors().length > 0) this.report(module);
-    if (batch.tests) this.watchExit(modules);
+    for (const module of modules) if (module.errors().length > 0) this.onTestModuleEnd(module);
+    if (batch.tests && process.exitCode) this.watchTeardown();
     const text = errors.map(textOf).join('\n\n');
-    console.log(text);
     if (errors.length === 0 || this.vitest.config.dangerouslyIgnoreUnhandledErrors) return;
     // After the crash of a worker, its file runs again and gets the blame.
     batch.emit(errors.every(({ message }) => message?.startsWith('[vitest-pool]')) ? 'problem' : 'error', { text });
   }
 
-  /** @param {unknown} coverage */
-  onCoverage(coverage) {
-    if (this.hasThresholds) batch.saveCoverage(coverage);
-  }
-
-  /**
-   * A failure of the global teardown shows only in the exit code, where a failed test would hide it.
-   * @param {readonly TestModule[]} modules none if other workers have taken all units
-   */
-  watchExit(modules) {
-    const ofTests = modules.length === 0 && !batch.claim(0) ? 0 : process.exitCode;
+  /** Its failure shows only in the exit code, which failed tests have set already. They may be quarantined. */
+  watchTeardown() {
+    const ofTests = process.exitCode;
     process.exitCode = 0;
     process.on('exit', (code) => {
       if (code === 0) process.exitCode = ofTests;
-      else if (ofTests) batch.emit('error', { text: 'vitest failed after its tests, as in a global teardown' });
+      else batch.emit('error', { text: 'vitest failed after its tests, as in a global teardown' });
     });
   }
 

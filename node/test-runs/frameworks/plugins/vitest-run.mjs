@@ -2,16 +2,16 @@
 
 /** @import { TestModule, TestProject, TestSpecification, Vitest } from 'vitest/node' */
 
-import { ChildProcess } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { writeFileSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
+import batch from './batch.cjs';
 
-export const batch = createRequire(process.env.QUORATE_TEST_IN + '/')('./batch.cjs');
+/** Hides from the tests that their process has a compile cache. */
+const FORGET_CACHE = `if (process.env.NODE_COMPILE_CACHE === __dirname + '/compiled') delete process.env.NODE_COMPILE_CACHE;
+if (process.execArgv[0]?.endsWith('/forget-cache.cjs')) process.execArgv.shift();`;
 
-/** @type {Map<string, string[]>} */
-const idsByGroup = new Map(batch.tests?.map(({ group }) => [group, []]));
-for (const { id, group } of batch.tests ?? []) idsByGroup.get(group).push(id);
+/** The tests of the batch, once it is known. @type {Map<string, string[]>} */
+const idsByGroup = new Map();
 
 /** @type {(file: TestModule | TestSpecification) => string} */
 export const groupOf = ({ project, moduleId }) => batch.groupOf(project.name, moduleId);
@@ -31,6 +31,7 @@ function serialSetting({ config, vitest, vite }) {
   const root = vitest.config;
   if (config.fileParallelism === false || root.fileParallelism === false) return '`fileParallelism: false`';
   if (!/^(Base|Random)Sequencer$/.test(root.sequence.sequencer.name)) return 'a sequencer';
+  if (batch.ownReporter(root.reporters)) return batch.ownReporter(root.reporters);
   const pool = { ...root.poolOptions?.[config.pool], ...config.poolOptions?.[config.pool] };
   if (pool.singleFork || pool.singleThread || (pool.maxForks ?? pool.maxThreads) === 1) return 'a single worker';
   // On a small machine, the default and a percentage give 1 too.
@@ -47,35 +48,25 @@ export function unitOf({ project, pool }) {
   return serialSetting(project) && batch.SERIAL;
 }
 
-/** Our flag has replaced the setting, so only the text of the file shows it. @type {(vitest: Vitest) => boolean} */
-function hasOwnReporter({ vite: { config } }) {
-  const text = config.configFile ? readFileSync(config.configFile, 'utf8') : '';
-  return /\breporters\s*:\s*(\[[^\]{]*)?(new |['"]\.)/.test(text);
-}
-
 /** @type {(vitest: Vitest, files: TestSpecification[]) => object} */
 export function configured(vitest, files) {
   const { coverage, experimental, snapshotOptions, passWithNoTests } = vitest.config;
   const projects = [...new Set(files.map(({ project }) => project))];
   const serial = projects.map(serialSetting).find(Boolean);
-  const thresholds = coverage.enabled ? coverage.thresholds : undefined;
-  const hasRanges = isVersion3(vitest) && coverage.provider === 'v8' && !coverage.experimentalAstAwareRemapping;
+  const isGrouped = new Set(projects.map(({ config }) => config.sequence.groupOrder)).size > 1;
+  const undivided =
+    (coverage.enabled && Object.values(coverage.thresholds ?? {}).some(Boolean) && batch.THRESHOLDS) ||
+    (process.argv[2] === 'bench' && 'it runs benchmarks') ||
+    (experimental?.preParse && 'it sets `experimental.preParse`') ||
+    (isGrouped && !batch.split && 'it sets `sequence.groupOrder`; to divide it, add --split file');
   const notices = [
-    batch.reportersNotice(hasOwnReporter(vitest) ? './' : []),
     serial && batch.serialNotice(serial),
-    new Set(projects.map(({ config }) => config.sequence.groupOrder)).size > 1 &&
-      'projects with different `sequence.groupOrder` may run at the same time and in any order',
-    experimental?.preParse && 'with `experimental.preParse`, `.only` selects tests only within its batch',
-    thresholds?.autoUpdate && 'coverage thresholds are checked, but not updated',
-    thresholds &&
-      hasRanges &&
-      'with vitest 3 and V8, the merged coverage may differ from that of one process; set `coverage.experimentalAstAwareRemapping`',
     snapshotOptions.updateSnapshot === 'all' &&
       !batch.options.updatesFiles &&
       'updated snapshots are returned only with -u',
   ];
   const sharesProcess = projects.some((project) => !project.config.pool.startsWith('vm') && !isIsolated(project));
-  return { notices, sharesProcess, allowsEmpty: Boolean(passWithNoTests) };
+  return { notices, undivided, sharesProcess, allowsEmpty: Boolean(passWithNoTests) };
 }
 
 /** Each vitest numbers its own workers from 1. */
@@ -108,118 +99,51 @@ export function numberWorkers() {
 function shareCompiledCode({ version, config }) {
   const { env } = process;
   if (parseInt(version) < 5 || config.coverage.enabled || env.NODE_V8_COVERAGE || env.NODE_COMPILE_CACHE) return;
-  const folder = `${env.QUORATE_TEST_IN}/compiled`;
-  const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
-  ChildProcess.prototype.spawn = function (options) {
-    if (options.args.some((word) => word.endsWith('/vitest/dist/workers/forks.js'))) {
-      options.envPairs.push(`NODE_COMPILE_CACHE=${folder}`);
-      options.args.splice(1, 0, `--require=${env.QUORATE_TEST_IN}/forget-cache.cjs`);
-    }
-    return spawn.call(this, options);
-  };
+  writeFileSync(`${env.QUORATE_TEST_IN}/forget-cache.cjs`, FORGET_CACHE);
+  batch.beforeSpawn(({ args, envPairs }) => {
+    if (!args.some((word) => word.endsWith('/vitest/dist/workers/forks.js'))) return;
+    envPairs.push(`NODE_COMPILE_CACHE=${env.QUORATE_TEST_IN}/compiled`);
+    args.splice(1, 0, `--require=${env.QUORATE_TEST_IN}/forget-cache.cjs`);
+  });
 }
 
 /**
  * Gives vitest's pool one unit after the other, each as soon as it is claimed.
  * @param {Vitest} vitest
  * @param {() => void} onStart is called after the global setup
- * @returns {(ended: TestModule) => Promise<void>} must be awaited before the worker of a file goes on
  */
 export function runByUnits(vitest, onStart) {
+  for (const { id, group } of batch.tests) idsByGroup.set(group, [...(idsByGroup.get(group) ?? []), id]);
   const setUp = vitest.initializeGlobalSetup.bind(vitest);
-  /** @type {UnitQueue | undefined} */
-  let queue;
   vitest.initializeGlobalSetup = async (files) => {
     await setUp(files);
     const run = vitest.pool.runTests.bind(vitest.pool);
     vitest.pool.runTests = async (_sorted, invalidates) => {
       shareCompiledCode(vitest);
       onStart();
-      // The result of the run is computed from `files`, to which the queue adds those that it has claimed.
-      queue = new UnitQueue(files.splice(0), vitest, (unit) => {
-        files.push(...unit);
-        return run(unit, invalidates);
-      });
-      await queue.drain();
+      // vitest 3 sorts the files of each call.
+      if (isVersion3(vitest)) vitest.config.sequence.sequencer.prototype.sort = async (sorted) => sorted;
+      const errors = [];
+      // The result of the run is computed from `files`, so it has only those that were claimed.
+      for (const part of partsOf(files.splice(0))) {
+        const claimed = part.filter((file) => idsIn(file).every((id) => batch.claim(batch.unitOf.get(id))));
+        files.push(...claimed);
+        if (claimed.length > 0) await run(claimed, invalidates).catch((error) => errors.push(error.errors ?? error));
+      }
+      if (files.length === 0) vitest.config.passWithNoTests = true;
+      if (errors.length > 0) throw new AggregateError(errors.flat(), 'Errors occurred while running tests');
     };
   };
-  return async (ended) => queue?.keepWorkerOf(ended);
 }
 
-class UnitQueue {
-  /** @type {Promise<unknown>[]} */
-  running = [];
-  /** @type {TestSpecification[]} */
-  current = [];
-
-  /**
-   * @param {TestSpecification[]} files
-   * @param {Vitest} vitest
-   * @param {(files: TestSpecification[]) => Promise<void>} run
-   */
-  constructor(files, vitest, run) {
-    const order = new Map([...idsByGroup.keys()].map((group, at) => [group, at]));
-    this.waiting = files.sort((a, b) => order.get(groupOf(a)) - order.get(groupOf(b)));
-    // These pools would lose their shared worker, or start a browser, with each call.
-    this.isAtOnce = files.some(
-      ({ pool, project }) => pool === 'browser' || (isVersion3(vitest) && !isIsolated(project)),
-    );
-    this.run = run;
-    // vitest 3 sorts the files of each call.
-    if (isVersion3(vitest)) vitest.config.sequence.sequencer.prototype.sort = async (sorted) => sorted;
-  }
-
-  /** False: none is left. */
-  startNext() {
-    const unitsOf = (file) => idsIn(file).map((id) => batch.unitOf.get(id));
-    const [first] = this.waiting;
-    const last = this.isAtOnce || batch.split === 'test' ? Infinity : first && unitsOf(first)[0];
-    const count = this.waiting.findIndex((file) => unitsOf(file)[0] > last);
-    const next = this.waiting.splice(0, count < 0 ? Infinity : count);
-    this.current = next.filter((file) => unitsOf(file).every(batch.claim));
-    if (this.current.length === 0) return false;
-    this.running.push(this.run(this.current).catch((error) => error));
-    return true;
-  }
-
-  async drain() {
-    const errors = [];
-    while (this.running.length > 0 || this.startNext()) errors.push(await this.running.shift());
-    const all = errors.filter(Boolean).flatMap((error) => error.errors ?? error);
-    if (all.length > 0) throw new AggregateError(all, 'Errors occurred while running tests');
-  }
-
-  /**
-   * Without isolation, the pool keeps a worker only if the next file is already in its queue. It asks for the provided
-   * context of a file just before it adds it.
-   * @param {TestModule} ended
-   */
-  async keepWorkerOf(ended) {
-    const last = this.current.at(-1);
-    if (!last || groupOf(last) !== groupOf(ended) || last.pool === 'typescript' || last.project.config.isolate) return;
-    const project = this.waiting[0]?.project;
-    if (project !== last.project || !this.startNext()) return;
-    const { getProvidedContext } = project;
-    await new Promise((resolve) => {
-      project.getProvidedContext = () => (resolve(), getProvidedContext.call(project));
-      void this.running.at(-1).then(resolve);
-    });
-    project.getProvidedContext = getProvidedContext;
-  }
-}
-
-/** Lets vitest check its thresholds, which sets the exit code. @param {Vitest} vitest */
-export async function checkCoverage({ coverageProvider: provider }) {
-  const [merged, unused] = [provider.createCoverageMap(), new Map()];
-  for (const part of batch.savedCoverage()) {
-    for (const [path, file] of Object.entries(part)) {
-      // A batch that has not loaded a file may have compiled it in another way, which would add statements.
-      if (Object.values(file.s).some(Boolean)) merged.merge({ [path]: file });
-      else unused.set(path, file);
-    }
-  }
-  for (const path of merged.files()) unused.delete(path);
-  merged.merge(Object.fromEntries(unused));
-  await provider.reportThresholds(merged, false);
-  await provider.cleanAfterRun();
+/** The files for each call of the pool, in the order of the batch. @param {TestSpecification[]} files */
+function partsOf(files) {
+  const order = new Map([...idsByGroup.keys()].map((group, at) => [group, at]));
+  files.sort((a, b) => order.get(groupOf(a)) - order.get(groupOf(b)));
+  // These pools would lose their shared worker, or start a browser, with each call.
+  if (batch.split === 'test' || files.some(({ pool, project }) => pool === 'browser' || !isIsolated(project)))
+    return [files];
+  const parts = [];
+  for (const file of files) (parts[batch.unitOf.get(groupOf(file))] ??= []).push(file);
+  return parts.filter(Boolean);
 }

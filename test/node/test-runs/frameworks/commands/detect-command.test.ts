@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { detectCommand } from '../../../../../node/test-runs/frameworks/commands/detect-command.ts';
 import { CommandDivider } from '../../../../../node/test-runs/frameworks/commands/divide-command.ts';
-import { detectJest } from '../../../../../node/test-runs/frameworks/javascript/jest.ts';
+import { detectJest } from '../../../../../node/test-runs/frameworks/javascript/tools.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 import { suiteOf } from '../suite-of.ts';
 

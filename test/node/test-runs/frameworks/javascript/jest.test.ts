@@ -4,7 +4,7 @@ import { needs } from '../../../../support/needs/needs.ts';
 
 const SOURCE = `describe('d', () => {
   test('fails', () => { console.log('a clue'); expect(1).toBe(2); });
-  test.each(['"ü'])('reads %s', () => {});
+  test.each(['"ü'])('reads %s', () => console.log('noise'));
   test.todo('later');
 });`;
 
@@ -30,12 +30,7 @@ describe('with jest', needs('jest'), () => {
     ]);
     expect(cases[0]?.output).toMatch(/Expected: 2.*a clue/s);
     expect(cases[3]).toMatchObject({ outside: true, message: 'missing is not defined' });
-    expect(output.match(/d fails/g)).toEqual(['d fails']);
-  });
-
-  test('does not add a path to the list before a flag that it overrides', async () => {
-    const files = { 'package.json': '{}', 'wanted.test.js': '', 'other.test.js': '' };
-    const flags = ['--cacheDirectory=cache', '--testPathIgnorePatterns', 'ignored', '--verbose', 'wanted'];
-    expect(await (await suiteOf(files, ['jest', ...flags])).list()).toMatchObject([{ id: 'wanted.test.js' }]);
+    expect(cases[0]?.output).not.toContain('noise');
+    expect(output).not.toContain('a.test.jsx');
   });
 });

@@ -18,7 +18,9 @@ function suiteWith(setup: string) {
     't/b.spec.js': `${IMPORT} test('two\\nlines', () => {}); test.skip('later', () => {});`,
     't/c.spec.js': `${IMPORT} test.describe.serial('s', () => test('first', () => {}));`,
   };
-  return suiteOf(files, ['playwright', 'test', 'spec', '-x', '--grep-invert', 'unwanted', '--project', 'web']);
+  return suiteOf(files, ['playwright', 'test', 'spec', '-x', '--grep-invert', 'unwanted', '--project', 'web'], {
+    split: 'test',
+  });
 }
 
 // Playwright starts a process for each project and after each failure, which is slow on a busy machine.
@@ -45,7 +47,7 @@ describe('with Playwright', needs('playwright'), () => {
       message: 'Error: no',
       output: expect.stringMatching(/^a clue/m),
     });
-    expect(output).not.toContain('other');
+    expect(output).not.toContain('› other');
     expect(error).toBeUndefined();
   });
 

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { suiteOf } from '../suite-of.ts';
@@ -16,7 +16,7 @@ test('runs exactly the files of the batch, continuing after failures', async () 
   const suite = await suiteOf(files, [...VITEST, ...flags]);
   const tests = await suite.list();
   expect(tests.map(({ id }) => id)).toEqual(['t/a.test.js', 't/a.test.jsx', 't/b.test.js']);
-  const { summary, cases, output, error } = await suite.run(tests.toSpliced(1, 1));
+  const { summary, cases, error } = await suite.run(tests.toSpliced(1, 1));
   expect(summary).toEqual([
     'failed t/a.test.js#d > fails',
     'passed t/a.test.js#d > reads "ü\n',
@@ -26,9 +26,8 @@ test('runs exactly the files of the batch, continuing after failures', async () 
   ]);
   expect(cases[0]?.output).toMatch(/expected 1 to be 2.*a\.test\.js:2.*a clue/s);
   expect(cases[4]).toMatchObject({ outside: true, message: 'missing is not defined' });
-  expect(output.match(/a clue/g)).toHaveLength(1);
   expect(error).toBeUndefined();
-  expect(existsSync(join(suite.root, 'own.xml'))).toBe(false);
+  expect(readFileSync(join(suite.root, 'own.xml'), 'utf8').match(/<testsuite /g)).toHaveLength(2);
 });
 
 test('splits files by line', async () => {

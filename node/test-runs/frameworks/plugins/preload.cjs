@@ -1,0 +1,35 @@
+// Node loads this into each process of the command. It adds our plugin to the one that turns out to be a framework,
+// because a flag would replace the user's reporters, and would not reach a framework behind a script.
+
+const { existsSync, realpathSync } = require('node:fs');
+const Module = require('node:module');
+const { dirname, join } = require('node:path');
+
+const { env } = process;
+const OPTION = ` --require "${String(env.QUORATE_TEST_IN)}/node_modules/preload.cjs"`;
+const load = Reflect.get(Module.prototype, 'load');
+
+/** Keeps the plugin out of the processes that the framework and its tests start. */
+function detach() {
+  env.NODE_OPTIONS = ` ${env.NODE_OPTIONS ?? ''}`.replace(OPTION, '').trim();
+  if (env.NODE_OPTIONS === '') delete env.NODE_OPTIONS;
+}
+
+function attach() {
+  const main = existsSync(process.argv[1] ?? '') ? realpathSync(process.argv[1]) : '';
+  if (main.endsWith('/vitest/vitest.mjs')) {
+    detach();
+    void import('./vitest-reporter.mjs').then((plugin) => plugin.install(dirname(main)));
+  } else if (/playwright(\/test)?\/cli\.js$/.test(main) && process.argv[2] === 'test') {
+    detach();
+    env.PW_TEST_REPORTER ??= join(__dirname, 'playwright-reporter.cjs');
+  } else
+    Module.prototype.load = function (path) {
+      load.call(this, path);
+      if (/\/mocha\/lib\/mocha\.c?js$/.test(path)) require('./mocha.cjs').install(this, detach);
+      if (path.endsWith('/jest-config/build/index.js')) require('./jest-sequencer.cjs').install(this, detach);
+    };
+}
+
+// A script may pass on NODE_OPTIONS without our other variables.
+if (env.QUORATE_TEST_OUT && require('node:worker_threads').isMainThread) attach();
