@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { lstatSync } from 'node:fs';
 import { quote } from '../../../src/base/text.ts';
 import { longestFirst } from './places.ts';
@@ -77,7 +78,9 @@ export function timesScript({ sources, ignored }: Pick<ProjectFiles, 'sources' |
     .filter(({ path }) => !/(?:^|\/)(?:node_modules|site-packages)\//.test(path))
     .toSorted((a, b) => b.ms - a.ms || Number(ignored.has(b.path)) - Number(ignored.has(a.path)));
   const words: string[] = [];
-  let [time, previous] = [INPUT_TIME, ''];
+  // Go's index trusts the size and time of a file, so each state of the sources gets other times, up to 9 years earlier.
+  const shiftSeconds = Number.parseInt(hash('sha256', JSON.stringify(newestFirst)).slice(0, 7), 16);
+  let [time, previous] = [INPUT_TIME - shiftSeconds * 1000, ''];
   for (const [at, { path, ms }] of newestFirst.entries()) {
     const ageSeconds = Math.ceil(((newestFirst[0]?.ms ?? ms) - ms) / 1000);
     const group = `${Math.floor(4 * Math.log2(ageSeconds))} ${ignored.has(path)}`;
