@@ -34,6 +34,8 @@ export interface CaseResult {
   readonly attachments?: readonly Attachment[];
   /** It stands for a failure outside of the cases, as in an import or a hook, and is absent when there is none. */
   readonly outside?: true;
+  /** It stands for the exit code of a command. It is reported only if no other case of its test has the same verdict. */
+  readonly isSummary?: true;
 }
 
 /** A file that a test has written, such as a screenshot or a trace. */
@@ -65,7 +67,7 @@ export interface BatchResults {
    * Failed tests explain the exit code, but such an error would have had the same. If the run would pass nevertheless,
    * the other units of the batch run once more.
    */
-  readonly mayHideError?: true;
+  readonly mayHideError?: boolean;
 }
 
 /** An earlier execution of a test. */

@@ -198,7 +198,8 @@ export class Steps {
       return { ...common, ...error, problem: `it ${timeout}`, end: 'timedOut' };
     }
     const error = isComplete && !results.values().some(hasFailure) && unexplainedExit(ran);
-    return { problem: `it has no result; the exit code was ${exitCode}`, ...error, ...common, end: 'exited' };
+    const problem = `it has no result; the exit code was ${exitCode}`;
+    return { problem, mayHideError: failure, ...error, ...common, end: 'exited' };
   }
 }
 

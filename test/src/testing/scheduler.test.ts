@@ -167,17 +167,17 @@ describe('a batch without results', () => {
     [{ retries: 0 }, 'failed'],
     [{ totalRetries: 0 }, 'failed'],
     [{ passes: 'all' }, 'failed'],
-    [{ retries: 0, isQuarantined: ({ id }) => id === 'b' }, 'flaky'],
+    [{ retries: 0, isQuarantined: ({ id }) => id === 'b' }, 'failed'],
   ] satisfies [Partial<SchedulerOptions>, string][])('is reported if its parts pass, with %o', (options, verdict) => {
     const { cases, conclusion } = play('abcd', options, failsWith('ab'));
     expect(cases.slice(4)).toMatchObject([{ test: null, verdict, attempts: [{ output: 'a\nb\n\noh' }, {}] }]);
-    expect(conclusion).toBe(verdict === 'flaky' ? 'passed' : 'failed');
+    expect(conclusion).toBe(verdict);
   });
 
-  it('is flaky if it passes when it is repeated as it was', () => {
+  it('fails the run although it has failed only once', () => {
     expect(play('abc', {}, (ids, batch) => (batch === 0 ? failsWith('a')(ids) : exited(ids)))).toMatchObject({
-      log: '0abc 0abc',
-      verdicts: 'passed passed passed flaky',
+      log: '0abc 0a 0bc',
+      verdicts: 'passed passed passed failed',
     });
   });
 

@@ -98,9 +98,9 @@ export async function readResults(tests: readonly Test[], step: StepResult): Pro
   const unfinished = [...running.values()].at(-1);
   const read = reportedAsListed(tests, selections.flat(), { results, ...(unfinished && { unfinished }) });
   const failures = [...results.values()].flatMap(({ cases }) => cases.filter(isFailed)).length;
-  if (!step.exitCode || (failures === 0 && !unfinished)) return { ...read, ...notes };
-  const isExplained = unfinished || [...TESTS_FAILED, Math.min(failures, 255)].includes(step.exitCode);
-  return { ...read, ...(isExplained ? { mayHideError: true } : unexplainedExit(step)), ...notes };
+  const isOtherFailure =
+    failures > 0 && !unfinished && ![...TESTS_FAILED, Math.min(failures, 255)].includes(step.exitCode ?? 0);
+  return { ...read, ...(isOtherFailure && unexplainedExit(step)), ...notes };
 }
 
 export function isFailed({ status }: CaseResult): boolean {

@@ -48,7 +48,15 @@ async function runScenario(scenario: string, workers: number, options: Partial<S
   const { signal } = new AbortController();
   const env = { PATH: process.env['PATH'], SHARED: folder };
   const location = await locateProject(folder, env, { command: ['sh'] });
-  const files = await findProjectFiles({ ...location, folder, site: 'local', framework, workers: {}, results: join(folder, 'results'), signal });
+  const files = await findProjectFiles({
+    ...location,
+    folder,
+    site: 'local',
+    framework,
+    workers: {},
+    results: join(folder, 'results'),
+    signal,
+  });
   const secrets = new RunSecrets({}, null);
   secrets.add(['very-secret']);
   const slots = Array.from({ length: workers }, (_, at) => {
@@ -59,7 +67,7 @@ async function runScenario(scenario: string, workers: number, options: Partial<S
       pool: '',
       work,
       mask: (text) => secrets.mask(text),
-      scriptOf: (step, number) => scriptInWork(step, number, files),
+      scriptOf: (step, number) => scriptInWork(step, number, { ...files, exports: '' }),
       start: async (input, sink) => startShell(work, { ...env, WORKER: `${at}` }, input, sink),
     };
     return { pool: '', open: () => CopyWorkspace.open(host, files, '', signal) };
