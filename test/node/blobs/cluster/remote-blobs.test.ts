@@ -8,7 +8,8 @@ import { encodeVersioned } from '../../../../node/platform/messages/member-proto
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
-import { bytesOf, nameOf, sample } from '../support.ts';
+import { tempFolder } from '../../server/storage/temp-folder.ts';
+import { bytesOf, nameOf, openStore, sample } from '../support.ts';
 import { IDS, startMembers } from './start-members.ts';
 
 const BYTES = sample(1, 1000);
@@ -24,6 +25,28 @@ test('a member of 0.2 or 0.3 is assigned no pieces, and can read them as ranges'
   const read = encodeVersioned({ kind: 'read', name, start: 500, end: 1000 });
   const [_head, ...chunks] = await Array.fromAsync(old.open(IDS[0]!, read, new AbortController().signal, 1000));
   expect(Buffer.concat(chunks)).toEqual(BYTES.subarray(500));
+});
+
+test('a copy that arrives damaged is fetched again, but not for ever', async () => {
+  const holders = new Holders(() => 0, { self: IDS[0]!, store: 's', copies: 2, goneAfterMs: 100 });
+  const members = [{ id: IDS[1]!, addresses: [], store: 's', connected: true, leaving: false }];
+  holders.update({ members, learners: [], selfLeaves: false });
+  const local = await openStore(await tempFolder());
+  let damagedReads = 4;
+  const read = async () => {
+    const bytes = (damagedReads -= 1) >= 0 ? sample(2, BYTES.length) : BYTES;
+    return { size: bytes.length, stream: singleChunk(new Uint8Array(bytes)), close: () => {} };
+  };
+  const peers = { read, report: () => expect.fail() };
+  const blobs = new RemoteBlobs(
+    { local, peers, holders, onLeaving: () => {}, logger: pino({ level: 'silent' }) },
+    { copies: 2, limits: BLOB_LIMITS },
+  );
+  const whole = { start: 0, end: BYTES.length };
+  await expect(blobs.fetch(nameOf(BYTES))).rejects.toMatchObject({ code: 'hashMismatch' });
+  expect(await local.openIfHere(nameOf(BYTES), whole)).toBeNull();
+  expect(await blobs.fetch(nameOf(BYTES))).toBe(true);
+  expect(await bytesOf((await local.openIfHere(nameOf(BYTES), whole))!.stream)).toEqual(BYTES);
 });
 
 describe('a blob that the first search misses', () => {
