@@ -1,4 +1,9 @@
-import { describe } from 'vitest';
+import { utimesSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { startHere } from '../support/command-line/command-here.ts';
+import { projectFolder } from '../support/workloads/project-folder.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
 import { needs } from '../support/needs/needs.ts';
 
@@ -55,11 +60,16 @@ describe('with Cargo', needs('cargo'), () => {
     ends: 'failed',
   });
 
-  compareWithFramework('cargo test with paths that are compiled in', {
-    files: WITH_PATHS,
-    command: ['cargo', 'test', '--test', 'paths'],
-    reference: { read },
-    ends: 'passed',
+  it('never tests the code or the paths of an earlier run', { timeout: 300_000 }, async () => {
+    const [project, cache] = [await projectFolder(WITH_PATHS), await projectFolder({})];
+    const env = { PATH: process.env['PATH']!, HOME: homedir(), XDG_CACHE_HOME: cache.path };
+    const codeWith = async (exitCode: number) => {
+      project.write({ 'src/main.rs': `fn main() { std::process::exit(${exitCode}) }` });
+      utimesSync(join(project.path, 'src/main.rs'), 1e9, 1e9);
+      const flags = ['-C', project.path, '--local', '--no-history', '--workers', '1', '--retries', '0'];
+      return (await startHere(['test', ...flags, '--', 'cargo', 'test', '--test', 'paths'], env).ended).code;
+    };
+    expect([await codeWith(1), await codeWith(0)]).toEqual([1, 0]);
   });
 });
 
@@ -69,10 +79,10 @@ describe('with cargo-nextest', needs('cargo', 'nextest'), () => {
     command: ['cargo', 'nextest', 'run', '--no-fail-fast', '-P', 'default', '-E', 'not test(excluded)'],
     flags: ['--retries', '1'],
     reference: {
-      args: ['--color', 'never', '--final-status-level', 'none'],
+      args: ['--color', 'never', '--final-status-level', 'none', '--status-level', 'skip'],
       read: (_folder, output) =>
-        Array.from(output.matchAll(/^ +(PASS|FAIL) \[.* (\S+)$/gm), ([, status, name]) => {
-          return `${name} ${status === 'PASS' ? 'passed' : 'failed'}`;
+        Array.from(output.matchAll(/^ +(PASS|FAIL|SKIP) \[.* (\S+)(?<!excluded)$/gm), ([, status, name]) => {
+          return `${name} ${status === 'PASS' ? 'passed' : status === 'SKIP' ? 'skipped' : 'failed'}`;
         }),
     },
     ends: 'failed',

@@ -46,10 +46,7 @@ const MODULE = { 'go.mod': 'module m\ngo 1.20\n', 'files/a_test.go': FILES };
 
 function read(_folder: string, output: string): readonly string[] {
   const statuses: Readonly<Record<string, string>> = { PASS: 'passed', FAIL: 'failed', SKIP: 'skipped' };
-  return [
-    ...Array.from(output.matchAll(/--- (\w+): (\S+)/g), ([, status = '', name]) => `${name} ${statuses[status]}`),
-    ...Array.from(output.matchAll(/^FAIL\s(\S+) \[\w+ failed\]/gm), ([, name]) => `${name} failed`),
-  ];
+  return Array.from(output.matchAll(/--- (\w+): (\S+)/g), ([, status = '', name]) => `${name} ${statuses[status]}`);
 }
 
 describe('with Go', needs('go'), () => {
@@ -59,7 +56,6 @@ describe('with Go', needs('go'), () => {
     files: {
       ...MODULE,
       'state/a_test.go': STATE,
-      'vetted/a_test.go': source('vetted', 'testing', 'func TestVetted(t *testing.T) { t.Logf("%d", "text") }'),
       'untested/a.go': 'package untested\nvar one int = "text"\n',
     },
     command: ['go', 'test', '-timeout', '7m', './...'],

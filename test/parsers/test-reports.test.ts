@@ -6,7 +6,9 @@ import { linesIn } from '../../node/test-runs/frameworks/common/step-files.ts';
 import { fillTemplate, findPlaceholders } from '../../node/test-runs/frameworks/generic/generic.ts';
 import { readTap } from '../../node/test-runs/frameworks/generic/read-tap.ts';
 import { GoSelection } from '../../node/test-runs/frameworks/go/go-listing.ts';
-import { readGoOutput } from '../../node/test-runs/frameworks/go/go.ts';
+import { readGoEvents, readGoText } from '../../node/test-runs/frameworks/go/go-output.ts';
+import { NotDivided } from '../../node/test-runs/frameworks/common/not-divided.ts';
+import { readCtestOutput } from '../../node/test-runs/frameworks/cpp/ctest.ts';
 import { readGradleEvents } from '../../node/test-runs/frameworks/java/gradle.ts';
 import { readClasses } from '../../node/test-runs/frameworks/java/java-suite.ts';
 import { readSurefireReports } from '../../node/test-runs/frameworks/java/maven.ts';
@@ -83,21 +85,31 @@ describeParsers([
     parse: ofStep('events.jsonl', (step) => plugin.readResults([TEST], step)),
   },
   {
+    name: 'the events of Go',
+    samples: [jsonLines(...['run', 'output', 'fail'].map((Action) => ({ Action, Package: 'Suite', Test: 'TestA' })))],
+    parse: inFiles('log', ({ file }) => readGoEvents([TEST], linesIn(file), 1, 'continues')),
+  },
+  {
     name: 'the output of Go',
-    samples: [
-      '\u0016=== RUN   TestA\n\u0016=== RUN   TestA/b\n    a_test.go:1: c\n\u0016--- FAIL: TestA/b (0.01s)\n\u0016--- FAIL: TestA (0.01s)\n',
-    ],
-    parse: inFiles('go.log', async ({ file }) => (await readGoOutput([TEST], linesIn(file))).conclude(1)),
+    samples: ['=== RUN   TestA\n    a_test.go:1: c\n--- FAIL: TestA (0.01s)\nFAIL\tm\t1s\n'],
+    parse: inFiles('log', ({ file }) => readGoText(linesIn(file))),
+  },
+  {
+    name: 'the output of CTest',
+    samples: ['    Start 1: a\n1/1 Test #1: a ....***Failed    0.10 sec\nwrong\n'],
+    parse: inFiles('log', ({ file }) => readCtestOutput(linesIn(file))),
   },
   {
     name: 'the flags of Go',
-    samples: ['-test.run=^Test(A|B)$/[c/]\n-test.skip=D|E/f'],
-    parse: text((flags) => new GoSelection(flags.split('\n'))),
+    samples: ['^Test(A|B)$/[c/]\nD|E/f'],
+    parse: text((flags) => new GoSelection(...flags.split('\n', 2))),
+    refusal: NotDivided,
   },
   {
     name: 'the lists of GoogleTest',
     samples: ['started Suite.  # TypeParam = int\n  TestA  # GetParam() = 1\n'],
     parse: ofStep('list', (step) => gtest.readList(step)),
+    refusal: NotDivided,
   },
   {
     name: 'the output of GoogleTest',
@@ -106,13 +118,17 @@ describeParsers([
   },
   {
     name: 'the lists of Go',
-    samples: ['broken m/b\npackage m/a\nfolder a/\nsource a_test.go:func TestA(t *testing.T) {\ntest TestA\n'],
+    samples: ['package m/a\nfile a/a_test.go\n func TestA(t *testing.T) {\n func ExampleB() {\n // Output: 1\n'],
     parse: ofStep('list', (step) => go.readList(step)),
+    refusal: NotDivided,
   },
   {
     name: 'the output of Cargo',
-    samples: ['     Running unittests src/lib.rs (a-1)\nquorate-kept 0 a\n   Doc-tests a\nquorate-kept 1 a\n'],
-    parse: ofStep('list', (step) => cargo.readList(step)),
+    samples: [
+      '     Running unittests src/lib.rs (a-1)\nquorate-program a a 1\n   Doc-tests a\nquorate-program a rustdoc 1\n',
+    ],
+    parse: ofStep('cargo.log', (step) => cargo.readList(step)),
+    refusal: NotDivided,
   },
   {
     name: 'the output of libtest',
@@ -125,13 +141,14 @@ describeParsers([
     name: 'the lists of nextest',
     samples: [jsonLines({ 'rust-suites': { s: { testcases: { a: { 'filter-match': { status: 'matches' } } } } } })],
     parse: ofStep('list', (step) => nextest.readList(step)),
+    refusal: NotDivided,
   },
   {
     name: 'the output of nextest',
     samples: [
-      '       START [         ] (1/1) Suite.TestA\nrunning 1 test\n  TRY 1 FAIL [   0.004s] (1/1) Suite.TestA\n',
+      '       START [         ] (1/1) Suite TestA\nrunning 1 test\n  TRY 1 FAIL [   0.004s] (1/1) Suite TestA\n',
     ],
-    parse: ofStep('nextest.log', (step) => nextest.readResults([TEST], step), { 'nextest.exit': '100' }),
+    parse: ofStep('command.log', (step) => nextest.readResults([TEST], step)),
   },
   { name: 'lists of Java classes', samples: ['./m/src/test/java/a/Suite.java\n'], parse: ofStep('list', readClasses) },
   {

@@ -97,6 +97,7 @@ export const REQUIREMENTS = {
   c8: program('c8', 'npm', 'c8@12.0.0'),
   cargo: { probe: 'cargo --version', packages: { apt: 'cargo' } },
   go: program('go', 'apt', 'golang-go'),
+  cmake: { probe: 'ctest --version && make -v && cc -v', packages: { apt: 'cmake make gcc libc6-dev perl' } },
   googletest: { probe: 'test -f "$(c++ -print-file-name=libgtest_main.a)"', packages: { apt: 'g++ libgtest-dev' } },
   jest: program('jest', 'npm', 'jest@30.5.2'),
   maven: program('mvn javac', 'apt', 'maven default-jdk-headless'),

@@ -110,12 +110,13 @@ export function withDetails(
   return { ...read, results: new Map(results) };
 }
 
-/** The results of several processes of one batch. */
+/** The results of several processes of one batch, each of which is judged by its own exit code. */
 export function combined(parts: readonly BatchResults[]): BatchResults {
   const [unfinished] = parts.flatMap((part) => part.unfinished ?? []);
   const error = parts.flatMap((part) => part.error ?? []).join('\n');
   return {
     results: new Map(parts.flatMap(({ results }) => [...results])),
+    mayHideError: false,
     ...(unfinished && { unfinished }),
     ...(error && { error }),
   };

@@ -85,7 +85,7 @@ async function readResults(tests: readonly Test[], result: StepResult): Promise<
   const disabled = tests.filter(({ id }) => /(?:^|[./])DISABLED_/.test(id));
   return {
     ...read,
-    ...(exitCode === 1 && { mayHideError: true }),
+
     results: new Map([...disabled.map(skipped), ...read.results]),
   };
 }

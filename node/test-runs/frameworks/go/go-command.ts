@@ -21,9 +21,10 @@ const STABLE_PATHS = `if [ -z "$QUORATE_TEST_REAL_PATHS" ] && [ -n "$_work" ] &&
   case $GOWORK in "$_work"/*) GOWORK=${OWN_WORK}\${GOWORK#"$_work"} ;; esac
 fi`;
 
-/** Go's index saves 0.4 s in each process. It is safe unless a source has the time that all inputs of jobs have. */
+/** Go's index saves 0.4 s in each process. On a cluster, it is safe if all sources have times from `timesScript`. */
 const USE_INDEX = `case $GODEBUG in *goindex=0)
-  [ -n "$(find "$_work/project" -name '*.go' -mtime +365)" ] || GODEBUG=\${GODEBUG%goindex=0} ;;
+  TZ=UTC0 touch -t 199912312359.59 "$QUORATE_TEST_IN/time"
+  [ -n "$(find "$_work/project" -name '*.go' -newer "$QUORATE_TEST_IN/time" 2>&1)" ] || GODEBUG=\${GODEBUG%goindex=0} ;;
 esac`;
 
 /** The arguments of `go test`, divided as Go divides them. */
@@ -31,12 +32,14 @@ export class GoCommand {
   readonly packages: string[] = [];
   /** The last value of each of Go's flags, also from GOFLAGS, by names without `-` and `test.`. */
   readonly flags = new Map<string, string>();
+  readonly exports: string;
   readonly #program: string;
   readonly #own: (readonly [name: string, word: string])[] = [];
   readonly #forTests: string[] = [];
 
   constructor(program: string, args: readonly string[], goFlags: string) {
     this.#program = quote(program);
+    this.exports = `[ -n "$GOFLAGS" ] || export GOFLAGS=${quote(goFlags)}`;
     for (const [name, value = 'true'] of goFlags.split(/\s+/).map(nameAndValue)) this.flags.set(name, value);
     const rest = [...args];
     let mayNamePackages = true;
@@ -59,7 +62,7 @@ export class GoCommand {
 
   /** Starts each step. With `-C`, Go would resolve the links in the path. */
   get prelude(): string {
-    return `${STABLE_PATHS}\n${USE_INDEX}\nstart=$PWD\ncd -- ${quote(this.flags.get('C') ?? '.')} || exit`;
+    return `${this.exports}\n${STABLE_PATHS}\n${USE_INDEX}\nstart=$PWD\ncd -- ${quote(this.flags.get('C') ?? '.')} || exit`;
   }
 
   /** A flag that is unknown here may be one of a later Go, which would then take these for its packages. */

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { basename } from 'node:path';
 import { quote } from '../../../../src/base/text.ts';
 import type { Test } from '../../../../src/testing/test.ts';
@@ -18,11 +19,6 @@ const UPDATE_VARIABLE = /^(?:\w+_)?(?:UPDATE_(?:SNAPS|SNAPSHOTS?|GOLDENS?|GOLDEN
 
 const UNDIVIDED_FLAG = /^(?:[con]|exec|overlay|list|bench|fuzz|trace|(?:cpu|mem|block|mutex)profile)$/;
 
-const OBSERVER: Observer = {
-  step: (command) => ({ script: `GOFLAGS="$(${quote(command[0] ?? '')} env GOFLAGS) -v" ${shellWords(command)}` }),
-  readCases: (result) => readGoText(readStepLines(result, 'command.log')),
-};
-
 /** One run of `go test`: for whole packages, or for some tests of one package. */
 interface Process {
   readonly tests: readonly Test[];
@@ -32,8 +28,12 @@ interface Process {
 export async function detectGo({ command, name, split, env = {} }: FrameworkRequest): Promise<Framework | null> {
   const [program = '', verb, ...args] = command;
   if (verb !== 'test' || (name !== 'go' && !/^go(?:1\.[\w.]+|tip)?$/.test(basename(program)))) return null;
-  const go = new GoCommand(program, args, env['GOFLAGS'] ?? '');
-  expectDivisible(go);
+  const go = new GoCommand(program, args, env['GOFLAGS'] || storedFlags(env));
+  const observer: Observer = {
+    step: (whole) => ({ script: `${go.exports}\nGOFLAGS="$GOFLAGS -v" ${shellWords(whole)}` }),
+    readCases: (result) => readGoText(readStepLines(result, 'command.log')),
+  };
+  expectDivisible(go, observer);
   const selection = new GoSelection(go.flags.get('run'), go.flags.get('skip'));
   const updates =
     args.some((word) => UPDATE_FLAG.test(word)) ||
@@ -51,7 +51,7 @@ export async function detectGo({ command, name, split, env = {} }: FrameworkRequ
     configured: () => ({ allowsEmpty: true }),
     async readList(result) {
       packages = await packagesIn(readStepLines(result, 'list'), selection);
-      if (result.exitCode !== 0 || packages.size === 0) throw new NotDivided('Go cannot list its packages', OBSERVER);
+      if (result.exitCode !== 0 || packages.size === 0) throw new NotDivided('Go cannot list its packages', observer);
       return listTests(packages, split);
     },
     run(tests) {
@@ -62,7 +62,7 @@ export async function detectGo({ command, name, split, env = {} }: FrameworkRequ
       const parts = await Array.fromAsync(splitIntoProcesses(batch, packages), async ({ tests }, at) =>
         readGoEvents(tests, readStepLines(result, `${at}.log`), await readExitCode(result, `${at}`), afterFailure),
       );
-      return withDetails(combined(parts), (one) => {
+      return withDetails({ ...combined(parts), mayHideError: split === 'test' }, (one) => {
         const file = packages.get(one.suite)?.get(one.name.replace(/\/.*/, ''));
         return { ...(file && { file }), ...explainFailure(one) };
       });
@@ -70,12 +70,19 @@ export async function detectGo({ command, name, split, env = {} }: FrameworkRequ
   };
 }
 
-function expectDivisible({ flags, packages, mayHidePackages }: GoCommand): void {
+/** `go env -w` stores them in the user's home folder, which a cluster lacks. */
+function storedFlags(env: NodeJS.ProcessEnv): string {
+  const options = { cwd: '/', env: { ...env, GOTOOLCHAIN: 'local' }, encoding: 'utf8' } as const;
+  const { status, stdout } = spawnSync('go', ['env', 'GOFLAGS'], options);
+  return status === 0 ? stdout.trim() : '';
+}
+
+function expectDivisible({ flags, packages, mayHidePackages }: GoCommand, observer: Observer): void {
   const flag = flags.keys().find((name) => UNDIVIDED_FLAG.test(name));
-  if (flag !== undefined) throw new NotDivided(`it has the flag -${flag}`, OBSERVER);
-  if (flags.get('p') === '1') throw new NotDivided('-p 1 asks for one package at a time', OBSERVER);
+  if (flag !== undefined) throw new NotDivided(`it has the flag -${flag}`, observer);
+  if (flags.get('p') === '1') throw new NotDivided('-p 1 asks for one package at a time', observer);
   if (mayHidePackages || packages.some((word) => word.endsWith('.go')))
-    throw new NotDivided('it does not begin with packages', OBSERVER);
+    throw new NotDivided('it does not begin with packages', observer);
 }
 
 function splitIntoProcesses(batch: readonly Test[], packages: GoPackages): readonly Process[] {

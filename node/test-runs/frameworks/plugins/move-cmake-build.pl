@@ -8,16 +8,16 @@ use File::Path qw(make_path);
 
 sub contents { open(my $file, '<:raw', $_[0]) or die "$_[0]: $!\n"; local $/; return scalar <$file> }
 
-my (@files, %builds, $old, $start);
+my (@files, @builds, $old, $start);
 find({ no_chdir => 1, wanted => sub { m{/\.git$} ? $File::Find::prune = 1 : (-l || -f) && push @files, $_ } }, '.');
 for my $build (sort { length $a <=> length $b } map { m{^\.(.*)/CMakeCache\.txt$} } @files) {
   my $cache = contents(".$build/CMakeCache.txt");
   my ($root) = $cache =~ /^CMAKE_CACHEFILE_DIR:INTERNAL=(.*)\Q$build\E$/m;
   my ($source) = $cache =~ /^CMAKE_HOME_DIRECTORY:INTERNAL=(.*)/m;
-  next if grep { index(".$build/", $_) == 0 } keys %builds;
+  next if grep { index(".$build/", $_) == 0 } @builds;
   die "the build folder .$build was configured for $source; configure it again, or name a folder with both in --root\n"
     unless $root && $root eq ($old //= $root) && index("$source/", "$root/") == 0;
-  $builds{".$build/"} = $source ne "$root$build";
+  push @builds, ".$build/";
 }
 die "the path $old is too short to be replaced; build in a folder with at least 8 characters\n" if length $old < 8;
 
@@ -42,11 +42,9 @@ for my $path (grep { !-l } @files) {
   my ($mode, $time) = (stat $path)[2, 9];
   my $text = contents($path);
   my $isBinary = $text =~ /\0/;
-  if ($text =~ s/(?=(\Q$old\E[^\0\n:]?[\w.-]*|\Q$piece\E[^\0\n:]{0,255}))\Q$piece\E/moved($1, $isBinary)/ge) {
-    my $file;
-    unlink $path and open($file, '>:raw', $path) and print $file $text and close $file and chmod $mode, $path or die "$path: $!\n";
-  }
-  # A copy may have lost the times by which make finds changed sources, so all that was built counts as old.
-  $time = 86400 if $path =~ m{/CMakeFiles/} || grep { $builds{$_} && index($path, $_) == 0 } keys %builds;
+  next unless $text =~ s/(?=(\Q$piece\E[^\0\n:]{0,1024}))\Q$piece\E/moved($1, $isBinary)/ge;
+  my $file;
+  unlink $path and open($file, '>:raw', $path) and print $file $text and close $file or die "$path: $!\n";
+  chmod $mode, $path;
   utime $time, $time, $path;
 }

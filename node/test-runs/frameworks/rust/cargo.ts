@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import type { FrameworkRequest } from '../common/framework.ts';
 
 /** Jobs have their own `$HOME`, where rustup finds no toolchains. */
@@ -23,7 +24,9 @@ fi
 target=$link/cargo-target`;
 
 /** A folder in `$saved` belongs to a worker for as long as the link next to it leads to that worker. */
-const LOCAL_TARGET = `mkdir -p "$saved" && [ -w "$saved" ] || saved=$_work
+const LOCAL_TARGET = `if mkdir -p "$saved" && touch "$saved"; then
+  find "\${saved%/*}" -mindepth 1 -maxdepth 1 -mmin +${LIMITS.testDependenciesTtlMs / 60_000} -exec rm -rf {} +
+else saved=$_work; fi
 target=$saved/$QUORATE_TEST_WORKER
 until [ "$target.owner" -ef "$_work" ]; do
   [ -e "$target.owner" ] || rm -f "$target.owner" || exit
@@ -33,7 +36,8 @@ done`;
 /**
  * Cargo compares only the times of the project's own files, which say nothing in a copy. All that other workers have
  * compiled therefore becomes older than any source. Crates from registries and git stay valid, since versions identify them.
- * Tests may write to `target`, or start programs in it.
+ * Tests may write to `target`, or start programs in it. What a build script writes among the sources may be removed
+ * before the next step, so it then has to run again.
  */
 const USE_TARGET = `if [ "$(cat "$_work/cargo-target" 2>/dev/null)" != "$target" ]; then
   mkdir -p "$target" && TZ=UTC find "$target" -type f -exec touch -t 197001010000 {} + || exit
@@ -41,7 +45,13 @@ const USE_TARGET = `if [ "$(cat "$_work/cargo-target" 2>/dev/null)" != "$target"
 fi
 export CARGO_TARGET_DIR="$target" CARGO_BUILD_BUILD_DIR="$target" CARGO_INCREMENTAL=0 CARGO_TERM_COLOR=never
 [ ! -f Cargo.toml ] || [ -e target ] || ln -sfn "$target" target
-trap '[ ! -L target ] || rm target; [ -z "$link" ] || rm "$link"' EXIT`;
+leave_target() {
+  [ ! -L target ] || rm target
+  [ -z "$link" ] || rm "$link"
+  written=$(find "$_work/project" -name .git -prune -o -type f -newer "$_work/cargo-target" ! -name Cargo.lock -print)
+  [ -z "$written" ] || [ -z "$(find "$_work/project" -name build.rs)" ] || rm "$_work/cargo-target"
+}
+trap leave_target EXIT`;
 
 /** The values with which insta, expect-test, trybuild, trycmd, snapbox and goldenfile write their expected results. */
 const UPDATING: Readonly<Record<string, RegExp>> = {

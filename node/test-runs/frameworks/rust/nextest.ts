@@ -17,15 +17,20 @@ const REPORTING = 'export NEXTEST_STATUS_LEVEL=skip NEXTEST_FAILURE_OUTPUT=immed
 const EVENT = /^ {0,12}(?:TRY \d+ )?([A-Z][A-Z\d +-]{0,15}) \[ *(?:([\d.]+)s)?\] (?:\([^)]*\))? *(\S+) +(\S.*)$/;
 const PASSED = /^(?:PASS|LEAK|TIMEOUT-PASS|TMPASS)$/;
 
+const LISTED = z.object({ 'filter-match': z.object({ status: z.string(), reason: z.string().optional() }) });
 const LISTING = z.object({
-  'rust-suites': z.record(
-    z.string(),
-    z.object({ testcases: z.record(z.string(), z.object({ 'filter-match': z.object({ status: z.string() }) })) }),
-  ),
+  'rust-suites': z.record(z.string(), z.object({ testcases: z.record(z.string(), LISTED) })),
 });
 
 /** A batch has its own values for these. */
-const REPLACED: Flags = { '--color': 1, '--statusLevel': 1, '--failureOutput': 1, '--noFailFast': 0, '--failFast': 0 };
+const REPLACED: Flags = {
+  '--color': 1,
+  '--noTests': 1,
+  '--statusLevel': 1,
+  '--failureOutput': 1,
+  '--noFailFast': 0,
+  '--failFast': 0,
+};
 /** The listing has applied them. */
 const FILTERS: Flags = { '-E': 1, '--filterset': 1, '--filterExpr': 1, '--partition': 1 };
 /** `list` does not accept them. With any other such flag, the command runs whole. */
@@ -33,7 +38,6 @@ const OF_RUN: Flags = {
   '-j': 1,
   '--testThreads': 1,
   '--retries': 1,
-  '--noTests': 1,
   '--successOutput': 1,
   '--finalStatusLevel': 1,
   '--hideProgressBar': 0,
@@ -71,7 +75,7 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
     },
     run(tests) {
       const words = [...tests.flatMap((test) => ['-E', exactFilter(test)]), ...withoutFlags(args, FILTERS)];
-      const run = `NEXTEST_STATUS_LEVEL=pass ${nextest} run --no-fail-fast ${shellWords(words)}`;
+      const run = `NEXTEST_NO_TESTS=pass ${nextest} run --no-fail-fast ${shellWords(words)}`;
       return { script: `${prelude}\n${logged(run, 'command')}` };
     },
     async readResults(tests, result) {
@@ -82,13 +86,16 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
   };
 }
 
+/** Ignored tests are listed too, so that they count as skipped, unless there are no others. */
 async function readList(result: StepResult): Promise<readonly Test[]> {
   const { data } = LISTING.safeParse(parseJson((await Array.fromAsync(readStepLines(result, 'list'))).join('\n')));
-  return Object.entries(data?.['rust-suites'] ?? {}).flatMap(([suite, { testcases }]) =>
-    Object.entries(testcases)
-      .filter(([, one]) => one['filter-match'].status === 'matches')
-      .map(([name]) => ({ id: `${suite} ${name}`, suite, name, group: suite })),
+  const all = Object.entries(data?.['rust-suites'] ?? {}).flatMap(([suite, { testcases }]) =>
+    Object.entries(testcases).map(([name, one]) => ({ suite, name, ...one['filter-match'] })),
   );
+  if (!all.some(({ status }) => status === 'matches')) return [];
+  return all
+    .filter(({ status, reason }) => status === 'matches' || reason === 'ignored')
+    .map(({ suite, name }) => ({ id: `${suite} ${name}`, suite, name, group: suite }));
 }
 
 function exactFilter({ suite, name }: Pick<Test, 'suite' | 'name'>): string {
@@ -106,7 +113,7 @@ async function readCases(result: StepResult): Promise<ReadonlyMap<string, CaseRe
     const one = { suite, name, status, ms: Math.round(Number(seconds) * 1000) || 0, output: '' } as const;
     // A retry by nextest replaces the earlier result.
     if (word === 'SKIP' || (seconds && !word.startsWith('SETUP'))) cases.set(`${suite} ${name}`, (current = one));
-    else appendLine(current, line);
+    else appendLine(current, line.replace(/^ {4}/, ''));
   }
   for (const one of cases.values().filter(({ status }) => status === 'failed'))
     Object.assign(one, { selector: ['-E', exactFilter(one)], message: panicIn(one.output) });

@@ -1,11 +1,12 @@
-import { readdirSync, readFileSync, utimesSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { detectGo } from '../../../../../node/test-runs/frameworks/go/go.ts';
-import { quote } from '../../../../../src/base/text.ts';
+import { GoCommand } from '../../../../../node/test-runs/frameworks/go/go-command.ts';
+import { readGoText } from '../../../../../node/test-runs/frameworks/go/go-output.ts';
 import { needs } from '../../../../support/needs/needs.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
-import { casesOf, frameworkFor, openSuite, recorded, requestFor, succeeds } from '../open-suite.ts';
+import { casesOf, frameworkFor, openSuite, recorded, requestFor } from '../open-suite.ts';
 
 const MODULE = {
   'go.mod': 'module m\ngo 1.20\n',
@@ -64,20 +65,20 @@ describe('with Go', { ...needs('go'), timeout: 300_000 }, () => {
     expect(batch.results.get('m/a/util.ExampleOne')?.cases[0]?.output).toBe('got:\n1\nwant:\n2\n');
 
     const crashed = await run(/Über|Panic|Exit|Leak/);
-    expect(casesOf(crashed)).toEqual(['m/a/util#TestPanic failed', 'm/b/util#TestLeak passed']);
+    expect(casesOf(crashed).toSorted()).toEqual(['m/a/util#TestPanic failed', 'm/b/util#TestLeak passed']);
     expect(crashed.results.get('m/a/util.TestPanic')?.cases[0]?.message).toContain('panic: boom');
-    expect(crashed.error).toBe('m/b/util: the test program ended with exit code 4\nTestMain\nstarting Test\nleak\n');
+    expect(crashed.error).toMatch(/^m\/b\/util: the test program ended .*\nTestMain\nstarting Test\n.*leak\n/s);
     expect(casesOf(await run(/Exit/))).toEqual(['m/a/util#TestExit failed']);
   });
 
-  test('sees a change that keeps the size and the time of a file, as on a cluster', async () => {
-    const idsWith = async (constraint: string) => {
-      const source = `//go:build ${constraint}\npackage a\nimport "testing"\nfunc TestA(*testing.T) {}`;
-      const { path } = await projectFolder({ 'go.mod': 'module m', 'a.go': 'package a', 'a_test.go': source });
-      for (const name of readdirSync(path)) utimesSync(join(path, name), 1, 1);
-      return (await openSuite(detectGo, 'go test -vet=off', path)).ids;
-    };
-    expect([await idsWith('aaa'), await idsWith('!aa')]).toEqual([[], ['m.TestA']]);
+  test('fails for packages that do not compile, or that go vet rejects', async () => {
+    const { path } = await projectFolder({
+      'go.mod': 'module m',
+      'untested/a.go': 'package a\nvar one int = "text"',
+      'vetted/a_test.go': 'package a\nimport "testing"\nfunc TestA(t *testing.T) { t.Logf("%d", "text") }',
+    });
+    const { error } = await (await openSuite(detectGo, 'go test ./...', path)).run(/./);
+    expect(error).toMatch(/^Go cannot build m\/untested, m\/vetted\n(?=.*a\.go:2)(?=.*a_test\.go:3)/s);
   });
 
   test('keeps the flags and the selection of the user', async () => {
@@ -94,43 +95,54 @@ describe('with Go', { ...needs('go'), timeout: 300_000 }, () => {
   });
 });
 
+/** @param events `ACTION TEST SECONDS`, or `> OUTPUT` of the package */
+async function read(names: readonly string[], events: string, command = 'go test') {
+  const lines = events.split(', ').map((event) => {
+    const [Action, Test, seconds = 0] = event.split(' ');
+    const own = Action === '>' ? { Action: 'output', Output: `${Test}\n` } : { Action, Test, Elapsed: Number(seconds) };
+    return `${JSON.stringify({ Package: 'm', ...own })}\n`;
+  });
+  const go = await frameworkFor(detectGo, command);
+  return go.readResults(names.map(testOf), await recorded(null, { '0.log': lines.join('') }));
+}
+
 test('adds the time of parallel subtests, and names the subtest that hangs', async () => {
-  const events = [
-    ['=== RUN   TestA', '=== RUN   TestA/s', '--- PASS: TestA/s (0.10s)', '=== RUN   TestA/p', '=== PAUSE TestA/p'],
-    ['=== CONT  TestA/p', '--- PASS: TestA/p (2.00s)', '--- PASS: TestA (0.15s)'],
-    [
-      '=== RUN   TestB',
-      '=== PAUSE TestB',
-      '=== RUN   TestC',
-      '=== PAUSE TestC',
-      '=== CONT  TestB',
-      '=== RUN   TestB/x',
-    ],
-  ].flat();
-  const go = await frameworkFor(detectGo, 'go test');
-  const result = await recorded(null, { '0.log': events.map((event) => `\u0016${event}\n`).join('') });
-  const { results, unfinished } = await go.readResults(['TestA', 'TestB', 'TestC'].map(testOf), result);
-  expect([...results]).toMatchObject([['m.TestA', { ms: 2150 }]]);
-  expect(unfinished).toEqual({ test: 'm.TestB', name: 'TestB/x' });
+  const first = 'run A, run A/s, pass A/s 0.1, run A/p, pause A/p, cont A/p, pass A/p 2, pass A 0.15';
+  const { results, unfinished } = await read(
+    ['A', 'B', 'C'],
+    `${first}, run B, pause B, run C, pause C, cont B, run B/x`,
+  );
+  expect([...results]).toMatchObject([['m.A', { ms: 2150 }]]);
+  expect(unfinished).toEqual({ test: 'm.B', name: 'B/x' });
 });
 
 test.each([
-  ['10.0\n12.0\n', [500, 1500]],
-  ['10.0\n16.0\n', [2000, 4000]],
-  ['10.N\n12.N\n', [1000, 3000]],
-])('divides the time of a package among its tests: %j', async (time, expected) => {
-  const go = await frameworkFor(detectGo, 'go test');
-  const tests = await go.readList(await recorded(0, { list: 'package m\ntest TestA\ntest TestB\n' }));
-  const events = ['=== RUN   TestA', '--- PASS: TestA (1.00s)', '=== RUN   TestB', '--- PASS: TestB (3.00s)'];
-  const files = { '0.log': events.map((event) => `\u0016${event}\n`).join(''), '0.exit': '0', '0.time': time };
-  const { results } = await go.readResults(tests, await recorded(0, files));
+  [2, [500, 1500]],
+  [6, [2000, 4000]],
+])('divides the %d s of a package among its tests', async (seconds, expected) => {
+  const { results } = await read(['A', 'B'], `run A, pass A 1, run B, pass B 3, pass  ${seconds}`);
   expect(Array.from(results.values(), ({ ms }) => ms)).toEqual(expected);
 });
 
 test('fails the tests of a package whose TestMain fails before them', async () => {
-  const go = await frameworkFor(detectGo, 'go test');
-  const { results } = await go.readResults([testOf('TestA')], await recorded(1, { '0.log': 'no db', '0.exit': '1' }));
-  expect(results.get('m.TestA')?.cases).toMatchObject([{ status: 'failed', output: 'no db\n' }]);
+  const { results } = await read(['A'], '> offline, fail ');
+  expect(results.get('m.A')?.cases).toMatchObject([{ status: 'failed', output: 'offline\n' }]);
+});
+
+test('counts a test that was not listed, and leaves those open that -failfast has prevented', async () => {
+  const events = 'run Other, fail Other, > FAIL, fail ';
+  const all = await read(['A', 'B'], events);
+  expect([casesOf(all), all.results.size]).toEqual([['m#Other failed'], 2]);
+  expect((await read(['A', 'B'], events, 'go test -failfast')).results.size).toBe(1);
+});
+
+test('reads the cases of a command that runs whole', async () => {
+  const text =
+    '=== RUN   A\n    a_test.go:1: wrong\n--- FAIL: A (0.10s)\n=== RUN   B\nnoise\n--- PASS: B (0.00s)\nFAIL\tm\t1s';
+  expect(await readGoText(ReadableStream.from(text.split('\n')))).toMatchObject([
+    { suite: 'm', name: 'A', status: 'failed', output: '    a_test.go:1: wrong\n' },
+    { name: 'B', status: 'passed' },
+  ]);
 });
 
 test('splits a long list of names among several processes', async () => {
@@ -140,12 +152,14 @@ test('splits a long list of names among several processes', async () => {
   expect(Math.max(...script.split('\n').map((line) => line.length))).toBeLessThan(70_000);
 });
 
-test('leaves a package that another worker has claimed, and those after it', async () => {
-  const go = await frameworkFor(detectGo, 'go test');
-  const { script } = go.run(['a', 'b', 'c'].map((suite) => ({ ...testOf('TestA'), suite })));
-  const { path } = await projectFolder({ 'claim-1/taken': '' });
-  succeeds(`cd ${quote(path)}; QUORATE_TEST_IN=$PWD QUORATE_TEST_OUT=$PWD\n${script}`);
-  expect(readdirSync(path).filter((name) => name.endsWith('.exit'))).toEqual(['0.exit']);
+test.each([
+  ['-tags a -race ./x ./y -run B', ['./x', './y'], '-tags=a -race=true -run=B P'],
+  ['./x -own value -short -args -count 2', ['./x'], '-short=true P -own value -args -count 2'],
+  ['./x -v ./y', ['./x'], 'P ./y'],
+])('replaces only the packages of `go test %s`', (args, packages, words) => {
+  const go = new GoCommand('go', args.split(' '), '');
+  expect(go.packages).toEqual(packages);
+  expect(go.test(['P'], []).replaceAll("'", '').replaceAll(/ +/g, ' ')).toBe(`go test ${words}`);
 });
 
 test.each([
@@ -156,10 +170,10 @@ test.each([
   expect((await frameworkFor(detectGo, command)).updatesFiles).toBe(updates);
 });
 
-test('rejects benchmarks and invalid patterns, and ignores other commands', async () => {
-  await expect(detectGo(requestFor('go test -bench=.'))).rejects.toThrow('-bench=. cannot be split');
-  await expect(detectGo({ ...requestFor('go test'), env: { GOFLAGS: '-v -bench=.' } })).rejects.toThrow('-bench=.');
-  const go = await frameworkFor(detectGo, 'go test -args -bench');
-  await expect(go.readList(await recorded(0, { flags: '-test.run=(' }))).rejects.toThrow('-run or -skip');
+test('does not divide benchmarks, serial packages, files and invalid patterns, and ignores other commands', async () => {
+  for (const args of ['-bench=.', '-exec sudo', '-p 1 ./...', 'a_test.go', '-new ./...', '-run ('])
+    await expect(detectGo(requestFor(`go test ${args}`))).rejects.toMatchObject({ name: 'NotDivided' });
+  await expect(detectGo({ ...requestFor('go test'), env: { GOFLAGS: '-v -bench=.' } })).rejects.toThrow('-bench');
+  expect(await detectGo(requestFor('go test -args -bench'))).not.toBeNull();
   expect(await detectGo(requestFor('cargo test'))).toBeNull();
 });

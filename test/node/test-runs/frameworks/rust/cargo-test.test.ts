@@ -6,8 +6,8 @@ const ANNOUNCED = '     Running tests/it.rs (target/debug/deps/it-1)\n';
 
 async function read(log: string, exitCode: number | null) {
   const cargo = await frameworkFor(detectCargoTest, 'cargo +stable test -q');
-  const tests = await cargo.readList(await recorded(0, { list: `${ANNOUNCED}quorate-kept 0 demo\n` }));
-  const files = { '0.log': log, ...(exitCode !== null && { '0.exit': String(exitCode) }) };
+  const tests = await cargo.readList(await recorded(0, { 'cargo.log': `${ANNOUNCED}quorate-program demo it 1\n` }));
+  const files = { '1.log': log, ...(exitCode !== null && { '1.exit': String(exitCode) }) };
   return cargo.readResults(tests, await recorded(exitCode, files));
 }
 
@@ -26,12 +26,15 @@ test('fails a binary that crashes, and names one that hangs', async () => {
     'demo tests/it.rs#a passed',
     'demo tests/it.rs#demo tests/it.rs failed',
   ]);
-  expect(await read('test a ... ok\n', null)).toEqual({ results: new Map(), unfinished: { test: 'demo tests/it.rs' } });
+  expect(await read('test a ... ok\n', null)).toMatchObject({
+    results: new Map(),
+    unfinished: { test: 'demo tests/it.rs' },
+  });
 });
 
-test('rejects a configured runner, and commands that run no tests', async () => {
+test('does not divide with a configured runner, nor commands that run no tests', async () => {
   const cargo = await frameworkFor(detectCargoTest, 'cargo test');
-  await expect(cargo.readList(await recorded(0, { list: ANNOUNCED }))).rejects.toThrow('`runner`');
+  await expect(cargo.readList(await recorded(0, { 'cargo.log': ANNOUNCED }))).rejects.toThrow('`runner`');
   await expect(detectCargoTest(requestFor('cargo test -- --list'))).rejects.toThrow('runs no tests');
   expect(await detectCargoTest(requestFor('cargo run test'))).toBeNull();
 });

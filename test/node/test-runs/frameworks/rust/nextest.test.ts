@@ -1,33 +1,30 @@
 import { expect, test } from 'vitest';
-import { detectNextest, sortNextestFlags } from '../../../../../node/test-runs/frameworks/rust/nextest.ts';
-import { casesOf, frameworkFor, recorded } from '../open-suite.ts';
+import { detectNextest } from '../../../../../node/test-runs/frameworks/rust/nextest.ts';
+import { casesOf, frameworkFor, recorded, requestFor } from '../open-suite.ts';
 
-const LOG = `       START [         ] (1/3) demo flaky
-  TRY 1 FAIL [   0.017s] (───) demo flaky
- TRY 2 START [         ] (───) demo flaky
+const LOG = `  TRY 1 FAIL [   0.017s] (───) demo flaky
+    first try
         SLOW [> 60.000s] (───) demo flaky
   TRY 2 PASS [  61.018s] (1/3) demo flaky
-       START [         ] (2/3) demo abort
      SIGABRT [   0.022s] (2/3) demo abort
-       START [         ] (3/3) demo hang
+    last words
 `;
+const TESTS = ['flaky', 'abort', 'hang'].map((name) => ({ id: `demo ${name}`, suite: 'demo', name, group: 'demo' }));
 
-test('reads retries, signals and the test that hangs', async () => {
-  const tests = ['flaky', 'abort', 'hang'].map((name) => ({ id: `demo ${name}`, suite: 'demo', name, group: 'demo' }));
+test('reads retries and signals', async () => {
   const nextest = await frameworkFor(detectNextest, 'cargo nextest run');
-  const read = await nextest.readResults(tests, await recorded(null, { 'nextest.log': LOG }));
+  const read = await nextest.readResults(TESTS, await recorded(null, { 'command.log': LOG }));
   expect(casesOf(read)).toEqual(['demo#flaky passed', 'demo#abort failed']);
   expect(read.results.get('demo flaky')?.ms).toBe(61_018);
-  expect(read.unfinished?.test).toBe('demo hang');
+  expect(read.results.get('demo abort')?.cases[0]?.output).toBe('last words\n');
 });
 
-test('assigns each flag and its value to a step', () => {
-  expect(sortNextestFlags('-p a --release name -j 4 -Pci --retries=2 -E all() -- --skip x'.split(' '))).toEqual({
-    build: ['-p', 'a', '--release'],
-    filter: ['name', '-E', 'all()', '--', '--skip', 'x'],
-    run: ['--retries=2'],
-    config: ['-Pci'],
-    replaced: ['-j', '4'],
-  });
-  expect(() => sortNextestFlags(['--archive-file=a'])).toThrow('--archive-file cannot be split');
+test('replaces the filters of the user, and keeps the other flags', async () => {
+  const { list, run } = await frameworkFor(detectNextest, 'cargo nextest run -p a --retries 2 -E mine()');
+  expect(list.script.replaceAll("'", '')).toContain('list -T json -p a -E mine() >');
+  expect(run(TESTS).script.replaceAll("'", '')).toContain('test(=hang) -p a --retries 2)');
+});
+
+test('does not divide tests that must run one at a time', async () => {
+  await expect(detectNextest(requestFor('cargo nextest run -j 1'))).rejects.toThrow('thread limits');
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { detectGoogleTest } from '../../../../node/test-runs/frameworks/cpp/googletest.ts';
-import { projectFolder } from '../../../support/workloads/project-folder.ts';
-import { casesOf, frameworkFor, recorded, requestFor } from './open-suite.ts';
+import { detectGoogleTest } from '../../../../../node/test-runs/frameworks/cpp/googletest.ts';
+import { projectFolder } from '../../../../support/workloads/project-folder.ts';
+import { casesOf, frameworkFor, recorded, requestFor } from '../open-suite.ts';
 
 async function read(log: string, exitCode: number) {
   const gtest = await frameworkFor(detectGoogleTest, './t --gtest_filter=*');
