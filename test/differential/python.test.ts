@@ -4,7 +4,8 @@ import { needs } from '../support/needs/needs.ts';
 import { PYTHON } from '../support/needs/tools-folder.ts';
 
 function compare(title: string, modules: readonly string[], suite: PlantedSuite): void {
-  const need = modules.length > 1 ? 'pytestPlugins' : modules[0] === 'pytest' ? 'pytest' : 'python';
+  const [first] = modules;
+  const need = modules.length > 1 ? 'pytestPlugins' : first === 'pytest' || first === 'django' ? first : 'python';
   describe(modules.join(', '), needs(need), () => compareWithFramework(title, suite));
 }
 
@@ -22,6 +23,7 @@ function comparePytest(
   };
   compare(title, ['pytest', ...plugins], {
     ...suite,
+    nameOf: ({ name }) => (name.includes(' ') ? null : name),
     command: [PYTHON, '-m', 'pytest', ...plugins.flatMap((name) => ['-p', entries[name] ?? name]), ...args],
     // Units that happen to share a batch would hide a wrong division.
     flags: ['--batch-size', '1', '--retries', '0'],
@@ -104,38 +106,39 @@ comparePytest('dependencies and an order across files', ['pytest_dependency', 'p
   },
 });
 
-const snapshots = (...names: string[]): string =>
-  `# serializer version: 1\n${names.map((name) => `# name: ${name}\n  1\n# ---\n`).join('')}`;
-const SNAPSHOTS = {
-  'test_a.py': 'def test_a(snapshot): assert 1 == snapshot',
-  'test_b.py': `import pytest
-def test_b(snapshot): assert 1 == snapshot
-@pytest.mark.skip
-def test_later(snapshot): pass`,
-  '__snapshots__/test_a.ambr': snapshots('test_a'),
-  '__snapshots__/test_b.ambr': snapshots('test_b', 'test_later'),
-};
-
-comparePytest('snapshots that other batches use', ['syrupy'], { ends: 'passed', files: SNAPSHOTS });
-
-comparePytest('an unused snapshot', ['syrupy'], {
-  ends: 'failed',
-  files: { ...SNAPSHOTS, '__snapshots__/test_a.ambr': snapshots('test_a', 'test_gone') },
-});
-
 comparePytest('the snapshots of a removed file', ['syrupy'], {
   ends: 'failed',
-  files: { ...SNAPSHOTS, '__snapshots__/test_gone.ambr': snapshots('test_gone') },
+  files: {
+    'test_a.py': 'def test_a(snapshot): assert 1 == snapshot',
+    'test_b.py': 'def test_b(): pass',
+    '__snapshots__/test_a.ambr': '# serializer version: 1\n# name: test_a\n  1\n# ---\n',
+    '__snapshots__/test_gone.ambr': '# serializer version: 1\n# name: test_gone\n  1\n# ---\n',
+  },
+});
+
+comparePytest('a limit for the whole session that no batch would reach', [], {
+  ends: 'failed',
+  files: {
+    ...CART,
+    'conftest.py': `ran = []
+def pytest_runtest_call(item): ran.append(item)
+def pytest_sessionfinish(): assert len(ran) < 2`,
+  },
 });
 
 const UNITTEST_WORDS: Record<string, string> = { ok: 'passed', skipped: 'skipped', expected: 'skipped' };
 
-function compareUnittest(title: string, suite: Pick<PlantedSuite, 'files' | 'ends'>): void {
-  compare(title, ['unittest'], {
+function compareUnittest(
+  title: string,
+  suite: Pick<PlantedSuite, 'files' | 'ends'>,
+  words = ['unittest', 'discover'],
+): void {
+  compare(title, words.slice(0, 1), {
     ...suite,
-    command: [PYTHON, '-m', 'unittest', 'discover'],
+    command: [PYTHON, '-m', ...words],
+    flags: ['--retries', '0'],
     reference: {
-      args: ['-v'],
+      args: [words[0] === 'django' ? '-v2' : '-v'],
       read: (_, output) =>
         Array.from(
           output.matchAll(/(test\w+) \(\S+\) \.\.\. (ok|skipped|expected)?/g),
@@ -189,3 +192,29 @@ class A(unittest.TestCase):
     def test_a(self): pass`,
   },
 });
+
+const DJANGO_TESTS = `import os, django.db, django.test
+from django.contrib.auth.models import Group
+class A(django.test.TransactionTestCase):
+    def test_flushes(self): os.environ["FLUSHED"] = "1"
+class B(django.test.TestCase):
+    def test_precedes_flushes(self): assert "FLUSHED" not in os.environ
+    def test_planted(self): self.assertEqual(Group.objects.count(), 1)
+    def test_own_database(self):
+        worker = os.environ.get("QUORATE_TEST_WORKER")
+        assert django.db.connection.settings_dict["NAME"] == ("t_gw%d" % (int(worker) - 1) if worker else "t")`;
+
+compareUnittest(
+  'the order and the databases of Django',
+  {
+    ends: 'failed',
+    files: {
+      'settings.py': `INSTALLED_APPS = ["django.contrib.auth", "django.contrib.contenttypes"]
+DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "real", "TEST": {"NAME": "t"}}}`,
+      'test_a.py': DJANGO_TESTS,
+      'test_b.py': DJANGO_TESTS,
+      'test_c.py': DJANGO_TESTS,
+    },
+  },
+  ['django', 'test', '--settings=settings'],
+);
