@@ -309,6 +309,6 @@ function schedule(run: TestRun, listed: readonly Test[], { pools, slots }: Site,
     hasFinalCheck: run.framework.conclude !== undefined,
     history,
   });
-  onEvent({ kind: 'listed', framework: name, tests, pools, workers: slots.length });
+  onEvent({ kind: 'listed', framework: configured.isOneTest ? 'command' : name, tests, pools, workers: slots.length });
   return scheduler;
 }

@@ -134,7 +134,7 @@ export class Progress implements Disposable {
 
 /** Fractions would change the width of the line with every frame. */
 function formatSeconds(ms: number): string {
-  return ms < 1000 ? '0s' : formatDuration(ms - (ms % 1000));
+  return ms < 500 ? '0s' : formatDuration(Math.round(ms / 1000) * 1000);
 }
 
 /** @param part NaN if the total is zero, which counts as complete */

@@ -11,7 +11,7 @@ import type { ReturnedFiles } from '../files/returned-files.ts';
 import type { Framework, Step } from '../frameworks/common/framework.ts';
 import { listedUnits, unexplainedExit } from '../frameworks/common/plugin-events.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
-import { nameSome } from '../results/describe-case.ts';
+import { nameSome, withRelativePaths } from '../results/describe-case.ts';
 import { StepFailed, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import { type EndedStep, RunningStep, type StepLimits } from './running-step.ts';
 
@@ -171,7 +171,7 @@ export class Steps {
   async #follow(running: RunningStep, { tests, kept, onResults }: BatchRequest): Promise<BatchOutcome> {
     const { workspace } = running;
     const ran = await running.follow(async (soFar) =>
-      onResults(masked(await this.#framework.readResults(tests, soFar), workspace).results),
+      onResults(masked(await this.#framework.readResults(tests, soFar), workspace, soFar.root).results),
     );
     const outcome = await this.#read(await kept(), ran, workspace);
     const returned = await this.#options.files?.collect(ran, outcome.results, (text) => workspace.mask(text));
@@ -185,7 +185,7 @@ export class Steps {
   /** If results are missing, the scheduler looks for the test that explains a failure, and fails the run without one. */
   async #read(tests: readonly Test[], ran: EndedStep, workspace: Workspace): Promise<BatchOutcome> {
     const { exitCode, output, timeout } = ran;
-    const read = masked(await this.#framework.readResults(tests, ran), workspace);
+    const read = masked(await this.#framework.readResults(tests, ran), workspace, ran.root);
     const { results, unfinished } = read;
     if (exitCode === null && timeout === null) return { results, end: 'stopped' };
     const isComplete = tests.every(({ id }) => results.has(id));
@@ -221,13 +221,14 @@ function lastLine(output: string): string {
   return output.trimEnd().split('\n').at(-1) ?? '';
 }
 
-function masked({ results, error, ...rest }: BatchResults, workspace: Workspace): BatchResults {
+function masked({ results, error, ...rest }: BatchResults, workspace: Workspace, root: string): BatchResults {
+  const readable = (text: string): string => withRelativePaths(workspace.mask(text), root);
   const mask = ({ name, message, output, ...one }: CaseResult): CaseResult => ({
     ...one,
     name: workspace.mask(name),
-    ...(message && { message: workspace.mask(message) }),
+    ...(message && { message: readable(message) }),
     // Only failures keep their output, so that a large suite fits into memory.
-    ...(output && one.status === 'failed' && { output: workspace.mask(output) }),
+    ...(output && one.status === 'failed' && { output: readable(output) }),
   });
   return {
     ...rest,

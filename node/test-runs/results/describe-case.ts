@@ -94,6 +94,12 @@ export function plainAttemptText(attempt: Pick<Attempt, 'message' | 'output'> | 
   return { message, details: output.includes(message) ? output : `${message}\n${output}`.trimEnd() };
 }
 
+/** Removes a worker's folder from the paths of a stack trace, so that they lead to the user's files. */
+export function withRelativePaths(trace: string, root: string): string {
+  const frame = String.raw`(?<=^|[\s("])(file://)?${RegExp.escape(root)}/(?=\S{1,300}(:\d|", line ))`;
+  return trace.replaceAll(new RegExp(frame, 'g'), '');
+}
+
 /**
  * Keeps the beginning and the end of a text that is longer than the limit. Clipping a text after each piece that is
  * appended gives the same as clipping it once.

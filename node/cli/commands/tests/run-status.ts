@@ -69,9 +69,9 @@ export class RunStatus {
 
   /** What runs where. */
   headline(place: string): string {
-    const { framework, pools, workers } = this.#listed;
+    const { framework, tests, pools, workers } = this.#listed;
     const what = formatCount(this.#parts / pools.length, ...this.#noun);
-    const used = Math.min(workers, this.total);
+    const used = Math.min(workers, pools.length * new Set(tests.map(({ id, unit }) => unit ?? id)).size);
     return [
       `${framework === 'command' || framework === 'generic' ? '' : `${framework}: `}${what} to run on ${place}`,
       ...(pools.length > 1 ? [`in each of ${pools.length} pools`] : []),
@@ -86,13 +86,13 @@ export class RunStatus {
     return [
       this.total === 1 && this.done === 0 ? 'running' : parts,
       ...counts.map((status) => `${this.#counts[status]} ${status}`),
-      ...(this.#isRetrying ? ['running some again'] : []),
+      ...(this.#isRetrying ? [this.#counts.failed > 0 ? 'retrying' : 'repeating'] : []),
     ].join(', ');
   }
 
   /** Whether all its tests have a result from an earlier batch. */
-  isRepetition({ worker, tests }: Batch): boolean {
-    return tests.every(({ id }) => this.#results.has(keyOf(worker.pool, id)));
+  isRepetition({ worker, tests, isRetry }: Batch): boolean {
+    return isRetry && tests.every(({ id }) => this.#results.has(keyOf(worker.pool, id)));
   }
 
   addResults({ worker }: Batch, results: ReadonlyMap<string, TestResult>): void {
@@ -115,7 +115,9 @@ export class RunStatus {
 
   #record(pool: string, test: Test, cases: readonly CaseResult[]): void {
     const [key, part] = [keyOf(pool, test.id), this.#partOf(pool, test)];
-    const [previous, statuses] = [this.#results.get(key), cases.map(({ status }) => status)];
+    const isExplained = cases.some(({ status, isSummary }) => status === 'failed' && !isSummary);
+    const counted = cases.filter(({ isSummary }) => !(isSummary && isExplained));
+    const [previous, statuses] = [this.#results.get(key), counted.map(({ status }) => status)];
     this.#results.set(key, statuses);
     for (const status of previous ?? []) this.#counts[status] -= 1;
     for (const status of statuses) this.#counts[status] += 1;

@@ -77,8 +77,7 @@ export class TerminalReport implements Disposable {
       case 'output':
         return this.#showLive(event);
       case 'testsEnded':
-        this.#status?.addResults(event.batch, event.results);
-        return this.#showResults(event.batch, [...event.results.values().flatMap(({ cases }) => cases)]);
+        return this.#showResults(event);
       case 'batchEnded':
         return this.#endBatch(event);
       case 'batchSplit':
@@ -156,17 +155,24 @@ export class TerminalReport implements Disposable {
     this.#print(this.#context.stdout, this.#outputs.get(batch.index)?.push(text) ?? []);
   }
 
+  #showResults({ batch, results }: Event<'testsEnded'>): void {
+    this.#status?.addResults(batch, results);
+    this.#progress.set(this.#status?.done ?? 0);
+    // More output of a command may follow its results.
+    if (!this.#outputs.get(batch.index)) this.#showFailures(batch, [...results.values().flatMap(({ cases }) => cases)]);
+  }
+
   #endBatch(event: Event<'batchEnded'>): void {
     const { batch, failures } = event;
     this.#status?.endBatch(event);
-    this.#showResults(batch, failures);
+    this.#progress.set(this.#status?.done ?? 0);
+    this.#print(this.#context.stdout, this.#outputs.get(batch.index)?.end() ?? []);
+    this.#showFailures(batch, failures);
     this.#outputs.delete(batch.index);
   }
 
-  #showResults({ index, tests, worker }: Batch, cases: readonly CaseResult[]): void {
+  #showFailures({ index, tests, worker }: Batch, cases: readonly CaseResult[]): void {
     const live = this.#outputs.get(index);
-    this.#progress.set(this.#status?.done ?? 0);
-    this.#print(this.#context.stdout, live?.end() ?? []);
     for (const one of numberRepeated(cases.filter(({ status }) => status === 'failed'))) {
       if (!live || tests.length > 1) this.#showFailure(one, worker);
       // The command has printed its failures itself, but not why it ended.

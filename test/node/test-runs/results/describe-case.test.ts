@@ -6,6 +6,7 @@ import {
   ownAttempts,
   failureReason,
   quotedSelector,
+  withRelativePaths,
 } from '../../../../node/test-runs/results/describe-case.ts';
 import { caseOf, failure, PASS } from './report-builders.ts';
 
@@ -52,4 +53,11 @@ it('keeps the beginning and the end, also of a text that comes in pieces', () =>
 
 it('does not cut a character in half', () => {
   expect(clipOutput('🙂'.repeat(100), 33).isWellFormed()).toBe(true);
+});
+
+it('shortens the paths of stack frames, but not those that a test compares', () => {
+  const kept = 'expected "/w+1/a.txt"\nat /x/w+1/a.js:1';
+  expect(withRelativePaths(`at f (file:///w+1/a.js:2:3)\nFile "/w+1/t/a.py", line 3\n${kept}`, '/w+1')).toBe(
+    `at f (a.js:2:3)\nFile "t/a.py", line 3\n${kept}`,
+  );
 });

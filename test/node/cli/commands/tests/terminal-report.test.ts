@@ -22,7 +22,7 @@ function listed(framework: string, ...tests: readonly Test[]): TestRunEvent {
 
 function batchOf(index: number, id: string): Batch {
   const worker = { id: '1', machine: 'ash', pool: '' };
-  return { index, worker, tests: [testOf(id)], units: 1, isRetry: false, startMs: 0, expectedMs: 0 };
+  return { index, worker, tests: [testOf(id)], units: 1, isRetry: index > 0, startMs: 0, expectedMs: 0 };
 }
 
 function ended(batch: Batch, ...cases: readonly CaseResult[]): TestRunEvent {
@@ -69,7 +69,7 @@ it('shows each phase, counts files as files, and prints a failure once', async (
     failures: [{ ...PAYS, suite: 'b', outside: true }],
     open: 2,
   });
-  expect(await heartbeat()).toBe('quorate: 2/2 files, 2 failed, 1 passed, running some again (30s)\n');
+  expect(await heartbeat()).toBe('quorate: 2/2 files, 2 failed, 1 passed, retrying (30s)\n');
 });
 
 it.each([
@@ -88,7 +88,11 @@ it('prints the output of a whole command as it arrives, and again only if its wo
   expect(await heartbeat()).toBe('quorate: running: .. (10s)\n');
   expect(await show(output(1, 'wrong\nend'))).toBe('wrong\n');
   const exit = { ...PAYS, name: 'a', message: 'the exit code was 1', outside: true } as const;
-  expect(await show(ended(batchOf(1, 'a'), PAYS, exit))).toBe('end\n\nFAIL a on ash\n    the exit code was 1\n');
+  const batch = batchOf(1, 'a');
+  expect(await show(ended(batch, PAYS, exit), output(1, 'ed'))).toBe('');
+  expect(await show({ kind: 'batchEnded', batch, failures: [PAYS, exit], open: 1 })).toBe(
+    'ended\n\nFAIL a on ash\n    the exit code was 1\n',
+  );
   expect(await show(output(2, 'wrong\n'), ended(batchOf(2, 'a'), PAYS, exit))).toBe('');
 });
 
