@@ -19,7 +19,14 @@ import type { BuildStep } from '../results/run-report.ts';
 import type { Preparation } from '../settings/settings.ts';
 import { KEPT, scriptInJob } from './job-layout.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
-import { cacheAccess, submitWithCache, toolCache, USE_CACHES, USE_GO_MODULES } from './tool-caches.ts';
+import {
+  cacheAccess,
+  submitWithCache,
+  toolCache,
+  USE_CACHES,
+  USE_GO_MODULES,
+  usePackageStores,
+} from './tool-caches.ts';
 import { StepFailed, WorkerLost } from './workspace.ts';
 
 export type JobTemplate = Omit<JobSpec, 'command'>;
@@ -85,7 +92,8 @@ export class ClusterInputs {
 
   async #run(what: BuildStep, step: Step, rootDigest: string, template: JobTemplate): Promise<string> {
     const [{ jobs }, { signal, onEvent, suite, files }] = [this.#client, this.#request];
-    const stdin = [relocationOf(files), USE_CACHES, scriptInJob(step, 0, template, files)].join('\n');
+    const exports = [files.exports, USE_CACHES, usePackageStores('home')].join('\n');
+    const stdin = [relocationOf(files), scriptInJob(step, 0, template, { ...files, exports })].join('\n');
     const spec = {
       ...template,
       name: `${what} ${suite}`,

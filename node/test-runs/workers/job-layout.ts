@@ -5,7 +5,7 @@ import { OUTSIDE, PROJECT, type ProjectFiles } from '../project/project-files.ts
 import { ORIGIN } from '../project/relocate.ts';
 import { foldersNamed, SHARED_NAMES } from './listing.ts';
 import { scriptOf } from './run-step.ts';
-import { USE_CACHES, USE_PACKAGE_STORES } from './tool-caches.ts';
+import { USE_CACHES, USE_GO_MODULES, usePackageStores } from './tool-caches.ts';
 
 /** The work folder of a worker, and of the jobs that prepare and compile. */
 
@@ -45,7 +45,9 @@ export function scriptInJob(
   place: Place,
 ): string {
   const home = env?.['HOME'] === undefined ? 'export HOME="$(pwd -P)/home"\n[ -d "$HOME" ] || mkdir "$HOME"\n' : '';
-  const exports = [place.exports, ...(caches ? [USE_CACHES, USE_PACKAGE_STORES] : [])].join('\n');
+  const exports = [place.exports, ...(caches ? [USE_CACHES, USE_GO_MODULES, usePackageStores('cache')] : [])].join(
+    '\n',
+  );
   return home + scriptInWork(step, number, { ...place, exports });
 }
 

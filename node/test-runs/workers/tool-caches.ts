@@ -8,7 +8,7 @@ const CACHE = 'cache';
 
 /**
  * The caches that nothing installed depends on. Go trusts the size and time of a file in its index of packages and in its
- * cached test results, and a cluster gives all files the same time, so neither may be used.
+ * cached test results, and the times on a cluster do not show every change, so neither may be used.
  */
 export const USE_CACHES = `export QUORATE_TEST_CACHE="$(pwd -P)/${CACHE}"
 _cache=$QUORATE_TEST_CACHE
@@ -20,12 +20,17 @@ export UV_CACHE_DIR="\${UV_CACHE_DIR:-$_cache/uv}" UV_LINK_MODE="\${UV_LINK_MODE
 
 export const USE_GO_MODULES = `[ -d "\${GOPATH:-$HOME/go}/pkg/mod" ] || export GOMODCACHE="\${GOMODCACHE:-$QUORATE_TEST_CACHE/go-modules}"`;
 
-/** For workers. Earlier jobs install into the home folder, because a worker's cache may have what an older run installed. */
-export const USE_PACKAGE_STORES = `${USE_GO_MODULES}
-[ -d "$HOME/.cargo" ] || export CARGO_HOME="\${CARGO_HOME:-$_cache/cargo}"
-[ -d "$HOME/.gradle" ] || export GRADLE_USER_HOME="\${GRADLE_USER_HOME:-$_cache/gradle}"
-[ -d "$HOME/.m2" ] || export MAVEN_USER_HOME="\${MAVEN_USER_HOME:-$_cache/maven-wrapper}"
-[ -d "$HOME/.m2/repository" ] || [ "$_cache" != "\${_cache#* }" ] || export MAVEN_OPTS="-Dmaven.repo.local=$_cache/maven $MAVEN_OPTS"`;
+/**
+ * Sets where packages are installed; Java would ignore `$HOME`. The jobs before the workers install into the home folder,
+ * which then comes first, because the cache of a worker may have what an older run installed.
+ */
+export function usePackageStores(place: 'home' | 'cache'): string {
+  return `_store() { _at=$HOME/$1; ${place === 'home' ? '' : '[ -d "$_at" ] || _at=$_cache/$2;'} }
+_store .cargo cargo; export CARGO_HOME="\${CARGO_HOME:-$_at}"
+_store .gradle gradle; export GRADLE_USER_HOME="\${GRADLE_USER_HOME:-$_at}"
+_store .m2/repository maven; case $_at in *' '*) ;; *) export MAVEN_OPTS="-Dmaven.repo.local=$_at $MAVEN_OPTS" ;; esac
+export MAVEN_USER_HOME="\${MAVEN_USER_HOME:-$_cache/maven-wrapper}"`;
+}
 
 /** The runs of protected refs have caches of their own. In a job, they can change them only if the cluster knows its ref. */
 export function cacheAccess({ env, job }: Pick<SiteRequest, 'env' | 'job'>): {
