@@ -8,6 +8,8 @@ const REPOSITORY = join(import.meta.dirname, '../../node_modules/.cache/maven');
 const MAVEN = ['mvn', '-q', `-Dmaven.repo.local=${REPOSITORY}`];
 /** Each JVM lives for seconds, so the optimizing compiler and parallel collectors would double its processor time. */
 const env = { JAVA_TOOL_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' };
+/** So short a suite would be one batch. */
+const flags = ['--batch-size', '3', '--retries', '0'];
 const POM = `<project>
   <modelVersion>4.0.0</modelVersion><groupId>g</groupId><artifactId>a</artifactId><version>1</version>
   <properties><maven.compiler.source>8</maven.compiler.source><maven.compiler.target>8</maven.compiler.target></properties>
@@ -52,14 +54,34 @@ function reportsIn(pattern: string) {
 export const MAVEN_SUITE: PlantedSuite = {
   files: { 'pom.xml': POM, ...CLASSES },
   command: [...MAVEN, 'test'],
+  flags,
   env,
   reference: { read: reportsIn('target/surefire-reports/TEST-*.xml') },
+  ends: 'failed',
+};
+
+/** It runs whole, in a folder that has the report of an earlier run. */
+export const MAVEN_DEFAULT_GOAL: PlantedSuite = {
+  files: {
+    'pom.xml': POM.replace('<build>', '<build><defaultGoal>test</defaultGoal>').replace(
+      '<rerun',
+      '<reportsDirectory>reports</reportsDirectory><rerun',
+    ),
+    'reports/TEST-old.xml': '<testsuite><testcase classname="old" name="removed"/></testsuite>',
+    ...CLASSES,
+  },
+  command: MAVEN,
+  flags: ['--retries', '0', '--workers', '1'],
+  env,
+  reference: { read: reportsIn('reports/TEST-[pq].*.xml') },
+  nameOf: ({ name, test }) => (name === test ? null : name),
   ends: 'failed',
 };
 
 export const GRADLE_SUITE: PlantedSuite = {
   files: { 'build.gradle': BUILD_GRADLE, ...CLASSES },
   command: ['gradle', '--no-daemon', 'test'],
+  flags,
   env,
   reference: { read: reportsIn('build/test-results/test/TEST-*.xml') },
   ends: 'failed',

@@ -1,6 +1,9 @@
 import { describe } from 'vitest';
 import { needs } from '../support/needs/needs.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
-import { MAVEN_SUITE } from './java-suites.ts';
+import { MAVEN_DEFAULT_GOAL, MAVEN_SUITE } from './java-suites.ts';
 
-describe('with Maven', needs('maven'), () => compareWithFramework('mvn test with planted failures', MAVEN_SUITE));
+describe('with Maven', needs('maven'), () => {
+  compareWithFramework('mvn test with planted failures', MAVEN_SUITE);
+  compareWithFramework('mvn with its default goal', MAVEN_DEFAULT_GOAL);
+});

@@ -103,7 +103,9 @@ export async function readGradleEvents(result: StepResult): Promise<Observed> {
   const hasCrashed = CRASH.test(result.output);
   // Gradle also reports the end of a class whose JVM has crashed.
   const running = all.filter(({ name, isRunning }) => name !== '' && (isRunning || hasCrashed)).map(({ name }) => name);
-  return { classes: all, running, hasCrashed, ...(isDamaged && { damage: 'the Gradle event file is damaged' }) };
+  // Equally named cases are told apart by their order, and tasks may run in parallel.
+  const sorted = [...classes.keys()].toSorted().flatMap((key) => classes.get(key) ?? []);
+  return { classes: sorted, running, hasCrashed, ...(isDamaged && { damage: 'the Gradle event file is damaged' }) };
 }
 
 function toCaseResult({ suite, name, status, ms, text }: Event, printed: string): CaseResult {

@@ -20,7 +20,7 @@ const UP_TO_TEST = /^(?:clean|validate|compile|test-compile|test)$/;
 const UNDIVIDED_FLAG = /^(?:-Dtest(?==)|-DskipTests$|-fn$|--fail-never)/;
 /** The classes of TestNG may depend on each other. The others apply to all classes together. */
 const UNDIVIDED_SETTING =
-  /\b(?:testng|suiteXmlFiles|dependenciesToScan|(?:failOnFlakeCount|skipAfterFailureCount)(?=[>=][^0\s])|(?:failIfNoTests|testFailureIgnore|maven\.test\.failure\.ignore)(?=[>=]true| ))/;
+  /(?:testng|suiteXmlFiles|dependenciesToScan|(?:failOnFlakeCount|skipAfterFailureCount)(?=[>=][^0\s])|(?:failIfNoTests|testFailureIgnore|maven\.test\.failure\.ignore)(?=[>=]true| ))/;
 
 const CLASS_START = /^(?:\[INFO\] )?Running (?<name>[^\s(]+)$/;
 /** Surefire before 2.19 does not name the class. */

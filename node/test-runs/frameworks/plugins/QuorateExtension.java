@@ -26,15 +26,17 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
   final Path selection = Paths.get(System.getenv("QUORATE_TEST_IN"), "classes");
   final Path out = Paths.get(System.getenv("QUORATE_TEST_OUT"));
   final Map<MavenProject, List<MojoExecution>> plans = new HashMap<>();
-  /** For the executions that run unchanged, the reports that existed before. */
-  final Map<Mojo, Map<Path, FileTime>> oldReports = new IdentityHashMap<>();
+  /** The executions that are running unchanged, and the reports that existed before them. */
+  final Map<MavenProject, MojoExecutionEvent> observed = new HashMap<>();
+  final Map<Path, FileTime> oldReports = new HashMap<>();
   int executions;
 
   @Override public void beforeProjectExecution(ProjectExecutionEvent event) {}
   @Override public void afterProjectExecutionSuccess(ProjectExecutionEvent event) {}
-  @Override public void afterProjectExecutionFailure(ProjectExecutionEvent event) {}
-  @Override public void afterMojoExecutionSuccess(MojoExecutionEvent event) { copyNewReports(event.getMojo()); }
-  @Override public void afterExecutionFailure(MojoExecutionEvent event) { copyNewReports(event.getMojo()); }
+  @Override public void afterExecutionFailure(MojoExecutionEvent event) {}
+  @Override public void afterMojoExecutionSuccess(MojoExecutionEvent event) { copyNewReports(event.getProject()); }
+  /** Maven does not call `afterExecutionFailure` for failed tests. */
+  @Override public void afterProjectExecutionFailure(ProjectExecutionEvent event) { copyNewReports(event.getProject()); }
 
   @Override public synchronized void beforeProjectLifecycleExecution(ProjectExecutionEvent event) {
     plans.put(event.getProject(), event.getExecutionPlan());
@@ -48,7 +50,10 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
       List<String> later = goalsAfter(event);
       if (!Collections.disjoint(later, TEST_GOALS)) Files.write(out.resolve("repeats"), new byte[0]);
       if (Files.exists(selection) && isDivisible(mojo, later)) select(event);
-      else oldReports.put(mojo, reportsOf(mojo));
+      else {
+        observed.put(event.getProject(), event);
+        oldReports.putAll(reportsOf(mojo));
+      }
     } catch (IOException error) {
       throw new MojoExecutionException("Quorate cannot observe the tests: " + error, error);
     }
@@ -69,7 +74,7 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
   @SuppressWarnings("unchecked")
   void select(MojoExecutionEvent event) throws IOException {
     Mojo mojo = event.getMojo();
-    set(mojo, "reportsDirectory", out.resolve("selected-" + ++executions).toFile());
+    set(mojo, "reportsDirectory", newFolder("selected", event).toFile());
     String others = classesOfOtherBatches(((File) get(mojo, "testClassesDirectory")).toPath());
     if (others.isEmpty()) return;
     List<String> excludes = new ArrayList<>();
@@ -114,17 +119,23 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
   }
 
   /** The next execution may overwrite them, and `clean` may remove them. */
-  synchronized void copyNewReports(Mojo mojo) {
-    Map<Path, FileTime> old = oldReports.remove(mojo);
-    if (old == null) return;
+  synchronized void copyNewReports(MavenProject project) {
+    MojoExecutionEvent event = observed.remove(project);
+    if (event == null) return;
     try {
-      Path folder = Files.createDirectories(out.resolve("all-" + ++executions));
-      for (Map.Entry<Path, FileTime> report : reportsOf(mojo).entrySet())
-        if (!report.getValue().equals(old.get(report.getKey())))
+      Path folder = Files.createDirectories(newFolder("all", event));
+      for (Map.Entry<Path, FileTime> report : reportsOf(event.getMojo()).entrySet())
+        if (!report.getValue().equals(oldReports.get(report.getKey())))
           Files.copy(report.getKey(), folder.resolve(report.getKey().getFileName()));
     } catch (IOException error) {
       throw new UncheckedIOException(error);
     }
+  }
+
+  /** Equally named cases are told apart by their order, so that must not depend on the timing of a parallel build. */
+  Path newFolder(String scope, MojoExecutionEvent event) {
+    int module = event.getSession().getProjects().indexOf(event.getProject());
+    return out.resolve(String.format(Locale.ROOT, "%s-%05d%05d", scope, module, ++executions));
   }
 
   static Map<Path, FileTime> reportsOf(Mojo mojo) throws IOException {
