@@ -17,11 +17,14 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
     return [{ ...common, suite: test.suite, name: test.name ?? test.id, verdict: 'notRun', attempts: [] }];
   const byName = runs.map((run) => ({
     run,
-    cases: new Map(numberRepeated(run.cases).map((one) => [qualifiedName(one), one])),
+    cases: new Map(
+      numberRepeated(namedAsBefore(run.cases, runs[0]?.cases ?? [])).map((one) => [qualifiedName(one), one]),
+    ),
   }));
   // If a crash hides the other cases of a file, only the quarantine of the whole file excuses it.
   const hidesCases = test.name === null && runs.every(({ cases }) => cases.every(({ outside }) => outside));
-  return Array.from(new Map(byName.flatMap(({ cases }) => [...cases])), ([key, one]) => {
+  const all = new Map(byName.flatMap(({ cases }) => [...cases]));
+  const judged = Array.from(all, ([key, one]): CaseReport => {
     const attempts = byName.flatMap(({ run, cases }) => attemptIn(run, cases.get(key), one));
     const verdict = verdictOf(attempts, rules.passes);
     const { suite, name, file, selector } = one;
@@ -35,6 +38,23 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
       verdict: isExcused ? 'quarantined' : verdict,
       attempts,
     };
+  });
+  const isSummary = (one: CaseReport): boolean => all.get(qualifiedName(one))?.isSummary === true;
+  const verdicts = new Set(judged.filter((one) => !isSummary(one)).map(({ verdict }) => verdict));
+  return judged.filter((one) => !isSummary(one) || !verdicts.has(one.verdict));
+}
+
+/**
+ * A case whose name differs in each run would count once for each. It is known by its position, but only if its status
+ * is the same, so that no other case can excuse its failure.
+ */
+function namedAsBefore(cases: readonly CaseResult[], before: readonly CaseResult[]): readonly CaseResult[] {
+  if (cases === before || cases.length !== before.length) return cases;
+  const common = new Set(cases.map(qualifiedName)).intersection(new Set(before.map(qualifiedName)));
+  return cases.map((one, at) => {
+    const old = before[at] ?? one;
+    const isRenamed = [one, old].every((either) => !either.outside && !common.has(qualifiedName(either)));
+    return isRenamed && old.suite === one.suite && old.status === one.status ? { ...one, name: old.name } : one;
   });
 }
 

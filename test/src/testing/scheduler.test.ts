@@ -94,6 +94,19 @@ describe('a test that fails', () => {
     ).toEqual(['x failed', 'x (3) passed', 'x (2) skipped']);
   });
 
+  it('counts once although its name differs in each run', () => {
+    const outcome = (_: string, batch: number) => {
+      const cases = (['passed', 'failed'] as const).map((status) => ({
+        suite: 'a',
+        name: status + batch,
+        status,
+        ms: 1,
+      }));
+      return { end: 'exited', results: new Map([['a', { ms: 1, cases }]]) } as const;
+    };
+    expect(play('a', {}, outcome).verdicts).toBe('passed failed');
+  });
+
   it('fails in its own pool only', () => {
     expect(
       play('a', { pools: ['x', 'y'], retries: 0 }, (ids, batch) => exited(ids, batch === 0 ? '' : 'a')).verdicts,
