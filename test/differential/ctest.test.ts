@@ -1,5 +1,8 @@
 import { execFileSync } from 'node:child_process';
-import { describe } from 'vitest';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { locateProject } from '../../node/test-runs/project/locate-project.ts';
+import { projectFolder } from '../support/workloads/project-folder.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
 import { needs } from '../support/needs/needs.ts';
 
@@ -33,4 +36,9 @@ describe('with CTest', needs('cmake'), () => {
     nameOf: ({ name }) => (name.startsWith('ctest') ? null : name),
     ends: 'failed',
   });
+});
+
+test('a run in a build folder copies the sources above it', async () => {
+  const { path } = await projectFolder({ 'CMakeLists.txt': '', 'build/CMakeCache.txt': '' });
+  expect(await locateProject(join(path, 'build'), {}, { command: ['ctest'] })).toMatchObject({ root: path });
 });

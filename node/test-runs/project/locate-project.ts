@@ -66,7 +66,12 @@ function explicit(path: string): string {
 async function findRoot(folder: string, env: NodeJS.ProcessEnv): Promise<string> {
   const shared = [env['HOME'] || homedir(), tmpdir()].map((path) => realPathOf(path) ?? path);
   const candidates = foldersFrom(folder).filter((path) => !shared.some((one) => isWithin(one, path)));
-  const repository = candidates.find((path) => existsSync(join(path, '.git')));
+  const has = (name: string) => (path: string) => existsSync(join(path, name));
+  // A build folder of CMake belongs to the sources above it, although git ignores it.
+  const build = candidates.findIndex(has('CMakeCache.txt'));
+  const sources = build < 0 ? folder : (candidates.slice(build).find(has('CMakeLists.txt')) ?? folder);
+  if (sources !== folder) return await findRoot(sources, env);
+  const repository = candidates.find(has('.git'));
   const isIgnored =
     repository !== undefined && repository !== folder && (await askGit(folder, ['check-ignore', '.'])) !== null;
   if (repository !== undefined && !isIgnored) return repository;
