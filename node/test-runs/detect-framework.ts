@@ -1,6 +1,6 @@
 import { UsageError } from '../client/usage-error.ts';
-import { detectCommand, detectScriptOf } from './frameworks/commands/detect-command.ts';
-import { orWhole } from './frameworks/commands/whole-command.ts';
+import { detectCommand } from './frameworks/commands/detect-command.ts';
+import { ASSIGNMENT } from './frameworks/commands/divide-command.ts';
 import type { Detect, Framework, FrameworkRequest } from './frameworks/common/framework.ts';
 import { findProgram } from './frameworks/common/invocation.ts';
 import { genericFramework, findPlaceholders } from './frameworks/generic/generic.ts';
@@ -33,9 +33,10 @@ const FRAMEWORKS: Readonly<Record<string, Detect>> = {
   gtest: detectGoogleTest,
 };
 
-/** @throws UsageError if the framework is unknown, or cannot work with this command */
+/** @throws UsageError if the framework is unknown, or the flags contradict each other */
 export async function detectFramework(request: FrameworkRequest): Promise<Framework> {
-  const { command, name, list } = request;
+  const { name, list } = request;
+  const command = ASSIGNMENT.test(request.command[0] ?? '') ? ['env', ...request.command] : request.command;
   if (list !== null) {
     if (name !== null) throw new UsageError('--list cannot be used with --framework', 'remove one of them');
     return genericFramework(command, list);
@@ -50,11 +51,8 @@ export async function detectFramework(request: FrameworkRequest): Promise<Framew
     }
     return null;
   };
-  if (name === null && findPlaceholders(command).size === 0) return await detectCommand(request, detect, next);
-  // make does not pass on the flags that load these plugins, and c8 and nyc would check each batch by itself.
-  if (JAVASCRIPT_FRAMEWORK.test(name ?? '') && findProgram(command, /^(g?make|c8|nyc)$/) !== null)
-    return await detectCommand({ ...request, name: null }, detect, next);
-  const framework = (await detectScriptOf(request, detect)) ?? (await orWhole(detect)(request));
-  if (framework !== null) return framework;
-  throw new UsageError(`cannot detect the test framework of \`${command.join(' ')}\``, next);
+  if (name === null && findPlaceholders(command).size > 0) throw new UsageError('placeholders need --list', next);
+  // make does not pass on the flags that these frameworks need, and c8 and nyc would check each batch by itself.
+  const isHidden = JAVASCRIPT_FRAMEWORK.test(name ?? '') && findProgram(command, /^(g?make|c8|nyc)$/) !== null;
+  return await detectCommand({ ...request, command, name: isHidden ? null : name }, detect);
 }

@@ -29,36 +29,40 @@ const nodeTests = (cases: Readonly<Record<string, string>>): string =>
 const IS_BUILT = (path: string): string => `require('node:fs').existsSync('${path}')`;
 const onlyPrinted = ({ name }: { readonly name: string }): string | null => (/^\w+$/.test(name) ? name : null);
 
-const WORKSPACE = {
-  'package.json': JSON.stringify({ private: true, workspaces: ['p/*'] }),
-  'pnpm-workspace.yaml': 'packages: [p/*]\nverifyDepsBeforeRun: false',
-  'p/a/package.json': JSON.stringify({
+const PACKAGE = {
+  'package.json': JSON.stringify({
     name: 'a',
     version: '1.2.3',
     scripts: { pretest: 'mkdir built', test: 'MODE="x y" node --test' },
   }),
-  'p/a/a.test.js': nodeTests({
+  'pnpm-workspace.yaml': 'verifyDepsBeforeRun: false',
+  'a.test.js': nodeTests({
     built: IS_BUILT('built'),
     variables: `[env.MODE, env.npm_package_version, env.npm_lifecycle_event].join() === 'x y,1.2.3,test'`,
   }),
-  'p/b/package.json': JSON.stringify({
-    name: 'b',
-    version: '1.0.0',
-    scripts: { test: 'node --test-reporter=tap t.js' },
-  }),
-  'p/b/t.js': nodeTests({ whole: `env.npm_package_name === 'b'` }),
-  'p/c/package.json': JSON.stringify({ name: 'c', version: '1.0.0', scripts: { test: 'node --test *.test.js' } }),
-  'p/c/a.test.js': nodeTests({ planted: 'false', folder: `process.cwd().endsWith('/p/c')` }),
+  'b.test.js': nodeTests({ planted: 'false' }),
 };
 
+compareWithFramework('a workspace, which runs whole', {
+  files: {
+    'package.json': JSON.stringify({ private: true, workspaces: ['p'] }),
+    ...Object.fromEntries(Object.entries(PACKAGE).map(([name, text]) => [`p/${name}`, text])),
+    'p/c.test.js': `require('node:test').describe('group', () => { ${nodeTests({ inner: 'true' })} })`,
+  },
+  command: ['npm', 'test', '--workspaces'],
+  flags: ['--retries', '0'],
+  ends: 'failed',
+  reference: PRINTED,
+});
+
 describe.for([
-  ['npm', 'test', '--workspaces'],
-  ['pnpm', '-r', '--no-bail', 'test'],
-  ['yarn', 'workspaces', 'run', 'test'],
+  ['npm', 'test'],
+  ['pnpm', 'test'],
+  ['yarn', 'test'],
 ] as const)('%s', (command) => {
   describe('as the command', command[0] === 'npm' ? {} : needs(command[0]), () => {
-    compareWithFramework('a workspace', {
-      files: WORKSPACE,
+    compareWithFramework('a script', {
+      files: PACKAGE,
       command,
       flags: ['--retries', '0'],
       ends: 'failed',
@@ -71,9 +75,9 @@ describe.for([
 describe('make', needs('make'), () => {
   compareWithFramework('a check that fails after the tests', {
     files: {
-      Makefile: 'export MODE := a\n.PHONY: test\ntest: built\n\tnode --test\n\t./eslint\nbuilt:\n\ttouch $@\n',
+      Makefile: 'export MODE := a\n.PHONY: test\ntest: built.txt\n\tnode --test\n\t./eslint\nbuilt.txt:\n\ttouch $@\n',
       eslint: '#!/bin/sh\nexit 1',
-      'a.test.js': nodeTests({ built: IS_BUILT('built'), variable: `env.MODE === 'a'` }),
+      'a.test.js': nodeTests({ built: IS_BUILT('built.txt'), variable: `env.MODE === 'a'` }),
     },
     install: (folder) => void succeeds(`chmod +x '${folder}/eslint'`),
     command: ['make', 'test'],
@@ -95,26 +99,14 @@ describe('JavaScript behind make', needs('make'), () => {
     reference: PRINTED,
   });
 
-  describe.for([
-    ['vitest', 'vitest run --globals', ''],
-    ['jest', 'jest', ''],
-    ['playwright', 'playwright test', `const { test } = require('@playwright/test');`],
-  ] as const)('a script that passes the flags of %s to make', ([name, command, start]) => {
-    test.for(['true', 'false'])(
-      'tells a failed test from `%s` after it',
-      name === 'vitest' ? {} : needs(name),
-      async (after) => {
-        const files = {
-          'package.json': '{}',
-          Makefile: `test:\n\t${command} $(FLAGS)\n\t@[ ! -e ran ] || { echo after; ${after}; }\n`,
-          run: `export NODE_PATH="$(dirname "$(command -v ${name})")/.."; make test FLAGS="$*"`,
-          'a.test.js': `${start} test('planted', () => { process.getBuiltinModule('fs').writeFileSync('ran', ''); throw new Error('no'); })`,
-        };
-        const { summary, error, output } = await (await suiteOf(files, ['sh', 'run'], { name })).run();
-        expect(summary, output).toEqual(['failed a.test.js#planted']);
-        expect([/^after$/m.test(output), error !== undefined], output).toEqual([true, after === 'false']);
-      },
-    );
+  test('takes the exit code of make in a script as that of a failed test', async () => {
+    const files = {
+      Makefile: 'test:\n\tvitest run --globals\n',
+      run: 'make test',
+      'a.test.js': `test('planted', () => { throw new Error('no'); })`,
+    };
+    const { summary, error, output } = await (await suiteOf(files, ['sh', 'run'], { name: 'vitest' })).run();
+    expect([summary, error], output).toEqual([['failed a.test.js#planted'], undefined]);
   });
 });
 

@@ -143,9 +143,7 @@ function settingsAbove({ root, framework, workers }: ProjectRequest): readonly s
     ...(framework.name.includes('pytest') && lacks(['pytest.ini', 'pyproject.toml', 'tox.ini', 'setup.cfg'])
       ? ['pytest.ini', 'pyproject.toml', 'tox.ini']
       : []),
-    ...(framework.installed?.includes('node_modules') && workers.prepare === undefined && lacks(['node_modules'])
-      ? ['node_modules']
-      : []),
+    ...(uses(framework, 'node') && workers.prepare === undefined && lacks(['node_modules']) ? ['node_modules'] : []),
     ...(uses(framework, 'go') ? ['go.work'] : []),
   ];
   return foldersFrom(root)

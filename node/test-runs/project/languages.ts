@@ -3,7 +3,7 @@ type Named = { readonly name: string };
 
 const FRAMEWORKS: Readonly<Record<Language, RegExp>> = {
   python: /^(?:pytest|unittest|django)$/,
-  node: /^(?:vitest|jest|playwright|node)\b/,
+  node: /^(?:vitest|jest|mocha|playwright|node)\b/,
   go: /^go$/,
   java: /^(?:maven|gradle)$/,
   rust: /^(?:nextest|cargo)\b/,

@@ -60,7 +60,7 @@ export interface ProjectRequest extends ProjectLocation {
   /** The real path of the command's folder. */
   readonly folder: string;
   readonly site: 'local' | 'cluster';
-  readonly framework: Pick<Framework, 'name' | 'installed' | 'build' | 'buildsOutsideProject'>;
+  readonly framework: Pick<Framework, 'name' | 'installed'>;
   /** The folder of the reports, which is not copied. */
   readonly results?: string;
   readonly workers: WorkerSettings;
@@ -122,21 +122,19 @@ function chooseIgnored(
 ): { readonly entries: readonly ScannedEntry[]; readonly omitted: readonly Omitted[] } {
   const { root, folder, site, command, framework, workers, jobSecrets } = request;
   const isPreparedThere = site === 'cluster' && workers.prepare !== undefined;
-  const isBuiltHere = site === 'local' && framework.build !== undefined && !framework.buildsOutsideProject;
   const inProject = (path: string): string => relative(root, resolve(folder, path));
   const [installed, words] = [(framework.installed ?? []).map(inProject), command.filter((word) => word.includes('/'))];
   const used = isPreparedThere ? [] : [...installed, ...words.map(inProject)];
-  const kindOf = (path: string): 'rebuilt' | 'needed' | 'other' => {
+  const isRebuilt = (path: string): boolean => {
     const builder = builderOf(join(root, path));
-    if (isInstalled(root, path) || (builder === 'rust' && uses(framework, builder))) return 'rebuilt';
-    if (used.some((one) => isWithin(one, path))) return 'other';
-    if (site === 'cluster' && builder !== null && (isPreparedThere || mayUse(framework, builder))) return 'rebuilt';
-    return isBuiltHere && builder !== null && builder !== 'rust' ? 'needed' : 'other';
+    if (isInstalled(root, path) || (builder === 'rust' && uses(framework, builder))) return true;
+    if (site === 'local' || builder === null || used.some((one) => isWithin(one, path))) return false;
+    return isPreparedThere || mayUse(framework, builder);
   };
-  const { rebuilt = [], needed = [], other = [] } = Object.groupBy(paths, kindOf);
+  const { rebuilt = [], other = [] } = Object.groupBy(paths, (path) => (isRebuilt(path) ? 'rebuilt' : 'other'));
   // The framework may also name the state of a tool, or a part of a large folder.
   const asked = isPreparedThere ? [] : installed.filter((path) => !/^(?:\.\.(?:\/|$)|$)/.test(path));
-  const whole = [...needed, ...asked.filter((path) => !isInstalled(root, path))];
+  const whole = asked.filter((path) => !isInstalled(root, path));
   const fitting = withinLimits(root, other);
   const found = [
     ...[...fitting.values()].flat(),

@@ -5,9 +5,9 @@ import { suiteOf } from './frameworks/suite-of.ts';
 
 const scripts = {
   test: 'npm run unit --',
-  unit: `A='b c' vitest watch --reporter dot -t "x|y"`,
+  unit: `A='b c' vitest run --reporter dot -t "x|y"`,
   preunit: 'tsc',
-  both: 'tsc && jest',
+  both: 'tsc; jest',
 };
 const FILES = { 'package.json': JSON.stringify({ scripts }), 'node_modules/.bin/vitest': 'echo "$A:" "$@"' };
 
@@ -29,9 +29,7 @@ test.each([
 test('detects the `npm test` of this project', async () => {
   const folder = join(import.meta.dirname, '../../..');
   const { framework } = await suiteOf({}, ['npm', 'test'], { folder });
-  expect(framework.list.script).toContain(
-    "'vitest' 'run' '--project' 'core:computing' '--project' 'core:spawning' --run",
-  );
+  expect(framework.list.script).toContain("'vitest' 'run' '--project' 'core:computing' '--project' 'core:spawning'");
 });
 
 test('uploads the virtual environment that the command names', async () => {
@@ -41,18 +39,18 @@ test('uploads the virtual environment that the command names', async () => {
 test('follows the scripts of package.json, and runs what precedes them once', async () => {
   const { root, framework, execute } = await suiteOf(FILES, ['npm', 'test', '--', 'src']);
   chmodSync(join(root, 'node_modules/.bin/vitest'), 0o755);
-  expect((await execute(framework.list)).output).toMatch(/^b c: run -t x\|y src --run /);
+  expect((await execute(framework.list)).output).toMatch(/^b c: run --reporter dot -t x\|y src/);
   expect(framework.build?.script).toMatch(/\btsc\b/);
 });
 
-test('passes flags through a script that it cannot follow', async () => {
+test('runs a script that it cannot follow for each batch if its framework is named', async () => {
   const { framework } = await suiteOf(FILES, ['npm', 'run', 'both'], { name: 'jest' });
-  expect(framework.list.script).toMatch(/'npm' 'run' 'both' '--' +--watch=false/);
+  expect(framework.list.script).toMatch(/'npm' 'run' 'both'/);
 });
 
 test.each([
   ['pytest', { name: 'nose' }, /one of pytest/],
-  ['vitest --shard=1/2', {}, /remove/],
+  ['run {test}', {}, /--list/],
   ['run {test} {file}', { list: 'ls' }, /remove one/],
 ] as const)('rejects `%s` with %j', async (command, options, next) => {
   await expect(suiteOf(FILES, command.split(' '), options)).rejects.toMatchObject({

@@ -24,7 +24,7 @@ export interface EnvironmentTool {
 export function environmentsFramework(command: readonly string[], tool: EnvironmentTool): Framework {
   const { name, term, list, conclude } = tool;
   const readOne = async (test: Test, key: number, batch: StepResult): Promise<BatchResults> => {
-    const result = await resultOfSubStep(batch, { key, folder: '.' });
+    const result = await resultOfSubStep(batch, key);
     if (result === null) return { results: new Map() };
     const read = await readWhole(test, result);
     const { ms = 0, cases = [] } = read.results.get(test.id) ?? {};
@@ -55,7 +55,7 @@ export function environmentsFramework(command: readonly string[], tool: Environm
       }));
     },
     notices: [`each ${term} of ${name} runs whole on one worker; to divide its tests, pass the command that it runs`],
-    run: (tests) => joinSteps(tests.map(({ id }, key) => ({ key, folder: '.', step: tool.run(id) }))),
+    run: (tests) => joinSteps(tests.map(({ id }, key) => ({ key, step: tool.run(id) }))),
     readResults: async (tests, result) =>
       joinResults(await Promise.all(tests.map((test, key) => readOne(test, key, result)))),
     ...(conclude && { conclude }),

@@ -41,6 +41,14 @@ export function textOf(words: readonly Word[]): string {
   return words.map(({ text }) => text).join(' ');
 }
 
+/** @param star what a star stands for, as a regular expression */
+export function matchesName(name: string, pattern: string, star: string): boolean {
+  const source = pattern
+    .split(/(\*\*?)/)
+    .map((part) => (part === '**' ? '.*' : part === '*' ? star : RegExp.escape(part)));
+  return new RegExp(`^${source.join('')}$`).test(name);
+}
+
 function partOfWord(text: string, script: string): Word {
   if (/^[\s'"\\;&|<>()`]$/.test(text)) throw needsShell(script);
   if (text.startsWith("'")) return { text, value: text.slice(1, -1), expands: 'nothing' };

@@ -4,7 +4,7 @@ import { listedLines } from '../common/step-files.ts';
 import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { runWhole } from './whole-command.ts';
-import { matchesName } from './workspace-packages.ts';
+import { matchesName } from './shell-chain.ts';
 
 const FLAGS = {
   selecting: flagsOf('-e ?V', '-[mf]( V)+'),

@@ -1,4 +1,4 @@
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import type { Detect, Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
@@ -6,8 +6,10 @@ import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { isFailed, readResults } from '../common/plugin-events.ts';
 import { readExitCode, readStepLines } from '../common/step-files.ts';
+import { readMarks } from '../generic/read-marks.ts';
 import { readTap } from '../generic/read-tap.ts';
 import { readGoText } from '../go/go-output.ts';
+import { observeJavaScript } from '../javascript/node-plugin.ts';
 import { readCargoText } from '../rust/libtest-output.ts';
 import { observePython } from '../python.ts';
 import { literalWords, textOf } from './shell-chain.ts';
@@ -16,6 +18,7 @@ export const ASKS_FOR_UPDATE =
   /\s(--snapshot-update|--update-?[sS]napshots?|--test-update-snapshots)\b|\b(jest|vitest|ava)\b.*\s(-u|--update)\b/;
 /** Such a default would not apply once the observer has set the variable. */
 const DEFAULT_PYTHONPATH = /PYTHONPATH\s*\?=|\{PYTHONPATH:?[-=][^}]/;
+const DEFAULT_OPTIONS = /NODE_OPTIONS\s*\?=|\{NODE_OPTIONS:?[-=][^}]/;
 
 export interface WholeCommand {
   /** The id of its test. */
@@ -38,7 +41,12 @@ export function wholeCommand(command: WholeCommand, reason: string): Framework {
     ...(ASKS_FOR_UPDATE.test(command.source) && { updatesFiles: true }),
     list: { script: ':' },
     readList: async () => [test],
-    run: () => runWhole(command, DEFAULT_PYTHONPATH.test(command.source) ? 'output' : 'python'),
+    run() {
+      const step = runWhole(command, DEFAULT_PYTHONPATH.test(command.source) ? 'output' : 'python');
+      if (!existsSync(join(command.folder, 'package.json')) || DEFAULT_OPTIONS.test(command.source)) return step;
+      const { script, files } = observeJavaScript(command.id);
+      return { ...step, script: `${script}\n${step.script}`, files: { ...step.files, ...files } };
+    },
     readResults: (_, result) => readWhole(test, result),
   };
 }
@@ -103,6 +111,7 @@ export function textOfFiles(folder: string, names: readonly string[]): string {
 export function runWhole({ id, script }: Pick<WholeCommand, 'id' | 'script'>, observed: 'python' | 'output'): Step {
   const observer = observed === 'python' ? observePython(id) : { script: '', files: {} };
   return {
+    showsOutput: true,
     files: observer.files,
     script: `${observer.script}
 mkfifo "$QUORATE_TEST_IN/output" || exit
@@ -132,9 +141,16 @@ export async function readWhole(test: Test, result: StepResult, observer?: Obser
   const ms = await durationOf(result);
   const reported = await (observer?.readCases?.(result) ?? reportedCases(test, result));
   const own = { suite: test.suite, name: test.id, ms, selector: [] };
-  const failure = { message: `the exit code was ${exitCode}`, output: result.output, outside: true } as const;
+  const failure = {
+    message: `the exit code was ${exitCode}`,
+    output: result.output,
+    outside: true,
+    isSummary: true,
+  } as const;
+  const withOutput = (one: CaseResult): CaseResult =>
+    isFailed(one) ? { ...one, output: one.output || result.output } : one;
   const cases: CaseResult[] =
-    exitCode === 0 ? reported.map(excused) : [...reported, { ...own, status: 'failed', ...failure }];
+    exitCode === 0 ? reported.map(excused) : [...reported.map(withOutput), { ...own, status: 'failed', ...failure }];
   return { results: new Map([[test.id, { ms, cases: cases.length > 0 ? cases : [{ ...own, status: 'passed' }] }]]) };
 }
 
@@ -144,7 +160,7 @@ async function reportedCases(test: Test, result: StepResult): Promise<readonly C
   const lines = (): AsyncIterable<string> => readStepLines(result, 'command.log');
   const compiled = [...(await readGoText(lines())), ...(await readCargoText(lines()))];
   if (compiled.length > 0) return compiled;
-  const printed = (await readTap(join(result.folder, 'command.log')))?.cases ?? [];
+  const printed = (await readTap(join(result.folder, 'command.log')))?.cases ?? (await readMarks(lines()));
   return printed.map((one) => ({ ...one, suite: one.suite || test.suite, selector: [] }));
 }
 

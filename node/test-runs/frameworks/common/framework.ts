@@ -59,14 +59,12 @@ export interface Framework {
   readonly isOneTest?: true;
   /** Its workers compile or download, so each gets `$QUORATE_TEST_CACHE`. */
   readonly usesCache?: true;
-  /** Paths in the project that it needs although git ignores them. They are uploaded unless there is a `--prepare`. */
+  /** Paths in the project that it needs even if they are large, caches or build folders. They are uploaded unless there is a `--prepare`. */
   readonly installed?: readonly string[];
   /** Compiles the tests, once for all workers of a pool. */
   readonly build?: Step;
   /** What messages call `build`. Absent: compiling. */
   readonly buildName?: BuildStep;
-  /** Paths that the command creates where they are missing, relative to its folder. */
-  readonly generated?: readonly string[];
   /** `build` changes nothing in the project, so the sources need not be stored again after it. */
   readonly buildsOutsideProject?: true;
   readonly list: Step;

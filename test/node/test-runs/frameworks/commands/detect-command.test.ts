@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { detectCommand } from '../../../../../node/test-runs/frameworks/commands/detect-command.ts';
 import { CommandDivider } from '../../../../../node/test-runs/frameworks/commands/divide-command.ts';
 import { detectJest } from '../../../../../node/test-runs/frameworks/javascript/tools.ts';
+import { judge } from '../../../../../src/testing/verdicts.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 import { suiteOf } from '../suite-of.ts';
 
@@ -20,20 +21,18 @@ const withTest = (script: string, others: Files = {}): Files => ({
 async function planOf(command: string, files: Files): Promise<string> {
   const { path: folder } = await projectFolder(files);
   const request = { command: command.split(' '), folder, name: null, list: null, split: null };
-  const { name, notices } = await detectCommand(request, detectJest, 'use --list');
-  if (name === 'command' && notices?.[0]?.startsWith(`\`${command}\` runs as one`)) return notices.join('\n');
+  const { name, notices } = await detectCommand(request, detectJest);
+  if (name === 'command') return String(notices);
   const plan = await new CommandDivider(detectJest, request).plan();
-  return [plan?.before, plan?.parts, plan?.after]
-    .map((pieces = []) =>
-      pieces.map(({ scope, text }) => (scope.folder === '.' ? text : `${scope.folder}: ${text}`)).join(', '),
-    )
+  return [plan?.before, plan ? [plan.tests] : [], plan?.after]
+    .map((pieces = []) => pieces.map(({ text }) => text).join(', '))
     .join(' | ')
     .trim();
 }
 
 test('leaves a target to make if a pattern rule may give it a recipe', async () => {
   const Makefile = '.PHONY: unit\nunit:\n\tjest\ntest-all: unit\ntest-%:\n\tfalse\n';
-  expect(await planOf('make test-all', { Makefile })).toMatch(/pattern rule test-% may apply to test-all/);
+  expect(await planOf('make test-all', { Makefile })).toMatch(/only make knows how to build test-all/);
   expect(await planOf('make unit', { Makefile })).toBe('| jest |');
 });
 
@@ -49,9 +48,8 @@ describe('scripts of a package', () => {
     ['pnpm test', 'pnpm lint && jest --coverage', 'pnpm lint | jest --coverage |'],
     ['npm t -- -t x', 'tsc && cross-env A="b c" jest', 'tsc | jest -t x |'],
     ['yarn test a', 'jest && yarn lint && tsc', '| jest | yarn lint, tsc a'],
-    ['npm run -s test', 'run-s build unit:*', 'npm run build | jest a, jest b |'],
-    ['npm test', 'cd sub && export A=b && jest # all', '| sub: jest |'],
-    ['xvfb-run -a npm test', 'tsc && jest', 'xvfb-run -a tsc | xvfb-run -a jest |'],
+    ['npm run -s test', 'run-s build *:a', 'npm run build | jest a |'],
+    ['npm test', 'export A=b && jest # all', '| jest |'],
   ])('divides `%s` with `%s`', async (command, script, plan) => {
     expect(await planOf(command, withTest(script))).toBe(plan);
   });
@@ -64,20 +62,22 @@ describe('scripts of a package', () => {
   });
 
   test.each([
-    ['jest && node check-coverage.js', /check-coverage.js` must keep its place/],
-    ['jest a && tsc && jest b', /`tsc` must keep its place/],
+    ['jest && node check-coverage.js', /check-coverage.js` is no known/],
+    ['run-s unit:*', /several test commands/],
+    ['jest && rm a.log', /may need the files/],
+    ['pnpm -r exec jest', /other packages/],
+    ['yarn workspace a jest', /other packages/],
+    ['npm run unit:a --ignore-scripts', /flags of/],
     ['jest || true', /more than simple commands/],
     ['jest; eslint .', /more than simple commands/],
     ['jest $FLAGS', /depends on variables/],
-    ['jest && cd missing', /`cd missing` affects the shell/],
-    ['. ./env && jest', /affects the shell/],
-    ['c8 --exclude jest mocha', /c8 is not directly before a framework/],
-    ['nyc --exclude-node-modules=false jest', /nyc may count dependencies/],
-    ['c8 jest && c8 check-coverage', /`c8 check-coverage` must keep its place/],
-    ['node t.js', /`node t.js` is no framework/],
-    ['docker compose up -d && jest', /--setup/],
+    ['cd sub && jest', /`cd sub` is no known/],
+    ['A=b && jest', /affects the shell/],
+    ['c8 --exclude jest mocha', /c8 /],
+    ['c8 jest && c8 check-coverage', /`c8 check-coverage` is no known/],
+    ['docker compose up -d && jest', /`docker compose up -d` is no known/],
     ['tsc && jest *.test.js', /after a build/],
-    ['run-p serve unit:a', /at the same time/],
+    ['run-p serve unit:a', /`node server.js` is no known/],
     ['jest --shard=1/2', /--shard/],
     ['npm test', /calls itself/],
   ])('runs `%s` whole', async (script, reason) => {
@@ -85,50 +85,16 @@ describe('scripts of a package', () => {
   });
 
   test('names the command that fails before the tests', async () => {
-    const { framework, execute } = await suiteOf(withTest('true && sh -c "exit 3" && tsc && jest'), ['npm', 'test']);
+    const { framework, execute } = await suiteOf(withTest('true && ./eslint && tsc && jest'), ['npm', 'test']);
     expect(framework.buildName).toBe('running the commands before the tests');
     const { exitCode, output } = await execute(framework.build ?? { script: '' });
-    expect([exitCode, output.split('\n').at(-2)]).toEqual([3, '`sh -c "exit 3"` failed with exit code 3']);
+    expect([exitCode, output.split('\n').at(-2)]).toEqual([127, '`./eslint` failed with exit code 127']);
   });
 
   test('gives the check that fails after the tests as the reason', async () => {
     const { framework, execute } = await suiteOf(withTest('jest && echo fine && ./eslint'), ['npm', 'test']);
     const { output } = await execute(framework.conclude?.([]) ?? { script: '' });
     expect(output).toMatch(/^`.\/eslint` failed with exit code 127\n.*not found/);
-  });
-
-  test('says that an unknown command before the tests runs only once', async () => {
-    const { framework } = await suiteOf(withTest('node seed.js && jest'), ['npm', 'test']);
-    expect(framework.notices).toContainEqual(expect.stringMatching(/^`node seed.js` runs once/));
-  });
-});
-
-describe('workspaces', () => {
-  const files = {
-    'package.json': manifest({}, { workspaces: ['packages/*'] }),
-    'pnpm-workspace.yaml': 'packages: [packages/*]',
-    'packages/app/package.json': manifest({ test: 'jest && tsc' }, { name: 'app', dependencies: { lib: '*' } }),
-    'packages/lib/package.json': manifest({ test: 'tsc && jest', other: 'node t.js' }, { name: 'lib' }),
-    'packages/old/package.json': manifest({ test: 'node t.js' }, { name: 'old' }),
-  };
-  const [app, lib] = ['packages/app: jest', 'packages/lib: jest'];
-
-  test.each([
-    ['npm test --workspaces', `packages/lib: tsc | ${app}, ${lib}, packages/old: npm run test | packages/app: tsc`],
-    ['pnpm -r --filter !old test', `packages/lib: tsc | ${lib}, ${app} | packages/app: tsc`],
-    ['npm test -w packages/lib', `packages/lib: tsc | ${lib} |`],
-    ['yarn workspace lib test', `packages/lib: tsc | ${lib} |`],
-  ])('divides `%s`', async (command, plan) => {
-    expect(await planOf(command, files)).toBe(plan);
-  });
-
-  test.each([
-    ['npm run other --workspaces', /no script other/],
-    ['pnpm --filter app... test', /filter app... is not understood/],
-    ['pnpm -r exec jest', /exec in .* is not understood/],
-    ['npm test --workspaces --include-workspace-root', /is not understood/],
-  ])('runs `%s` whole', async (command, reason) => {
-    expect(await planOf(command, files)).toMatch(reason);
   });
 });
 
@@ -139,21 +105,15 @@ describe('make', () => {
     ['.PHONY: test\ntest:\n  @jest \\\n    a', '| jest a |'],
     [
       'X = $(shell date)\nJ ?= jest\nJ += $(ARGS)\n.PHONY: test lint\ntest: lint gen.js\n  $(J)\nlint:\n  eslint .',
-      'eslint ., make ARGS=b gen.js | jest b |',
+      'make ARGS=b lint, make ARGS=b gen.js | jest b |',
     ],
-    ['.PHONY: test unit\ntest:\n  $(MAKE) unit\n  eslint .\nunit:\n  cd test && jest', '| test: jest | eslint .'],
+    ['.PHONY: test unit\ntest:\n  $(MAKE) unit\n  eslint .\nunit:\n  jest', '| jest | eslint .'],
   ])('divides %j', async (text, plan) => {
     expect(await planOf('make test ARGS=b', Makefile(text))).toBe(plan);
   });
 
-  test.each(['jest', 'sh t'])('knows the files that it builds for `%s`', async (recipe) => {
-    const rules = 'gen.txt: a.o data\n  touch $@\n%.o:\n  touch $@\nunused:\n  touch $@';
-    const text = `G = gen.txt\n.PHONY: test\ntest: $(G)\n  ${recipe}\n${rules}`;
-    expect((await suiteOf(Makefile(text), ['make', 'test'])).framework.generated).toEqual(['gen.txt', 'a.o']);
-  });
-
   test.each([
-    ['test:\n  jest', /up to date/],
+    ['test:\n  jest', /how to build test/],
     ['.PHONY: test\ntest:\n  -jest', /ignores the failure/],
     ['.PHONY: test\nX := $(wildcard *.js)\ntest:\n  jest $(X)', /only make understands/],
     ['include other.mk\n.PHONY: test\ntest:\n  jest', /only make understands `include/],
@@ -169,8 +129,23 @@ describe('a whole command', () => {
     ['exit 0', ['passed sh t#sh t']],
     ['echo 1..1; echo ok 1 a; exit 3', ['passed sh t#a', 'failed sh t#sh t']],
     ['echo 1..1; echo not ok 1 a', ['skipped sh t#a']],
+    [
+      "printf '  %s\\n' '⚠ lint' '✔ a (337ms)' '- [skip] b' '✘ [fail]: c Error thrown in test' '1 test failed'; exit 1",
+      ['passed sh t#a', 'skipped sh t#b', 'failed sh t#c', 'failed sh t#sh t'],
+    ],
   ])('lets the exit code of `%s` decide', async (script, summary) => {
     expect((await (await suiteOf({ t: script }, ['sh', 't'])).run()).summary).toEqual(summary);
+  });
+
+  test('counts as a failure of its own only if no case fails', async () => {
+    const suite = await suiteOf({ t: 'echo 1..1; echo not ok 1 $NAME; exit 1' }, ['NAME=a', 'sh', 't']);
+    const [[whole], { results }] = [await suite.list(), await suite.run()];
+    const runs = Array.from(results.values(), (result) => ({ ...result, batch: 0 }));
+    const verdictsWith = (quarantined: string) =>
+      judge(whole!, '', runs, { passes: 'any', isQuarantined: (_, { name }) => name === quarantined }).map(
+        ({ verdict }) => verdict,
+      );
+    expect([verdictsWith(''), verdictsWith('a')]).toEqual([['failed'], ['quarantined', 'failed']]);
   });
 });
 
