@@ -34,10 +34,12 @@ const FRACTION = { known: 0.8, unknown: 0.5 };
 const BLIND_FACTOR = 2;
 /** A share of fewer start-up times is not divided further. */
 const MIN_STARTUPS = 3;
-/** Failures are reported, and work is lost with a machine, a batch at a time. The longer of these is the limit. */
+/** Failures are retried, and work is lost with a machine, a batch at a time. The longer of these is the limit. */
 const LONGEST = { ms: 30_000, startups: 50 };
 /** The same for a batch that is a worker's whole share. Frameworks that allow this load much at each start. */
 const LONGEST_SHARE_MS = 120_000;
+/** At this limit all workers would start the framework again at the same time. */
+const LONGEST_FIRST_SHARE_MS = 300_000;
 
 /** Batches shrink towards the end, so that all workers finish together and the framework starts only a few times. */
 export function adaptive(): Batching {
@@ -45,7 +47,7 @@ export function adaptive(): Batching {
     const { startupMs } = outlook;
     const longestMs = Math.max(LONGEST.ms, LONGEST.startups * startupMs);
     if (outlook.hasStarted && outlook.canTakeOver)
-      return fill(queue, Math.min(firstShareOf(queue, outlook), Math.max(longestMs, LONGEST_SHARE_MS)));
+      return fill(queue, Math.min(firstShareOf(queue, outlook), Math.max(longestMs, LONGEST_FIRST_SHARE_MS)));
     const known = queue.filter(({ samples }) => samples.length > 0).length / queue.length;
     // After a slow start, a further worker pays off only if it spends more time on tests than on starting.
     const shareMs = Math.max(shareOf(outlook), startupMs > SLOW_STARTUP_MS ? startupMs : 0);

@@ -150,7 +150,8 @@ export class Scheduler {
       all,
       dueMs: now + batch.expectedMs,
       offeredFromMs: now + startupMs,
-      startedMs: startedMs ?? 0,
+      // N processes that start together on a machine take 1 to N times as long as a later one. This is the middle.
+      startedMs: (startedMs ?? 0) / Math.sqrt(machines.filter((one) => one === machine).length || 1),
       progress: hasStarted ? { ended: 0, sinceMs: now } : null,
     });
     this.#batches.push(reportOf(batch, { endMs: now, failed: 0, end: 'stopped' }));

@@ -8,12 +8,13 @@ export interface Rest {
 /** How often an idle worker looks for a batch that has become late. */
 export const TAKE_OVER_CHECK_MS = 250;
 
-/** A shorter remainder ends before another worker has started the framework and done its half. */
-const MIN_STARTUPS = 2;
+/** With a margin for wrong estimates. */
+const MIN_STARTUPS = 1.25;
 
 /** How many units an idle worker should take from the end of a batch, so that both end together. */
 export function unitsToTake({ ms: restMs, waitingMs }: Rest, startupMs: number): number {
-  if (restMs <= MIN_STARTUPS * startupMs) return 0;
+  // The last unit must begin earlier on the idle worker than where it is.
+  if (restMs - (waitingMs.at(-1) ?? 0) <= MIN_STARTUPS * startupMs) return 0;
   let leftMs = (restMs - startupMs) / 2;
   const fitting = waitingMs.toReversed().filter((ms) => (leftMs -= ms) >= 0).length;
   return Math.min(Math.max(fitting, 1), waitingMs.length);

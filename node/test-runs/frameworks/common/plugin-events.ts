@@ -6,7 +6,7 @@ import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import { type FoundTest, reportedAsListed } from '../../../../src/testing/found-tests.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import { clipOutput } from '../../results/describe-case.ts';
-import type { FrameworkRequest, StepResult } from './framework.ts';
+import type { StepResult } from './framework.ts';
 import { linesIn } from './step-files.ts';
 
 /** The exit codes of the frameworks and of make if tests have failed. mocha exits with their number, up to 255. */
@@ -35,7 +35,7 @@ const Case = z.object({
 });
 
 /**
- * A plugin in the framework reads `request.json`, and appends these to `events.jsonl` as they happen. Unlike a report
+ * A plugin in the framework appends these to `events.jsonl` as they happen. Unlike a report
  * that is written at the end, they survive a crash and show which test hangs.
  */
 const Event = z.discriminatedUnion('event', [
@@ -45,21 +45,8 @@ const Event = z.discriminatedUnion('event', [
   z.object({ event: z.literal('start'), test: z.string(), name: z.string().exactOptional() }),
   z.object({ event: z.literal('end'), test: z.string(), ms: z.number(), cases: z.array(Case) }),
   z.object({ event: z.enum(['error', 'problem']), text: Text }),
-  // The framework has ended, and left failed tests out of its exit code. So a wrapper such as make goes on as it does
-  // after a success, and any failure of the command is one outside of the tests.
-  z.object({ event: z.literal('finished') }),
 ]);
 type Event = z.infer<typeof Event>;
-
-/** The file with the request to the plugin. @param tests null to list them */
-export function requestFile(tests: readonly Test[] | null, split: FrameworkRequest['split']): Record<string, string> {
-  return {
-    'request.json': JSON.stringify({
-      split,
-      tests: tests?.map(({ id, group, unit }) => ({ id, group, unit })) ?? null,
-    }),
-  };
-}
 
 export async function readList({ folder, exitCode }: StepResult): Promise<readonly Test[]> {
   if (exitCode !== 0) throw new Rejection('invalidRequest', `listing the tests failed with exit code ${exitCode}`);
