@@ -25,7 +25,7 @@ until [ -p "$pipe" ]; do sleep 0.1; done
 exec 9>"$pipe"`;
 
 /** The interval of polling a job that has not started grows from the first value to the last. */
-const POLL_MS = { first: 20, last: 500 };
+const POLL_MS = { first: 10, last: 500 };
 
 /** Retries are disabled, because no command would attach to them. The entrypoint of an image applies to the command. */
 export function holderOf({ image, ...spec }: Omit<JobSpec, 'command'>): JobSpec {
@@ -40,6 +40,8 @@ export async function untilRunning(
   signal: AbortSignal,
   onPlaced: () => void = () => undefined,
 ): Promise<JobView> {
+  // Node loads its WebSocket client at the first use. That takes 70 ms, which the job needs to start anyway.
+  void globalThis.WebSocket;
   for (let pauseMs = POLL_MS.first; ; pauseMs = Math.min(pauseMs * 1.2, POLL_MS.last)) {
     const job = await client.jobs.get(id, { signal });
     if (job.attempts.length > 0) onPlaced();

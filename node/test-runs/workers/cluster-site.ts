@@ -51,7 +51,9 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const compare = comparerOf(client, request);
   const inputs = await ClusterInputs.upload(client, request);
   const { id: group } = await client.groups.create({ name: `test ${suite}`, project });
-  cleanup.defer(() => endGroup(client, group));
+  const opened = { begun: 0, attached: 0 };
+  const willEnd = (): boolean => opened.attached > 0 && opened.attached === opened.begun && !signal.aborted;
+  cleanup.defer(() => endGroup(client, group, willEnd() ? 'leave' : 'cancel'));
   cleanup.use(
     watchWaits(client, awaitedGroup(client, group), { onNotice: (notice) => onEvent({ kind: 'waiting', notice }) }),
   );
@@ -77,7 +79,13 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
     const first = workersIn(sets.slice(0, set));
     return Array.from({ length }, (_, at) => ({
       pool,
-      open: openerOf(client, { ...worker, env: envOf(first + at) }, request, naming, compare),
+      async open(stop, onPlaced) {
+        opened.begun += 1;
+        const open = openerOf(client, { ...worker, env: envOf(first + at) }, request, naming, compare);
+        const workspace = await open(stop, onPlaced);
+        opened.attached += 1;
+        return workspace;
+      },
     }));
   };
   return { pools, slots: (await Promise.all(sets.map(slotsOf))).flat() };
@@ -172,10 +180,11 @@ function openerOf(
   };
 }
 
-/** If this fails, the workers end nevertheless, because their client is gone. */
-async function endGroup({ groups }: QuorateClient, id: string): Promise<void> {
+/** Attached workers end with their shells. If this fails, the others end later, because their client is gone. */
+async function endGroup({ groups }: QuorateClient, id: string, rest: 'leave' | 'cancel'): Promise<void> {
   try {
     await groups.close(id);
+    if (rest === 'leave') return;
     if ((await groups.wait(id, { timeoutMs: END_MS })).state !== 'finished') await groups.cancel(id);
   } catch (error) {
     if (!isClientError(error)) throw error;

@@ -44,7 +44,7 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
     await runOnce('preparing', { script: prepare.script });
   }
   if (framework.build !== undefined) await runOnce(framework.buildName ?? 'compiling', framework.build);
-  const isUnchanged = isPrepared && (framework.build === undefined || framework.buildsOutsideProject);
+  const isUnchanged = isPrepared && framework.build === undefined;
   const files = isUnchanged ? request.files : await request.findFiles();
   if (!isPrepared)
     await writeFile(

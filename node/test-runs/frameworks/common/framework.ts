@@ -65,8 +65,6 @@ export interface Framework {
   readonly build?: Step;
   /** What messages call `build`. Absent: compiling. */
   readonly buildName?: BuildStep;
-  /** `build` changes nothing in the project, so the sources need not be stored again after it. */
-  readonly buildsOutsideProject?: true;
   readonly list: Step;
   /**
    * @returns no tests for an empty suite
