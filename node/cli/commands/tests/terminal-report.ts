@@ -47,6 +47,7 @@ export class TerminalReport implements Disposable {
   /** What happens until the tests are listed. */
   #phase = 'starting';
   #status: RunStatus | null = null;
+  #isStopping = false;
   #longStep: NodeJS.Timeout | undefined;
   #run: string | null = null;
   #written = Promise.resolve();
@@ -112,6 +113,10 @@ export class TerminalReport implements Disposable {
     return this.#written;
   }
 
+  showStopping(): void {
+    this.#isStopping = true;
+  }
+
   stopProgress(): void {
     clearTimeout(this.#longStep);
     this.#progress.stop();
@@ -122,6 +127,7 @@ export class TerminalReport implements Disposable {
   }
 
   #describeProgress(): string {
+    if (this.#isStopping) return 'stopping';
     const tail = this.#outputs.size === 1 && this.#outputs.values().next().value?.tail;
     return `${this.#status?.describe() ?? this.#phase}${tail ? `: ${tail}` : ''}`;
   }

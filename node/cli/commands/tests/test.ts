@@ -37,6 +37,7 @@ export const test: Action<typeof TEST> = async (context, { command }, options) =
   const fail = (what: string, code: string, exitCode: number, next: string | null = null): Promise<number> =>
     printReport(context.stderr, { what: terminal.withNotices(what), code, exitCode, next }, context.format);
   const work = async (signal: AbortSignal): Promise<number> => {
+    signal.addEventListener('abort', () => terminal.showStopping());
     try {
       const report = await runTests(run, signal);
       await terminal.flush();
