@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
+  adaptive,
   type BatchOutcome,
   bySuccessRate,
   bySuite,
@@ -52,6 +53,13 @@ function play(
   const verdicts = cases.map(({ verdict }) => verdict).join(' ');
   return { log: log.join(' '), cases, verdicts, conclusion: scheduler.conclusion() };
 }
+
+it('repeats a slow start on a further worker only for tests that take longer than it', () => {
+  const options = { batching: adaptive(), startupMs: 15_000 };
+  expect(play('abcd', options).log).toBe('0abcd');
+  expect(play('abcd', { ...options, history: () => samples('+', 4000) }).log).toBe('0abcd');
+  expect(play('abcd', { ...options, history: () => samples('+', 9000) }).log).toMatch(/^0ab /);
+});
 
 describe('a test that fails', () => {
   it('is retried on another machine, and is flaky if it passes there', () => {

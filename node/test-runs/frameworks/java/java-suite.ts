@@ -1,5 +1,3 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import type { Framework, Step, StepResult } from '../common/framework.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
@@ -10,12 +8,10 @@ import { listedLines, logged, readStepLines } from '../common/step-files.ts';
  * need not be exact: a batch is the user's command without the classes of other batches, and one more test stands for
  * all classes that are not listed.
  *
- * The plugin of a batch gets the file `classes`, with the line `only` or `except` and then one outer class per line. It
- * leaves the file `repeats` if a class may run again later in the build.
+ * The plugin of a batch gets the file `classes`, with the line `only` or `except` and then one outer class per line.
  */
 const OTHER_CLASSES = 'other classes';
 const TEST_SOURCE = /\/src\/test\/(?:java|kotlin|groovy)\/(?<path>[\w/]+)\.(?:java|kt|groovy)$/;
-const SEVERAL_MODULES = 'several modules';
 /** It includes compiling. */
 const STARTUP_MS = 15_000;
 
@@ -70,7 +66,7 @@ find . -type f -path '*/src/test/*' ! -path '*/src/*/src/*' | sort >"$QUORATE_TE
       const build = await Array.fromAsync(readStepLines(result, 'build'));
       const obstacle = listed.length === 0 ? 'src/test has no classes' : tool.findObstacle(build.join('\n'));
       if (obstacle !== undefined) throw new NotDivided(obstacle, observerOf(tool));
-      return [...listed, { id: OTHER_CLASSES, suite: OTHER_CLASSES, name: null, group: SEVERAL_MODULES }];
+      return [...listed, { id: OTHER_CLASSES, suite: OTHER_CLASSES, name: null, group: '.' }];
     },
     configured: () => ({ allowsEmpty: true }),
     run: (tests) => ({
@@ -94,11 +90,9 @@ export async function readClasses(result: StepResult): Promise<readonly Test[]> 
   const classes = (await listedLines(result)).flatMap((file) => {
     const at = Math.max(file.lastIndexOf('/src/test/'), 0);
     const suite = TEST_SOURCE.exec(file.slice(at))?.groups?.['path']?.replaceAll('/', '.') ?? '';
-    return suite === '' ? [] : [{ suite, module: file.slice(0, at) }];
+    return suite === '' ? [] : [{ id: suite, suite, name: null, group: file.slice(0, at) }];
   });
-  return [...Map.groupBy(classes, ({ suite }) => suite)].map(([suite, [first, second]]) => {
-    return { id: suite, suite, name: null, group: first && !second ? first.module : SEVERAL_MODULES };
-  });
+  return [...new Map(classes.map((test) => [test.id, test])).values()];
 }
 
 function formatSelection(batch: readonly Test[], listed: readonly Test[]): string {
@@ -128,11 +122,9 @@ async function readBatch(
   const open = running.map(testOf).filter((id) => results.has(id));
   const last = open.at(-1);
   if (step.exitCode === null) {
-    const mayRepeat = existsSync(join(step.folder, 'repeats'));
-    for (const { id, group } of batch)
-      if (mayRepeat || group === SEVERAL_MODULES || !results.get(id)?.cases.length || open.includes(id))
-        results.delete(id);
-    return { results, ...(last !== undefined && { unfinished: { test: last } }) };
+    for (const [id, { cases }] of results) if (cases.length === 0 || open.includes(id)) results.delete(id);
+    // A class may still get further cases from its nested classes, or from a later execution.
+    return { results, mayHideError: true, ...(last !== undefined && { unfinished: { test: last } }) };
   }
   if (step.exitCode === 0) return { results, ...(damage !== undefined && { error: damage }) };
   if (hasCrashed && last !== undefined) results.get(last)?.cases.push(crashedCase(last, step.output));

@@ -47,9 +47,7 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     Mojo mojo = event.getMojo();
     try {
       if (isSet(mojo, "disableXmlReport")) set(mojo, "disableXmlReport", false);
-      List<String> later = goalsAfter(event);
-      if (!Collections.disjoint(later, TEST_GOALS)) Files.write(out.resolve("repeats"), new byte[0]);
-      if (Files.exists(selection) && isDivisible(mojo, later)) select(event);
+      if (Files.exists(selection) && isDivisible(mojo, goalsAfter(event))) select(event);
       else {
         observed.put(event.getProject(), event);
         oldReports.putAll(reportsOf(mojo));

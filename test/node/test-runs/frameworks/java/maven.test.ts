@@ -49,7 +49,7 @@ test('names the class that hangs or crashes', async () => {
   const files = { 'selected-1/TEST-p.A.xml': PASSED, 'command.log': log };
   const hung = await read(null, files);
   expect([[...hung.results.keys()], hung.unfinished]).toEqual([['p.A'], { test: 'p.B' }]);
-  expect(casesOf(await read(null, { ...files, repeats: '' }))).toEqual([]);
+  expect(hung.mayHideError).toBe(true);
   const crash = '[ERROR] The forked VM terminated without properly saying goodbye. VM crash or System.exit called?';
   expect(casesOf(await read(1, { ...files, 'command.log': log + crash }))).toEqual([
     'p.A$In#m passed',
