@@ -18,6 +18,8 @@ import { needsNeighbours } from './repeat-command.ts';
 
 /** The report page has the rest. */
 const SHOWN = { firstLines: 20, lastLines: 40, lineLength: 1000, names: 50 };
+/** How frameworks print a test that has passed. */
+const PASSED_LINE = /\sPASSED +\[|^\s*(✓|✔|--- PASS:|\[ +OK \]) | \.\.\. ok$/;
 const RESULT_STYLES: Readonly<Record<RunReport['result'], Style>> = {
   passed: 'green',
   failed: 'red',
@@ -93,9 +95,10 @@ export function titleOf({ suite, name, pool }: Pick<CaseReport, 'suite' | 'name'
   return plain(caseTitle({ suite: suite === name ? '' : suite, name, pool }));
 }
 
-/** The indented message and output of a failure. */
-export function detailsOf(failure: Pick<CaseResult, 'message' | 'output'>): readonly string[] {
-  const lines = linesOf(plainAttemptText(failure).details);
+/** The indented message and output of a failure. That of a crash is the output of its whole batch. */
+export function detailsOf(failure: CaseResult): readonly string[] {
+  const isOfBatch = failure.outside === true || failure.suite === '';
+  const lines = linesOf(plainAttemptText(failure).details).filter((line) => !(isOfBatch && PASSED_LINE.test(line)));
   const excess = lines.length - SHOWN.firstLines - SHOWN.lastLines;
   if (excess > 1) lines.splice(SHOWN.firstLines, excess, `[… ${excess} more lines in the report …]`);
   return lines.map((line) => `    ${plain(clipOutput(line, SHOWN.lineLength))}`.trimEnd());

@@ -45,6 +45,8 @@ export class RunStatus {
   /** For each part that is not done, how many of its tests have no result. */
   readonly #waiting = new Map<string, number>();
   readonly #parts: number;
+  /** The indexes of batches that have first results and have not ended. Their tests are open without a retry. */
+  readonly #ending = new Set<number>();
   #isRetrying = false;
 
   constructor(listed: Listed) {
@@ -95,7 +97,8 @@ export class RunStatus {
     return isRetry && tests.every(({ id }) => this.#results.has(keyOf(worker.pool, id)));
   }
 
-  addResults({ worker }: Batch, results: ReadonlyMap<string, TestResult>): void {
+  addResults({ index, isRetry, worker }: Batch, results: ReadonlyMap<string, TestResult>): void {
+    if (!isRetry) this.#ending.add(index);
     for (const [id, { cases }] of results) {
       const test = this.#tests.get(id);
       if (test !== undefined) this.#record(worker.pool, test, cases);
@@ -110,7 +113,8 @@ export class RunStatus {
       const crash = crashes.find(({ suite, name }) => suite === test.suite && name === (test.name ?? name));
       if (crash !== undefined) this.#record(pool, test, [crash]);
     }
-    this.#isRetrying = open > 0 && this.#waiting.size === 0;
+    this.#ending.delete(batch.index);
+    this.#isRetrying = open > 0 && this.#waiting.size === 0 && this.#ending.size === 0;
   }
 
   #record(pool: string, test: Test, cases: readonly CaseResult[]): void {

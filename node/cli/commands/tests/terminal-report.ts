@@ -82,7 +82,8 @@ export class TerminalReport implements Disposable {
       case 'batchEnded':
         return this.#endBatch(event);
       case 'batchSplit':
-        return this.#notify('tests without a result run again in smaller batches');
+        if (this.#shownFailures.size === 0) this.#notify('tests without a result run again in smaller batches');
+        return;
       case 'workerLost':
         return this.#notify(`a worker${event.machine === null ? '' : ` on ${event.machine}`} is lost: ${event.reason}`);
       case 'coverageWritten':
@@ -178,12 +179,15 @@ export class TerminalReport implements Disposable {
   }
 
   #showFailures({ index, tests, worker }: Batch, cases: readonly CaseResult[]): void {
-    const live = this.#outputs.get(index);
-    for (const one of numberRepeated(cases.filter(({ status }) => status === 'failed'))) {
-      if (!live || tests.length > 1) this.#showFailure(one, worker);
-      // The command has printed its failures itself, but not why it ended.
-      else if (one.outside) this.#showFailure({ ...one, output: '' }, worker);
-      else this.#shownFailures.add(titleOf({ ...one, pool: worker.pool }));
+    const failures = numberRepeated(cases.filter(({ status }) => status === 'failed'));
+    const wasPrinted = Boolean(this.#outputs.get(index)) && tests.length === 1;
+    const isExplained = failures.length > 1 && failures.some(({ isSummary }) => isSummary);
+    // In Go, a subtest fails its parent, which has nothing to add.
+    const parents = new Set(failures.map(({ name }) => name.slice(0, name.lastIndexOf('/') + 1)));
+    for (const one of failures.filter(({ name, output }) => output || !parents.has(`${name}/`))) {
+      if (!wasPrinted) this.#showFailure(one, worker);
+      else if (isExplained) this.#shownFailures.add(titleOf({ ...one, pool: worker.pool }));
+      else this.#showFailure({ ...one, output: '' }, worker);
     }
   }
 

@@ -72,6 +72,22 @@ it('shows each phase, counts files as files, and prints a failure once', async (
   expect(await heartbeat()).toBe('quorate: 2/2 files, 2 failed, 1 passed, retrying (30s)\n');
 });
 
+it('omits the parent of a failed subtest, and the tests that passed before a crash', async () => {
+  const crash = { ...PAYS, name: 'dies', output: 'a::adds PASSED  [ 50%]\nAborted', outside: true } as const;
+  const cases = [{ ...PAYS, output: '' }, { ...PAYS, name: 'pays/cash', output: 'no' }, crash];
+  expect(await openLog().show(ended(batchOf(0, 'a'), ...cases))).toBe(
+    '\nFAIL a#pays/cash on ash\n    no\n\nFAIL a#dies on ash\n    Aborted\n',
+  );
+});
+
+it('announces no retries while the last batch ends', async () => {
+  const { show, heartbeat } = openLog();
+  const [batch, last] = [batchOf(0, 'a'), { ...batchOf(1, 'b'), isRetry: false }];
+  await show(listed('jest', testOf('a'), testOf('b')), ended(batch, ADDS), ended(last, ADDS));
+  await show({ kind: 'batchEnded', batch, failures: [], open: 1 });
+  expect(await heartbeat()).toBe('quorate: 2/2 files, 2 passed (10s)\n');
+});
+
 it.each([
   ['go', '1 package'],
   ['pytest', '2 tests'],
@@ -87,12 +103,10 @@ it('prints the output of a whole command as it arrives, and again only if its wo
   expect(await show(output(0, '1%\r\x1b[3'), output(0, '2m99%\r\n..'))).toBe('99%\n');
   expect(await heartbeat()).toBe('quorate: running: .. (10s)\n');
   expect(await show(output(1, 'wrong\nend'))).toBe('wrong\n');
-  const exit = { ...PAYS, name: 'a', message: 'the exit code was 1', outside: true } as const;
+  const exit = { ...PAYS, name: 'a', message: 'the exit code was 1', outside: true, isSummary: true } as const;
   const batch = batchOf(1, 'a');
   expect(await show(ended(batch, PAYS, exit), output(1, 'ed'))).toBe('');
-  expect(await show({ kind: 'batchEnded', batch, failures: [PAYS, exit], open: 1 })).toBe(
-    'ended\n\nFAIL a on ash\n    the exit code was 1\n',
-  );
+  expect(await show({ kind: 'batchEnded', batch, failures: [PAYS, exit], open: 1 })).toBe('ended\n');
   expect(await show(output(2, 'wrong\n'), ended(batchOf(2, 'a'), PAYS, exit))).toBe('');
 });
 
