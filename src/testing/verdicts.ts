@@ -41,11 +41,7 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
   });
   const isSummary = (one: CaseReport): boolean => all.get(qualifiedName(one))?.isSummary === true;
   const verdicts = new Set(judged.filter((one) => !isSummary(one)).map(({ verdict }) => verdict));
-  // A case whose name differs in each run of a command, as with the time in it, counts once.
-  const fullest = byName.reduce((most, other) => (other.cases.size > most.cases.size ? other : most)).cases;
-  const isRenamed = (one: CaseReport): boolean => one.verdict === 'passed' && !fullest.has(qualifiedName(one));
-  const alwaysFailed = runs.every(({ cases }) => cases.some((one) => one.isSummary));
-  return judged.filter((one) => (isSummary(one) ? !verdicts.has(one.verdict) : !(alwaysFailed && isRenamed(one))));
+  return judged.filter((one) => !isSummary(one) || !verdicts.has(one.verdict));
 }
 
 /**

@@ -4,6 +4,7 @@ import type { Framework, StepResult } from '../../node/test-runs/frameworks/comm
 import * as plugin from '../../node/test-runs/frameworks/common/plugin-events.ts';
 import { linesIn } from '../../node/test-runs/frameworks/common/step-files.ts';
 import { fillTemplate, findPlaceholders } from '../../node/test-runs/frameworks/generic/generic.ts';
+import { readMarks } from '../../node/test-runs/frameworks/generic/read-marks.ts';
 import { readTap } from '../../node/test-runs/frameworks/generic/read-tap.ts';
 import { GoSelection } from '../../node/test-runs/frameworks/go/go-listing.ts';
 import { readGoEvents, readGoText } from '../../node/test-runs/frameworks/go/go-output.ts';
@@ -93,6 +94,11 @@ describeParsers([
     name: 'the output of Go',
     samples: ['=== RUN   TestA\n    a_test.go:1: c\n--- FAIL: TestA (0.01s)\nFAIL\tm\t1s\n'],
     parse: inFiles('log', ({ file }) => readGoText(linesIn(file))),
+  },
+  {
+    name: 'the output of AVA and Node',
+    samples: ['  ✔ a (120ms)\n  ✘ [fail]: b\n  1 test failed\n', '▶ s\n  ✖ a (1.2ms)\n✖ s (2ms)\nℹ suites 1\n'],
+    parse: inFiles('log', ({ file }) => readMarks(linesIn(file))),
   },
   {
     name: 'the output of CTest',

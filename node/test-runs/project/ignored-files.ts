@@ -24,13 +24,14 @@ export const TEST_FILE =
 export const TEST_FOLDER = /(?:^|\/)(?:_*tests?_*|specs?|test[-_]?data|_*fixtures_*)(?:\/|$)/i;
 
 const SECRET_PATH =
-  /(?:^|\/)(?:\.(?:env(?:rc|[._-][^/]*)?|dev\.vars|npmrc|pypirc|netrc|pgpass|htpasswd|git-credentials|\w*history|ssh|aws|azure|kube|docker|gnupg|terraform|direnv|secrets?)|id_(?:[rd]sa|ecdsa|ed25519)|kubeconfig)(?:\/|$)|\.(?:env|key|p12|pfx|jks|keystore|kdbx|tfvars|tfstate(?:\.backup)?)$/;
-const SECRET_WORD = /(?:^|[/._-])(?:secrets?|credentials?|token|passwords?|api[-_]?keys?)(?:$|[/._-])/i;
+  /(?:^|\/)(?:\.(?:env(?:rc|[._-][^/]*)?|dev\.vars|npmrc|pypirc|netrc|pgpass|htpasswd|git-credentials|\w*history|ssh|aws|azure|kube|docker|gnupg|terraform|direnv|secrets?)|id_(?:[rd]sa|ecdsa|ed25519)|kubeconfig)(?:\/|$)|\.(?:env|key|p8|p12|pfx|jks|keystore|kdbx|tfvars|tfstate(?:\.backup)?)$/;
+const SECRET_WORD =
+  /(?:^|[/._-])(?:secrets?|credentials?|variables\.ya?ml|token|passwords?|api[-_]?keys?)(?:$|[/._-])/i;
 const CODE = /\.(?:py[ic]?|[cm]?[jt]sx?|map|go|rs|java|class|kt|[ch](?:c|pp)?|s?o|d|html)$/;
 const SETTINGS =
   /^\.|config|settings|local|secret|credential|\.(?:json|ya?ml|toml|ini|cfg|conf|properties|xml|pem|sh)$/i;
 const SECRET_TEXT =
-  /PRIVATE KEY-----|:\/\/[^/\s:]{0,64}:[^/\s@$]{1,256}@|(?:secret|token|passw(?:or)?d|(?:api|access|secret|private)[-_]?key)(?:["']? ?[:=] ?["'](?![$^~<>]|\d+\.)[^\s"']{6}|(?: ?[:=] ?|>)[\w+/=!@#%-]{6,256}(?:$|<))/im;
+  /PRIVATE KEY-----|\bmasked"?: ?true|\b(?:gh[pos]_|glpat-|AKIA|xox[bp]-|sk_live_)[\w-]{16}|:\/\/[^/\s:]{0,64}:[^/\s@$]{1,256}@|(?:secret|token|passw(?:or)?d|(?:api|access|secret|private)[-_]?key)(?:["']? ?[:=] ?["'](?![$^~<>]|\d+\.)[^\s"']{6}|(?: ?[:=] ?|>)[\w+/=!@#%-]{6,256}(?:$|<))/im;
 /** Larger files are data, not settings. */
 const SETTINGS_BYTES = 64 * 1024;
 

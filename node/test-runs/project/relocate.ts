@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { lstatSync } from 'node:fs';
 import { quote } from '../../../src/base/text.ts';
+import type { WorkerSettings } from '../settings/settings.ts';
 import { longestFirst } from './places.ts';
 import { OUTSIDE, PROJECT, type ProjectFiles } from './project-files.ts';
 
@@ -12,6 +13,7 @@ export const TIMES = `${OUTSIDE}/times`;
 export const RESTORE_TIMES = `[ ! -f ${TIMES} ] || sh ${TIMES} || exit`;
 /** The time of all inputs of a job. */
 const INPUT_TIME = Date.UTC(2000, 0, 1);
+const PREPARED_AGE_MS = 100 * 365 * 24 * 60 * 60 * 1000;
 const PATHS_PER_COMMAND = 500;
 
 /** The files into which installers write the path of their folder. */
@@ -70,12 +72,16 @@ export function relocationOf({ corrections }: Pick<ProjectFiles, 'corrections'>)
 /**
  * A script that restores the order of the times of the sources. With equal times, make would test a program that was
  * built before the last edit. Each time costs a process, so neighbours share one if their ages are within a fifth of
- * each other, and git ignores both or neither.
+ * each other, and git ignores both or neither. `--prepare` may change any source, so ignored files are then the oldest.
  */
-export function timesScript({ sources, ignored }: Pick<ProjectFiles, 'sources' | 'ignored'>): string {
+export function timesScript(
+  { sources, ignored }: Pick<ProjectFiles, 'sources' | 'ignored'>,
+  { prepare }: WorkerSettings,
+): string {
   const newestFirst = sources
     .flatMap((entry) => (entry.kind === 'file' ? { path: entry.path, ms: lstatSync(entry.source).mtimeMs } : []))
     .filter(({ path }) => !/(?:^|\/)(?:node_modules|site-packages)\//.test(path))
+    .map(({ path, ms }) => ({ path, ms: prepare !== undefined && ignored.has(path) ? ms - PREPARED_AGE_MS : ms }))
     .toSorted((a, b) => b.ms - a.ms || Number(ignored.has(b.path)) - Number(ignored.has(a.path)));
   const words: string[] = [];
   // Go's index trusts the size and time of a file, so each state of the sources gets other times, up to 9 years earlier.

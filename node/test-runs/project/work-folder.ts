@@ -5,6 +5,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { describeAt, type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
 import { nameSome } from '../results/describe-case.ts';
 import type { TestRunListener } from '../results/run-report.ts';
+import type { WorkerSettings } from '../settings/settings.ts';
 import { copyHistory } from './git-history.ts';
 import { isMissing, type Place, realPathOf, targetInCopy } from './places.ts';
 import { PROJECT, type ProjectFiles, type ProjectRequest } from './project-files.ts';
@@ -12,6 +13,7 @@ import { TIMES, timesScript } from './relocate.ts';
 
 export interface WorkFolderRequest {
   readonly files: ProjectFiles;
+  readonly workers: WorkerSettings;
   readonly env: NodeJS.ProcessEnv;
   readonly signal: AbortSignal;
   readonly onEvent: TestRunListener;
@@ -64,7 +66,7 @@ export async function listWorkFolder(
   ]);
   const entries = [...sources.map(inCopy({ source: root, path: PROJECT })), ...history, ...shared.flat()];
   if (site === 'cluster') {
-    await writeFile(join(scratch, 'times'), timesScript(files));
+    await writeFile(join(scratch, 'times'), timesScript(files, request.workers));
     entries.push(describeAt(join(scratch, 'times'), TIMES));
   }
   if (site === 'cluster' && leadingOut.length > 0)

@@ -96,19 +96,19 @@ describe('quorate test on three nodes', () => {
     expect(names).toContainEqual(expect.stringMatching(/^test-prepare-\w+ \[protected\]$/));
   });
 
-  it('masks secrets, passes on CI, and uploads ignored files only on request', async () => {
+  it('masks secrets, passes on CI, and uploads likely secrets only on request', async () => {
     await client.secrets.set({ name: 'KEY' }, 'a long s3cret');
     const { run, project, report } = await shellSuite(
-      { a: 'echo $KEY $CI *.dat | tee log; exit 1' },
+      { a: 'echo $KEY $CI *.env | tee log; exit 1' },
       { ...env, CI: 'yes' },
     );
-    project.write({ '.gitignore': '*.dat', 'a.dat': '', 'b.dat': '' });
-    expect(await run('--secret', 'KEY', '--include', 'b.dat')).toMatchObject({
+    project.write({ '.gitignore': '*.env', 'a.env': '', 'b.env': '' });
+    expect(await run('--secret', 'KEY', '--include', 'b.env')).toMatchObject({
       code: 1,
-      stdout: expect.stringContaining('*** yes b.dat'),
+      stdout: expect.stringContaining('*** yes b.env'),
     });
     expect(JSON.stringify(report())).not.toContain('s3cret');
-    expect(readFileSync(`${project.path}/.quorate-test/attachments/1/log`, 'utf8')).toBe('*** yes b.dat\n');
+    expect(readFileSync(`${project.path}/.quorate-test/attachments/1/log`, 'utf8')).toBe('*** yes b.env\n');
   });
 
   it('starts each retry from the uploaded files, and returns what tests write', () => expectCleanRetries(env));

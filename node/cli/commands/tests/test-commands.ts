@@ -44,7 +44,7 @@ const WORKER_FLAGS = flagGroup('Workers:', {
   '--prepare-again': 'ignore the cached result of --prepare',
   '--setup <COMMAND>': 'command that each worker runs first, for example to install an app on its device',
   '--root <PATH>': 'folder that workers get (default: the repository or workspace)',
-  '--include <PATH>': { help: 'upload this path even if git ignores it', repeatable: true },
+  '--include <PATH>': { help: 'upload this ignored path even if it is large or a likely secret', repeatable: true },
   '--env <K=V>': { help: 'set an environment variable; K alone passes on its current value', repeatable: true },
   '--secret <NAME>': { help: 'pass a secret of the project as an environment variable', repeatable: true },
   '--image <NAME>': 'run in containers of this image',

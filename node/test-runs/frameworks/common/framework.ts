@@ -14,8 +14,8 @@ import type { BuildStep } from '../../results/run-report.ts';
  * `$QUORATE_TEST_WORKER` is the number of the worker, from 1 to `$QUORATE_TEST_WORKERS`.
  *
  * Each worker has a copy of the project as `build` left it, at another path. Existing files in `node_modules` and
- * `site-packages` are read-only. On a cluster it also has copies of `$HOME` and of the build folder, and no file keeps
- * its time. Without a cluster, `build` runs in the user's folder, and all workers share the build folder.
+ * `site-packages` are read-only. On a cluster it also has copies of `$HOME` and of the build folder, and files keep only
+ * the order of their times. Without a cluster, `build` runs in the user's folder, and all workers share the build folder.
  */
 export interface Step {
   readonly script: string;

@@ -52,6 +52,7 @@ async function machineWith(files: Readonly<Record<string, string>>, links: Reado
       {
         files: found,
         env: location.env,
+        workers,
         signal,
         onEvent: (event) => void (event.kind === 'notice' && notices.push(event.text)),
       },
@@ -221,6 +222,7 @@ describe('a worker on a cluster', () => {
       'tests/data/.env': '',
       'deploy/server.pem': '-----BEGIN PRIVATE KEY-----',
       'credentials.json': '',
+      'ci.yml': 'A: { value: b, masked: true }',
       'local_settings.py': 'SECRET_KEY = "hunter22"',
       'db.yml': 'url: postgres://me:hunter22@db',
       'gradle.properties': 'signing.password=hunter22',
@@ -259,6 +261,8 @@ describe('a worker on a cluster', () => {
     const { top, open } = await machineWith({ '.gitignore': 'built', old: '', built: '', edited: '' });
     for (const [at, name] of ['old', 'built', 'edited'].entries()) utimesSync(join(top, name), 1, 1 + at / 100);
     expect(await (await open('')).inWorker('ls -t project')).toBe('edited\nbuilt\nold\n');
+    const workers = { prepare: { script: 'touch old', lockFiles: [], cache: 'use' } } as const;
+    expect(await (await open('', { workers })).inWorker('ls -t project')).toMatch(/built\n$/);
   });
 
   it('has the history of any working copy, without credentials and the stash', async () => {
