@@ -60,10 +60,12 @@ describe('quorate test on three nodes', () => {
     });
   });
 
-  it('gives its workers what was compiled, and the sources', needs('go'), async () => {
+  it('runs Go with a cache, and sees a change that keeps the size of a file', needs('go'), async () => {
+    const failingWith = (tag: string): string => `//go:build ${tag}\npackage m\nfunc init() { panic(1) }`;
     const project = await projectFolder({
       'go.mod': 'module example.com/m\n',
       'testdata/input': '',
+      'n_test.go': failingWith('aaa'),
       'm_test.go': `package m
         import ("os"; "testing")
         func TestReads(t *testing.T) { if _, err := os.Stat("testdata/input"); err != nil { t.Fatal(err) } }`,
@@ -71,8 +73,11 @@ describe('quorate test on three nodes', () => {
     // With an empty cache, Go would compile its standard library.
     const cache = execFileSync('go', ['env', 'GOCACHE'], { encoding: 'utf8' }).trim();
     const flags = ['-C', project.path, '--env', 'PATH', '--env', `GOCACHE=${cache}`];
-    const { ended } = startHere(['test', ...flags, '--', 'go', 'test', '.'], { ...env, PATH: process.env['PATH']! });
-    expect(await ended).toMatchObject({ code: 0, stdout: expect.stringContaining('passed: 1 passed') });
+    const words = ['test', ...flags, '--workers', '1', '--retries', '0', '--', 'go', 'test', '.'];
+    const run = () => startHere(words, { ...env, PATH: process.env['PATH']! }).ended;
+    expect(await run()).toMatchObject({ code: 0, stdout: expect.stringContaining('passed: 1 passed') });
+    project.write({ 'n_test.go': failingWith('!aa') });
+    expect(await run()).toMatchObject({ code: 1, stdout: expect.stringContaining('panic: 1') });
   });
 
   it('shares the caches of tools among suites, and nothing between protected and other refs', async () => {

@@ -25,7 +25,8 @@ export function detectCtest(request: FrameworkRequest): Framework | null {
   const isNamed = OF_CMAKE.test(command.join(' '));
   if (!isNamed && !MAY_USE_BUILD.test(command[0] ?? '')) return null;
   const named = namedBuilds(request);
-  const installed = named.length === 0 && existsSync(join(folder, 'CMakeLists.txt')) ? buildsIn(folder) : named;
+  const installed =
+    named.length === 0 && (isNamed || existsSync(join(folder, 'CMakeLists.txt'))) ? buildsIn(folder) : named;
   if (!isNamed && installed.length === 0) return null;
   // CTest passes if it finds no tests.
   const checks = named.map((path) => {

@@ -70,9 +70,9 @@ export class GoCommand {
     return this.packages.length === 0 && this.#forTests.some((word) => !word.startsWith('-'));
   }
 
-  list(template: string): string {
+  list(mode: '-find' | '-deps -test', template: string): string {
     const flags = this.#own.flatMap(([name, word]) => (OF_LISTING.test(name) ? word : []));
-    return `${this.#program} list -find ${shellWords([...flags, '-f', template, ...this.packages])}`;
+    return `${this.#program} list ${mode} ${shellWords([...flags, '-f', template, ...this.packages])}`;
   }
 
   /** @param overrides flags that follow those of the user, quoted for a shell */

@@ -26,7 +26,7 @@ export type GoPackages = ReadonlyMap<string, ReadonlyMap<string, string>>;
 export function listPackages(go: GoCommand): Step {
   return {
     script: `${go.prelude}
-${go.list(`package {{.ImportPath}}${FILES.join('')}`)} >"$QUORATE_TEST_IN/files" || exit
+${go.list('-find', `package {{.ImportPath}}${FILES.join('')}`)} >"$QUORATE_TEST_IN/files" || exit
 ! grep -q '^package _/' "$QUORATE_TEST_IN/files" &&
   LC_ALL=C awk -v start="$start/" '${ADD_DECLARATIONS}' "$QUORATE_TEST_IN/files" >"$QUORATE_TEST_OUT/list"`,
   };

@@ -56,7 +56,7 @@ export async function detectGo({ command, name, split, env = {} }: FrameworkRequ
     },
     run(tests) {
       const scripts = splitIntoProcesses(tests, packages).map((one, at) => scriptOf(one, at, { go, selection, seed }));
-      return { script: [go.prelude, 'failed=0', ...scripts, 'exit $failed'].join('\n') };
+      return { script: [go.prelude, 'failed=0', keepingPrograms(go, scripts.join('\n')), 'exit $failed'].join('\n') };
     },
     async readResults(batch, result) {
       const parts = await Array.fromAsync(splitIntoProcesses(batch, packages), async ({ tests }, at) =>
@@ -98,6 +98,24 @@ function splitIntoProcesses(batch: readonly Test[], packages: GoPackages): reado
   return whole.length === 0 ? narrowed : [{ tests: whole.flatMap(([, tests]) => tests), isWhole: true }, ...narrowed];
 }
 
+/**
+ * Sets `$programs` to a folder in the cache. Go does not link a program again if the one there has its build id, which
+ * saves half the time of a short suite. That needs Go 1.21, and the id does not cover the libraries that cgo links.
+ * A step that was killed may have left a part of a program.
+ */
+function keepingPrograms(go: GoCommand, script: string): string {
+  const obstacle =
+    '{{if or (lt (len context.ReleaseTags) 21) (and (not .Standard) (or .CgoFiles .SwigFiles .SwigCXXFiles))}}x{{end}}';
+  return `programs=
+if [ "$QUORATE_TEST_CACHE" = "$_work/cache" ] && found=$(${go.list('-deps -test', obstacle)}) && [ -z "$found" ]; then
+  programs=$QUORATE_TEST_CACHE/go-build-programs
+  rm "$programs/complete" 2>/dev/null || rm -rf "$programs"
+  mkdir -p "$programs" && find "$programs" -type f -mtime +0 -exec rm {} + || exit
+fi
+${script}
+[ -z "$programs" ] || : >"$programs/complete"`;
+}
+
 function scriptOf(
   { tests, isWhole }: Process,
   at: number,
@@ -110,5 +128,9 @@ function scriptOf(
   if (go.flags.get('shuffle') === 'on') flags.push(`-shuffle=${seed}`);
   if (go.flags.entries().some(([name, value]) => name.startsWith('cover') && value !== 'false'))
     flags.push(`-coverprofile="$QUORATE_TEST_OUT/coverage-${at}.out"`);
-  return `${logged(go.test([...new Set(tests.map(({ suite }) => suite))], flags), `${at}`)} || failed=$?`;
+  const packages = [...new Set(tests.map(({ suite }) => suite))];
+  // Go rejects programs with equal names in one folder.
+  const names = new Set(packages.map((path) => basename(path.replace(/\/v(?![01]$)\d+$/, ''))));
+  if (names.size === packages.length) flags.push('${programs:+"-o=$programs/"}');
+  return `${logged(go.test(packages, flags), `${at}`)} || failed=$?`;
 }
