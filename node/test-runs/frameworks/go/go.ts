@@ -101,7 +101,7 @@ function splitIntoProcesses(batch: readonly Test[], packages: GoPackages): reado
 /**
  * Sets `$programs` to a folder in the cache. Go does not link a program again if the one there has its build id, which
  * saves half the time of a short suite. That needs Go 1.21, and the id does not cover the libraries that cgo links.
- * A step that was killed may have left a part of a program.
+ * A step that was killed may have left a part of a program. The files of a restored cache look decades old.
  */
 function keepingPrograms(go: GoCommand, script: string): string {
   const obstacle =
@@ -110,7 +110,8 @@ function keepingPrograms(go: GoCommand, script: string): string {
 if [ "$QUORATE_TEST_CACHE" = "$_work/cache" ] && found=$(${go.list('-deps -test', obstacle)}) && [ -z "$found" ]; then
   programs=$QUORATE_TEST_CACHE/go-build-programs
   rm "$programs/complete" 2>/dev/null || rm -rf "$programs"
-  mkdir -p "$programs" && find "$programs" -type f -mtime +0 -exec rm {} + || exit
+  mkdir -p "$programs" && find "$programs" -type f -mtime +3650 -exec touch {} + &&
+    find "$programs" -type f -mtime +0 -exec rm {} + || exit
 fi
 ${script}
 [ -z "$programs" ] || : >"$programs/complete"`;
