@@ -166,7 +166,11 @@ export class TerminalReport implements Disposable {
     this.#status?.addResults(batch, results);
     this.#progress.set(this.#status?.done ?? 0);
     // More output of a command may follow its results.
-    if (!this.#outputs.get(batch.index)) this.#showFailures(batch, [...results.values().flatMap(({ cases }) => cases)]);
+    if (!this.#outputs.get(batch.index))
+      this.#showFailures(
+        batch,
+        [...results.values()].flatMap(({ cases }) => cases),
+      );
   }
 
   #endBatch(event: Event<'batchEnded'>): void {
