@@ -29,40 +29,36 @@ const nodeTests = (cases: Readonly<Record<string, string>>): string =>
 const IS_BUILT = (path: string): string => `require('node:fs').existsSync('${path}')`;
 const onlyPrinted = ({ name }: { readonly name: string }): string | null => (/^\w+$/.test(name) ? name : null);
 
-const PACKAGE = {
-  'package.json': JSON.stringify({
+const WORKSPACE = {
+  'package.json': JSON.stringify({ private: true, workspaces: ['p/*'] }),
+  'pnpm-workspace.yaml': 'packages: [p/*]\nverifyDepsBeforeRun: false',
+  'p/a/package.json': JSON.stringify({
     name: 'a',
     version: '1.2.3',
     scripts: { pretest: 'mkdir built', test: 'MODE="x y" node --test' },
   }),
-  'pnpm-workspace.yaml': 'verifyDepsBeforeRun: false',
-  'a.test.js': nodeTests({
+  'p/a/a.test.js': nodeTests({
     built: IS_BUILT('built'),
     variables: `[env.MODE, env.npm_package_version, env.npm_lifecycle_event].join() === 'x y,1.2.3,test'`,
   }),
-  'b.test.js': nodeTests({ planted: 'false' }),
+  'p/b/package.json': JSON.stringify({
+    name: 'b',
+    version: '1.0.0',
+    scripts: { test: 'node --test-reporter=tap t.js' },
+  }),
+  'p/b/t.js': nodeTests({ whole: `env.npm_package_name === 'b'` }),
+  'p/c/package.json': JSON.stringify({ name: 'c', version: '1.0.0', scripts: { test: 'node --test *.test.js' } }),
+  'p/c/a.test.js': nodeTests({ planted: 'false', folder: `process.cwd().endsWith('/p/c')` }),
 };
 
-compareWithFramework('a workspace, which runs whole', {
-  files: {
-    'package.json': JSON.stringify({ private: true, workspaces: ['p'] }),
-    ...Object.fromEntries(Object.entries(PACKAGE).map(([name, text]) => [`p/${name}`, text])),
-    'p/c.test.js': `require('node:test').describe('group', () => { ${nodeTests({ inner: 'true' })} })`,
-  },
-  command: ['npm', 'test', '--workspaces'],
-  flags: ['--retries', '0'],
-  ends: 'failed',
-  reference: PRINTED,
-});
-
 describe.for([
-  ['npm', 'test'],
-  ['pnpm', 'test'],
-  ['yarn', 'test'],
+  ['npm', 'test', '--workspaces'],
+  ['pnpm', '-r', '--no-bail', 'test'],
+  ['yarn', 'workspaces', 'run', 'test'],
 ] as const)('%s', (command) => {
   describe('as the command', command[0] === 'npm' ? {} : needs(command[0]), () => {
-    compareWithFramework('a script', {
-      files: PACKAGE,
+    compareWithFramework('a workspace', {
+      files: WORKSPACE,
       command,
       flags: ['--retries', '0'],
       ends: 'failed',
@@ -152,7 +148,12 @@ commands = python -c "exit(3)"
   };
   const reference = { read: matches(/^ {2}(\w+): (OK|SKIP|FAIL)/gm) };
   const suite = { files, flags: ['--retries', '0'], ends: 'failed', reference } as const;
-  compareWithFramework('environments', { ...suite, command: ['tox'] });
+  compareWithFramework('environments', {
+    ...suite,
+    command: ['tox'],
+    flags: [...suite.flags, '--batch-size', '1'],
+    nameOf: ({ name }) => name,
+  });
   compareWithFramework('only a skipped environment', { ...suite, command: ['tox', '-e', 'absent'] });
 });
 

@@ -23,6 +23,8 @@ export interface EnvironmentTool {
 /** Each environment is one test, so it is created once, and all its commands run as the tool runs them. */
 export function environmentsFramework(command: readonly string[], tool: EnvironmentTool): Framework {
   const { name, term, list, conclude } = tool;
+  // The output of several environments would be interleaved.
+  let isSingle = false;
   const readOne = async (test: Test, key: number, batch: StepResult): Promise<BatchResults> => {
     const result = await resultOfSubStep(batch, key);
     if (result === null) return { results: new Map() };
@@ -49,13 +51,17 @@ export function environmentsFramework(command: readonly string[], tool: Environm
       // Older versions cannot list. If the configuration is wrong instead, the command itself reports that.
       const listed = result.exitCode === 0 ? await tool.readList(result) : [];
       if (listed.length === 0) throw new NotDivided(`${name} did not list its ${term}s`);
+      isSingle = listed.length === 1;
       return listed.map(({ name: id, unit }) => ({
         ...testOfCommand(id),
         ...(unit !== undefined && { unit, group: unit }),
       }));
     },
     notices: [`each ${term} of ${name} runs whole on one worker; to divide its tests, pass the command that it runs`],
-    run: (tests) => joinSteps(tests.map(({ id }, key) => ({ key, step: tool.run(id) }))),
+    run: (tests) => ({
+      ...joinSteps(tests.map(({ id }, key) => ({ key, step: tool.run(id) }))),
+      ...(isSingle && { showsOutput: true }),
+    }),
     readResults: async (tests, result) =>
       joinResults(await Promise.all(tests.map((test, key) => readOne(test, key, result)))),
     ...(conclude && { conclude }),

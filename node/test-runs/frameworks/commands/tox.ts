@@ -17,7 +17,8 @@ const FLAGS = {
   dropped: flagsOf('(-p|--parallel)([ =]?(auto|all|\\d+))?', '--parallel-(no-spinner|live)', '-o'),
 };
 const SKIPPED = String.raw`: SKIP \(`;
-const NOTE_SKIP = `if grep -Eq '^ +[^ ]+${SKIPPED}' "$QUORATE_TEST_OUT/command.log"; then echo skipped; else echo ran; fi >"$QUORATE_TEST_OUT/final"`;
+/** tox fails if it skips all of its environments. That is for `conclude` to decide, because each step has only one. */
+const NOTE_SKIP = `if grep -Eq '^ +[^ ]+${SKIPPED}' "$QUORATE_TEST_OUT/command.log"; then quorate_code=0; echo skipped; else echo ran; fi >"$QUORATE_TEST_OUT/final"`;
 
 interface Environment {
   readonly name: string;
