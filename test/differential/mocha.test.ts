@@ -58,6 +58,12 @@ describe('with mocha', needs('mocha'), () => {
     expect(await suite.list()).toMatchObject([{ id: 'test/c.js' }]);
   });
 
+  test('runs the tests that a root hook adds to an empty suite', async () => {
+    const late = `const suite = describe('b', () => {}); before(() => { suite.addTest(it('c', () => missing())); suite.parent.tests.pop(); });`;
+    const suite = await suiteOf({ 'test/a.js': `it('a', () => {})`, 'test/b.js': late }, ['mocha']);
+    expect((await suite.run()).summary).toEqual(['passed test/a.js#a', 'failed test/b.js#b c']);
+  });
+
   test.each([
     ['--bail', ['--bail'], ''],
     ['timer', [], 'const timer = setInterval(() => {}, 1000); after(() => clearInterval(timer));'],

@@ -3,6 +3,7 @@
 
 /** @import { Runnable, Runner, Suite } from 'mocha' */
 /** @import { CaseResult } from '../../../../src/testing/test.ts' */
+/** @typedef {Pick<Suite, 'file' | 'parent' | 'fullTitle'>} Entry a test, hook or suite */
 
 const { basename, resolve } = require('node:path');
 const { inspect } = require('node:util');
@@ -13,7 +14,7 @@ const PRINTED_MAX_LENGTH = 65_536;
 /** Tests may replace the clocks. */
 const now = performance.now.bind(performance);
 
-/** @type {(entry: Runnable | Suite) => string} */
+/** @type {(entry: Entry) => string} */
 const idOf = ({ file, parent }) => (file ? batch.pathOf(file) : parent ? idOf(parent) : '');
 
 /** The tests and suites at the top level that `.only` and `--grep` leave, in their order. @param {Runner} runner */
@@ -46,7 +47,9 @@ function list(runner, { parallel, passOnFailingTestSuite, file = [], reporter },
 /** @param {Runner} runner */
 function select(runner) {
   const root = runner.suite;
-  for (const kind of ['tests', 'suites']) root[kind] = root[kind].filter((entry) => batch.ids.has(idOf(entry)));
+  // Empty suites stay, because a hook may still add tests to them.
+  const others = new Set(entriesOf(runner).filter((entry) => !batch.ids.has(idOf(entry))));
+  for (const kind of ['tests', 'suites']) root[kind] = root[kind].filter((entry) => !others.has(entry));
   const goOn = (suite) => suite.bail(false).suites.forEach(goOn);
   if (root.bail()) goOn(root);
   runner.total = runner.grepTotal(root);
@@ -91,7 +94,7 @@ class Observer {
     }
   }
 
-  /** @param {Runnable | Suite} entry */
+  /** @param {Entry} entry */
   begin(entry) {
     if (this.waiting.delete(entry)) {
       this.finish();

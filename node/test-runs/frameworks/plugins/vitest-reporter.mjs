@@ -83,10 +83,7 @@ class Reporter {
   constructor(vitest) {
     const { config, projects, specifications } = (this.vitest = vitest);
     if (!batch.whole) config.coverage.reportsDirectory = batch.PARTIAL_COVERAGE;
-    config.coverage.reporter = [
-      ...config.coverage.reporter,
-      batch.lcovReporter(resolve(config.root, config.coverage.reportsDirectory)),
-    ];
+    config.coverage.reporter.push(batch.lcovReporter(resolve(config.root, config.coverage.reportsDirectory)));
     if (batch.whole) return;
     config.coverage.reportOnFailure = true;
     this.configs = [config, ...projects.map((project) => project.config)];
