@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { parseJson } from '../../../../src/base/parse-json.ts';
+import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
 import { appendLine, combined, type StartedCase, summaryOf, Transcript } from '../common/transcript.ts';
 import { OWN_WORK } from './go-command.ts';
@@ -24,7 +24,7 @@ export async function readGoEvents(
   const packages = new Map(bySuite.entries().map(([suite, own]) => [suite, new PackageRun(own, afterFailure)]));
   const ofGo = { output: '' };
   for await (const line of lines) {
-    const { data: event } = EVENT.safeParse(parseJson(line.replaceAll(`${OWN_WORK}/project/`, '')));
+    const { data: event } = EVENT.safeParse(parseJsonOrNull(line.replaceAll(`${OWN_WORK}/project/`, '')));
     if (event?.Package) packages.get(event.Package)?.add(event);
     else appendLine(ofGo, event?.Output.trimEnd() ?? line);
   }

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
-import { parseJson } from '../../../../src/base/parse-json.ts';
+import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import type { CaseResult, Test } from '../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
 import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
@@ -88,7 +88,9 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
 
 /** Ignored tests are listed too, so that they count as skipped, unless there are no others. */
 async function readList(result: StepResult): Promise<readonly Test[]> {
-  const { data } = LISTING.safeParse(parseJson((await Array.fromAsync(readStepLines(result, 'list'))).join('\n')));
+  const { data } = LISTING.safeParse(
+    parseJsonOrNull((await Array.fromAsync(readStepLines(result, 'list'))).join('\n')),
+  );
   const all = Object.entries(data?.['rust-suites'] ?? {}).flatMap(([suite, { testcases }]) =>
     Object.entries(testcases).map(([name, one]) => ({ suite, name, ...one['filter-match'] })),
   );

@@ -103,7 +103,10 @@ async function read(names: readonly string[], events: string, command = 'go test
     return `${JSON.stringify({ Package: 'm', ...own })}\n`;
   });
   const go = await frameworkFor(detectGo, command);
-  return go.readResults(names.map(testOf), await recorded(null, { '0.log': lines.join('') }));
+  return go.readResults(
+    names.map(testOf),
+    await recorded(null, { '0.log': `go: downloading a\n${lines.join('')}{"cut` }),
+  );
 }
 
 test('adds the time of parallel subtests, and names the subtest that hangs', async () => {

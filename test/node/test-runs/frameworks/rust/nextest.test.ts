@@ -28,3 +28,8 @@ test('replaces the filters of the user, and keeps the other flags', async () => 
 test('does not divide tests that must run one at a time', async () => {
   await expect(detectNextest(requestFor('cargo nextest run -j 1'))).rejects.toThrow('thread limits');
 });
+
+test('runs a command whole that it cannot list', async () => {
+  const nextest = await frameworkFor(detectNextest, 'cargo nextest run --no-capture');
+  await expect(nextest.readList(await recorded(2, {}))).rejects.toMatchObject({ name: 'NotDivided' });
+});
