@@ -80,6 +80,7 @@ export async function openTestRun(dependencies: TestRunDependencies, settings: T
     name,
     list,
     split,
+    needsList: settings.filter !== undefined || quarantineFile !== undefined,
     env: { ...env, ...settings.workers.env },
   });
   const targets = {
@@ -292,10 +293,13 @@ function schedule(run: TestRun, listed: readonly Test[], { pools, slots }: Site,
   const { name, startupMs, batchTests = Infinity, claimsUnits = false } = run.framework;
   const configured = run.framework.configured?.() ?? {};
   const sharesProcess = run.framework.sharesProcess === true || configured.sharesProcess === true;
-  const tests = settings.filter?.(listed) ?? listed;
+  const isWhole = run.framework.isOneTest ?? configured.isOneTest;
+  const tests = isWhole ? listed : (settings.filter?.(listed) ?? listed);
   // A single worker runs all tests in one process, as the framework does.
   const isOneBatch = sharesProcess && settings.workers.count === 1 && settings.split === undefined;
   for (const text of configured.notices ?? []) onEvent({ kind: 'notice', text });
+  if (isWhole && settings.filter)
+    onEvent({ kind: 'notice', text: 'filters do not apply to it; select tests with the arguments of the command' });
   const scheduler = new Scheduler({
     ...(isOneBatch && { batching: (queue) => queue }),
     ...settings.strategies,

@@ -94,9 +94,11 @@ async function overrideMarathonfile({ env }: CommandContext, options: TestOption
     outputTimeoutMs: LIMITS.testSilenceMs,
     ...read,
     strategies: { ...read.strategies, ...strategiesOf(options) },
-    filter: (tests) =>
-      (read.filter?.(tests) ?? tests).filter((test) => (filter.length === 0 || isWanted(test)) && !isExcluded(test)),
-    ...(filter.length + exclude.length > 0 && { split: 'test' }),
+    ...(filter.length + exclude.length > 0 && {
+      split: 'test',
+      filter: (tests) =>
+        (read.filter?.(tests) ?? tests).filter((test) => (filter.length === 0 || isWanted(test)) && !isExcluded(test)),
+    }),
     ...(poolBy !== undefined && { poolBy }),
     ...(suite !== undefined && { suite }),
     ...(results !== undefined && { outputFolder: results }),

@@ -113,6 +113,8 @@ export interface FrameworkRequest {
   readonly list: string | null;
   /** For frameworks that can do both: whether files and classes stay whole. Null: the framework decides. */
   readonly split: 'file' | 'test' | null;
+  /** The user may filter or quarantine tests, which a command that runs whole does not allow. */
+  readonly needsList?: boolean;
 }
 
 /** Returns null if the command is not one of this framework. @throws NotDivided; UsageError if it would never end */
