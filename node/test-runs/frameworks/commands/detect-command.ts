@@ -9,6 +9,7 @@ import { CommandDivider } from './divide-command.ts';
 import { MAKEFILES } from './make.ts';
 import { detectNox } from './nox.ts';
 import { NotDivided } from '../common/not-divided.ts';
+import type { Plan } from './piece.ts';
 import { literalWords, textOf } from './shell-chain.ts';
 import { detectTox } from './tox.ts';
 import { orWhole, textOfFiles, wholeCommand } from './whole-command.ts';
@@ -35,7 +36,8 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
   const divider = new CommandDivider(detectAny, { ...request, name: null });
   try {
     const plan = await divider.plan();
-    const framework = plan === null ? await detectAny(request) : compositeFramework(plan);
+    const isWrapper = plan === null || (request.name !== null && !isOneFramework(plan, request));
+    const framework = isWrapper ? await detectAny(request) : compositeFramework(plan);
     return framework ?? whole(request, [], 'its framework is unknown; --framework or --list can divide it');
   } catch (error) {
     if (!(error instanceof NotDivided)) throw error;
@@ -43,6 +45,12 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
     const named = request.name === null ? null : await detectAny(request);
     return named ?? whole(request, divider.sources, error.message);
   }
+}
+
+/** With `--framework`, any other command runs for each batch, and its ids have no labels. */
+function isOneFramework({ before, parts }: Plan, { command }: FrameworkRequest): boolean {
+  const hasKnownFolder = parts[0]?.scope.path === '.' || findProgram(command, /^(p?npm|yarn)$/) !== null;
+  return parts.length === 1 && hasKnownFolder && before.every(({ role }) => role !== 'other');
 }
 
 function whole({ command, folder }: FrameworkRequest, scripts: readonly string[], reason: string): Framework {

@@ -1,14 +1,18 @@
 import { existsSync, globSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Detect, FrameworkRequest } from '../common/framework.ts';
-import type { Plan } from './composite.ts';
 import { readMake } from './make.ts';
 import { readPackageScript, readScriptRunner } from './package-scripts.ts';
-import type { Divide, Piece, Reader, Scope } from './piece.ts';
+import { type Divide, inFolder, keep, type Piece, type Plan, planOf, type Reader, type Scope } from './piece.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { literalWords, readChain, textOf, type Word } from './shell-chain.ts';
+import { wholeCommand } from './whole-command.ts';
 
 export const ASSIGNMENT = /^[A-Za-z_]\w*=/;
+/** Programs before a package manager that may as well stand before each command of its script. */
+const WRAPPER = /^(dotenv|nice|time|timeout|xvfb-run)$/;
+const SHELL_STATE =
+  /^(\.|source|set|unset|export|cd|pushd|popd|eval|exec|exit|trap|umask|ulimit|alias|!|\[\[|if|for|while|case)$/;
 const LAUNCHED = String.raw`^((npx|pnpm( exec)?|yarn( exec)?|(uv|poetry|pdm) run|\S*python[\d.]* -m) )?(\S*/)?`;
 const program = (names: string): RegExp => new RegExp(`${LAUNCHED}(${names})( |$)`);
 
@@ -20,6 +24,9 @@ const WRITES = /--(fix|write)\b|\bts(c|go)\b(?!.*--noEmit)/;
 const BUILDER = program(
   'tsup|tsdown|unbuild|obuild|rollup|rolldown|esbuild|webpack|babel|swc|vite build|rimraf|del|rm|mkdir|cp|go (build|generate)|cargo build',
 );
+/** Frameworks that run whole, and leave nothing for later commands. */
+const UNDIVIDED_TESTS = program('ava|tape|uvu|jasmine');
+const SERVICE = /\b(docker(-compose)?|podman|pm2|forever|pg_ctl|systemctl|redis-server|mongod|Xvfb|supabase)\b/;
 
 const readShell: Reader = async ([shell, flag, script, ...rest], scope, divide) =>
   /^(ba)?sh$/.test(basename(shell?.value ?? '')) &&
@@ -36,6 +43,7 @@ export class CommandDivider {
   readonly #detect: Detect;
   readonly #request: FrameworkRequest;
   readonly #divide: Divide = (script, scope) => this.#chain(script, scope);
+  #wrapper: readonly Word[] = [];
   /** The scripts that were read. */
   readonly sources: string[] = [];
 
@@ -47,10 +55,21 @@ export class CommandDivider {
   /** Null: the command is none of those that run others. @throws NotDivided */
   async plan(): Promise<Plan | null> {
     const { command, folder, env = {} } = this.#request;
-    const pieces = await this.#read(
-      ...withoutAssignments(literalWords(command), { folder, env, prelude: [], callers: [] }),
-    );
-    return pieces && planOf(pieces);
+    const start = { root: folder, folder, path: '.', env, prelude: [], callers: [] };
+    const [words, scope] = withoutAssignments(literalWords(command), start);
+    const call = words.findIndex(({ value }) => /^(p?npm|yarn)$/.test(value));
+    if (call > 0 && WRAPPER.test(words[0]?.value ?? '')) this.#wrapper = words.slice(0, call);
+    const pieces = await this.#read(words.slice(this.#wrapper.length), scope);
+    if (pieces === null) return null;
+    const wrapper = textOf(this.#wrapper);
+    const plan = planOf(pieces.map((piece) => ({ ...piece, text: `${wrapper} ${piece.text}`.trimStart() })));
+    if (typeof plan === 'string') throw new NotDivided(plan);
+    if (wrapper !== '' && plan.parts.some((part) => part.scope.path !== '.' || part.framework.isOneTest))
+      throw new NotDivided(`${wrapper} must run around all of it`);
+    const service = SERVICE.exec(this.sources.join('\n'))?.[0];
+    if (service !== undefined && plan.before.some(({ text }) => !CHECK.test(text) && !BUILDER.test(text)))
+      throw new NotDivided(`its tests may need what ${service} starts; start that with --setup to divide them`);
+    return plan;
   }
 
   async #read(words: readonly Word[], scope: Scope): Promise<readonly Piece[] | null> {
@@ -65,39 +84,42 @@ export class CommandDivider {
     this.sources.push(script);
     const pieces: Piece[] = [];
     let scope = start;
-    for (const command of readChain(script)) {
-      const isExport = command[0]?.text === 'export';
+    const commands = readChain(script);
+    for (const command of commands) {
+      const [first, second] = command;
+      const isExport = first?.text === 'export';
+      // Only the commands after `cd` show whether it fails.
+      const isCd = first?.text === 'cd' && command.length === 2 && command !== commands.at(-1);
       const [words, inner] = withoutAssignments(isExport ? command.slice(1) : command, scope);
-      if (isExport !== (words.length === 0)) throw new NotDivided(`\`${textOf(command)}\` affects the shell`);
-      if (isExport) scope = inner;
-      else pieces.push(...((await this.#read(words, inner)) ?? [await this.#command(words, inner)]));
+      if (isExport && words.length === 0) scope = inner;
+      else if (isCd && second?.expands === 'nothing') scope = inFolder(scope, second.value);
+      else if (isExport || words[0] === undefined || SHELL_STATE.test(words[0].value))
+        throw new NotDivided(`\`${textOf(command)}\` affects the shell`);
+      else pieces.push(...(await this.#call(words, inner).catch(keep(inner, textOf(words)))));
     }
     return pieces;
   }
 
-  /** An unknown command may start a service, or need the files of the tests. */
+  /** A call without tests stays with the program that interprets it. */
+  async #call(words: readonly Word[], scope: Scope): Promise<readonly Piece[]> {
+    const pieces = (await this.#read(words, scope)) ?? [await this.#command(words, scope)];
+    const last = (wanted: Piece['role']): Piece | undefined => pieces.findLast(({ role }) => role === wanted);
+    if (last('tests') !== undefined) return pieces;
+    return [{ ...(last('other') ?? last('build') ?? { role: 'check' }), scope, text: textOf(words) }];
+  }
+
   async #command(words: readonly Word[], scope: Scope): Promise<Piece> {
-    const text = textOf(words);
+    const [text, { folder, env }] = [textOf(words), scope];
     if (CHECK.test(text) && !WRITES.test(text)) return { scope, text, role: 'check' };
     if (CHECK.test(text) || BUILDER.test(text)) return { scope, text, role: 'build' };
+    const whole = wholeCommand({ id: text, script: text, source: text, folder }, 'its framework cannot be divided');
+    if (UNDIVIDED_TESTS.test(text)) return { scope, text, role: 'tests', framework: whole };
     if (words.some(({ expands }) => expands === 'variable')) throw new NotDivided(`\`${text}\` depends on variables`);
-    const command = words.flatMap((word) => expanded(word, scope));
-    const framework = await this.#detect({ ...this.#request, command, env: scope.env });
-    if (framework === null) throw new NotDivided(`\`${text}\` is no known framework, linter or build tool`);
+    const command = [...this.#wrapper, ...words].flatMap((word) => expanded(word, scope));
+    const framework = await this.#detect({ ...this.#request, command, folder, env });
+    if (framework === null) throw new NotDivided(`\`${text}\` is no framework that can be divided`);
     return { scope, text, role: 'tests', framework, hasPatterns: words.some(({ expands }) => expands === 'pattern') };
   }
-}
-
-function planOf(pieces: readonly Piece[]): Plan {
-  const [tests, other] = pieces.filter((piece) => piece.role === 'tests');
-  if (tests === undefined) throw new NotDivided('it runs no tests of a known framework');
-  if (other !== undefined) throw new NotDivided('it has several test commands; pass one of them to divide it');
-  const [before, after] = [pieces.slice(0, pieces.indexOf(tests)), pieces.slice(pieces.indexOf(tests) + 1)];
-  const dependent = after.find(({ role, text }) => role === 'build' && !CHECK.test(text));
-  if (dependent !== undefined) throw new NotDivided(`\`${dependent.text}\` may need the files of the tests`);
-  if (tests.hasPatterns && before.some(({ role }) => role === 'build'))
-    throw new NotDivided('a shell looks for its test files after a build; quote the pattern to divide it');
-  return { before, tests, after };
 }
 
 /** Moves the variables of `A=b`, `env A=b` and `cross-env A=b` into the scope. */

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { calledBy, type Piece, type Reader, roleOfName, withVariables } from './piece.ts';
+import { calledBy, inFolder, keep, type Piece, type Reader, withRoleOfName, withVariables } from './piece.ts';
 import { NotDivided } from '../common/not-divided.ts';
-import { literalWords, textOf } from './shell-chain.ts';
+import { literalWords, matchesName, textOf } from './shell-chain.ts';
 import { textOfFiles } from './whole-command.ts';
 
 export const MAKEFILES = ['GNUmakefile', 'makefile', 'Makefile'];
@@ -24,8 +24,9 @@ interface Rule {
 
 /** The Makefile is only read, because even `make -n` runs some of its commands. */
 export const readMake: Reader = async (words, outer, divide) => {
-  const [program = '', ...rest] = words.map(({ value }) => value);
+  const [program = '', ...args] = words.map(({ value }) => value);
   if (!/^g?make$/.test(basename(program))) return null;
+  const [folder = '.', ...rest] = args[0] === '-C' ? args.slice(1) : ['.', ...args];
   const assignments = rest.filter((arg) => /^\w+=[^$]*$/.test(arg));
   const goals = rest.filter((arg) => !assignments.includes(arg) && !IGNORED_FLAG.test(arg));
   if (
@@ -35,7 +36,7 @@ export const readMake: Reader = async (words, outer, divide) => {
   )
     throw new NotDivided(`\`${textOf(words)}\` is not understood`);
   if (outer.env['MAKEFLAGS'] || outer.env['MAKEFILES']) throw new NotDivided('variables change how make runs');
-  const start = calledBy(outer, `make ${goals.join(' ')}`);
+  const start = calledBy(inFolder(outer, folder), `make ${goals.join(' ')}`);
   const overrides = Object.fromEntries(assignments.map((one) => one.split(/=(.*)/s, 2) as [string, string]));
   const exists = (name: string): boolean => existsSync(join(start.folder, name));
   const makefile = new Makefile(textOfFiles(start.folder, MAKEFILES.filter(exists).slice(0, 1)), start.env, overrides);
@@ -43,14 +44,14 @@ export const readMake: Reader = async (words, outer, divide) => {
   const make = textOf(literalWords([program, ...assignments]));
   const phony = makefile.rules.get('.PHONY')?.prerequisites ?? [];
   if (MAKEFILES.some((name) => makefile.rules.has(name))) throw new NotDivided('make may rewrite its Makefile');
+  const patterns = [...makefile.rules.keys()].filter((name) => name.includes('%'));
   const done = new Set<string>();
 
   const run = async (target: string): Promise<readonly Piece[]> => {
     const rule = makefile.rules.get(target);
     // Without a recipe of its own, it may get that of a pattern rule.
-    const isFile = !phony.includes(target) && (exists(target) || /[./]/.test(target) || !rule?.recipe.length);
-    const role = goals.includes(target) && outer.callers.length === 0 ? null : isFile ? 'build' : roleOfName(target);
-    if (role !== null) return [{ scope: start, text: `${make} ${textOf(literalWords([target]))}`, role }];
+    const hasPattern = patterns.some((name) => matchesName(target, `*${name.replace('%', '*')}`, '.*'));
+    const isFile = !phony.includes(target) && (exists(target) || (hasPattern && !rule?.recipe.length));
     if (rule === undefined || isFile) throw new NotDivided(`only make knows how to build ${target}`);
     const pieces = [...(await runAll(rule.prerequisites.map((name) => makefile.expand(name))))];
     for (const line of rule.recipe) {
@@ -67,7 +68,11 @@ export const readMake: Reader = async (words, outer, divide) => {
     for (const target of targets) {
       if (done.has(target)) continue;
       done.add(target);
-      pieces.push(...(await run(target)));
+      const text = `${make} ${textOf(literalWords([target]))}`;
+      const own = withRoleOfName(target, await run(target).catch(keep(start, text)));
+      // A file is left to make, which knows when to build it.
+      const isFile = !phony.includes(target) && /[./]/.test(target) && own.every(({ role }) => role !== 'tests');
+      pieces.push(...(isFile ? [{ scope: start, text, role: 'build' } as const] : own));
     }
     return pieces;
   };

@@ -1,25 +1,15 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { z } from 'zod';
-import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import { foldersFrom } from '../../project/places.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { SET_PATH } from '../javascript/node-plugin.ts';
-import { calledBy, type Piece, type Reader, roleOfName, type Scope, withVariables } from './piece.ts';
-import { literalWords, matchesName, textOf, type Word } from './shell-chain.ts';
-import { textOfFiles } from './whole-command.ts';
+import { type Manager, type PackageCall, readPackageCall } from './package-call.ts';
+import type { Divide, Piece, Plan, Reader, Scope } from './piece.ts';
+import { calledBy, inFolder, keep, planOf, withRoleOfName, withVariables } from './piece.ts';
+import { literalWords, matchesName, textOf } from './shell-chain.ts';
+import { wholeCommand } from './whole-command.ts';
+import { dependsOn, isSelected, type Manifest, readManifest, selectPackages } from './workspace-packages.ts';
 
-/** `berry` is Yarn from version 2. */
-type Manager = 'npm' | 'pnpm' | 'yarn' | 'berry';
-
-const Manifest = z.looseObject({ scripts: z.record(z.string(), z.unknown()).default({}) }).catch({ scripts: {} });
-type Manifest = z.infer<typeof Manifest>;
-
-/** Commands of pnpm or Yarn that hide a script with the same name. */
-const BUILT_IN =
-  /^(add|audit|bin|cache|check|ci|config|create|dedupe|deploy|dlx|doctor|env|exec|fetch|i|import|info|init|install|licenses|link|list|node|outdated|pack|patch|prune|publish|rebuild|remove|root|setup|store|up|update|upgrade|version|why)$/;
-const QUIET = /^(-s|--silent|-q|--quiet)$/;
-const OTHER_PACKAGES = /^(workspaces?|recursive|-[rFCw]|--?ws|--(recursive|filter|dir|cwd|prefix|workspaces?)(=.*)?)$/;
 /** With Plug'n'Play only Yarn can start programs, and only these frameworks ask it to. */
 const RUNS_WITH_PNP = /^(\w+=\S* |cross-env )*(vitest|jest|playwright|yarn)\b[^&]*$/;
 const RUNNER_FLAG =
@@ -31,22 +21,29 @@ const CHANGES_SCRIPTS =
 const CHANGES_HOOKS = /^["-]*(ignore.?scripts\W+true|enable.?pre.?post.?scripts\W+false)/im;
 const EXPORTED_FIELDS = ['name', 'version', 'config', 'engines', 'bin'];
 
-/** `npm test`, `pnpm run NAME`, `yarn NAME` and their relatives, with their `pre` and `post` scripts. */
+type Call = PackageCall & { readonly manager: Manager; readonly divide: Divide };
+
+/** `npm test`, `pnpm -r test`, `yarn workspace NAME test` and their relatives. */
 export const readPackageScript: Reader = async (words, outer, divide) => {
   const program = (['npm', 'pnpm', 'yarn'] as const).find((name) => name === basename(words[0]?.value ?? ''));
   if (program === undefined) return null;
-  const manifest = manifestOf(outer);
-  const isBerry = isBelow(outer, '.yarnrc.yml') || /^yarn@(?!1\.)/.test(String(manifest['packageManager']));
+  const declared = String(readManifest(outer.folder)?.['packageManager']);
+  const isBerry = isBelow(outer, '.yarnrc.yml') || /^yarn@(?!1\.)/.test(declared);
   const manager = program === 'yarn' && isBerry ? 'berry' : program;
-  const call = readCall(manager, words);
-  const hasScript = (name: string): boolean => typeof manifest.scripts[name] === 'string';
-  if (call !== null && manager === 'npm' && !hasScript(call.script))
-    throw new NotDivided(`its folder has no script ${call.script}`);
-  if (call === null || !hasScript(call.script)) return null;
-  const { script, args } = call;
-  const role = roleOfName(script);
-  if (role !== null && outer.callers.length > 0) return [{ scope: outer, text: textOf(words), role }];
+  const call = readPackageCall(manager, words);
+  if (call === null) return null;
+  const scope = inFolder({ ...outer, prelude: [...outer.prelude, 'export INIT_CWD="$PWD"'] }, call.folder);
+  if (call.filters !== null) return await inWorkspace({ ...call, manager, divide }, scope, call.filters);
+  const manifest = readManifest(scope.folder);
+  if (manifest?.scripts[call.script] !== undefined) return withHooks({ ...call, manager, divide }, scope, manifest);
+  if (manifest !== null && call.ifMissing === 'skip') return [];
+  if (manager === 'npm') throw new NotDivided(`${scope.path}/package.json has no script ${call.script}`);
+  return null;
+};
+
+async function withHooks({ manager, divide, script, args }: Call, outer: Scope, manifest: Manifest): Promise<Piece[]> {
   const scope = calledBy(outer, `the script ${script}`);
+  const hasScript = (name: string): boolean => typeof manifest.scripts[name] === 'string';
   const names = (manager === 'berry' ? [script] : [`pre${script}`, script, `post${script}`]).filter(hasScript);
   expectDefaultSettings(scope, 'scripts');
   if (names.length > 1) expectDefaultSettings(scope, 'hooks');
@@ -55,37 +52,47 @@ export const readPackageScript: Reader = async (words, outer, divide) => {
     const text = `${String(manifest.scripts[name])} ${name === script ? textOf(args) : ''}`.trim();
     if (isBelow(scope, '.pnp.cjs') && !RUNS_WITH_PNP.test(text))
       throw new NotDivided(`only Yarn can run \`${text}\` with Plug'n'Play`);
-    pieces.push(...(await divide(text, scopeOfScript(scope, manager, manifest, name))));
+    const inner = scopeOfScript(scope, manager, manifest, name);
+    pieces.push(...withRoleOfName(script, await divide(text, inner).catch(keep(inner, text))));
   }
   return pieces;
-};
+}
 
-/** Null: it runs no script. @throws NotDivided */
-function readCall(manager: Manager, command: readonly Word[]): { script: string; args: readonly Word[] } | null {
-  const end = command.findIndex(({ value }) => value === '--');
-  const own = command.slice(1, end < 0 ? undefined : end);
-  // Yarn passes on all that follows the name of a script or program.
-  const flags = manager.endsWith('npm') ? own : own.filter(({ value }) => !QUIET.test(value)).slice(0, 1);
-  if (flags.some(({ value }) => OTHER_PACKAGES.test(value)))
-    throw new NotDivided('it runs the scripts of other packages');
-  const takeName = (): string => {
-    while (QUIET.test(own[0]?.value ?? '')) own.shift();
-    return own.shift()?.value ?? '';
-  };
-  const name = takeName();
-  const isRun = /^run(-script)?$/.test(name);
-  const isTest = name === 'test' || (/^(t|tst)$/.test(name) && manager.endsWith('npm'));
-  if (!isRun && !isTest && (manager === 'npm' || BUILT_IN.test(name))) return null;
-  const script = isRun ? takeName() : isTest ? 'test' : name;
-  // npm reads all flags before `--`. The others differ in whether they pass `--` on to the script.
-  const args = manager === 'npm' ? own.filter(({ value }) => !QUIET.test(value)) : own;
-  const isClear =
-    manager === 'npm'
-      ? !args.some(({ value }) => value.startsWith('-'))
-      : end < 0 || (manager === 'yarn' && args.length === 0);
-  if (!isClear || script.startsWith('-'))
-    throw new NotDivided(`the flags of \`${textOf(command)}\` are not understood`);
-  return { script, args: end < 0 ? args : [...args, ...command.slice(end + 1)] };
+/** What precedes the tests of a package runs before all tests. */
+async function inWorkspace(call: Call, scope: Scope, filters: readonly string[]): Promise<readonly Piece[]> {
+  const { manager, script } = call;
+  expectDefaultSettings(scope, 'scripts');
+  const selected = selectPackages(scope.folder, manager, filters);
+  const packages = selected.filter(({ manifest }) => script in manifest.scripts);
+  if (packages.length === 0 || (packages.length < selected.length && call.ifMissing === 'fail' && manager !== 'pnpm'))
+    throw new NotDivided(`a package has no script ${script}, or its folder is not the root of a workspace`);
+  const root = readManifest(scope.folder);
+  const isAll = manager === 'berry' && filters.length === 0 && scope.env['npm_lifecycle_event'] !== script;
+  const isNamed = root !== null && filters.some((one) => isSelected({ folder: '.', manifest: root }, one, manager));
+  if (root?.scripts[script] !== undefined && (isAll || isNamed))
+    throw new NotDivided(`it may also run the script ${script} of the root`);
+  const plans = await Array.fromAsync(packages, (one) => {
+    const use = selected.some((other) => dependsOn(other, one)) ? 'needed' : 'independent';
+    return planOfPackage(call, inFolder(scope, one.folder), one.manifest, use);
+  });
+  return (['before', 'parts', 'after'] as const).flatMap((phase) => plans.flatMap((plan) => plan[phase]));
+}
+
+/** A package that cannot be divided is one test. @throws NotDivided if others may need its files */
+async function planOfPackage(call: Call, scope: Scope, own: Manifest, use: 'needed' | 'independent'): Promise<Plan> {
+  const { manager, script, args } = call;
+  const run = literalWords([manager === 'berry' ? 'yarn' : manager, 'run', script]);
+  const text = textOf([...run, ...literalWords(manager === 'npm' && args.length > 0 ? ['--'] : []), ...args]);
+  const pieces = await withHooks(call, scope, own).catch(keep(scope, text));
+  if (pieces.every(({ role }) => role === 'check' || (role === 'build' && (use === 'needed' || script !== 'test'))))
+    return { before: pieces, parts: [], after: [] };
+  const plan = planOf(pieces);
+  if (use === 'needed' && (typeof plan === 'string' || plan.after.some(({ role }) => role === 'build')))
+    throw new NotDivided(`other packages may need what \`${text}\` builds in ${scope.path}`);
+  if (typeof plan !== 'string') return plan;
+  const source = pieces.map((piece) => piece.text).join('\n');
+  const framework = wholeCommand({ id: text, script: text, source, folder: scope.folder }, `in ${scope.path}, ${plan}`);
+  return { before: [], parts: [{ scope, text, role: 'tests', framework }], after: [] };
 }
 
 /** `run-s`, `run-p` and `npm-run-all`, inside of a script. */
@@ -93,18 +100,17 @@ export const readScriptRunner: Reader = async (words, scope, divide) => {
   const [program = '', ...args] = words.map(({ value }) => value);
   const manager = /^(npm|pnpm|yarn)\//.exec(scope.env['npm_config_user_agent'] ?? '')?.[1];
   if (!/^(run-[sp]|npm-run-all2?)$/.test(program) || manager === undefined) return null;
-  const scripts = Object.keys(manifestOf(scope).scripts);
+  const scripts = Object.keys(readManifest(scope.folder)?.scripts ?? {});
   const patterns = args.filter((arg) => !RUNNER_FLAG.test(arg));
   const matches = patterns.map((pattern) => scripts.filter((name) => matchesName(name, pattern, '[^:]*')));
   const names = matches.flat();
   if (matches.some(({ length }) => length === 0) || new Set(names).size < names.length)
     throw new NotDivided(`\`${textOf(words)}\` is not understood`);
-  return await divide(names.map((name) => textOf(literalWords([manager, 'run', name]))).join(' && '), scope);
+  const pieces = await divide(names.map((name) => textOf(literalWords([manager, 'run', name]))).join(' && '), scope);
+  if (/^run-p| -p| --parallel/.test(textOf(words)) && pieces.some(({ role }) => role === 'other'))
+    throw new NotDivided(`the scripts of \`${textOf(words)}\` may need to run at the same time`);
+  return pieces;
 };
-
-function manifestOf({ folder }: Scope): Manifest {
-  return Manifest.parse(parseJsonOrNull(textOfFiles(folder, ['package.json'])));
-}
 
 /** The variables with which the manager runs a script of the package in the folder of the scope. */
 function scopeOfScript(scope: Scope, manager: Manager, manifest: Manifest, name: string): Scope {
@@ -120,7 +126,7 @@ function scopeOfScript(scope: Scope, manager: Manager, manifest: Manifest, name:
     ...(program !== 'yarn' && { npm_command: program === 'npm' && name === 'test' ? 'test' : 'run-script' }),
   });
   const paths = `${SET_PATH}
-export INIT_CWD="$PWD" npm_package_json="$PWD/package.json" NODE="$(command -v node)" npm_execpath="$(command -v ${program})"
+export npm_package_json="$PWD/package.json" NODE="$(command -v node)" npm_execpath="$(command -v ${program})"
 export npm_node_execpath="$NODE" npm_execpath="$(realpath "$npm_execpath" 2>/dev/null || echo "$npm_execpath")"`;
   return { ...inner, prelude: [...inner.prelude, paths] };
 }

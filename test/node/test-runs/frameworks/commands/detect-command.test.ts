@@ -24,8 +24,10 @@ async function planOf(command: string, files: Files): Promise<string> {
   const { name, notices } = await detectCommand(request, detectJest);
   if (name === 'command') return String(notices);
   const plan = await new CommandDivider(detectJest, request).plan();
-  return [plan?.before, plan ? [plan.tests] : [], plan?.after]
-    .map((pieces = []) => pieces.map(({ text }) => text).join(', '))
+  return [plan?.before, plan?.parts, plan?.after]
+    .map((pieces = []) =>
+      pieces.map(({ scope, text }) => (scope.path === '.' ? text : `${scope.path}: ${text}`)).join(', '),
+    )
     .join(' | ')
     .trim();
 }
@@ -48,8 +50,9 @@ describe('scripts of a package', () => {
     ['pnpm test', 'pnpm lint && jest --coverage', 'pnpm lint | jest --coverage |'],
     ['npm t -- -t x', 'tsc && cross-env A="b c" jest', 'tsc | jest -t x |'],
     ['yarn test a', 'jest && yarn lint && tsc', '| jest | yarn lint, tsc a'],
-    ['npm run -s test', 'run-s build *:a', 'npm run build | jest a |'],
-    ['npm test', 'export A=b && jest # all', '| jest |'],
+    ['npm run -s test', 'run-s build unit:*', 'npm run build | jest a, jest b |'],
+    ['npm test', 'cd sub && export A=b && jest # all', '| sub: jest |'],
+    ['xvfb-run -a npm test', 'tsc && jest', 'xvfb-run -a tsc | xvfb-run -a jest |'],
   ])('divides `%s` with `%s`', async (command, script, plan) => {
     expect(await planOf(command, withTest(script))).toBe(plan);
   });
@@ -62,22 +65,22 @@ describe('scripts of a package', () => {
   });
 
   test.each([
-    ['jest && node check-coverage.js', /check-coverage.js` is no known/],
-    ['run-s unit:*', /several test commands/],
-    ['jest && rm a.log', /may need the files/],
-    ['pnpm -r exec jest', /other packages/],
-    ['yarn workspace a jest', /other packages/],
-    ['npm run unit:a --ignore-scripts', /flags of/],
+    ['jest && node check-coverage.js', /check-coverage.js` must keep its place/],
+    ['jest a && tsc && jest b', /`tsc` must keep its place/],
+    ['jest && rm a.log', /must keep its place/],
+    ['nyc jest a && nyc --no-clean jest b', /must keep its place/],
     ['jest || true', /more than simple commands/],
     ['jest; eslint .', /more than simple commands/],
     ['jest $FLAGS', /depends on variables/],
-    ['cd sub && jest', /`cd sub` is no known/],
-    ['A=b && jest', /affects the shell/],
-    ['c8 --exclude jest mocha', /c8 /],
-    ['c8 jest && c8 check-coverage', /`c8 check-coverage` is no known/],
-    ['docker compose up -d && jest', /`docker compose up -d` is no known/],
+    ['jest && cd missing', /`cd missing` affects the shell/],
+    ['. ./env && jest', /affects the shell/],
+    ['c8 --exclude jest mocha', /c8 is not directly before a framework/],
+    ['nyc --exclude-node-modules=false jest', /nyc may count dependencies/],
+    ['c8 jest && c8 check-coverage', /`c8 check-coverage` must keep its place/],
+    ['node t.js', /`node t.js` is no framework/],
+    ['docker compose up -d && jest', /--setup/],
     ['tsc && jest *.test.js', /after a build/],
-    ['run-p serve unit:a', /`node server.js` is no known/],
+    ['run-p serve unit:a', /at the same time/],
     ['jest --shard=1/2', /--shard/],
     ['npm test', /calls itself/],
   ])('runs `%s` whole', async (script, reason) => {
@@ -85,16 +88,67 @@ describe('scripts of a package', () => {
   });
 
   test('names the command that fails before the tests', async () => {
-    const { framework, execute } = await suiteOf(withTest('true && ./eslint && tsc && jest'), ['npm', 'test']);
+    const { framework, execute } = await suiteOf(withTest('true && sh -c "exit 3" && tsc && jest'), ['npm', 'test']);
     expect(framework.buildName).toBe('running the commands before the tests');
     const { exitCode, output } = await execute(framework.build ?? { script: '' });
-    expect([exitCode, output.split('\n').at(-2)]).toEqual([127, '`./eslint` failed with exit code 127']);
+    expect([exitCode, output.split('\n').at(-2)]).toEqual([3, '`sh -c "exit 3"` failed with exit code 3']);
   });
 
   test('gives the check that fails after the tests as the reason', async () => {
     const { framework, execute } = await suiteOf(withTest('jest && echo fine && ./eslint'), ['npm', 'test']);
     const { output } = await execute(framework.conclude?.([]) ?? { script: '' });
     expect(output).toMatch(/^`.\/eslint` failed with exit code 127\n.*not found/);
+  });
+
+  test('says that an unknown command before the tests runs only once', async () => {
+    const { framework } = await suiteOf(withTest('node seed.js && jest'), ['npm', 'test']);
+    expect(framework.notices).toContainEqual(expect.stringMatching(/^`node seed.js` runs once/));
+  });
+});
+
+describe('workspaces', () => {
+  const files = {
+    'package.json': manifest({}, { workspaces: ['packages/*'] }),
+    'pnpm-workspace.yaml': 'packages: [packages/*]',
+    'packages/app/package.json': manifest({ test: 'jest && tsc' }, { name: 'app', dependencies: { lib: '*' } }),
+    'packages/lib/package.json': manifest({ test: 'tsc && jest', other: 'node t.js' }, { name: 'lib' }),
+    'packages/old/package.json': manifest({ test: 'node t.js' }, { name: 'old' }),
+  };
+  const [app, lib] = ['packages/app: jest', 'packages/lib: jest'];
+
+  test.each([
+    ['npm test --workspaces', `packages/lib: tsc | ${app}, ${lib}, packages/old: npm run test | packages/app: tsc`],
+    ['pnpm -r --filter !old test', `packages/lib: tsc | ${lib}, ${app} | packages/app: tsc`],
+    ['npm test -w packages/lib', `packages/lib: tsc | ${lib} |`],
+    ['yarn workspace lib test', `packages/lib: tsc | ${lib} |`],
+  ])('divides `%s`', async (command, plan) => {
+    expect(await planOf(command, files)).toBe(plan);
+  });
+
+  test('begins ids with the folder, and with the command if it has several', async () => {
+    const project = {
+      'package.json': files['package.json'],
+      'packages/a/package.json': manifest({ test: 'node --test t.js' }),
+      'packages/a/t.js': '',
+      'packages/b/package.json': manifest({ test: 'ava x && ava y' }),
+      'packages/c/package.json': manifest({ test: 'sh t' }),
+    };
+    const tests = await (await suiteOf(project, ['npm', 'test', '--workspaces'])).list();
+    expect(tests.map(({ id }) => id)).toEqual([
+      '[packages/a] t.js',
+      '[packages/b: ava x] ava x',
+      '[packages/b: ava y] ava y',
+      '[packages/c] npm run test',
+    ]);
+  });
+
+  test.each([
+    ['npm run other --workspaces', /no script other/],
+    ['pnpm --filter app... test', /filter app... is not understood/],
+    ['pnpm -r exec jest', /exec in .* is not understood/],
+    ['npm test --workspaces --include-workspace-root', /is not understood/],
+  ])('runs `%s` whole', async (command, reason) => {
+    expect(await planOf(command, files)).toMatch(reason);
   });
 });
 
@@ -105,9 +159,10 @@ describe('make', () => {
     ['.PHONY: test\ntest:\n  @jest \\\n    a', '| jest a |'],
     [
       'X = $(shell date)\nJ ?= jest\nJ += $(ARGS)\n.PHONY: test lint\ntest: lint gen.js\n  $(J)\nlint:\n  eslint .',
-      'make ARGS=b lint, make ARGS=b gen.js | jest b |',
+      'eslint ., make ARGS=b gen.js | jest b |',
     ],
-    ['.PHONY: test unit\ntest:\n  $(MAKE) unit\n  eslint .\nunit:\n  jest', '| jest | eslint .'],
+    ['.PHONY: test unit\ntest:\n  $(MAKE) unit\n  eslint .\nunit:\n  cd test && jest', '| test: jest | eslint .'],
+    ['.PHONY: test\ntest: all\nall: a\na:\n  jest', '| jest |'],
   ])('divides %j', async (text, plan) => {
     expect(await planOf('make test ARGS=b', Makefile(text))).toBe(plan);
   });
