@@ -204,7 +204,7 @@ async function execute(
   const now = (): number => Math.round(performance.now() - began);
   const project = projectRequestOf(run, signal);
   const files = await findProjectFiles(project);
-  expectAllTests(files);
+  expectAllTests(project, files);
   const notify = (texts: readonly string[]): void =>
     texts.forEach((text) => dependencies.onEvent({ kind: 'notice', text }));
   const explain = (error: unknown): never => {

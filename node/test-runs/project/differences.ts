@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { basename, delimiter, join, relative } from 'node:path';
+import { basename, delimiter, dirname, join, relative } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { nameSome } from '../results/describe-case.ts';
@@ -21,19 +21,53 @@ const FOREIGN = /(?:^|\/)(?:\.[^/]+|node_modules|lib\/python[^/]*|pkg\/mod|vendo
 const REPORT_FLAG = /^--(?:junit-?xml|html|report-log|json-report|outputFile|cov-report=(?:xml|html|json|lcov))\b/;
 const VARIABLE =
   /(?:\benv\.|\benv:|\$[{(]?|(?:env|environ|Env|Variable|var|var_os|env!)(?:\.get)?\s*[([]\s*(?:named\s*=\s*)?["'`])(\w+)|["'](\w+)["'] (?:not )?in (?:os\.)?environ|\{([\w\s,]{1,200})\}\s*=\s*process\.env/g;
+const SKIPS = /skip|\b(?:runIf|assume\w+|EnabledIf\w*)\b|exists|is_?(?:file|dir)/i;
+const LISTS_FILES = /glob\b|globSync|(?:list|iter|scan|read_?)dir|\bwalk(?:dir)?\(|listFiles|Files\.list/i;
+/** What builds and installers leave, and so is not worth a notice. */
+const GENERATED =
+  /(?:^|\/)(?:dist|build|lib|out|coverage|vendor|\.husky|[^/]*\.egg-info)\/|lock(?:\.json|\.yaml)?$|\.(?:s?o|a|d|map)$/;
 
 /** A run must not pass without some of its tests, or without the data from which they are made. @throws UsageError */
-export function expectAllTests(files: ProjectFiles): void {
+export function expectAllTests({ folder, workers }: ProjectRequest, files: ProjectFiles): void {
   const isTest = ({ path }: { readonly path: string }): boolean =>
     !FOREIGN.test(`${path}/`) && (TEST_FILE.test(path) || TEST_FOLDER.test(path));
-  const [path] = omittedFor(files, 'large').filter(
-    (one) => !FOREIGN.test(`${one}/`) && walk(join(files.root, files.cwd), one).take(LIMITS.treeEntries).some(isTest),
-  );
-  if (path !== undefined)
-    throw new UsageError(
-      `${path} has tests or their data, but git ignores it and it is too large to copy unasked`,
-      `add --include ${path}, or --include with the part of it that the tests need`,
+  const isNotCreated = (path: string): boolean =>
+    ![workers.prepare?.script, workers.setup].join(' ').split(' ').includes(path);
+  const large = omittedFor(files, 'large').filter((path) => !FOREIGN.test(`${path}/`) && isNotCreated(path));
+  const secrets = omittedFor(files, 'secret').filter(isNotCreated);
+  const code = large.length + secrets.length > 0 ? readCode(files, TEST_CODE) : [];
+  for (const path of large)
+    if (maySelectTests(path, code) || walk(folder, path).take(LIMITS.treeEntries).some(isTest))
+      throw new UsageError(
+        `${path} has tests or their data, but git ignores it and it is too large to copy unasked`,
+        `add --include ${path}, or --include with the part of it that the tests need`,
+      );
+  const given = new Set([...Object.keys(files.env), ...files.unlisted.names, ...(workers.secrets ?? [])]);
+  const words = new Set(code.flatMap((text) => (SKIPS.test(text) ? text.split(/\W+/) : [])));
+  for (const path of secrets) {
+    const text = basename(path).includes('.env') ? readFileSync(join(folder, path), 'latin1') : '';
+    const names = new Set(text.match(/(?<=^(?:export )?)[A-Z]\w+(?= ?=)/gm));
+    const [name] = names.intersection(words).difference(given);
+    if (name !== undefined || (names.isDisjointFrom(given) && maySelectTests(path, code)))
+      throw new UsageError(
+        `tests may be skipped without ${path}, which is not uploaded because it is likely a secret`,
+        `add --include ${path}${name === undefined ? '' : `, --secret ${name} or --env ${name}=VALUE`}, or use --local`,
+      );
+  }
+}
+
+/** Whether the tests may silently do without a path: they name it and can skip, or they list its folder. */
+function maySelectTests(path: string, code: readonly string[]): boolean {
+  const naming = (one: string): readonly string[] => {
+    const name = RegExp.escape(basename(one));
+    const asPath = new RegExp(
+      `["'\`/]${name}/|(?:/|(?:/ |(?:path|dir|join|exists|file).{0,80})["'\`])${name}["'\`]`,
+      'i',
     );
+    return one.endsWith('.') ? [] : code.filter((text) => asPath.test(text));
+  };
+  const isListed = !basename(path).startsWith('.') && naming(dirname(path)).some((text) => LISTS_FILES.test(text));
+  return isListed || (naming(path).length > 0 && code.some((text) => SKIPS.test(text) || LISTS_FILES.test(text)));
 }
 
 /** The differences that can change a result without any sign, to be shown before the run. */
@@ -58,7 +92,20 @@ export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonl
     ...about(original, (path) => `a command names ${path}, of which workers have only copies; use relative paths`),
     ...(request.framework.name === 'command' ? [] : commandNotices(command)),
   ];
-  return site === 'local' ? everywhere : [...everywhere, ...environmentNotices(request, files, readCode(files))];
+  if (site === 'local') return everywhere;
+  const code = [CONFIGURATION, TEST_CODE].flatMap((pattern) => readCode(files, pattern)).join('\n');
+  return [...everywhere, ...uploadNotices(request, files), ...environmentNotices(request, files, code)];
+}
+
+/** Not every private file looks like a secret, so this names the ignored paths that the user has not asked for. */
+function uploadNotices({ framework, workers }: ProjectRequest, files: ProjectFiles): readonly string[] {
+  const { sources, ignored, cwd } = files;
+  const asked = [...(workers.include ?? []), ...(framework.installed ?? [])].map((path) => join(cwd, path, '.'));
+  const sent = sources
+    .filter(({ path }) => ignored.has(path) && !ignored.has(dirname(path)) && !asked.includes(path))
+    .map(({ path, kind }) => (kind === 'directory' ? `${path}/` : path))
+    .filter((path) => !GENERATED.test(path));
+  return about(sent, (list) => `uploading what git ignores: ${list}`);
 }
 
 /** What a failure reports as missing, and this machine has. @param output what the failed tests or steps have printed */
@@ -152,21 +199,13 @@ function settingsAbove({ root, framework, workers }: ProjectRequest): readonly s
     .filter(existsSync);
 }
 
-function readCode({ sources, cwd }: ProjectFiles): string {
+function readCode({ sources, cwd }: ProjectFiles, pattern: RegExp): readonly string[] {
   let room: number = LIMITS.testScannedBytes;
-  const read = (pattern: RegExp): string =>
-    sources
-      .filter(
-        ({ path }) =>
-          (isWithin(path, cwd) || isWithin(cwd, path.slice(0, -basename(path).length - 1))) && pattern.test(path),
-      )
-      .map((entry) =>
-        entry.kind === 'file' && entry.size <= room && (room -= entry.size) >= 0
-          ? readFileSync(entry.source, 'latin1')
-          : '',
-      )
-      .join('\n');
-  return `${read(CONFIGURATION)}\n${read(TEST_CODE)}`;
+  const isNear = (path: string) => isWithin(path, cwd) || isWithin(cwd, path.slice(0, -basename(path).length - 1));
+  return sources
+    .filter((entry) => entry.kind === 'file')
+    .filter(({ path, size }) => isNear(path) && pattern.test(path) && size <= room && (room -= size) >= 0)
+    .map(({ source }) => readFileSync(source, 'latin1'));
 }
 
 /** Relative to the folder of the command, as `--include` needs them. */

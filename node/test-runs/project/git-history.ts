@@ -35,14 +35,15 @@ const Packed = z.object({ tips: z.array(z.string()), packs: z.array(z.string()),
 export async function copyHistory(request: HistoryRequest): Promise<readonly ScannedEntry[]> {
   const { folder, objects, scratch, signal } = request;
   const ask = async (...args: string[]): Promise<string> => (await git(folder, args, { signal })).toString();
-  const [found, refs, settings, branch] = await Promise.all([
+  const [found, refs, settings, branch, commit] = await Promise.all([
     ask('--git-dir=.git', 'rev-parse', '--git-dir', '--git-common-dir'),
     ask('for-each-ref', '--format=%(objectname) %(refname)', ...REFS),
     ask('config', '--list', '-z'),
     askGit(folder, ['symbolic-ref', '--quiet', 'HEAD']),
+    askGit(folder, ['rev-parse', '--verify', 'HEAD']),
   ]);
   const [own = '', common = ''] = found.split('\n').map((path) => resolve(folder, path));
-  const head = branch === null ? await ask('rev-parse', 'HEAD') : `ref: ${branch}\n`;
+  const head = branch === null ? `${commit}\n` : `ref: ${branch}\n`;
   const written = { HEAD: head, 'packed-refs': refs, config: configOf(settings) };
   const borrowed = objects === 'borrowed' && { 'objects/info/alternates': `${common}/objects\n` };
   for (const name of ['objects/info', 'refs', 'info']) await mkdir(join(scratch, name), { recursive: true });
@@ -52,9 +53,8 @@ export async function copyHistory(request: HistoryRequest): Promise<readonly Sca
   for (const name of ['shallow', 'info/exclude'])
     if (existsSync(join(common, name))) await copyFile(join(common, name), join(scratch, name));
   const entries = await Array.fromAsync(scanFolder(scratch));
-  return borrowed
-    ? entries
-    : [...entries, ...(await packObjects(request, common, (head + refs).match(/^[\da-f]+/gm) ?? []))];
+  const tips = `${commit ?? ''}\n${refs}`.match(/^[\da-f]+/gm) ?? [];
+  return borrowed ? entries : [...entries, ...(await packObjects(request, common, tips))];
 }
 
 function configOf(settings: string): string {
@@ -83,7 +83,8 @@ async function packObjects(
   // A partial clone must not fetch what it lacks, and git may have removed an earlier tip.
   const list = ['rev-list', '--objects', '--missing=allow-any', '--ignore-missing', '--indexed-objects', ...filter];
   const listSince = async (known: readonly string[]): Promise<string> => {
-    const range = [...tips, ...known.flatMap((tip) => [`^${tip}`, `^${tip}^{tree}`])];
+    // With a filter, the packs have only the files of the first tip, which was HEAD.
+    const range = [...tips, ...known.map((tip) => `^${tip}`), ...known.slice(0, 1).map((tip) => `^${tip}^{tree}`)];
     return (await git(folder, [...list, '--stdin'], { signal, input: `${range.join('\n')}\n` })).toString();
   };
   const input = await listSince(packed.tips);

@@ -69,10 +69,18 @@ export function relocationOf({ corrections }: Pick<ProjectFiles, 'corrections'>)
   ].join('\n');
 }
 
+/** `_touch SECONDS DATE PATH...` sets a time. Without Perl, each call costs a process. */
+const SET_TIMES = `if command -v perl >/dev/null; then
+  _touch() { _seconds=$1; shift 2; printf "$_seconds %s\\\\0" "$@"; }
+  _all | LC_ALL=C perl -0ne 'chomp; my ($t, $f) = split / /, $_, 2; utime $t, $t, $f or !-e $f or die "$f: $!"'
+else
+  _touch() { shift; TZ=UTC0 touch -c -t "$@" || exit; }
+  _all
+fi`;
+
 /**
- * A script that restores the order of the times of the sources. With equal times, make would test a program that was
- * built before the last edit. Each time costs a process, so neighbours share one if their ages are within a fifth of
- * each other, and git ignores both or neither. `--prepare` may change any source, so ignored files are then the oldest.
+ * A script that restores the exact order of the times of the sources. With equal times, make would test a program that
+ * was built before the last edit. `--prepare` may change any source, so ignored files are then the oldest.
  */
 export function timesScript(
   { sources, ignored }: Pick<ProjectFiles, 'sources' | 'ignored'>,
@@ -82,23 +90,21 @@ export function timesScript(
     .flatMap((entry) => (entry.kind === 'file' ? { path: entry.path, ms: lstatSync(entry.source).mtimeMs } : []))
     .filter(({ path }) => !/(?:^|\/)(?:node_modules|site-packages)\//.test(path))
     .map(({ path, ms }) => ({ path, ms: prepare !== undefined && ignored.has(path) ? ms - PREPARED_AGE_MS : ms }))
-    .toSorted((a, b) => b.ms - a.ms || Number(ignored.has(b.path)) - Number(ignored.has(a.path)));
+    .toSorted((a, b) => b.ms - a.ms);
   const words: string[] = [];
   // Go's index trusts the size and time of a file, so each state of the sources gets other times, up to 9 years earlier.
   const shiftSeconds = Number.parseInt(hash('sha256', JSON.stringify(newestFirst)).slice(0, 7), 16);
-  let [time, previous] = [INPUT_TIME - shiftSeconds * 1000, ''];
+  let seconds = INPUT_TIME / 1000 - shiftSeconds;
   for (const [at, { path, ms }] of newestFirst.entries()) {
-    const ageSeconds = Math.ceil(((newestFirst[0]?.ms ?? ms) - ms) / 1000);
-    const group = `${Math.floor(4 * Math.log2(ageSeconds))} ${ignored.has(path)}`;
-    if (group !== previous) time -= 1000;
-    if (group !== previous || at % PATHS_PER_COMMAND === 0) {
-      const digits = new Date(time).toISOString().replace(/\D/g, '');
-      words.push(`\nTZ=UTC0 touch -c -t ${digits.slice(0, 12)}.${digits.slice(12, 14)}`);
+    const isOlder = ms !== newestFirst[at - 1]?.ms;
+    if (isOlder) seconds -= 1;
+    if (isOlder || at % PATHS_PER_COMMAND === 0) {
+      const digits = new Date(seconds * 1000).toISOString().replace(/\D/g, '');
+      words.push(`\n_touch ${seconds} ${digits.slice(0, 12)}.${digits.slice(12, 14)}`);
     }
     words.push(quote(`${PROJECT}/${path}`));
-    previous = group;
   }
-  return `set -e${words.join(' ')}\n`;
+  return `_all() { :${words.join(' ')}\n}\n${SET_TIMES}\n`;
 }
 
 function literal(text: string): string {

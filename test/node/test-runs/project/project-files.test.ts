@@ -9,6 +9,7 @@ import {
   symlinkSync,
   truncateSync,
   utimesSync,
+  writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -232,19 +233,57 @@ describe('a worker on a cluster', () => {
     expect(files.omitted.map(({ path }) => path).toSorted()).toEqual(Object.keys(secrets).toSorted());
     expect(files.sources.map(({ path }) => path).filter((path) => path in secrets)).toEqual([]);
     expect(files.sources.map(({ path }) => path)).toEqual(expect.arrayContaining(Object.keys(sent)));
-    expect(notices).toEqual([expect.stringMatching(/\.env\.local.*--include/)]);
+    expect(notices).toEqual([
+      expect.stringMatching(/\.env\.local.*--include/),
+      expect.stringMatching(/^uploading .*test_secrets.py/),
+    ]);
     expect((await open('', { workers: { include: ['deploy'] } })).paths).toContain('project/deploy/server.pem');
   });
 
   it.each(['made/test_a.py', 'testdata/a'])('does not start without the large file %s', async (path) => {
-    const { top, open } = await machineWith({ '.gitignore': '*', [path]: '', 'videos/a': '' });
+    const { top, open } = await machineWith({ '.gitignore': '*/', [path]: '', 'videos/a': '' });
     for (const name of [path, 'videos/a']) truncateSync(join(top, name), LIMITS.testIgnoredBytes + 1);
     const next = expect.stringContaining(`--include ${dirname(path)}`);
     const without = await open('');
-    expect(() => expectAllTests(without.files)).toThrow(expect.objectContaining({ next }));
-    const { files, notices } = await open('', { workers: { include: [dirname(path)] } });
-    expectAllTests(files);
+    expect(() => expectAllTests(without.request, without.files)).toThrow(expect.objectContaining({ next }));
+    const { request, files, notices } = await open('', { workers: { include: [dirname(path)] } });
+    expectAllTests(request, files);
     expect(notices).toEqual([expect.stringContaining('not get videos')]);
+  });
+
+  it.each([
+    ['for one in (ROOT / "videos").glob("*"): pass', /--include videos/, { include: ['videos/small'] }],
+    ['@skipUnless(settings.API_KEY)', /--include .env, --secret API_KEY/, { secrets: ['API_KEY'] }],
+    ['if not exists("certs/a.key"): skip()', /--include certs.a.key/, { include: ['certs'] }],
+    ['cases = listdir("certs")', /--include certs.a.key/, { include: ['certs'] }],
+    ['skip(); assert page["videos"]', null, {}],
+    ['connect(environ["API_KEY"])', null, {}],
+  ])('is refused only if `%s` may leave tests out', async (code, next, workers) => {
+    const ignored = { '.env': 'API_KEY=a', 'certs/a.key': '', 'videos/a': '', 'videos/small': '' };
+    const { top, open } = await machineWith({ '.gitignore': '*', ...ignored, 'test_a.py': code });
+    truncateSync(join(top, 'videos/a'), LIMITS.testIgnoredBytes + 1);
+    const check = (run: Run) => open('', run).then(({ request, files }) => expectAllTests(request, files));
+    if (next !== null) await expect(check({})).rejects.toMatchObject({ next: expect.stringMatching(next) });
+    await check({ workers });
+  });
+
+  it('keeps the order of close times, also without Perl', async () => {
+    const { top, open } = await machineWith({ built: '', "edited '%s": '', recent: '' });
+    for (const [at, name] of ['built', "edited '%s"].entries()) utimesSync(join(top, name), 1, 1 + at / 1000);
+    const withoutPerl = 'touch project/*; ln -s "$(command -v touch)" .; PATH=$PWD /bin/sh outside/times';
+    const listed = await (await open('')).inWorker(`ls -t project; ${withoutPerl}; ls -t project`);
+    expect(listed).toBe("recent\nedited '%s\nbuilt\n".repeat(2));
+  });
+
+  it('has the files of HEAD of a large repository after a change of the branch', async () => {
+    const { top, open, git } = await machineWith({ 'r/a': 'first', 'r/b': 'second' });
+    for (const command of ['init', 'add a', 'commit -m one', 'branch old', 'rm a', 'add b', 'commit -m two'])
+      git('-C', 'r', ...command.split(' '));
+    mkdirSync(join(top, 'r/.git/objects/00'), { recursive: true });
+    writeFileSync(join(top, 'r/.git/objects/00', '1'.repeat(38)), Buffer.alloc(LIMITS.testGitContentBytes + 1, 1));
+    await open('r');
+    git('-C', 'r', 'switch', 'old');
+    expect(await (await open('r')).inWorker('git -C project show HEAD:a')).toBe('first');
   });
 
   it('gets a build folder only if the command or its framework names it', async () => {
