@@ -90,7 +90,9 @@ export class RunningStep implements AsyncDisposable {
       if (ended !== TIMED_OUT) return ended;
       const began = performance.now();
       try {
-        const soFar = await this.workspace.mirror(join(this.#folder, 'mirror'));
+        const mirrored = this.workspace.mirror(join(this.#folder, 'mirror'));
+        // A lost worker may never answer.
+        const soFar = await Promise.race([mirrored, this.ended.then(() => mirrored)]);
         if (soFar.hasGrown) {
           this.#timers.get('silence')?.refresh();
           await onGrowth(soFar);
