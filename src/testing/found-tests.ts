@@ -19,7 +19,7 @@ export function reportedAsListed(
     for (const [test, own] of pair(tests, ids)) {
       if (unfinished !== undefined && own.includes(unfinished.test)) unfinished = { ...unfinished, test: test.id };
       const ended = own.flatMap((id) => reported.results.get(id) ?? []);
-      if (hasBegun && ended.length === own.length) results.set(test.id, joined(test, own, ended));
+      if (hasBegun && ended.length === own.length) results.set(test.id, joined(ended));
     }
   }
   return { results, ...(unfinished && { unfinished }) };
@@ -34,11 +34,7 @@ function pair(tests: readonly Test[], found: ReadonlySet<string>): readonly (rea
   });
 }
 
-/** A case keeps its listed name, because under another one each retry would count as a further case. */
-function joined({ id, name }: Test, ids: readonly string[], results: readonly TestResult[]): TestResult {
-  const isRenamed = name !== null && ids[0] !== id && results[0]?.cases.length === 1;
-  return {
-    ms: results.reduce((sum, { ms }) => sum + ms, 0),
-    cases: results.flatMap(({ cases }) => cases).map((one, at) => (isRenamed && at === 0 ? { ...one, name } : one)),
-  };
+/** Cases keep their own names, so that a retry with another random parameter cannot excuse a failure. */
+function joined(results: readonly TestResult[]): TestResult {
+  return { ms: results.reduce((sum, { ms }) => sum + ms, 0), cases: results.flatMap(({ cases }) => cases) };
 }

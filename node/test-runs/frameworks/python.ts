@@ -1,7 +1,7 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Test } from '../../../src/testing/test.ts';
-import type { Framework, FrameworkRequest, Step, StepResult } from './common/framework.ts';
+import type { Configured, Framework, FrameworkRequest, Step } from './common/framework.ts';
 import { findProgram, type Invocation, shellWords } from './common/invocation.ts';
 import { NotDivided, type Observer } from './common/not-divided.ts';
 import { readList, readResults } from './common/plugin-events.ts';
@@ -76,7 +76,7 @@ export async function detectDjango(request: FrameworkRequest): Promise<Framework
 function pythonFramework(
   name: string,
   found: Invocation | null,
-  { command, split, env }: FrameworkRequest,
+  { command, split, env, needsList }: FrameworkRequest,
 ): Omit<Framework, 'startupMs'> {
   const { program = [], args = [] } = found ?? {};
   if (program.some((word) => /^-[bBdOPqsuv]*[IES]/.test(word)))
@@ -89,13 +89,15 @@ function pythonFramework(
     ...(findProgram(program, /^(-m|python3-)?coverage[-\d.]*$/) === null ? [] : [COVERAGE_RUN]),
     withOwnPath(command),
   ].join('\n');
-  let listed = new Map<string | undefined, readonly Test[]>();
-  let allowsEmpty = false;
+  let listed = new Map<string, readonly Test[]>();
+  let configured: Configured = {};
+  let isOneUnit = false;
   const requestFor = (step: 'list' | 'batch' | 'conclude', batch: readonly Test[] = []): string => {
     const ids = new Set(batch.map(({ id }) => id));
-    const inUnits = [...new Set(batch.flatMap(({ unit }) => unit ?? []))].flatMap((unit) => listed.get(unit) ?? []);
-    const excluded = inUnits.flatMap(({ id }) => (ids.has(id) ? [] : id));
-    return JSON.stringify({ ...common, step, tests: batch.map(({ id, unit }) => ({ id, unit })), excluded });
+    const siblings = [...new Set(batch.map(familyOf))].flatMap((family) => listed.get(family) ?? []);
+    const excluded = siblings.flatMap(({ id }) => (ids.has(id) ? [] : id));
+    const tests = batch.map(({ id, unit }) => ({ id, unit }));
+    return JSON.stringify({ ...common, step, needsList, isOneUnit, tests, excluded });
   };
   const environments = program.flatMap((word) => /^(?:\.\/)?(\.?\w[\w.-]*)\/bin\//.exec(word)?.[1] ?? []);
   // hatch runs a command once for each environment of a matrix.
@@ -107,12 +109,19 @@ function pythonFramework(
     installed: READS_CACHE.test(flags) ? [...environments, '.pytest_cache'] : environments,
     list: { script, files: { ...MODULES, 'request.json': requestFor('list') } },
     async readList(result) {
-      const tests = await listedTests(result);
-      listed = Map.groupBy(tests, ({ unit }) => unit);
-      allowsEmpty = tests.length === 0 && result.exitCode === 0;
-      return tests;
+      const [reason] = await Array.fromAsync(readStepLines(result, 'notes'));
+      const tests = await readList({ ...result, exitCode: 0 }).catch(() => null);
+      // A script may have started several sessions, of which only some have listed.
+      if (reason !== undefined && (tests === null || !startsOnce)) throw new NotDivided(reason, OBSERVER);
+      if (tests === null && result.exitCode === 0) throw new NotDivided('it did not list its tests', OBSERVER);
+      listed = Map.groupBy(tests ?? [], familyOf);
+      isOneUnit = reason !== undefined;
+      if (isOneUnit) configured = { notices: [`all tests run in one process, because ${reason}`] };
+      // Without tests, the listing ends as the command would.
+      if (tests?.length === 0 && result.exitCode === 0) configured = { allowsEmpty: true };
+      return tests !== null && (tests.length === 0 || isOneUnit || result.exitCode === 0) ? tests : readList(result);
     },
-    configured: () => (allowsEmpty ? { allowsEmpty } : {}),
+    configured: () => configured,
     ...(startsOnce && { select: (tests) => requestFor('batch', tests) }),
     run: (tests) => ({ script, files: { ...MODULES, 'request.json': requestFor('batch', tests) } }),
     conclude(parts) {
@@ -124,13 +133,9 @@ function pythonFramework(
   };
 }
 
-async function listedTests(result: StepResult): Promise<readonly Test[]> {
-  const [reason] = await Array.fromAsync(readStepLines(result, 'notes'));
-  if (reason !== undefined) throw new NotDivided(reason, OBSERVER);
-  const tests = await readList({ ...result, exitCode: 0 }).catch(() => null);
-  if (tests === null && result.exitCode === 0) throw new NotDivided('it did not list its tests', OBSERVER);
-  // Without tests, the listing ends as the command would.
-  return tests !== null && (tests.length === 0 || result.exitCode === 0) ? tests : await readList(result);
+/** A process may take the tests of a unit for each other, and also the parameters of a function, as in `test[#2]`. */
+function familyOf({ id, unit = id }: Test): string {
+  return unit.replace(/\[#\d+\]$/, '');
 }
 
 /** For `env PYTHONPATH=src pytest`, which would hide our modules. */

@@ -1,7 +1,8 @@
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
-import type { Framework, Step, StepResult } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { readStepLines } from '../common/step-files.ts';
+import { skippedOnlyByWorker } from './skipped-environments.ts';
 import { joinResults, joinSteps, resultOfSubStep } from './sub-steps.ts';
 import { ASKS_FOR_UPDATE, readWhole, testOfCommand } from './whole-command.ts';
 
@@ -21,7 +22,7 @@ export interface EnvironmentTool {
 }
 
 /** Each environment is one test, so it is created once, and all its commands run as the tool runs them. */
-export function environmentsFramework(command: readonly string[], tool: EnvironmentTool): Framework {
+export function environmentsFramework({ command, folder }: FrameworkRequest, tool: EnvironmentTool): Framework {
   const { name, term, list, conclude } = tool;
   // The output of several environments would be interleaved.
   let isSingle = false;
@@ -39,6 +40,7 @@ export function environmentsFramework(command: readonly string[], tool: Environm
     );
     const skipped = { suite: test.suite, name: test.id, status: 'skipped', ms, message: message ?? '' } as const;
     return {
+      ...(await skippedOnlyByWorker(result, folder)),
       results: new Map([[test.id, { ms, cases: message === undefined || cases.length > 1 ? own : [skipped] }]]),
     };
   };

@@ -20,18 +20,18 @@ const FLAGS = {
 const Sessions = z.array(z.object({ session: z.string() }));
 
 /** Null: it is another command. @throws NotDivided */
-export function detectNox({ command, folder }: FrameworkRequest): Framework | null {
-  const found = findProgram(command, /^nox$/);
+export function detectNox(request: FrameworkRequest): Framework | null {
+  const found = findProgram(request.command, /^nox$/);
   if (found === null) return null;
   const args = sortArguments(found.args, FLAGS);
   if (args === null) throw new NotDivided('not all of its arguments are understood');
-  const noxfile = textOfFiles(folder, ['noxfile.py']);
+  const noxfile = textOfFiles(request.folder, ['noxfile.py']);
   if (/\.notify\(|\brequires\s*=/.test(noxfile)) throw new NotDivided('its sessions start each other');
   // Each session is a function at the top level.
   const isOneUnit = noxfile.split(/^(?=def )/m).some(sharesCoverage);
   const nox = (...own: string[]): string =>
     shellWords([...found.program, '--nocolor', ...args.kept, ...own, ...args.positional]);
-  return environmentsFramework(command, {
+  return environmentsFramework(request, {
     name: 'nox',
     term: 'session',
     list: { script: `${nox(...args.selecting, '--list', '--json')} >"$QUORATE_TEST_OUT/list"` },

@@ -9,12 +9,12 @@ import { matchesName } from './shell-chain.ts';
 const FLAGS = {
   selecting: flagsOf('-e ?V', '-[mf]( V)+'),
   kept: flagsOf(
-    '-(q+|v+|r)',
+    '-(v+|r)',
     '--(recreate|develop|skip-pkg-install)',
     '(-c|--conf|-x|--override|--installpkg)[ =]V',
     '(-s|--skip-missing-interpreters)([ =](true|false|config))?',
   ),
-  dropped: flagsOf('(-p|--parallel)([ =]?(auto|all|\\d+))?', '--parallel-(no-spinner|live)', '-o'),
+  dropped: flagsOf('(-p|--parallel)([ =]?(auto|all|\\d+))?', '--parallel-(no-spinner|live)', '-(o|q+)'),
 };
 const SKIPPED = String.raw`: SKIP \(`;
 /** tox fails if it skips all of its environments. That is for `conclude` to decide, because each step has only one. */
@@ -27,15 +27,15 @@ interface Environment {
 }
 
 /** tox 4. Null: it is another command. @throws NotDivided */
-export function detectTox({ command }: FrameworkRequest): Framework | null {
-  const found = findProgram(command, /^tox$/);
+export function detectTox(request: FrameworkRequest): Framework | null {
+  const found = findProgram(request.command, /^tox$/);
   if (found === null) return null;
   const args = sortArguments(found.args.slice(/^(r|run|p|run-parallel)$/.test(found.args[0] ?? '') ? 1 : 0), FLAGS);
   if (args === null) throw new NotDivided('not all of its arguments are understood');
   const tox = (mode: string, selecting: readonly string[]): string =>
     shellWords([...found.program, mode, '--colored', 'no', ...args.kept, ...selecting, ...args.positional]);
   const keys = ['-k', 'depends', 'commands_pre', 'commands', 'commands_post'];
-  return environmentsFramework(command, {
+  return environmentsFramework(request, {
     name: 'tox',
     term: 'environment',
     list: {

@@ -13,6 +13,7 @@ import { observeJavaScript } from '../javascript/node-plugin.ts';
 import { readCargoText } from '../rust/libtest-output.ts';
 import { observePython } from '../python.ts';
 import { literalWords, textOf } from './shell-chain.ts';
+import { skippedOnlyByWorker } from './skipped-environments.ts';
 
 export const ASKS_FOR_UPDATE =
   /\s(--snapshot-update|--update-?[sS]napshots?|--test-update-snapshots)\b|\b(jest|vitest|ava)\b.*\s(-u|--update)\b/;
@@ -47,7 +48,10 @@ export function wholeCommand(command: WholeCommand, reason: string): Framework {
       const { script, files } = observeJavaScript(command.id);
       return { ...step, script: `${script}\n${step.script}`, files: { ...step.files, ...files } };
     },
-    readResults: (_, result) => readWhole(test, result),
+    readResults: async (_, result) => ({
+      ...(await skippedOnlyByWorker(result, command.folder)),
+      ...(await readWhole(test, result)),
+    }),
   };
 }
 

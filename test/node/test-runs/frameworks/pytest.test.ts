@@ -1,4 +1,4 @@
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { suiteOf } from './suite-of.ts';
@@ -103,22 +103,67 @@ def shared():
     expect(ran.problem).toBeUndefined();
   });
 
-  test('runs a test whose id changes, but has no result for one that is gone', async () => {
+  test.for([null, 'test'] as const)('runs a test whose id changes, but not one that is gone: %s', async (split) => {
     const over = (values: string) =>
       `import glob, pytest, uuid\n@pytest.mark.parametrize("x", ${values})\ndef test_x(x): pass`;
     const files = { 'test_a.py': over('[str(uuid.uuid4())]'), 'test_b.py': over('sorted(glob.glob("*.txt"))') };
-    const suite = await suiteOf({ ...files, '1.txt': '', '2.txt': '' }, PYTEST);
+    const suite = await suiteOf({ ...files, '1.txt': '', '2.txt': '' }, PYTEST, { split });
     const tests = await suite.list();
     rmSync(join(suite.root, '2.txt'));
     const { results, cases } = await suite.run(tests);
     expect(tests.map(({ id }) => results.has(id))).toEqual([true, true, false]);
-    expect(cases[0]).toMatchObject({ name: tests[0]?.name, selector: ['test_a.py::test_x'] });
+    expect(cases[0]).toMatchObject({ selector: ['test_a.py::test_x'] });
+    expect(cases[0]?.name).not.toBe(tests[0]?.name);
+  });
+
+  test('gives each worker a name, and a quarantine all tests despite -x and a broken file', async () => {
+    const source = 'import os\ndef test_a(): assert 0\ndef test_b(): assert os.environ["PYTEST_XDIST_WORKER"] == "gw0"';
+    const files = { 'test_a.py': source, 'test_b.py': 'import missing' };
+    const { summary } = await (await suiteOf(files, [...PYTEST, '-x'], { needsList: true })).run();
+    expect(summary).toEqual(['failed test_b', 'failed test_a#test_a', 'passed test_a#test_b']);
+  });
+
+  test('keeps a check of the session apart from failures that a quarantine may excuse', async () => {
+    const files = {
+      'conftest.py': 'def pytest_sessionfinish(session):\n    if len(session.items) > 1: session.exitstatus = 1',
+      'test_a.py': 'def test_a(): assert 0',
+      'test_b.py': 'def test_b(): pass',
+    };
+    const suite = await suiteOf(files, PYTEST, { needsList: true });
+    const tests = await suite.list();
+    expect(tests.map(({ unit }) => unit)).toEqual(['<session>', '<session>']);
+    expect((await suite.run(tests)).error).toContain('another reason');
+    expect((await suite.run(tests.slice(0, 1))).error).toBeUndefined();
+  });
+
+  test('updates only the snapshots that a filter selects, and keeps the others', needs('pytestPlugins'), async () => {
+    const path = '__snapshots__/test_a.ambr';
+    const before = '# serializer version: 1\n# name: test_a\n  0\n# ---\n# name: test_b\n  0\n# ---\n';
+    const source = 'def test_a(snapshot): assert 2 == snapshot\ndef test_b(snapshot): assert 3 == snapshot';
+    const command = [...PYTEST, '-psyrupy', '--snapshot-update'];
+    const suite = await suiteOf({ [path]: before, 'test_a.py': source }, command, { needsList: true });
+    expect(await suite.run((await suite.list()).slice(0, 1))).toMatchObject({ exitCode: 0 });
+    expect(readFileSync(join(suite.root, path), 'utf8')).toBe(before.replace('0', '2'));
+  });
+
+  test('lets a script that imports pytest start it with another PYTHONPATH', async () => {
+    const source = `import os, pytest\nassert not os.system("${PYTEST.join(' ')}")`;
+    const suite = await suiteOf({ 'run.py': source, 'test_a.py': 'def test_a(): pass' }, [PYTHON, '-Werror', 'run.py']);
+    expect(await suite.run()).toMatchObject({ exitCode: 0 });
   });
 
   test.each([
     ['pytest cannot collect test_b.py', { 'test_b.py': 'import missing' }],
     ['it stops after a failure', { 'pytest.ini': '[pytest]\naddopts = -x' }],
     ['--max-warnings needs', { 'pytest.ini': '[pytest]\nmax_warnings = 0' }],
+    [
+      'of budget may judge',
+      { 'pytest.ini': '[pytest]\naddopts = -pbudget', 'budget.py': 'def pytest_unconfigure(): 0' },
+    ],
+    [
+      'test_b.py may skip',
+      { 'test_b.py': 'import os, pytest\ndef test_b(): os.getenv("PYTEST_XDIST_WORKER") and pytest.skip()' },
+    ],
     ['pytest 6.2.5 is not tested', { 'lib/sitecustomize.py': 'import pytest\npytest.__version__ = "6.2.5"' }],
   ])('runs whole because %s', async (reason, files) => {
     const suite = await suiteOf({ ...files, 'test_a.py': 'def test_a(): pass' }, PYTEST);

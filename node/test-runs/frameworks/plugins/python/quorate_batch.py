@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 from quorate_cases import HookWrapper, attachments_of, cases_of, group_of, id_of, names_of, outside_case
-from quorate_listing import listed_collector, listed_items, reasons_to_run_whole, test_of
-from quorate_step import STEP, Fields, Selection, emit, function_of, note, now, select
+from quorate_listing import listed_collector, listed_items, reasons_for_one_process, reasons_to_run_whole, test_of
+from quorate_step import IS_ONE_UNIT, NEEDS_LIST, STEP, Fields, Selection, emit, function_of, note, now, select
 
 
 def failed_teardowns(error: BaseException) -> list[str | None]:
@@ -27,42 +27,61 @@ class Selector:
     def __init__(self, mode: str | None) -> None:
         self.mode = mode
         self.collected: dict[pytest.Item, int] = {}
-        self.skipped: list[pytest.CollectReport] = []
+        # The files that skip themselves or cannot be imported. Each counts as a test.
+        self.uncollected: list[pytest.CollectReport] = []
+        # Of a session that is one unit. They are left out of its exit code, where they would hide a failed check.
+        self.failures = 0
         self.has_only_listed = False
 
     def pytest_itemcollected(self, item: pytest.Item) -> None:
         self.collected[item] = len(self.collected)
 
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
-        if report.skipped:
-            self.skipped.append(report)
-        elif report.failed:
-            note("pytest cannot collect %s" % (report.nodeid or "the tests"))
+        if not report.passed:
+            self.uncollected.append(report)
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        if IS_ONE_UNIT and report.failed and not hasattr(report, "wasxfail"):
+            self.failures += 1
 
     def found(self, session: pytest.Session) -> list[Fields]:
         # Ids that differ between processes are paired by their position in a file, which no plugin may shuffle.
         files = {file: at for at, file in enumerate(dict.fromkeys(map(group_of, session.items)))}
         items = sorted(session.items, key=lambda item: (files[group_of(item)], self.collected.get(item, 0)))
         tests = listed_items(session.config, items, self.mode)
-        skipped = {test_of(id_of(report)): listed_collector(id_of(report)) for report in self.skipped}
+        others = {test_of(id_of(report)): listed_collector(id_of(report)) for report in self.uncollected}
         # For pytest, a suite whose files all skip themselves is empty.
-        return list({**skipped, **tests}.values()) if tests else []
+        return list({**others, **tests}.values()) if tests else []
+
+    def select(self, session: pytest.Session) -> Selection | None:
+        broken = [report.nodeid for report in self.uncollected if report.failed]
+        if broken and not (NEEDS_LIST and session.items and all(broken)):
+            return note("pytest cannot collect %s" % (broken[0] or "the tests"))
+        session.testsfailed -= len(broken)
+        found = self.found(session)
+        as_one_unit = [dict(test, unit="<session>") for test in found]
+        if STEP == "list":
+            for reason in reasons_to_run_whole(session.config, self.mode):
+                return note(reason)
+            for reason in reasons_for_one_process(session, self.mode):
+                if NEEDS_LIST:
+                    emit("list", tests=as_one_unit)
+                return note(reason)
+        return select(as_one_unit if IS_ONE_UNIT else found)
 
     @pytest.hookimpl(hookwrapper=True, tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> HookWrapper:
-        reason = next(reasons_to_run_whole(session, self.mode), None) if STEP == "list" else None
-        if reason:
-            note(reason)
-        selection = None if reason or session.testsfailed else select(self.found(session))
+        selection = self.select(session)
         if selection is None:
             self.has_only_listed, session.items = bool(session.items) and not session.testsfailed, []
             yield
             return
-        skipped = [report for report in self.skipped if test_of(id_of(report)) in selection.unit_of]
-        selection.remaining.update(test_of(id_of(report)) for report in skipped)
+        uncollected = [report for report in self.uncollected if test_of(id_of(report)) in selection.unit_of]
+        selection.remaining.update(test_of(id_of(report)) for report in uncollected)
         session.config.pluginmanager.register(Batch(session, selection))
         if (yield).excinfo is None:
-            for report in skipped:
+            session.testsfailed -= min(self.failures, session.testsfailed)
+            for report in uncollected:
                 test = test_of(id_of(report))
                 if selection.claim(selection.unit_of[test]):
                     selection.add(test, [outside_case(session.config, report)], 0)

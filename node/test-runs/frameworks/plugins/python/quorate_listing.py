@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from argparse import Namespace
-from typing import Iterable, Iterator
+from collections import Counter
+from pathlib import Path
+from typing import Iterator
 
 import pytest
 from quorate_cases import group_of, id_of, names_of
@@ -12,13 +15,18 @@ from quorate_step import REQUEST, SPLIT, STOPS_EARLY, Fields, function_of
 
 # The markers of pytest-dependency, pytest-depends, pytest-order and pytest-ordering.
 RELATIONS = ("dependency", "depends", "order", "run")
-ORDERED, DEPENDENT = "<ordered>", "<dependent>"
-KNOWN_PLUGINS = ("_pytest", "syrupy", "xdist", "pytest_rerunfailures", "pytest_cov", "inline_snapshot")
+RELATED, GROUP = "<related>", "xdist_group"
+SESSION_HOOKS = ("cmdline_main", "runtestloop", "sessionfinish", "terminal_summary", "unconfigure")
+# The session hooks of these plugins only report or clean up, or their checks are handled here.
+KNOWN_PLUGINS = re.compile(
+    r"(_pytest|quorate_\w+|xdist|syrupy|inline_snapshot|_hypothesis_pytestplugin|flaky|pyfakefs|xprocess|allure_pytest"
+    r"|pytest_(asyncio|benchmark|cov|django|html|jsonreport|mock|playwright|rerunfailures|subtests|sugar|timeout))\b"
+)
 # Their flags, by the names of the options.
-WHOLE_OPTIONS = {
-    "collectonly": "--collect-only",
+SESSION_OPTIONS = {
     "lf": "--last-failed",
     "stepwise": "--stepwise",
+    "update_snapshots": "--snapshot-update",
     "testmon": "--testmon",
     "cov_append": "--cov-append",
     "max_warnings": "--max-warnings",
@@ -34,36 +42,38 @@ def is_set(config: pytest.Config, name: str) -> bool:
     return any(str(value) not in ("None", "False", "") for value in (config.getoption(name, None), configured))
 
 
-def reasons_to_run_whole(session: pytest.Session, mode: str | None) -> Iterator[str]:
-    config, options = session.config, vars(session.config.option)
-    yield from ("%s needs the whole session" % flag for name, flag in WHOLE_OPTIONS.items() if is_set(config, name))
+def reasons_to_run_whole(config: pytest.Config, mode: str | None) -> Iterator[str]:
+    if config.option.collectonly:
+        yield "--collect-only runs no test"
     if mode == "each":
         yield "xdist runs every test in each of its processes"
-    if {"trim", "review"} & set((options.get("inline_snapshot") or "").split(",")):
+    if {"trim", "review"} & set((config.getoption("inline_snapshot", None) or "").split(",")):
         yield "inline-snapshot needs the whole session"
-    if options.get("update_snapshots"):
-        yield "syrupy removes the snapshots that a session has not used"
-    # A test may also request the fixture while it runs.
-    has_snapshots = ("snapshot" in getattr(item, "fixturenames", ()) for item in session.items)
-    has_folders = ((folder / "__snapshots__").exists() for folder in {item.path.parent for item in session.items})
-    if options.get("warn_unused_snapshots") is False and (any(has_snapshots) or any(has_folders)):
-        yield "syrupy fails a session with unused snapshots; --snapshot-warn-unused allows dividing it"
     if config.option.maxfail:
         yield STOPS_EARLY
-    if not SPLIT:
-        yield from ("%s may judge the whole session; --split file divides it" % one for one in session_hooks(config))
 
 
-def session_hooks(config: pytest.Config) -> Iterator[str]:
-    """The hooks that may fail a run because of all its tests together."""
-    for name in ("pytest_runtestloop", "pytest_sessionfinish", "pytest_terminal_summary", "pytest_unconfigure"):
-        for hook in getattr(config.hook, name).get_hookimpls():
-            module, code = getattr(hook.function, "__module__", None) or "", getattr(hook.function, "__code__", None)
-            if code is None or module.startswith("quorate_") or module.partition(".")[0] in KNOWN_PLUGINS:
-                continue
-            is_own = module.endswith("conftest") and name != "pytest_unconfigure"
-            if is_own or {"exitstatus", "exit", "testsfailed", "SystemExit"} & set(code.co_names):
-                yield "%s of %s" % (name, module)
+def reasons_for_one_process(session: pytest.Session, mode: str | None) -> Iterator[str]:
+    config = session.config
+    yield from ("%s needs the whole session" % flag for name, flag in SESSION_OPTIONS.items() if is_set(config, name))
+    paths = {item.path for item in session.items}
+    # A test may also request the fixture while it runs.
+    has_snapshots = ("snapshot" in getattr(item, "fixturenames", ()) for item in session.items)
+    has_folders = ((folder / "__snapshots__").exists() for folder in {path.parent for path in paths})
+    if config.getoption("warn_unused_snapshots", None) is False and (any(has_snapshots) or any(has_folders)):
+        yield "syrupy fails a session with unused snapshots; --snapshot-warn-unused allows dividing it"
+    if SPLIT == "file":
+        return
+    for name in SESSION_HOOKS:
+        for hook in getattr(config.hook, "pytest_" + name).get_hookimpls():
+            module = getattr(hook.function, "__module__", None) or hook.plugin_name
+            if not KNOWN_PLUGINS.match(module) or module.endswith("conftest"):
+                yield "pytest_%s of %s may judge the whole session; --split file divides it" % (name, module)
+    conftests = {Path(name) for name, _ in config.pluginmanager.list_name_plugin() if name.endswith("conftest.py")}
+    for path in sorted(filter(Path.is_file, paths | conftests)):
+        source = path.read_bytes()
+        if mode is None and b"PYTEST_XDIST_" in source and re.search(b"skip|xfail", source):
+            yield "%s may skip tests in a worker of xdist; --split file divides it" % path.name
 
 
 def xdist_mode(options: Namespace) -> str | None:
@@ -77,35 +87,11 @@ def xdist_mode(options: Namespace) -> str | None:
     return "load" if mode == "no" else mode
 
 
-def strings_in(values: Iterable[object]) -> Iterator[str]:
-    for value in values:
-        if isinstance(value, str):
-            yield value
-        elif isinstance(value, (list, tuple, set)):
-            yield from strings_in(value)
-
-
 def imports_dependency(module: object) -> bool:
     """Whether it can call `depends` of pytest-dependency, whose arguments are known only while the test runs."""
     plugin = sys.modules.get("pytest_dependency")
     values = getattr(module, "__dict__", {}).values() if plugin and module is not plugin else ()
     return any(value is plugin or value is plugin.depends for value in values)
-
-
-class Units:
-    """Sets of names that must stay together. The least name stands for its set."""
-
-    def __init__(self) -> None:
-        self.parents: dict[str, str] = {}
-
-    def find(self, name: str) -> str:
-        while name in self.parents:
-            name = self.parents[name]
-        return name
-
-    def join(self, names: Iterable[str]) -> None:
-        first, *others = sorted({self.find(name) for name in names})
-        self.parents.update(dict.fromkeys(others, first))
 
 
 def test_of(node_id: str) -> str:
@@ -120,26 +106,38 @@ def listed_collector(node_id: str) -> Fields:
 def listed_items(config: pytest.Config, items: list[pytest.Item], xdist: str | None) -> dict[str, Fields]:
     mode = mode_of(config, xdist)
     marks = {item: list(item.iter_markers()) for item in items}
-    units, whole = relate(config, marks)
-    tests, keys = {}, {}
+    whole, related = relate(config, marks)
+    groups = {item: xdist_groups(item) for item in items} if xdist == "loadgroup" else {}
+    if any(len(own) > 1 or mode == "loadfile" or group_of(item) in whole for item, own in groups.items() if own):
+        # Such a test connects its group with other tests.
+        related |= {group_of(item) for item, own in groups.items() if own}
+    tests, positions = {}, Counter()
     for item, own in marks.items():
         test, file = test_of(id_of(item)), group_of(item)
         if SPLIT == "file":
             tests[test] = listed_collector(test)
         else:
             tests[test] = dict(names_of(test), id=test, group=file, tags=sorted({mark.name for mark in own}))
-        keys[test] = file if file in whole or mode == "loadfile" else test
-        if mode == "loadscope" and file not in whole:
-            keys[test] = function_of(test).rpartition("::")[0] or file
-        if xdist == "loadgroup":
-            groups = [mark for mark in own if mark.name == "xdist_group"]
-            names = [mark.args[0] if mark.args else mark.kwargs.get("name", "default") for mark in groups]
-            units.join([keys[test], *("@%s" % name for name in names)])
-    joined = set(units.parents.values())
-    for test, key in keys.items():
-        if units.find(key) != test or test in joined:
-            tests[test]["unit"] = units.find(key)
+        function = function_of(test)
+        positions[function] += 1
+        if file in related:
+            unit = RELATED
+        elif file in whole or mode == "loadfile":
+            unit = file
+        elif groups.get(item):
+            unit = "@%s" % groups[item].pop()
+        elif mode == "loadscope":
+            unit = function.rpartition("::")[0] or file
+        else:
+            # The position of a parameter is the same in every process, even if its id is not.
+            unit = test if test == function else "%s[#%d]" % (function, positions[function])
+        if unit != test:
+            tests[test]["unit"] = unit
     return tests
+
+
+def xdist_groups(item: pytest.Item) -> set[str]:
+    return {str(one.args[0] if one.args else one.kwargs.get("name", "default")) for one in item.iter_markers(GROUP)}
 
 
 def mode_of(config: pytest.Config, xdist: str | None) -> str:
@@ -152,32 +150,20 @@ def mode_of(config: pytest.Config, xdist: str | None) -> str:
     return xdist if xdist in ("load", "worksteal", "loadscope", "loadgroup") and not schedulers else "loadfile"
 
 
-def relate(config: pytest.Config, marks: dict[pytest.Item, list[pytest.Mark]]) -> tuple[Units, set[str]]:
-    """Joins the files whose tests refer to each other. Also returns the files that must stay whole."""
-    units = Units()
+def relate(config: pytest.Config, marks: dict[pytest.Item, list[pytest.Mark]]) -> tuple[set[str], set[str]]:
+    """Returns the files whose tests refer to each other, and those that may be connected with other files."""
     modules = {group_of(item): getattr(item, "module", None) for item in marks}
-    related = [(group_of(item), mark) for item, own in marks.items() for mark in own if mark.name in RELATIONS]
-    providers: dict[object, set[str]] = {}
-    for file, mark in related:
-        if "name" in mark.kwargs:
-            providers.setdefault(mark.kwargs["name"], set()).add(file)
-    whole = {file for file, _ in related}
-    for file, mark in related:
-        if mark.name == "dependency" and mark.kwargs.get("scope", "module") in ("module", "class"):
-            continue
-        lists = [mark.kwargs.get(key) for key in ("depends", "on", "before", "after")]
-        files = {file}
-        for name in strings_in(lists):
-            path = "/" + name.partition("::")[0]
-            files |= providers.get(name, set()) | {other for other in modules if ("/" + other).endswith(path)}
-        whole |= files
-        has_index = mark.name in ("order", "run") and (mark.args or mark.kwargs.keys() & {"index", "order"})
-        is_global = has_index and getattr(config.option, "order_scope", None) not in ("module", "class")
-        units.join(files | {ORDERED} if is_global else files)
+    relations = [(group_of(item), mark) for item, own in marks.items() for mark in own if mark.name in RELATIONS]
+    marked = {file for file, _ in relations}
     is_everywhere = any(map(imports_dependency, config.pluginmanager.get_plugins()))
     callers = {file for file, module in modules.items() if is_everywhere or imports_dependency(module)}
-    if callers:
-        is_automatic = config.getini("automark_dependency") in (True, "true", "True", "yes", "1")
-        callers |= set(modules) if is_automatic else {file for file, mark in related if mark.name == "dependency"}
-        units.join(callers | {DEPENDENT})
-    return units, whole | callers
+    if callers and config.getini("automark_dependency") in (True, "true", "True", "yes", "1"):
+        return marked, set(modules)
+    arguments = " ".join(str(mark.kwargs) for _, mark in relations if may_cross_files(config, mark))
+    named = {file for file in modules if file.rpartition("/")[2] in arguments}
+    return marked, (marked | named | callers if arguments or callers else set())
+
+
+def may_cross_files(config: pytest.Config, mark: pytest.Mark) -> bool:
+    scope = config.getoption("order_scope", None) if mark.name == "order" else None
+    return (mark.kwargs.get("scope", "module") if mark.name == "dependency" else scope) not in ("module", "class")

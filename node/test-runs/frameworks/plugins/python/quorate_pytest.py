@@ -15,7 +15,7 @@ from quorate_batch import Selector
 from quorate_cases import HookWrapper, Observer
 from quorate_coverage import Conclusion, CoveragePart
 from quorate_listing import xdist_mode
-from quorate_step import IN, LCOV, REQUEST, SPLIT, STEP, WORKER, hide_plugins, note
+from quorate_step import IN, IS_ONE_UNIT, LCOV, NEEDS_LIST, REQUEST, STEP, WORKER, emit, hide_plugins, note
 
 TESTED_VERSIONS = ("7.", "8.", "9.")
 COLLECTION_THRESHOLD = 500_000
@@ -32,10 +32,11 @@ if STEP == "list" and not pytest.__version__.startswith(TESTED_VERSIONS):
 def override(options: Namespace) -> None:
     values: dict[str, Any] = dict(numprocesses=0, dist="no", distload=False, tx=[], looponfail=False, usepdb=False)
     values.update(no_cov_on_fail=False, cov_report={"term": None} if STEP == "conclude" else {"lcov": LCOV})
-    if xdist_mode(options) or SPLIT:
+    if xdist_mode(options) or NEEDS_LIST:
         # What runs after a failure is a matter of chance then, and a unit must not be cut in two.
         values.update(maxfail=0)
-    if xdist_mode(options):
+    # Plugins that see these variables leave their checks to the controller of xdist.
+    if not IS_ONE_UNIT:
         os.environ.update(
             PYTEST_XDIST_WORKER=WORKER, PYTEST_XDIST_WORKER_COUNT=WORKERS, PYTEST_XDIST_TESTRUNUID=REQUEST["run"]
         )
@@ -74,6 +75,8 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
     # What plugins think of a session that has run nothing is no verdict.
     if selector.has_only_listed and outcome.excinfo is None:
         outcome.force_result(pytest.ExitCode.OK)
+    elif selector.failures and (outcome.excinfo or outcome.get_result()):
+        emit("error", text="pytest fails the session for another reason than its failed tests")
 
 
 class Worker:
@@ -91,6 +94,12 @@ class Worker:
         # A conftest.py may have turned xdist on.
         if getattr(self.config.option, "tx", None):
             self.config.option.tx = []
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_sessionfinish(self) -> None:
+        # syrupy would report or remove the snapshots of the tests that this process has not run.
+        if hasattr(self.config.option, "warn_unused_snapshots") and (REQUEST["excluded"] or STEP != "batch"):
+            vars(self.config.option).update(warn_unused_snapshots=True, update_snapshots=False)
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_fixture_setup(self, fixturedef: Any) -> HookWrapper:

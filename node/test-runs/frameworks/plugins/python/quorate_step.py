@@ -20,6 +20,10 @@ atexit.register(EVENTS.close)
 with open(os.path.join(IN, "request.json"), "rb") as source:
     REQUEST = json.load(source)
 STEP, SPLIT = REQUEST["step"], REQUEST.get("split")
+# Filters and quarantines refer to single tests, so they do not work for a command that runs whole.
+NEEDS_LIST = REQUEST.get("needsList") or SPLIT
+# The listing has found that all tests need one process, so they are one unit.
+IS_ONE_UNIT = REQUEST.get("isOneUnit")
 WORKER = "gw%d" % (int(os.environ.get("QUORATE_TEST_WORKER", "1")) - 1)
 LCOV = os.path.join(OUT, "coverage.%d.lcov" % os.getpid())
 STOPS_EARLY = "it stops after a failure; --split file runs all tests instead"
@@ -35,7 +39,7 @@ def emit(event: str, **fields: object) -> None:
 
 
 def note(text: str) -> None:
-    """Adds a line for the user: why the command must run whole, or why the last step fails the run."""
+    """Adds a line for the user: why the command is not divided, or why the last step fails the run."""
     with open(os.path.join(OUT, "notes"), "a", encoding="utf-8") as file:
         print(text, file=file)
 

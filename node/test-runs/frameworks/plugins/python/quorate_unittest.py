@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, Callable, Iterator
 
 from quorate_results import Observer, module_of, name_of, names_of
-from quorate_step import SPLIT, STEP, STOPS_EARLY, Fields, Selection, emit, hide_plugins, note, select
+from quorate_step import NEEDS_LIST, SPLIT, STEP, STOPS_EARLY, Fields, Selection, emit, hide_plugins, note, select
 
 SET_UP = re.compile(r"setUp(?:Class|Module) \((.*)\)")
 parse_arguments, run_suite = unittest.TestProgram.parseArgs, unittest.TestSuite.run
@@ -125,7 +125,7 @@ class Batch(unittest.TestSuite):
 
 
 def run_selected(program: Any) -> None:
-    if program.failfast and not SPLIT:
+    if program.failfast and not NEEDS_LIST:
         return note(STOPS_EARLY)
     selection = select_from(program.test)
     if selection is not None:

@@ -1,39 +1,37 @@
 """Python runs this at its start. It attaches our plugins when a framework is imported, so no command has to change.
 
-`QUORATE_TEST_PYTHON` names the frameworks. This file must compile in every Python 3 that a command may start.
+`QUORATE_TEST_PYTHON` names the frameworks. This file must also compile in Python 2, so its types are comments.
 """
 
 import os
 import sys
-from importlib import import_module
-from importlib.machinery import ModuleSpec, PathFinder
-from types import ModuleType
 
 FOLDER = os.path.dirname(__file__)
 # coverage.py does not measure files with such names, and pytest leaves them out of tracebacks.
 HIDDEN = "<quorate>/%s.py"
 FRAMEWORKS = {
-    "_pytest.config": "pytest",
+    # pytest imports this plugin when a session starts, just before it reads PYTEST_PLUGINS.
+    "_pytest.setupplan": "pytest",
     "unittest": "unittest",
     "django.core.management.commands.test": "django",
     "tox.plugin": "tox",
 }
 
 
-def attach(framework: str) -> None:
+def attach(framework):  # type: (str) -> None
     if framework == "pytest":
         os.environ["PYTEST_PLUGINS"] = (os.environ.get("PYTEST_PLUGINS", "") + ",quorate_pytest").lstrip(",")
     elif framework == "tox":
         # tox finds its plugins through the metadata of packages.
         sys.path.append(FOLDER)
     else:
-        import_module("quorate_" + framework).attach()
+        __import__("quorate_" + framework).attach()
 
 
 class Importer:
     """Notices frameworks, and loads our modules. They are not on `sys.path`, so pytest does not rewrite them."""
 
-    def find_spec(self, name: str, path: "list[str] | None" = None, target: object = None) -> "ModuleSpec | None":
+    def find_spec(self, name, path=None, target=None):  # type: (str, list[str] | None, object) -> ModuleSpec | None
         if name.startswith("quorate_") and os.path.exists(os.path.join(FOLDER, name + ".py")):
             return ModuleSpec(name, self)
         is_wanted = name in FRAMEWORKS and FRAMEWORKS[name] in os.environ.get("QUORATE_TEST_PYTHON", "")
@@ -41,7 +39,7 @@ class Importer:
         if spec is None or not os.path.isfile(spec.origin or ""):
             return None
 
-        def execute_and_attach(module: ModuleType) -> None:
+        def execute_and_attach(module):  # type: (types.ModuleType) -> None
             del spec.loader.exec_module
             spec.loader.exec_module(module)
             attach(FRAMEWORKS[name])
@@ -49,10 +47,10 @@ class Importer:
         spec.loader.exec_module = execute_and_attach
         return spec
 
-    def create_module(self, spec: ModuleSpec) -> None:
+    def create_module(self, spec):  # type: (ModuleSpec) -> None
         return None
 
-    def exec_module(self, module: ModuleType) -> None:
+    def exec_module(self, module):  # type: (types.ModuleType) -> None
         with open(os.path.join(FOLDER, module.__name__ + ".py"), "rb") as file:
             exec(compile(file.read(), HIDDEN % module.__name__, "exec"), vars(module))
 
@@ -60,8 +58,8 @@ class Importer:
 __file__ = HIDDEN % __name__
 sys.path[:] = [path for path in sys.path if path != FOLDER]
 if sys.version_info >= (3, 7) and os.path.abspath(os.environ.get("QUORATE_TEST_IN", "/")) == FOLDER:
+    from importlib.machinery import ModuleSpec, PathFinder
+
     sys.meta_path.insert(0, Importer())
-# The project or the system may have a module with this name too.
-if PathFinder.find_spec(__name__):
-    del sys.modules[__name__]
-    import_module(__name__)
+# The project or the system may have a module with this name too. Python ignores the error if neither has.
+__import__(sys.modules.pop(__name__).__name__)

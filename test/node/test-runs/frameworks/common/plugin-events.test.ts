@@ -28,7 +28,7 @@ test.each([
 });
 
 test.each([
-  ['another id', ['a', 'c'], { a: ['x'], b: ['b'] }],
+  ['another id', ['a', 'c'], { a: ['x'], b: ['x'] }],
   ['a further test', ['c', 'a', 'b'], { a: ['x'], b: ['x', 'x'] }],
   ['fewer tests', ['b'], { a: [], b: ['x'] }],
 ])('reports a unit in which the process finds %s', async (_, ids, names) => {
