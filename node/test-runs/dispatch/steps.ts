@@ -189,8 +189,8 @@ export class Steps {
     const { results, unfinished } = read;
     if (exitCode === null && timeout === null) return { results, end: 'stopped' };
     const isComplete = tests.every(({ id }) => results.has(id));
-    if (!isComplete && results.size === 0 && unfinished === undefined && NOT_STARTED.includes(exitCode))
-      throw new CommandMissing(output);
+    const hasBegun = unfinished !== undefined || results.values().some(({ cases }) => cases.length > 0);
+    if (tests.length > 0 && !hasBegun && NOT_STARTED.includes(exitCode)) throw new CommandMissing(output);
     const failure = exitCode === null ? ran.isHung : exitCode !== 0;
     const common = { ...read, output, ...(failure && { hasFailed: true as const }) };
     if (exitCode === null) {

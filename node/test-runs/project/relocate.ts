@@ -86,13 +86,15 @@ export function timesScript(
   { sources, ignored }: Pick<ProjectFiles, 'sources' | 'ignored'>,
   { prepare }: WorkerSettings,
 ): string {
+  const ageOf = (path: string): number => (prepare !== undefined && ignored.has(path) ? PREPARED_AGE_MS : 0);
   const newestFirst = sources
-    .flatMap((entry) => (entry.kind === 'file' ? { path: entry.path, ms: lstatSync(entry.source).mtimeMs } : []))
+    .flatMap((entry) => (entry.kind === 'file' ? { path: entry.path, stats: lstatSync(entry.source) } : []))
     .filter(({ path }) => !/(?:^|\/)(?:node_modules|site-packages)\//.test(path))
-    .map(({ path, ms }) => ({ path, ms: prepare !== undefined && ignored.has(path) ? ms - PREPARED_AGE_MS : ms }))
+    .map(({ path, stats: { mtimeMs, ctimeMs } }) => ({ path, ms: mtimeMs - ageOf(path), ctimeMs }))
     .toSorted((a, b) => b.ms - a.ms);
   const words: string[] = [];
   // Go's index trusts the size and time of a file, so each state of the sources gets other times, up to 9 years earlier.
+  // `ctimeMs` shows a change even where all files have a fixed time, as in a job.
   const shiftSeconds = Number.parseInt(hash('sha256', JSON.stringify(newestFirst)).slice(0, 7), 16);
   let seconds = INPUT_TIME / 1000 - shiftSeconds;
   for (const [at, { path, ms }] of newestFirst.entries()) {

@@ -95,7 +95,7 @@ export interface Framework {
   readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults>;
 }
 
-export interface Configured extends Pick<Framework, 'notices' | 'sharesProcess' | 'isOneTest'> {
+export interface Configured extends Partial<Pick<Framework, 'notices' | 'sharesProcess' | 'isOneTest' | 'startupMs'>> {
   /** The command passes if there are no tests. */
   readonly allowsEmpty?: true;
 }

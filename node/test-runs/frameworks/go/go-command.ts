@@ -24,7 +24,7 @@ fi`;
 /** Go's index saves 0.4 s in each process. On a cluster, it is safe if all sources have times from `timesScript`. */
 const USE_INDEX = `case $GODEBUG in *goindex=0)
   TZ=UTC0 touch -t 199912312359.59 "$QUORATE_TEST_IN/time"
-  [ -n "$(find "$_work/project" -name '*.go' -newer "$QUORATE_TEST_IN/time" 2>&1)" ] || GODEBUG=\${GODEBUG%goindex=0} ;;
+  [ -n "$(find "$_work/project" "$_work/outside" -name '*.go' -newer "$QUORATE_TEST_IN/time" 2>&1)" ] || GODEBUG=\${GODEBUG%goindex=0} ;;
 esac`;
 
 /** The arguments of `go test`, divided as Go divides them. */

@@ -1,6 +1,6 @@
 import { RE2JS, RE2JSException } from 're2js';
 import type { Test } from '../../../../src/testing/test.ts';
-import type { FrameworkRequest, Step } from '../common/framework.ts';
+import type { FrameworkRequest } from '../common/framework.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import type { GoCommand } from './go-command.ts';
 
@@ -23,13 +23,11 @@ interface Alternative {
 export type GoPackages = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
 /** It compiles nothing, so `TestMain` runs as often as with `go test`. A package outside of modules has no portable name. */
-export function listPackages(go: GoCommand): Step {
-  return {
-    script: `${go.prelude}
+export function listPackages(go: GoCommand): string {
+  return `${go.prelude}
 ${go.list('-find', `package {{.ImportPath}}${FILES.join('')}`)} >"$QUORATE_TEST_IN/files" || exit
 ! grep -q '^package _/' "$QUORATE_TEST_IN/files" &&
-  LC_ALL=C awk -v start="$start/" '${ADD_DECLARATIONS}' "$QUORATE_TEST_IN/files" >"$QUORATE_TEST_OUT/list"`,
-  };
+  LC_ALL=C awk -v start="$start/" '${ADD_DECLARATIONS}' "$QUORATE_TEST_IN/files" >"$QUORATE_TEST_OUT/list"`;
 }
 
 export async function packagesIn(lines: AsyncIterable<string>, selection: GoSelection): Promise<GoPackages> {

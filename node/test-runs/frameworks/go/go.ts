@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { basename } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { quote } from '../../../../src/base/text.ts';
 import type { Test } from '../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
@@ -16,6 +17,10 @@ const NAMES_BYTES = 64 * 1024;
 /** Go has no such flag or variable, but suites and libraries agree on these words. */
 const UPDATE_FLAG = /^--?[\w.-]*(?:update|golden|regen|rewrite|overwrite|record|bless)[\w.-]*(?:$|=(?!false$|0$))/i;
 const UPDATE_VARIABLE = /^(?:\w+_)?(?:UPDATE_(?:SNAPS|SNAPSHOTS?|GOLDENS?|GOLDEN_FILES)|GOLDEN_UPDATE|UPDATE)$/;
+
+/** With an empty cache, each further worker compiles the standard library and all dependencies. */
+const COLD_STARTUP_MS = 20_000;
+const NOTE_COLD_CACHE = `[ "$GOCACHE" != "$_work/cache/go-build" ] || [ -d "$GOCACHE-programs" ] || : >"$QUORATE_TEST_OUT/cold"`;
 
 const UNDIVIDED_FLAG = /^(?:[con]|exec|overlay|list|bench|fuzz|trace|(?:cpu|mem|block|mutex)profile)$/;
 
@@ -41,15 +46,17 @@ export async function detectGo({ command, name, split, env = {} }: FrameworkRequ
   const afterFailure = go.flags.has('failfast') ? 'stops' : 'continues';
   const seed = Date.now();
   let packages: GoPackages = new Map();
+  let isCold = false;
   return {
     name: 'go',
     startupMs: 400,
     usesCache: true,
     ...(split === 'test' && { sharesProcess: true }),
     ...(updates && { updatesFiles: true }),
-    list: listPackages(go),
-    configured: () => ({ allowsEmpty: true }),
+    list: { script: `${NOTE_COLD_CACHE}\n${listPackages(go)}` },
+    configured: () => ({ allowsEmpty: true, ...(isCold && { startupMs: COLD_STARTUP_MS }) }),
     async readList(result) {
+      isCold = existsSync(join(result.folder, 'cold'));
       packages = await packagesIn(readStepLines(result, 'list'), selection);
       if (result.exitCode !== 0 || packages.size === 0) throw new NotDivided('Go cannot list its packages', observer);
       return listTests(packages, split);
@@ -106,13 +113,12 @@ function splitIntoProcesses(batch: readonly Test[], packages: GoPackages): reado
 function keepingPrograms(go: GoCommand, script: string): string {
   const obstacle =
     '{{if or (lt (len context.ReleaseTags) 21) (and (not .Standard) (or .CgoFiles .SwigFiles .SwigCXXFiles))}}x{{end}}';
-  return `programs=
-if [ "$QUORATE_TEST_CACHE" = "$_work/cache" ] && found=$(${go.list('-deps -test', obstacle)}) && [ -z "$found" ]; then
-  programs=$QUORATE_TEST_CACHE/go-build-programs
-  rm "$programs/complete" 2>/dev/null || rm -rf "$programs"
-  mkdir -p "$programs" && find "$programs" -type f -mtime +3650 -exec touch {} + &&
-    find "$programs" -type f -mtime +0 -exec rm {} + || exit
-fi
+  return `programs=$_work/cache/go-build-programs
+if [ "$QUORATE_TEST_CACHE" = "$_work/cache" ] && mkdir -p "$programs" &&
+  found=$(${go.list('-deps -test', obstacle)}) && [ -z "$found" ]; then
+  rm "$programs/complete" 2>/dev/null || rm -f "$programs"/*
+  find "$programs" -type f -mtime +3650 -exec touch {} + && find "$programs" -type f -mtime +0 -exec rm {} + || exit
+else programs=; fi
 ${script}
 [ -z "$programs" ] || : >"$programs/complete"`;
 }
@@ -133,5 +139,7 @@ function scriptOf(
   // Go rejects programs with equal names in one folder.
   const names = new Set(packages.map((path) => basename(path.replace(/\/v(?![01]$)\d+$/, ''))));
   if (names.size === packages.length) flags.push('${programs:+"-o=$programs/"}');
+  // Go omits debug information by itself only without `-o`.
+  if (!go.flags.has('ldflags')) flags.push('${programs:+"-ldflags=-s -w"}');
   return `${logged(go.test(packages, flags), `${at}`)} || failed=$?`;
 }

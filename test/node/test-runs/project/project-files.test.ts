@@ -267,6 +267,16 @@ describe('a worker on a cluster', () => {
     await check({ workers });
   });
 
+  it('gives an edited file another time, even if it has a fixed one here', async () => {
+    const { top, open } = await machineWith({ a: '' });
+    const timeWith = async (text: string) => {
+      writeFileSync(join(top, 'a'), text);
+      utimesSync(join(top, 'a'), 1, 1);
+      return (await open('')).inWorker('date -r project/a +%s');
+    };
+    expect(await timeWith('one')).not.toBe(await timeWith('two'));
+  });
+
   it('keeps the order of close times, also without Perl', async () => {
     const { top, open } = await machineWith({ built: '', "edited '%s": '', recent: '' });
     for (const [at, name] of ['built', "edited '%s"].entries()) utimesSync(join(top, name), 1, 1 + at / 1000);

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { detectGo } from '../../../../../node/test-runs/frameworks/go/go.ts';
 import { GoCommand } from '../../../../../node/test-runs/frameworks/go/go-command.ts';
 import { readGoText } from '../../../../../node/test-runs/frameworks/go/go-output.ts';
+import { SLOW_STARTUP_MS } from '../../../../../src/testing/estimates.ts';
 import { needs } from '../../../../support/needs/needs.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 import { casesOf, frameworkFor, openSuite, recorded, requestFor } from '../open-suite.ts';
@@ -146,6 +147,14 @@ test('reads the cases of a command that runs whole', async () => {
     { suite: 'm', name: 'A', status: 'failed', output: '    a_test.go:1: wrong\n' },
     { name: 'B', status: 'passed' },
   ]);
+});
+
+test('expects a slow start only with an empty cache', async () => {
+  const go = await frameworkFor(detectGo, 'go test');
+  await go.readList(await recorded(0, { list: 'package m', cold: '' }));
+  expect(go.configured?.().startupMs).toBeGreaterThan(SLOW_STARTUP_MS);
+  await go.readList(await recorded(0, { list: 'package m' }));
+  expect(go.configured?.().startupMs).toBeUndefined();
 });
 
 test('splits a long list of names among several processes', async () => {
