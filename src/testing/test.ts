@@ -25,6 +25,8 @@ export interface CaseResult {
   readonly ms: number;
   /** Relative to the project. */
   readonly file?: string;
+  /** The part of a Java build that has run it: `module@execution` or `:task`. */
+  readonly execution?: string;
   /** A short reason why it failed or was skipped. */
   readonly message?: string;
   /** The stack trace, and what it printed. */

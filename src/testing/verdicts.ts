@@ -7,7 +7,7 @@ export interface Run extends TestResult {
 }
 
 export interface VerdictRules extends Pick<Strategies, 'passes'> {
-  readonly isQuarantined: (test: Test, one: Pick<CaseResult, 'suite' | 'name'>) => boolean;
+  readonly isQuarantined: (test: Test, one: Pick<CaseResult, 'suite' | 'name' | 'execution'>) => boolean;
 }
 
 /** Each case of a test once, with its attempts from all runs. */
@@ -28,7 +28,7 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
     const attempts = byName.flatMap(({ run, cases }) => attemptIn(run, cases.get(key), one));
     const verdict = verdictOf(attempts, rules.passes);
     const { suite, name, file, selector } = one;
-    const isExcused = verdict === 'failed' && rules.isQuarantined(test, hidesCases ? { suite, name: test.id } : one);
+    const isExcused = verdict === 'failed' && rules.isQuarantined(test, hidesCases ? { ...one, name: test.id } : one);
     return {
       ...common,
       suite,
@@ -58,14 +58,14 @@ function namedAsBefore(cases: readonly CaseResult[], before: readonly CaseResult
   });
 }
 
-/** A failure outside of the cases has passed in a run that reports no such failure. */
+/** A failure outside of the cases has passed in a run that has reached the cases, and reports no such failure. */
 function attemptIn(
   { batch, cases }: Run,
   found: CaseResult | undefined,
   { outside }: CaseResult,
 ): CaseReport['attempts'] {
   if (found === undefined)
-    return outside && !cases.some((one) => one.outside) ? [{ status: 'passed', ms: 0, batch }] : [];
+    return outside && cases.length > 0 && !cases.some((one) => one.outside) ? [{ status: 'passed', ms: 0, batch }] : [];
   const { status, ms, message, output, attachments } = found;
   return [
     { status, ms, batch, ...(message && { message }), ...(output && { output }), ...(attachments && { attachments }) },

@@ -78,6 +78,20 @@ export const MAVEN_DEFAULT_GOAL: PlantedSuite = {
   ends: 'failed',
 };
 
+/** The class fails in both executions. Its second one must run although the first is quarantined. */
+export const MAVEN_TWO_EXECUTIONS = {
+  files: {
+    'pom.xml': POM.replace(
+      '</plugin>',
+      '<executions><execution><id>again</id><goals><goal>test</goal></goals></execution></executions></plugin>',
+    ),
+    quarantine: 'p.ATest (a@default-test)',
+    ...classOf('p', 'ATest', '@Test void fails() { throw new Error("wrong"); }'),
+  },
+  command: [...MAVEN, 'test'],
+  env,
+};
+
 export const GRADLE_SUITE: PlantedSuite = {
   files: { 'build.gradle': BUILD_GRADLE, ...CLASSES },
   command: ['gradle', '--no-daemon', 'test'],

@@ -27,6 +27,7 @@ export async function readQuarantine(file: string): Promise<VerdictRules['isQuar
       one.suite,
       name,
       ...parentsOf(name),
+      ...(one.execution === undefined ? [] : [one.execution, `${test.id} (${one.execution})`]),
     ];
     return names.some(isListed) || isParentOfListed(name);
   };

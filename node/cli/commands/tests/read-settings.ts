@@ -89,7 +89,8 @@ async function overrideMarathonfile({ env }: CommandContext, options: TestOption
       : await (
           await import('../../../test-runs/marathon/read-marathonfile.ts')
         ).readMarathonfile(file, { env, now: Date.now() });
-  const [isWanted, isExcluded] = [matcherOf('--filter', filter), matcherOf('--exclude', exclude)];
+  const wanted = filter.flatMap((source) => [source, source.replaceAll(JAVA_EXECUTION, '')]);
+  const [isWanted, isExcluded] = [matcherOf('--filter', wanted), matcherOf('--exclude', exclude)];
   return {
     outputTimeoutMs: LIMITS.testSilenceMs,
     ...read,
@@ -124,6 +125,9 @@ function strategiesOf({
     ...(batchSize !== undefined && { batching: fixedSize({ size: batchSize }) }),
   };
 }
+
+/** In a filter such as `p.A \(module@execution\)` or `p.A \(:task\)`. A class runs in all of its executions. */
+const JAVA_EXECUTION = / \\\([\w.\\-]*[@:][\w.:\\-]+\\\)/g;
 
 function matcherOf(flag: string, sources: readonly string[]): (test: Test) => boolean {
   try {

@@ -189,6 +189,7 @@ export class TerminalReport implements Disposable {
     // In Go, a subtest fails its parent, which has nothing to add.
     const parents = new Set(failures.map(({ name }) => name.slice(0, name.lastIndexOf('/') + 1)));
     for (const one of failures.filter(({ name, output }) => output || !parents.has(`${name}/`))) {
+      if (isExplained && one.isSummary && !one.output) continue;
       if (!wasPrinted) this.#showFailure(one, worker);
       else if (isExplained) this.#shownFailures.add(titleOf({ ...one, pool: worker.pool }));
       else this.#showFailure({ ...one, output: '' }, worker);

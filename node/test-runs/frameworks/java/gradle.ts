@@ -58,7 +58,8 @@ const GRADLE: JavaTool = {
   selectorOf: (className, method) => ['--tests', method === null ? className : `${className}.${method}`],
 };
 
-export async function detectGradle({ command, name }: FrameworkRequest): Promise<Framework | null> {
+export async function detectGradle(request: FrameworkRequest): Promise<Framework | null> {
+  const { command, name } = request;
   const args = findProgram(command, /^gradlew?$/)?.args ?? (name === 'gradle' ? command.slice(1) : null);
   if (args === null) return null;
   if (args.includes('-t') || args.includes('--continuous'))
@@ -67,7 +68,7 @@ export async function detectGradle({ command, name }: FrameworkRequest): Promise
   const tasks = args.filter((word, at) => !word.startsWith('-') && !FLAG_WITH_VALUE.test(args[at - 1] ?? ''));
   if (tasks.length === 0 || !tasks.every((task) => TEST_TASK.test(task)))
     throw new NotDivided('only test tasks are divided', observerOf(GRADLE));
-  return { ...javaSuite(GRADLE, command), conclude: checkRequiredTasks };
+  return { ...javaSuite(GRADLE, request), conclude: checkRequiredTasks };
 }
 
 function checkRequiredTasks(parts: readonly Readonly<Record<string, string>>[]): Step | null {
@@ -86,14 +87,8 @@ export async function readGradleEvents(result: StepResult): Promise<Observed> {
     isDamaged ||= event === undefined;
     if (event === undefined) continue;
     const { kind, task, owner: name, scope } = event;
-    const run = classes.getOrInsert(`${task} ${name}`, {
-      name,
-      scope,
-      ms: 0,
-      cases: [],
-      printed: '',
-      isRunning: false,
-    });
+    const unstarted = { name, execution: task, scope, ms: 0, cases: [], printed: '', isRunning: false };
+    const run = classes.getOrInsert(`${task} ${name}`, unstarted);
     if (kind === 'started' || kind === 'ended') run.isRunning = kind === 'started';
     if (kind === 'ended') run.ms += event.ms;
     if (kind === 'case') run.cases.push(toCaseResult(event, run.printed));

@@ -1,5 +1,6 @@
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
-import type { Framework, Step, StepResult } from '../common/framework.ts';
+import { hasFailure } from '../../../../src/testing/verdicts.ts';
+import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { listedLines, logged, readStepLines } from '../common/step-files.ts';
 
@@ -9,15 +10,18 @@ import { listedLines, logged, readStepLines } from '../common/step-files.ts';
  * all classes that are not listed.
  *
  * The plugin of a batch gets the file `classes`, with the line `only` or `except` and then one outer class per line.
+ * If it also gets the file `continue`, failed tests do not end the build, so that a quarantined one hides nothing.
  */
 const OTHER_CLASSES = 'other classes';
-const TEST_SOURCE = /\/src\/test\/(?:java|kotlin|groovy)\/(?<path>[\w/]+)\.(?:java|kt|groovy)$/;
+const TEST_SOURCE =
+  /^(?<group>.*?)\/src\/\w{0,99}[tT]est\/(?:java|kotlin|groovy)\/(?<path>[\w/]+)\.(?:java|kt|groovy)$/;
 /** It includes compiling. */
 const STARTUP_MS = 15_000;
 
 /** One execution of a class. */
 export interface ClassRun {
   readonly name: string;
+  readonly execution: string;
   /** `all`: the plugin could not exclude the classes of other batches. */
   readonly scope: 'selected' | 'all';
   /** Unlike the times of its cases, it includes `@BeforeAll`. */
@@ -30,6 +34,8 @@ export interface Observed {
   /** The classes that have started and not ended, in that order. */
   readonly running: readonly string[];
   readonly hasCrashed: boolean;
+  /** The log reports a failure of the tests, whatever the exit code. */
+  readonly hasFailed?: boolean;
   /** Why cases are missing. */
   readonly damage?: string;
 }
@@ -49,7 +55,8 @@ export interface JavaTool {
 }
 
 /** What Maven and Gradle have in common. */
-export function javaSuite(tool: JavaTool, command: readonly string[]): Framework {
+export function javaSuite(tool: JavaTool, { command, needsList }: FrameworkRequest): Framework {
+  let hasRun = false;
   let listed: readonly Test[] = [];
   const { script, files } = tool.step(command);
   return {
@@ -59,7 +66,7 @@ export function javaSuite(tool: JavaTool, command: readonly string[]): Framework
     usesCache: true,
     list: {
       script: `find . -name src -prune -o -type f \\( ${tool.buildFiles} \\) -exec cat {} + >"$QUORATE_TEST_OUT/build"
-find . -type f -path '*/src/test/*' ! -path '*/src/*/src/*' | sort >"$QUORATE_TEST_OUT/list"`,
+find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORATE_TEST_OUT/list"`,
     },
     async readList(result) {
       listed = await readClasses(result);
@@ -68,12 +75,14 @@ find . -type f -path '*/src/test/*' ! -path '*/src/*/src/*' | sort >"$QUORATE_TE
       if (obstacle !== undefined) throw new NotDivided(obstacle, observerOf(tool));
       return [...listed, { id: OTHER_CLASSES, suite: OTHER_CLASSES, name: null, group: '.' }];
     },
-    configured: () => ({ allowsEmpty: true }),
-    run: (tests) => ({
-      script: logged(script, 'command'),
-      files: { ...files, classes: formatSelection(tests, listed) },
-    }),
-    readResults: (tests, result) => readBatch(tool, tests, listed, result),
+    // A filter that matches nothing may mean a class that is not listed.
+    configured: () => (hasRun ? { allowsEmpty: true } : {}),
+    run(tests) {
+      hasRun = true;
+      const selection = { classes: formatSelection(tests, listed), ...(needsList && { continue: '' }) };
+      return { script: logged(script, 'command'), files: { ...files, ...selection } };
+    },
+    readResults: (tests, result) => readBatch(tool, tests, { listed, continues: needsList === true }, result),
   };
 }
 
@@ -88,9 +97,9 @@ export function observerOf(tool: JavaTool): Observer {
 /** The group of a class is its module. Classes with the same name are one test. */
 export async function readClasses(result: StepResult): Promise<readonly Test[]> {
   const classes = (await listedLines(result)).flatMap((file) => {
-    const at = Math.max(file.lastIndexOf('/src/test/'), 0);
-    const suite = TEST_SOURCE.exec(file.slice(at))?.groups?.['path']?.replaceAll('/', '.') ?? '';
-    return suite === '' ? [] : [{ id: suite, suite, name: null, group: file.slice(0, at) }];
+    const { group = '', path = '' } = TEST_SOURCE.exec(file)?.groups ?? {};
+    const suite = path.replaceAll('/', '.');
+    return suite === '' ? [] : [{ id: suite, suite, name: null, group }];
   });
   return [...new Map(classes.map((test) => [test.id, test])).values()];
 }
@@ -103,21 +112,21 @@ function formatSelection(batch: readonly Test[], listed: readonly Test[]): strin
 async function readBatch(
   tool: JavaTool,
   batch: readonly Test[],
-  listed: readonly Test[],
+  { listed, continues }: { readonly listed: readonly Test[]; readonly continues: boolean },
   step: StepResult,
 ): Promise<BatchResults> {
-  const { classes, running, hasCrashed, damage } = await tool.observe(step);
+  const { classes, running, hasCrashed, hasFailed, damage } = await tool.observe(step);
   const known = suitesOf(listed);
   const testOf = (name: string): string => (known.has(outerClass(name)) ? outerClass(name) : OTHER_CLASSES);
   // Helpers and excluded classes have no cases, nor have those of the modules after a failure.
   const results = new Map(batch.map(({ id }) => [id, { ms: 0, cases: [] as CaseResult[] }]));
-  for (const { name, scope, ms, cases } of classes) {
+  for (const { name, execution, scope, ms, cases } of classes) {
     // The members of a suite class may be reported under their own names.
     const result =
       results.get(testOf(name)) ?? (scope === 'selected' ? results.get(batch.at(-1)?.id ?? '') : undefined);
     if (result === undefined) continue;
     result.ms += ms;
-    for (const one of cases) result.cases.push(completeCase(tool, one));
+    for (const one of cases) result.cases.push({ ...completeCase(tool, one), execution });
   }
   const open = running.map(testOf).filter((id) => results.has(id));
   const last = open.at(-1);
@@ -126,8 +135,19 @@ async function readBatch(
     // A class may still get further cases from its nested classes, or from a later execution.
     return { results, mayHideError: true, ...(last !== undefined && { unfinished: { test: last } }) };
   }
-  if (step.exitCode === 0) return { results, ...(damage !== undefined && { error: damage }) };
-  if (hasCrashed && last !== undefined) results.get(last)?.cases.push(crashedCase(last, step.output));
+  const isIgnored = step.exitCode === 0 && continues && (hasCrashed || hasFailed);
+  if (hasCrashed && (isIgnored || step.exitCode !== 0) && last !== undefined)
+    results
+      .get(last)
+      ?.cases.push({ ...outsideCase(last, last, 'the JVM ended during this class'), output: step.output });
+  const failed = [...results].filter(([, result]) => hasFailure(result));
+  if (step.exitCode === 0) {
+    const error = isIgnored && failed.length === 0 ? `the tests failed outside of a class\n${step.output}` : damage;
+    return { results, mayHideError: failed.length > 0, ...(error !== undefined && { error }) };
+  }
+  // The other classes run again if these failures are excused, but these may also have further executions.
+  const message = 'the build has stopped at a failure in this class, so its later parts have not run';
+  for (const [id, { cases }] of failed) cases.push({ ...outsideCase(id, 'the build', message), isSummary: true });
   return { results, mayHideError: true };
 }
 
@@ -141,9 +161,8 @@ function completeCase(tool: JavaTool, one: CaseResult): CaseResult {
   return { ...named, selector: tool.selectorOf(suite, /^([\w$]+)(?:$|[([])/.exec(name)?.[1] ?? null) };
 }
 
-function crashedCase(suite: string, output: string): CaseResult {
-  const message = 'the JVM ended during this class';
-  return { suite, name: suite, status: 'failed', ms: 0, message, output, outside: true };
+function outsideCase(suite: string, name: string, message: string): CaseResult {
+  return { suite, name, status: 'failed', ms: 0, message, outside: true };
 }
 
 function suitesOf(tests: readonly Test[]): ReadonlySet<string> {

@@ -25,8 +25,9 @@ const UNDIVIDED_SETTING =
 const CLASS_START = /^(?:\[INFO\] )?Running (?<name>[^\s(]+)$/;
 /** Surefire before 2.19 does not name the class. */
 const CLASS_END = /Tests run: [\w ,:]{1,100} Time elapsed: (?<seconds>[\d.]+)?(?:.{1,40} in (?<name>[^\s(]+))?/;
-const FORK_FAILURE = /^\[ERROR\].*(?:forked VM terminated|in the fork|in starting fork)/;
-const REPORT = /^(?<scope>selected|all)-\d+\/TEST-(?<name>[^/-]*)(?:-[^/]*)?\.xml$/;
+const FORK_FAILURE = /forked VM terminated|^\[ERROR\].*(?:in the fork|in starting fork)/;
+const ANY_FAILURE = /for the individual test results/;
+const REPORT = /^(?<scope>selected|all)-\d+-?(?<execution>[^/]*)\/TEST-(?<name>[^/-]*)(?:-[^/]*)?\.xml$/;
 
 /** Maven ends before the optimizing compiler pays off. Tests run in another process, without this flag. */
 const QUICK_JVM = '-XX:TieredStopAtLevel=1';
@@ -49,22 +50,18 @@ const MAVEN: JavaTool = {
   selectorOf: (className, method) => [`-Dtest=${className}${method === null ? '' : `#${method}`}`],
 };
 
-export async function detectMaven({ command, name, folder, env }: FrameworkRequest): Promise<Framework | null> {
+export async function detectMaven(request: FrameworkRequest): Promise<Framework | null> {
+  const { command, name, folder, env } = request;
   const args = findProgram(command, PROGRAM)?.args ?? (name === 'maven' ? command.slice(1) : null);
   if (args === null) return null;
   const files = ['maven.config', 'jvm.config'].map((file) => join(folder, '.mvn', file)).filter(existsSync);
-  const options = [
-    ...args,
-    env?.['MAVEN_OPTS'],
-    env?.['MAVEN_ARGS'],
-    ...files.map((file) => readFileSync(file, 'utf8')),
-  ];
+  const configured = files.map((file) => readFileSync(file, 'utf8'));
+  const options = [...args, env?.['MAVEN_OPTS'], env?.['MAVEN_ARGS'], ...configured];
   if (options.join(' ').includes('maven.ext.class.path')) throw new NotDivided('it sets maven.ext.class.path');
   const obstacle = findObstacleInArguments(args);
   if (obstacle !== undefined) throw new NotDivided(obstacle, observerOf(MAVEN));
   // The log shows which class is running.
-  const verbose = command.filter((word) => word !== '-q' && word !== '--quiet');
-  return javaSuite(MAVEN, verbose);
+  return javaSuite(MAVEN, { ...request, command: command.filter((word) => word !== '-q' && word !== '--quiet') });
 }
 
 function findObstacleInArguments(args: readonly string[]): string | undefined {
@@ -115,25 +112,24 @@ export async function readSurefireReports(result: StepResult): Promise<Observed>
   const classes: ClassRun[] = [];
   const problems: string[] = [];
   for (const file of (await readdir(result.folder, { recursive: true })).toSorted()) {
-    const { scope, name } = REPORT.exec(file)?.groups ?? {};
+    const { scope, name, execution = '' } = REPORT.exec(file)?.groups ?? {};
     if (name === undefined) continue;
     const { cases, problem } = await readJunit(join(result.folder, file));
     const casesMs = cases.reduce((sum, { ms }) => sum + ms, 0);
     const ms = Math.max(times.get(name) ?? 0, casesMs);
     if (problem !== null) problems.push(problem);
-    else classes.push({ name, scope: scope === 'all' ? scope : 'selected', ms, cases: [...cases] });
+    else classes.push({ name, execution, scope: scope === 'all' ? scope : 'selected', ms, cases: [...cases] });
   }
   return { ...log, classes, ...(problems.length > 0 && { damage: problems.join('; ') }) };
 }
 
-async function readLog(
-  result: StepResult,
-): Promise<Pick<Observed, 'running' | 'hasCrashed'> & { readonly times: ReadonlyMap<string, number> }> {
+async function readLog(result: StepResult): Promise<Omit<Observed, 'classes'> & { times: Map<string, number> }> {
   const [times, running] = [new Map<string, number>(), new Set<string>()];
-  let [hasCrashed, last] = [false, ''];
+  let [hasCrashed, hasFailed, last] = [false, false, ''];
   for await (const raw of readStepLines(result, 'command.log')) {
     const line = stripVTControlCharacters(raw);
     hasCrashed ||= FORK_FAILURE.test(line);
+    hasFailed ||= ANY_FAILURE.test(line);
     const started = CLASS_START.exec(line)?.groups?.['name'];
     if (started !== undefined) running.add((last = started));
     const end = CLASS_END.exec(line)?.groups;
@@ -142,5 +138,5 @@ async function readLog(
     running.delete(name);
     times.set(name, Math.round(Number(seconds) * 1000) || 0);
   }
-  return { times, running: [...running], hasCrashed };
+  return { times, running: [...running], hasCrashed, hasFailed };
 }

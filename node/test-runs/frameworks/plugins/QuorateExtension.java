@@ -13,7 +13,7 @@ import org.apache.maven.project.MavenProject;
 /**
  * An extension for Maven that selects classes and collects reports, with the files that java-suite.ts describes. It uses
  * only the documented parameters of Surefire and Failsafe. Each of their executions leaves its reports in a folder:
- * `selected-N` if it has run the classes of its batch, and `all-N` if it has run unchanged.
+ * `selected-N-MODULE@EXECUTION` if it has run the classes of its batch, and `all-N-...` if it has run unchanged.
  */
 @Named @Singleton
 public class QuorateExtension implements MojoExecutionListener, ProjectExecutionListener {
@@ -73,6 +73,7 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
   void select(MojoExecutionEvent event) throws IOException {
     Mojo mojo = event.getMojo();
     set(mojo, "reportsDirectory", newFolder("selected", event).toFile());
+    if (Files.exists(selection.resolveSibling("continue"))) set(mojo, "testFailureIgnore", true);
     String others = classesOfOtherBatches(((File) get(mojo, "testClassesDirectory")).toPath());
     if (others.isEmpty()) return;
     List<String> excludes = new ArrayList<>();
@@ -133,7 +134,8 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
   /** Equally named cases are told apart by their order, so that must not depend on the timing of a parallel build. */
   Path newFolder(String scope, MojoExecutionEvent event) {
     int module = event.getSession().getProjects().indexOf(event.getProject());
-    return out.resolve(String.format(Locale.ROOT, "%s-%05d%05d", scope, module, ++executions));
+    String name = event.getProject().getArtifactId() + "@" + event.getExecution().getExecutionId().replaceAll("[ /@]", "_");
+    return out.resolve(String.format(Locale.ROOT, "%s-%05d%05d-%s", scope, module, ++executions, name));
   }
 
   static Map<Path, FileTime> reportsOf(Mojo mojo) throws IOException {

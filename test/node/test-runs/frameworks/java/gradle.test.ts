@@ -19,7 +19,13 @@ async function read(exitCode: number | null, written: readonly object[], output 
 
 test('reads the cases of each class, and accepts classes without any', async () => {
   expect([...(await read(1, CLASS_A)).results]).toMatchObject([
-    ['p.A', { ms: 40, cases: [{ suite: 'p.A$In', message: 'Error: no', output: 'Error: no\n\tat m\nprinted' }] }],
+    [
+      'p.A',
+      {
+        ms: 40,
+        cases: [{ suite: 'p.A$In', message: 'Error: no', output: 'Error: no\n\tat m\nprinted' }, { isSummary: true }],
+      },
+    ],
     ['p.B', { cases: [] }],
     ['other classes', { cases: [] }],
   ]);
@@ -30,7 +36,12 @@ test('names the class that hangs or crashes', async () => {
   const { results, unfinished } = await read(null, events);
   expect([[...results.keys()], unfinished]).toEqual([['p.A'], { test: 'p.B' }]);
   const crash = "Process 'Gradle Test Executor 1' finished with non-zero exit value 3";
-  expect(casesOf(await read(1, events, crash))).toEqual(['p.A$In#m() failed', 'p.B#p.B failed']);
+  expect(casesOf(await read(1, events, crash))).toEqual([
+    'p.A$In#m() failed',
+    'p.A#the build failed',
+    'p.B#p.B failed',
+    'p.B#the build failed',
+  ]);
 });
 
 test('reports damaged events', async () => {

@@ -1,16 +1,17 @@
 import { expect, test } from 'vitest';
 import { detectMaven } from '../../../../../node/test-runs/frameworks/java/maven.ts';
-import { casesOf, frameworkFor, recorded, requestFor } from '../open-suite.ts';
+import { judge } from '../../../../../src/testing/verdicts.ts';
+import { casesOf, recorded, requestFor } from '../open-suite.ts';
 
-const list = './a/src/test/java/p/A.java\n./a/src/test/resources/C.java\n./b/src/test/kotlin/p/B.kt\n';
+const list = './a/src/test/java/p/A.java\n./a/src/test/resources/C.java\n./b/src/integrationTest/kotlin/p/B.kt\n';
 const LOG = `[INFO] Running p.A
 [INFO] Tests run: 1, Failures: 0, Errors: 0, Skipped: 0, Time elapsed: 1.261 s -- in p.A
 `;
 const PASSED = '<testsuite><testcase classname="p.A$In" name="m" time="0.1"/></testsuite>';
 const FAILED_HOOK = '<testsuite><testcase classname="p.A" name=""><error message="hook"/></testcase></testsuite>';
 
-async function open(build = '') {
-  const maven = await frameworkFor(detectMaven, './mvnw -P verify clean test');
+async function open(build = '', needsList = false) {
+  const maven = (await detectMaven({ ...requestFor('./mvnw -P verify clean test'), needsList }))!;
   return { maven, tests: await maven.readList(await recorded(0, { list, build })) };
 }
 
@@ -41,7 +42,10 @@ test('counts the classes of other batches only as members of a suite class', asy
 
 test('reports a failed hook, which may hide the failures of later modules', async () => {
   const { results, mayHideError } = await read(1, { 'selected-1/TEST-p.A.xml': FAILED_HOOK });
-  expect([results.get('p.A')?.cases, mayHideError]).toMatchObject([[{ name: 'p.A', outside: true }], true]);
+  expect([results.get('p.A')?.cases, mayHideError]).toMatchObject([
+    [{ name: 'p.A', outside: true }, { isSummary: true }],
+    true,
+  ]);
 });
 
 test('names the class that hangs or crashes', async () => {
@@ -54,7 +58,32 @@ test('names the class that hangs or crashes', async () => {
   expect(casesOf(await read(1, { ...files, 'command.log': log + crash }))).toEqual([
     'p.A$In#m passed',
     'p.B#p.B failed',
+    'p.B#the build failed',
   ]);
+});
+
+test('does not take a retry that ends before a class for a success of its hook', async () => {
+  const { tests } = await open();
+  const batches = [await read(1, { 'selected-1/TEST-p.A.xml': FAILED_HOOK }), await read(1, {})];
+  const runs = batches.map(({ results }, batch) => ({ ...results.get('p.A')!, batch }));
+  expect(judge(tests[0]!, '', runs, { passes: 'any', isQuarantined: () => false })).toMatchObject([
+    { verdict: 'failed' },
+  ]);
+});
+
+test.each(['The forked VM terminated', 'See reports for the individual test results.'])(
+  'fails a build that has continued after `%s`',
+  async (log) => {
+    const { maven, tests } = await open('', true);
+    expect(await maven.readResults(tests, await recorded(0, { 'command.log': log }))).toHaveProperty('error');
+  },
+);
+
+test('passes without cases only if the build has run', async () => {
+  const { maven, tests } = await open();
+  expect(maven.configured?.()).toEqual({});
+  maven.run(tests);
+  expect(maven.configured?.()).toEqual({ allowsEmpty: true });
 });
 
 test('reports damaged files', async () => {
