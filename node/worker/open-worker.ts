@@ -15,6 +15,7 @@ import { EngineCheck } from './images/engine-check.ts';
 import { imagesFolder } from './images/image-engine.ts';
 import { JobImages } from './images/images.ts';
 import { openImageEngine, tryImageEngine } from './images/open-image-engine.ts';
+import { removeFolder } from './images/own-user-namespace.ts';
 import { sharedGpus } from './machine/allocated-gpus.ts';
 import { checkSettings } from './machine/check-settings.ts';
 import { MachineOffer } from './machine/machine-offer.ts';
@@ -62,10 +63,10 @@ export async function openWorker(
   // It then runs while the runner process starts.
   if (process.platform === 'linux' && options.isolations.includes('image')) engineCheck.start();
   await checkSettings(warnings, options);
-  const resident = await ResidentCaches.open({ room: roomNow, logger }, join(dataDir, 'caches'));
+  const resident = await ResidentCaches.open({ room: roomNow, removeFolder, logger }, join(dataDir, 'caches'));
   shutdown.adopt(every(TRIM_EVERY_MS, () => void resident.trim(Date.now())).unref(), (timer) => timer.stop());
   const caches = new JobCaches({ trees: blobs, blobs, names: control.caches, resident, logger });
-  const files = await JobFiles.open({ trees: blobs, findJob, caches, waits, level, logger }, dataDir);
+  const files = await JobFiles.open({ trees: blobs, findJob, caches, waits, level, removeFolder, logger }, dataDir);
   const images = new JobImages(
     {
       openEngine: openImageEngine,

@@ -84,17 +84,23 @@ export function needsRenewal({ ttlMs, usedAt }: Pick<ContentName, 'ttlMs' | 'use
   return now - usedAt > (ttlMs === null ? RECORDED_EVERY_MS : ttlMs * RENEWED_EVERY);
 }
 
+/** The end of the keys of caches that the jobs of unprotected refs cannot change. */
+export const PROTECTED_SUFFIX = ' [protected]';
+
 /**
- * The exact name, or else the most recently set one with the first fallback prefix that matches.
+ * The exact name, or else the most recently set one with the first fallback prefix that matches. A protected name falls
+ * back only to protected ones.
  * @param names of one space and project, by name
  */
 export function findName(names: ReadonlyMap<string, ContentName>, { name, fallbacks }: WantedName): ContentName | null {
   const exact = names.get(name);
   if (exact !== undefined) return exact;
+  const suffix = name.endsWith(PROTECTED_SUFFIX) ? PROTECTED_SUFFIX : '';
   for (const prefix of fallbacks) {
     let newest: ContentName | null = null;
     for (const one of names.values()) {
-      if (one.name.startsWith(prefix) && (newest === null || isNewer(one, newest))) newest = one;
+      if (one.name.startsWith(prefix) && one.name.endsWith(suffix) && (newest === null || isNewer(one, newest)))
+        newest = one;
     }
     if (newest !== null) return newest;
   }

@@ -7,8 +7,6 @@ import { relativePath } from './files.ts';
 
 /** Folders that a job finds as earlier jobs of its project left them. */
 
-/** The end of the keys of caches that the jobs of unprotected refs cannot change. */
-export const PROTECTED_SUFFIX = ' [protected]';
 /** With the value `true`, it marks a job of a protected ref. A job cannot give it to others unless it has it itself. */
 export const PROTECTED_LABEL = 'ref.protected';
 

@@ -12,6 +12,7 @@ import { decodeDirectory } from '../../../src/content/cas/directory.ts';
 import { CACHE_TTL, type ContentName } from '../../../src/content/content-name.ts';
 import { type JobCache, namesOfPath } from '../../../src/jobs/caches.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
+import { isolationOf } from '../../../src/jobs/isolation.ts';
 import type { AttemptEnd, Job } from '../../../src/jobs/job.ts';
 import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import type { JobTrees } from '../../blobs/api/job-trees.ts';
@@ -88,7 +89,7 @@ export class JobCaches {
     return problems.length === 0 ? null : problems.join('; ');
   }
 
-  async #restore({ id, plan }: JobWithCaches, cache: JobCache, work: string, signal: AbortSignal): Promise<void> {
+  async #restore({ id, spec, plan }: JobWithCaches, cache: JobCache, work: string, signal: AbortSignal): Promise<void> {
     const { trees, names, resident } = this.#dependencies;
     const { key: name, fallback: fallbacks = [], path } = cache;
     expectInside(path);
@@ -103,7 +104,7 @@ export class JobCaches {
     if (found.content !== 'tree') throw new Rejection('invalidTree', `${found.name} is not a folder`);
     const restored = `${work}.cache`;
     try {
-      const isHere = isResident && found.name === name && (await resident.take(found, restored));
+      const isHere = isResident && found.name === name && (await resident.take({ ...found, spec }, restored));
       if (!isHere) await trees.materialise([{ root: parseName(found.digest), at: '' }], restored, signal, 'cache');
       await moveInto(work, path, restored);
       if (!isHere) this.#suspect.delete(found.digest);
@@ -113,7 +114,7 @@ export class JobCaches {
     } finally {
       await rm(restored, { recursive: true, force: true });
     }
-    if (isResident) this.#origins.set(`${id} ${name}`, found.digest);
+    if (isResident && found.name === name) this.#origins.set(`${id} ${name}`, found.digest);
     names.recordUse(found);
   }
 
@@ -127,14 +128,24 @@ export class JobCaches {
     const { project } = job.plan;
     expectInside(cache.path);
     const folder = join(work, ...namesOfPath(cache.path).slice(0, 1));
-    if (!(await lstat(folder).catch(() => null))?.isDirectory()) return;
-    const bytes = await diskUsage(folder, performance.now() + MEASURE_MS, 'fileSizes');
+    const originKey = `${job.id} ${cache.key}`;
+    const origin = this.#origins.get(originKey);
+    this.#origins.delete(originKey);
+    const stats = await lstat(folder).catch(() => null);
+    // After a lost attempt, its processes may still run, or the machine may have lost what they wrote.
+    if (!stats?.isDirectory() || outcome === 'lost') return;
+    // Other processes of `--job-user` could hold it open, and replace its folders by links while root prepares the next job.
+    let mayStay = stats.uid === process.getuid?.() || (isolationOf(job.spec) ?? 'process') !== 'process';
+    // What cannot be measured would escape the limits of the machine.
+    const bytes = await diskUsage(folder, performance.now() + MEASURE_MS, 'fileSizes', () => (mayStay = false));
     if (bytes === 0) return;
     if (bytes > LIMITS.residentCacheBytes)
       throw new Rejection('tooLarge', `it has more than ${LIMITS.residentCacheBytes} bytes (residentCacheBytes)`);
     const find = () => names.find(project, { name: cache.key, fallbacks: [] });
     let stored = await find();
-    const isOvertaken = stored?.digest !== this.#origins.get(`${job.id} ${cache.key}`);
+    const isOvertaken = stored?.digest !== origin;
+    // It was removed while the job ran, perhaps because it is damaged.
+    if (stored === null && isOvertaken) return;
     // Another job has stored much more meanwhile, so the next one is better off with that.
     if (stored !== null && isOvertaken && bytes * STORED_GROWTH < stored.bytes && !this.#suspect.has(stored.digest))
       return;
@@ -143,7 +154,7 @@ export class JobCaches {
       await this.#store(job, cache, work);
       stored = await find();
     } finally {
-      if (stored !== null) await resident.keep(stored, bytes, folder);
+      if (stored !== null && mayStay) await resident.keep({ ...stored, spec: job.spec }, bytes, folder);
     }
   }
 

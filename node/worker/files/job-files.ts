@@ -1,4 +1,4 @@
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { retry, type RetryOptions } from '../../../src/async/retry.ts';
@@ -30,7 +30,6 @@ import {
   runnerRoot,
   type AttemptKey,
 } from '../../platform/attempts/attempt-layout.ts';
-import { removeReadOnly } from '../../runner/folders/remove-read-only.ts';
 import type { InputSharing, JobTrees, OutputPlaces } from '../../blobs/api/job-trees.ts';
 
 export interface JobFilesDependencies {
@@ -41,6 +40,8 @@ export interface JobFilesDependencies {
   readonly waits: Pick<InputWaits, 'set' | 'clear'>;
   /** The level of the cluster. */
   readonly level: () => number;
+  /** A resident cache may have folders that are read-only or belong to a user of an image. */
+  readonly removeFolder: (path: string) => Promise<void>;
   readonly logger: Logger;
 }
 
@@ -81,7 +82,7 @@ export class JobFiles {
   /** Removes inputs that an earlier process prepared and did not pass to the runner. @throws a system error */
   static async open(dependencies: JobFilesDependencies, dataDir: string): Promise<JobFiles> {
     const staging = join(dataDir, 'staging');
-    removeReadOnly(staging);
+    await dependencies.removeFolder(staging);
     await mkdir(staging, { mode: 0o700 });
     return new JobFiles(dependencies, { staging, attempts: runnerLayout(runnerRoot(dataDir)).attempts });
   }
@@ -126,7 +127,7 @@ export class JobFiles {
 
   /** Removes prepared inputs that are no longer needed. */
   async discard(folder: string): Promise<void> {
-    await rm(folder, { recursive: true, force: true }).catch((err: unknown) => {
+    await this.#dependencies.removeFolder(folder).catch((err: unknown) => {
       this.#dependencies.logger.warn({ err, folder }, 'unused inputs cannot be removed');
     });
   }

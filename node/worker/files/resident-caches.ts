@@ -1,19 +1,29 @@
 import { hash, randomUUID } from 'node:crypto';
 import { lstat, mkdir, readdir, rename } from 'node:fs/promises';
+import { uptime } from 'node:os';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { ContentName } from '../../../src/content/content-name.ts';
+import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { AMPLE, diskUsage, type Room, shareInBytes } from '../../platform/fs/disk-room.ts';
 import { readTool } from '../../platform/run-tool.ts';
 
 export interface ResidentCachesDependencies {
   readonly room: (path: string) => Room;
+  /** Also removes folders that are read-only or belong to a user of an image. */
+  readonly removeFolder: (path: string) => Promise<void>;
   readonly logger: Logger;
 }
 
 /** A folder belongs to one version of a stored cache, so that replacing or removing that reaches all machines. */
-type CacheIdentity = Pick<ContentName, 'project' | 'name' | 'changedAt'>;
+interface CacheIdentity extends Pick<ContentName, 'project' | 'name' | 'changedAt'> {
+  /**
+   * Only jobs that are isolated in the same way share a folder. Unlike a copy, it can hold a setuid program, or a link to
+   * an input of other projects, which the root of an image could change.
+   */
+  readonly spec: Pick<JobSpec, 'isolation' | 'image'>;
+}
 
 interface Folder {
   readonly name: string;
@@ -32,7 +42,6 @@ export const TRIM_EVERY_MS = 60_000;
 const MACHINE_SHARE = { part: 0.1, bytes: LIMITS.machineCacheBytes };
 /** The name of a folder has all that a restarted node must know. Anything else is to be removed. */
 const FOLDER_NAME = /^(\w+)-(\w+)-(\d+)-(\d+)-(\d+)\./;
-const REMOVE = 'rm -rf "$0" || { find "$0" -type d ! -perm -700 -exec chmod u+rwx {} \\; ; rm -rf "$0"; }';
 
 /**
  * The folders of resident caches that no job uses at present. A folder is renamed into one job and back, so there are as
@@ -56,6 +65,9 @@ export class ResidentCaches {
     const caches = new ResidentCaches(dependencies, root);
     await mkdir(root, { recursive: true, mode: 0o700 });
     for (const name of await readdir(root)) caches.#add(name);
+    // Nothing flushes their files, so a machine that has lost its power may have only parts of them.
+    const bootedAt = Date.now() - uptime() * 1000;
+    for (const folder of caches.#folders) if (folder.usedAt < bootedAt) await caches.#discard(folder);
     return caches;
   }
 
@@ -106,8 +118,9 @@ export class ResidentCaches {
     await this.#shrink(({ length }) => length, LIMITS.machineCaches);
     for (const name of this.#unwanted) {
       this.#unwanted.delete(name);
-      // Package managers leave folders without write permission.
-      await readTool(['/bin/sh', '-c', REMOVE, join(this.#root, name)]);
+      const path = join(this.#root, name);
+      // Another process removes many files without delaying the node.
+      await readTool(['/bin/sh', '-c', 'rm -rf "$0"', path]).catch(() => this.#dependencies.removeFolder(path));
     }
   }
 
@@ -140,8 +153,8 @@ export class ResidentCaches {
   }
 }
 
-function hashOf({ project, name }: CacheIdentity): string {
-  return hash('sha256', JSON.stringify([project, name]));
+function hashOf({ project, name, spec }: CacheIdentity): string {
+  return hash('sha256', JSON.stringify([project, name, spec.isolation, spec.image]));
 }
 
 function sizeOf(folders: readonly Folder[]): number {

@@ -1,5 +1,6 @@
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { isOfProtectedRef, PROTECTED_LABEL, PROTECTED_SUFFIX } from '../../jobs/caches.ts';
+import { PROTECTED_SUFFIX } from '../../content/content-name.ts';
+import { isOfProtectedRef, PROTECTED_LABEL } from '../../jobs/caches.ts';
 import type { Enclosure } from '../../jobs/group.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import type { LiveJob } from '../../jobs/job.ts';

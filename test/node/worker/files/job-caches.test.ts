@@ -1,4 +1,16 @@
-import { chmod, lstat, mkdir, readdir, readFile, rm, symlink, truncate, writeFile } from 'node:fs/promises';
+import {
+  chmod,
+  chown,
+  lstat,
+  mkdir,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  symlink,
+  truncate,
+  writeFile,
+} from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
@@ -8,6 +20,7 @@ import { readDirectory, readListed } from '../../../../node/blobs/trees/read-dir
 import { cacheNamesIn } from '../../../../node/server/replica-control.ts';
 import { JobCaches } from '../../../../node/worker/files/job-caches.ts';
 import { ResidentCaches } from '../../../../node/worker/files/resident-caches.ts';
+import { removeFolder } from '../../../../node/worker/images/own-user-namespace.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { BlobName } from '../../../../src/content/cas/digest.ts';
@@ -22,8 +35,8 @@ import { tempFolder } from '../../server/storage/temp-folder.ts';
 
 const never = new AbortController().signal;
 
-function jobWith(caches: readonly JobCache[], project = 'web') {
-  const spec = checkJobSpec({ command: ['true'], project, caches });
+function jobWith(caches: readonly JobCache[], project = 'web', more: object = {}) {
+  const spec = checkJobSpec({ command: ['true'], project, caches, ...more });
   return { id: jobId(1), spec, plan: planOf(spec) };
 }
 
@@ -48,7 +61,7 @@ async function openCaches() {
   const logger = pino({ level: 'debug' }, { write: (line: string) => lines.push(line) });
   const [kept, room] = [await tempFolder(), { free: 1e12, total: 1e12 }];
   const start = async () => {
-    const resident = await ResidentCaches.open({ room: () => room, logger }, kept);
+    const resident = await ResidentCaches.open({ room: () => room, removeFolder, logger }, kept);
     return {
       resident,
       caches: new JobCaches({ trees, blobs: fake, names: cacheNamesIn(core.state, logger), resident, logger }),
@@ -140,7 +153,7 @@ describe('the caches of jobs', () => {
     expect(stored).toEqual(['a', 'b', 'a', 'b']);
   });
 
-  it('come from a fallback, and belong to a project', async () => {
+  it('come from a fallback of their project, which is protected if they are', async () => {
     const { caches, makeWork } = await openCaches();
     const first = await makeWork('first');
     await mkdir(join(first, 'deps'));
@@ -150,6 +163,7 @@ describe('the caches of jobs', () => {
     const [same, other] = [await makeWork('same'), await makeWork('other')];
     await caches.restore(jobWith(wanted), same, never);
     await caches.restore(jobWith(wanted, 'another'), other, never);
+    await caches.restore(jobWith(wanted.map((one) => ({ ...one, key: 'deps-2 [protected]' }))), other, never);
     expect([await readdir(same), await readdir(other)]).toEqual([['deps'], []]);
   });
 
@@ -295,13 +309,16 @@ describe('resident caches', () => {
   async function openMachine() {
     const machine = await openCaches();
     let jobs = 0;
-    const begin = async (project = 'web', caches = machine.caches) => {
-      const job = { ...jobWith([cache], project), id: jobId((jobs += 1)) };
+    const begin = async (project = 'web', caches = machine.caches, spec: object = {}) => {
+      const job = { ...jobWith([cache], project, spec), id: jobId((jobs += 1)) };
       const work = await machine.makeWork(job.id);
       const deps = join(work, 'deps');
       await caches.restore(job, work, never);
       await mkdir(deps, { recursive: true });
-      const end = async (sizes: Record<string, number> = {}, outcome: 'succeeded' | 'cancelled' = 'succeeded') => {
+      const end = async (
+        sizes: Record<string, number> = {},
+        outcome: 'succeeded' | 'cancelled' | 'lost' = 'succeeded',
+      ) => {
         for (const [name, bytes] of Object.entries(sizes)) await writeFile(join(deps, name), 'x'.repeat(bytes));
         return caches.store(job, work, outcome);
       };
@@ -333,9 +350,39 @@ describe('resident caches', () => {
   it('end with the stored cache', async () => {
     const { begin, core } = await openMachine();
     await (await begin()).end({ a: 100 });
+    const running = await begin();
     const deleted = [{ space: CACHE_SPACE, project: 'web', name: 'k' }];
     core.replica.system({ kind: 'changeNames', set: [], deleted, owner: null });
+    await running.end();
     expect((await begin()).files).toEqual([]);
+  });
+
+  it.each([{ isolation: 'process' }, { image: 'debian' }])('are copied from a sandbox to %j', async (other) => {
+    const { begin, caches } = await openMachine();
+    const inSandbox = () => begin('web', caches, { isolation: 'sandbox' });
+    await (await inSandbox()).end({ a: 100 });
+    await (await inSandbox()).end({ b: 1 });
+    expect([(await begin('web', caches, other)).files, (await inSandbox()).files]).toEqual([['a'], ['a', 'b']]);
+  });
+
+  it('are copied if other processes could still change them, or if they cannot be measured', async () => {
+    const { begin, kept } = await openMachine();
+    await (await begin()).end({ a: 100 });
+    const { deps, end } = await begin();
+    await (process.getuid?.() === 0 ? chown(deps, 65534, 65534) : mkdir(join(deps, 'closed'), { mode: 0o300 }));
+    await end();
+    expect(await readdir(kept)).toEqual([]);
+  });
+
+  it('survive neither a lost attempt nor a restart of the machine', async () => {
+    const { begin, kept, start } = await openMachine();
+    await (await begin()).end({ a: 100 });
+    await (await begin()).end({ b: 1 }, 'lost');
+    expect(await readdir(kept)).toEqual([]);
+    await (await begin()).end({ c: 1 });
+    const [name = ''] = await readdir(kept);
+    await rename(join(kept, name), join(kept, name.replace(/-\d+\./, '-1.')));
+    expect((await begin('web', (await start()).caches)).files).toEqual(['a']);
   });
 
   it('are neither links, nor behind links, nor too large', async () => {

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { JobFiles, type JobFilesDependencies } from '../../../../node/worker/files/job-files.ts';
+import { removeFolder } from '../../../../node/worker/images/own-user-namespace.ts';
 import { InputWaits } from '../../../../node/worker/files/input-waits.ts';
 import type { JobTrees, OutputPlaces } from '../../../../node/blobs/api/job-trees.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
@@ -47,7 +48,7 @@ function open(some: Partial<Omit<JobFilesDependencies, 'trees'>> & { readonly tr
     ...some,
     trees: { ...trees, ...some.trees },
   };
-  return JobFiles.open(all, temp.path);
+  return JobFiles.open({ ...all, removeFolder }, temp.path);
 }
 
 const live = (inputs: JobSpec['inputs']): LiveJob =>

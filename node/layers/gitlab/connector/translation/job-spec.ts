@@ -110,7 +110,7 @@ export function toJobSpec(job: ReceivedJob, { id, connection, dependencies, leve
       labels: {
         gitlab: name,
         [GITLAB_JOB_LABEL]: String(job.id),
-        ...(client && job.git_info?.protected && { [PROTECTED_LABEL]: 'true' }),
+        ...(client && hasProtectedRef(job) && { [PROTECTED_LABEL]: 'true' }),
       },
       ...(dependencies !== null && { inputs: { rootDigest: dependencies, writable: true } }),
       infeasible: 'refuse',
@@ -201,4 +201,10 @@ function serviceOf(service: ReceivedJob['services'][number], values: ServerVaria
 function imageFor(project: string, image: string): string {
   const own = clusterImage(image);
   return own === null || own.repository.project === project ? image : `docker.io/${image}`;
+}
+
+/** Before 18.3, GitLab has only the variable. If a pipeline overrides it, the server sends both values. */
+function hasProtectedRef({ git_info: git, variables }: ReceivedJob): boolean {
+  const given = variables.filter(({ key }) => key === 'CI_COMMIT_REF_PROTECTED');
+  return git?.protected ?? (given.length > 0 && given.every(({ value }) => value === 'true'));
 }

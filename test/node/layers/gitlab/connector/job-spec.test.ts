@@ -292,5 +292,8 @@ it('only the server can mark a job as one of a protected ref', () => {
   const labelsOf = (job: Parameters<typeof translate>[0]) =>
     translate(job, { ...CONNECTION, template: { access: 'project' } }).spec.labels;
   expect(labelsOf({ git_info: { protected: true } })).toHaveProperty(['ref.protected'], 'true');
-  expect(labelsOf({ variables: [variable('CI_COMMIT_REF_PROTECTED', 'true')] })).not.toHaveProperty(['ref.protected']);
+  const [yes, no] = [variable('CI_COMMIT_REF_PROTECTED', 'true'), variable('CI_COMMIT_REF_PROTECTED', 'false')];
+  expect(labelsOf({ variables: [yes] })).toHaveProperty(['ref.protected'], 'true');
+  for (const job of [{}, { variables: [no, yes] }, { git_info: { protected: false }, variables: [yes] }])
+    expect(labelsOf(job)).not.toHaveProperty(['ref.protected']);
 });
