@@ -19,3 +19,11 @@ export function isTemporary(error: unknown): boolean {
   if (error instanceof ApiError) return error.retryable;
   return error instanceof UnreachableError || error instanceof OutcomeUnknownError;
 }
+
+/** For `catch`: turns the refusal with this code into null. */
+export function nullOn(code: ApiError['code']): (error: unknown) => null {
+  return (error) => {
+    if (error instanceof ApiError && error.code === code) return null;
+    throw error;
+  };
+}

@@ -1,32 +1,23 @@
 import { hash, randomUUID } from 'node:crypto';
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
-import { ApiError } from '../../../src/client/http/client-error.ts';
 import { type BlobName, type Digest, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { type Directory, encodeDirectory } from '../../../src/content/cas/directory.ts';
 import { TreeFolders } from '../../../src/content/cas/tree.ts';
 import { CACHE_SPACE, CACHE_TTL } from '../../../src/content/content-name.ts';
 import { describeEnd } from '../../client/job-exit.ts';
 import { logLines } from '../../client/log-lines.ts';
-import { retryRequest } from '../../client/retry-request.ts';
+import { nullOn, retryRequest } from '../../client/retry-request.ts';
 import { readBlob } from '../../client/stored-content.ts';
 import { sendMissing } from '../../client/upload-folder.ts';
 import type { Step } from '../frameworks/common/framework.ts';
 import { dividePreparation } from '../project/preparation.ts';
 import { relocationOf } from '../project/relocate.ts';
-import { uploadProject } from '../project/upload-project.ts';
 import type { BuildStep } from '../results/run-report.ts';
 import type { Preparation } from '../settings/settings.ts';
 import { KEPT, scriptInJob } from './job-layout.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
-import {
-  cacheAccess,
-  submitWithCache,
-  toolCache,
-  USE_CACHES,
-  USE_GO_MODULES,
-  usePackageStores,
-} from './tool-caches.ts';
+import { cacheSuffix, submitWithCache, toolCache, USE_GO_MODULES } from './tool-caches.ts';
 import { StepFailed, WorkerLost } from './workspace.ts';
 
 export type JobTemplate = Omit<JobSpec, 'command'>;
@@ -40,14 +31,10 @@ export class ClusterInputs {
   readonly #request: SiteRequest;
   readonly #sources: string;
 
-  private constructor(client: QuorateClient, request: SiteRequest, sources: string) {
+  constructor(client: QuorateClient, request: SiteRequest, sources: string) {
     this.#client = client;
     this.#request = request;
     this.#sources = sources;
-  }
-
-  static async upload(client: QuorateClient, request: SiteRequest): Promise<ClusterInputs> {
-    return new ClusterInputs(client, request, await uploadProject(client, request));
   }
 
   /** The project after `--prepare` and the framework's build, on the machines of these jobs. */
@@ -56,13 +43,12 @@ export class ClusterInputs {
     const prepared = workers.prepare === undefined ? this.#sources : await this.#prepared(workers.prepare, template);
     if (framework.build === undefined) return prepared;
     const step = { ...framework.build, script: `${USE_GO_MODULES}\n${framework.build.script}` };
-    return this.#run(framework.buildName ?? 'compiling', step, prepared, template);
+    return this.#run('running the commands before the tests', step, prepared, template);
   }
 
   /** Only the files that installing dependencies has added are cached, so that they can be combined with newer sources. */
   async #prepared(preparation: Preparation, template: JobTemplate): Promise<string> {
     const [client, { files, signal }] = [this.#client, this.#request];
-    const { suffix, mayWrite } = cacheAccess(this.#request);
     const prepare = (script: string, from: string): Promise<string> =>
       this.#run('preparing', { script }, from, template);
     // Installing into an uploaded environment also changes and removes files.
@@ -70,41 +56,37 @@ export class ClusterInputs {
     const parts = dividePreparation(preparation.script, files);
     if (parts !== null)
       return prepare(parts.rest, await this.#prepared({ ...preparation, script: parts.install }, template));
-    const key = await keyOfPreparation(this.#request, preparation, [
-      template.constraints,
-      template.image,
-      template.isolation,
-    ]);
+    const { constraints, image, isolation, project } = template;
+    const key = await keyOfPreparation(this.#request, preparation, [constraints, image, isolation]);
     if (key === null) return prepare(preparation.script, this.#sources);
-    const name = { space: CACHE_SPACE, project: template.project, name: `test-prepare-${key}${suffix}` };
+    const name = { space: CACHE_SPACE, project, name: `test-prepare-${key}${cacheSuffix(this.#request)}` };
     const cached =
       preparation.cache === 'refresh'
         ? null
-        : await retryRequest(() => client.names.find(name).catch(nullIfMissing), signal);
-    if (cached !== null) return retryRequest(() => overlayTrees(client, cached.digest, this.#sources), signal);
+        : await retryRequest(() => client.names.find(name).catch(nullOn('notFound')), signal);
+    const withSources = (added: string): Promise<string> => combineTrees(client, added, this.#sources, 'keep');
+    if (cached !== null) return retryRequest(() => withSources(cached.digest), signal);
     const whole = await prepare(preparation.script, this.#sources);
     return retryRequest(async () => {
-      const digest = await addedTo(client, this.#sources, whole);
-      if (mayWrite) await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL });
-      return overlayTrees(client, digest, this.#sources);
+      const digest = await combineTrees(client, whole, this.#sources, 'leaveOut');
+      await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL }).catch(nullOn('forbidden'));
+      return withSources(digest);
     }, signal);
   }
 
   async #run(what: BuildStep, step: Step, rootDigest: string, template: JobTemplate): Promise<string> {
     const [{ jobs }, { signal, onEvent, suite, files }] = [this.#client, this.#request];
-    const exports = [files.exports, USE_CACHES, usePackageStores('home')].join('\n');
-    const stdin = [relocationOf(files), scriptInJob(step, 0, template, { ...files, exports })].join('\n');
     const spec = {
       ...template,
       name: `${what} ${suite}`,
       command: ['sh', '-s'],
-      stdin,
       outputs: KEPT,
       caches: [toolCache(this.#request, template)],
       inputs: { rootDigest, writable: true },
     };
+    const stdin = [relocationOf(files), scriptInJob(step, 0, spec, files)].join('\n');
     const idempotencyKey = randomUUID();
-    const { id } = await submitWithCache(spec, (one) =>
+    const { id } = await submitWithCache({ ...spec, stdin }, (one) =>
       retryRequest(() => jobs.submit(one, { idempotencyKey, signal }), signal),
     );
     onEvent({ kind: 'stepStarted', step: what, job: id });
@@ -115,21 +97,6 @@ export class ClusterInputs {
     const lines = await Array.fromAsync(logLines(jobs.logs(id, { tail: SHOWN_LINES, signal })));
     throw new StepFailed(`${what} ${describeEnd(job)}`, lines.flat().join('\n'));
   }
-}
-
-function nullIfMissing(error: unknown): null {
-  if (error instanceof ApiError && error.code === 'notFound') return null;
-  throw error;
-}
-
-/** What `after` has at paths that `before` does not have. */
-function addedTo(client: QuorateClient, before: string, after: string): Promise<string> {
-  return combineTrees(client, after, before, 'leaveOut');
-}
-
-/** All of `upper`, and what `lower` has at other paths. */
-function overlayTrees(client: QuorateClient, lower: string, upper: string): Promise<string> {
-  return combineTrees(client, lower, upper, 'keep');
 }
 
 /**

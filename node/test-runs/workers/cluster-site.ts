@@ -7,11 +7,12 @@ import { ApiError, isClientError } from '../../../src/client/http/client-error.t
 import { checkJobSpec } from '../../../src/jobs/check-spec.ts';
 import { holderOf, untilRunning } from '../../client/held-job.ts';
 import { describeEnd } from '../../client/job-exit.ts';
-import { isTemporary } from '../../client/retry-request.ts';
+import { isTemporary, nullOn } from '../../client/retry-request.ts';
 import { awaitedHere } from '../../client/waiting-job.ts';
 import { awaitedGroup, watchWaits } from '../../client/watch-waits.ts';
 import { inheritedFrom } from '../project/enclosing-job.ts';
 import { ToolVersions } from '../project/tool-versions.ts';
+import { uploadProject } from '../project/upload-project.ts';
 import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
 import { jobWorkspace, type Naming, outputIn } from './job-workspace.ts';
 import {
@@ -41,7 +42,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const custom = workers.device === undefined ? {} : { [workers.device]: 1 };
   const resources = { ...common.resources, cpu: processorsOf(workers), custom };
   const [runners, platforms] = await Promise.all([
-    client.runners.list({ signal }).catch(nullIfForbidden),
+    client.runners.list({ signal }).catch(nullOn('forbidden')),
     platformsFor(client, { ...common, resources }, request),
   ]);
   const { pools, sets } =
@@ -49,7 +50,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       ? layOutUnlisted(platforms[0] ?? null, request)
       : layOut([...runners, ...addableMachines(platforms)], request);
   const compare = comparerOf(client, request);
-  const inputs = await ClusterInputs.upload(client, request);
+  const inputs = new ClusterInputs(client, request, await uploadProject(client, request));
   const { id: group } = await client.groups.create({ name: `test ${suite}`, project });
   const opened = { begun: 0, attached: 0 };
   const willEnd = (): boolean => opened.attached > 0 && opened.attached === opened.begun && !signal.aborted;
@@ -81,8 +82,8 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       pool,
       async open(stop, onPlaced) {
         opened.begun += 1;
-        const open = openerOf(client, { ...worker, env: envOf(first + at) }, request, naming, compare);
-        const workspace = await open(stop, onPlaced);
+        const job = await startWorker(client, { ...worker, env: envOf(first + at) }, stop, onPlaced).catch(throwAsLoss);
+        const [workspace] = await Promise.all([jobWorkspace(client, job, request, naming, stop), compare(job)]);
         opened.attached += 1;
         return workspace;
       },
@@ -156,28 +157,22 @@ function comparerOf(client: QuorateClient, request: SiteRequest): (job: JobView)
   };
 }
 
-function openerOf(
+async function startWorker(
   client: QuorateClient,
   worker: JobTemplate,
-  request: SiteRequest,
-  naming: Naming,
-  compare: (job: JobView) => Promise<void>,
-): Slot['open'] {
-  return async (signal, onPlaced) => {
-    try {
-      const { id } = await submitWithCache(holderOf(worker), (spec) => client.jobs.submit(spec, { signal }));
-      const job = await untilRunning(client, id, signal, onPlaced);
-      if (isFinalView(job))
-        throw new WorkerLost(`the job ${id} ended as ${describeEnd(job)}`, job.state === 'lost' ? 'replace' : 'giveUp');
-      const [workspace] = await Promise.all([jobWorkspace(client, job, request, naming, signal), compare(job)]);
-      return workspace;
-    } catch (error) {
-      if (!isClientError(error)) throw error;
-      throw isTemporary(error)
-        ? new WorkerLost(error.message)
-        : (lossOfAccess(error) ?? new WorkerLost(error.message, 'giveUp', { cause: error }));
-    }
-  };
+  signal: AbortSignal,
+  onPlaced: () => void,
+): Promise<JobView> {
+  const { id } = await submitWithCache(holderOf(worker), (spec) => client.jobs.submit(spec, { signal }));
+  const job = await untilRunning(client, id, signal, onPlaced);
+  if (!isFinalView(job)) return job;
+  throw new WorkerLost(`the job ${id} ended as ${describeEnd(job)}`, job.state === 'lost' ? 'replace' : 'giveUp');
+}
+
+function throwAsLoss(error: unknown): never {
+  if (!isClientError(error)) throw error;
+  if (isTemporary(error)) throw new WorkerLost(error.message);
+  throw lossOfAccess(error) ?? new WorkerLost(error.message, 'giveUp', { cause: error });
 }
 
 /** Attached workers end with their shells. If this fails, the others end later, because their client is gone. */
@@ -189,9 +184,4 @@ async function endGroup({ groups }: QuorateClient, id: string, rest: 'leave' | '
   } catch (error) {
     if (!isClientError(error)) throw error;
   }
-}
-
-function nullIfForbidden(error: unknown): null {
-  if (error instanceof ApiError && error.code === 'forbidden') return null;
-  throw error;
 }

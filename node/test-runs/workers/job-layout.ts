@@ -5,7 +5,7 @@ import { OUTSIDE, PROJECT, type ProjectFiles } from '../project/project-files.ts
 import { ORIGIN } from '../project/relocate.ts';
 import { foldersNamed, SHARED_NAMES } from './listing.ts';
 import { scriptOf } from './run-step.ts';
-import { USE_CACHES, USE_GO_MODULES, usePackageStores } from './tool-caches.ts';
+import { useCaches } from './tool-caches.ts';
 
 /** The work folder of a worker, and of the jobs that prepare and compile. */
 
@@ -16,6 +16,7 @@ export const SAVED = 'saved';
 const OUTSIDE_PROJECT = ['home', 'build'];
 /** What one job passes on to the next. */
 export const KEPT = [PROJECT, OUTSIDE, ORIGIN, ...OUTSIDE_PROJECT];
+const OWN_HOME = '_first_home=$HOME\nexport HOME="$(pwd -P)/home"\n[ -d "$HOME" ] || mkdir "$HOME"\n';
 /** Tools rewrite the hidden entries of `node_modules`, such as `.vite`, except for these, which hold packages. */
 const PACKAGE_STORES = ['.bin', '.pnpm', '.store', '.bun', '.deno'];
 
@@ -38,17 +39,10 @@ export function scriptInWork(step: Step, number: number, { cwd, exports }: Place
   return `_work=$(pwd -P)\n${exports}\n${scriptOf(step, folders)}`;
 }
 
-export function scriptInJob(
-  step: Step,
-  number: number,
-  { env, caches }: Pick<JobSpec, 'env' | 'caches'>,
-  place: Place,
-): string {
-  const home = env?.['HOME'] === undefined ? 'export HOME="$(pwd -P)/home"\n[ -d "$HOME" ] || mkdir "$HOME"\n' : '';
-  const exports = [place.exports, ...(caches ? [USE_CACHES, USE_GO_MODULES, usePackageStores('cache')] : [])].join(
-    '\n',
-  );
-  return home + scriptInWork(step, number, { ...place, exports });
+export function scriptInJob(step: Step, number: number, spec: Omit<JobSpec, 'command'>, place: Place): string {
+  const home = spec.env?.['HOME'] === undefined ? OWN_HOME : '';
+  const caches = spec.caches === undefined ? '' : useCaches(spec, spec.outputs === undefined ? 'worker' : 'preparer');
+  return home + scriptInWork(step, number, { ...place, exports: `${place.exports}\n${caches}` });
 }
 
 /**

@@ -13,6 +13,7 @@ import type { WorkerSettings } from '../settings/settings.ts';
 import type { SiteRequest } from './site-request.ts';
 
 type Labels = Readonly<Record<string, string>>;
+type LayoutRequest = Pick<SiteRequest, 'poolBy' | 'workers'> & Partial<Pick<SiteRequest, 'project'>>;
 
 /** Workers with equal jobs, which share what was prepared and compiled. */
 export interface WorkerSet {
@@ -48,14 +49,7 @@ export function addableMachines(platforms: readonly PlatformView[]): readonly Ho
 }
 
 /** Decides which pools of tests there are (`--pool-by`), and how many workers each gets. */
-export function layOut(
-  known: readonly Host[],
-  {
-    poolBy,
-    workers: settings,
-    project,
-  }: Pick<SiteRequest, 'poolBy' | 'workers'> & Partial<Pick<SiteRequest, 'project'>>,
-): Layout {
+export function layOut(known: readonly Host[], { poolBy, workers: settings, project }: LayoutRequest): Layout {
   const { device, count } = settings;
   const serving = known.filter((runner) => servesProject(runner, project ?? DEFAULT_NAME));
   // Without --project, the jobs may also go to the project of the token.
@@ -85,10 +79,7 @@ export function layOut(
 }
 
 /** For a token that may not list the runners. */
-export function layOutUnlisted(
-  platform: PlatformView | null,
-  { poolBy, workers }: Pick<SiteRequest, 'poolBy' | 'workers'>,
-): Layout {
+export function layOutUnlisted(platform: PlatformView | null, { poolBy, workers }: LayoutRequest): Layout {
   if (poolBy.length > 0) throw new UsageError('pools need a token with the scope runners:read');
   const constraints = platform === null ? [] : sameAs([{ labels: { os: platform.os, arch: platform.arch } }], []);
   const count = workers.count ?? Math.min(platform?.jobs ?? FALLBACK_WORKERS, LIMITS.testWorkers);
@@ -161,11 +152,7 @@ export function machineNames(runners: readonly RunnerView[]): (id: string) => st
   const hosts = new Map(runners.map(({ id, labels }) => [id, labels['host']]));
   return (id) => {
     const host = hosts.get(id);
-    const isUnique =
-      hosts
-        .values()
-        .filter((other) => other === host)
-        .toArray().length === 1;
+    const isUnique = runners.filter(({ labels }) => labels['host'] === host).length === 1;
     return host !== undefined && isUnique ? host : `${host ?? 'runner'}-${id.slice(-6)}`;
   };
 }

@@ -6,6 +6,7 @@ import { quote } from '../../../src/base/text.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import type { Step } from '../frameworks/common/framework.ts';
 import type { BuildStep } from '../results/run-report.ts';
+import type { Preparation } from '../settings/settings.ts';
 import { CopyWorkspace, type WorkerHost } from './copy-workspace.ts';
 import { scriptInWork } from './job-layout.ts';
 import { LocalCopies } from './local-copies.ts';
@@ -36,21 +37,17 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
     if (exitCode !== 0) throw new StepFailed(`${what} failed with exit code ${exitCode}`, output);
   };
   const { prepare } = workers;
-  const key = prepare?.cache === 'use' ? await keyOfPreparation(request, prepare, localToolsStamp(request)) : null;
+  const key = prepare?.cache === 'use' ? await localKey(request, prepare) : null;
   const isPrepared =
     prepare === undefined || (key !== null && (await readFile(stamp, 'utf8').catch(() => null)) === key);
   if (!isPrepared) {
     await rm(stamp, { force: true });
     await runOnce('preparing', { script: prepare.script });
   }
-  if (framework.build !== undefined) await runOnce(framework.buildName ?? 'compiling', framework.build);
+  if (framework.build !== undefined) await runOnce('running the commands before the tests', framework.build);
   const isUnchanged = isPrepared && framework.build === undefined;
   const files = isUnchanged ? request.files : await request.findFiles();
-  if (!isPrepared)
-    await writeFile(
-      stamp,
-      (await keyOfPreparation({ ...request, files }, prepare, localToolsStamp({ ...request, files }))) ?? '',
-    );
+  if (!isPrepared) await writeFile(stamp, (await localKey({ ...request, files }, prepare)) ?? '');
   const copies = await LocalCopies.snapshot({ ...request, files }, temporary);
   const slotOf = (at: number): Slot => ({
     pool: '',
@@ -73,8 +70,9 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
 }
 
 /** The user may have chosen other tools, or installed other packages, since the last preparation. */
-function localToolsStamp({ folder, env, files }: SiteRequest): unknown {
-  return [folder, env['PATH'], files.dependencies.map((path) => statSync(join(files.root, path)).mtimeMs)];
+function localKey(request: SiteRequest, preparation: Preparation): Promise<string | null> {
+  const times = request.files.dependencies.map((path) => statSync(join(request.files.root, path)).mtimeMs);
+  return keyOfPreparation(request, preparation, [request.folder, request.env['PATH'], times]);
 }
 
 /** Tests may have left folders that are not writable. The modes of files stay, because other runs share some. */

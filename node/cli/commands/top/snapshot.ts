@@ -1,7 +1,7 @@
 import type { ClusterView, QueueView, RunnerView, StatsView } from '../../../../src/api/views/views.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import { ApiError } from '../../../../src/client/http/client-error.ts';
+import { nullOn } from '../../../client/retry-request.ts';
 import { RateWindow } from '../../terminal/progress.ts';
 
 /** Jobs per second; null until there are two snapshots. */
@@ -48,8 +48,8 @@ export class SnapshotSource {
     const [stats, page, members, machines] = await Promise.all([
       cluster.stats(stale),
       queues.list({ limit: LIMITS.listMax }, stale),
-      nullIfForbidden(this.#cluster(signal)),
-      nullIfForbidden(runners.list(stale)),
+      this.#cluster(signal).catch(nullOn('forbidden')),
+      runners.list(stale).catch(nullOn('forbidden')),
     ]);
     return {
       at: new Date().toISOString(),
@@ -76,14 +76,5 @@ export class SnapshotSource {
     if (own.leader === null) return own;
     const soon = AbortSignal.any([signal, AbortSignal.timeout(MEMBERS_MS)]);
     return this.#client.cluster.get({ signal: soon }).catch(() => own);
-  }
-}
-
-async function nullIfForbidden<Value>(request: Promise<Value>): Promise<Value | null> {
-  try {
-    return await request;
-  } catch (error) {
-    if (error instanceof ApiError && error.code === 'forbidden') return null;
-    throw error;
   }
 }

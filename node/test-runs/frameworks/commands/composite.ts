@@ -21,7 +21,7 @@ export function compositeFramework({ before, parts, after }: Plan): Framework {
   return {
     ...framework,
     notices: [...new Set([...notices, ...(framework.notices ?? [])])],
-    ...(build && { build, buildName: 'running the commands before the tests' }),
+    ...(build && { build }),
     ...((framework.conclude !== undefined || after.length > 0) && { conclude }),
   };
 }

@@ -13,15 +13,15 @@ done`;
 
 /**
  * Cargo compiles a dependency again if its path has changed, and the cache has another one in each job. So the cache keeps
- * the name of a link to itself. Copies of a cache on one machine choose other names when they meet.
+ * the name of a link to its job. Copies of a cache on one machine choose other names when they meet.
  */
 const TARGET_ON_CLUSTER = `link=/tmp/quorate-cargo-$(cat "$QUORATE_TEST_CACHE/cargo-link" 2>/dev/null | tr -cd 0-9)
-if [ -e "$link" ] || ! ln -sn "$QUORATE_TEST_CACHE" "$link" 2>/dev/null; then
+if [ -e "$link" ] || ! ln -sn "$_work" "$link" 2>/dev/null; then
   link=/tmp/quorate-cargo-$(echo "$$$(date +%s)" | tee "$QUORATE_TEST_CACHE/cargo-link")
-  [ ! -e "$link" ] && ln -sn "$QUORATE_TEST_CACHE" "$link" || exit
+  [ ! -e "$link" ] && ln -sn "$_work" "$link" || exit
 fi
-[ "$CARGO_HOME" != "$QUORATE_TEST_CACHE/cargo" ] || CARGO_HOME=$link/cargo
-target=$link/cargo-target`;
+[ "$HOME" != "$_work/home" ] || export CARGO_HOME="\${CARGO_HOME:-$link/home/.cargo}"
+target=$link/cache/cargo-target`;
 
 /** A folder in `$saved` belongs to a worker for as long as the link next to it leads to that worker. */
 const LOCAL_TARGET = `if mkdir -p "$saved" && touch "$saved"; then

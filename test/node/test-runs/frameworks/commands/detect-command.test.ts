@@ -89,7 +89,6 @@ describe('scripts of a package', () => {
 
   test('names the command that fails before the tests', async () => {
     const { framework, execute } = await suiteOf(withTest('true && sh -c "exit 3" && tsc && jest'), ['npm', 'test']);
-    expect(framework.buildName).toBe('running the commands before the tests');
     const { exitCode, output } = await execute(framework.build ?? { script: '' });
     expect([exitCode, output.split('\n').at(-2)]).toEqual([3, '`sh -c "exit 3"` failed with exit code 3']);
   });
