@@ -2,7 +2,6 @@ import { existsSync, statSync } from 'node:fs';
 import { basename, delimiter, join, relative, resolve } from 'node:path';
 import type { ScannedEntry } from '../../blobs/trees/scan-folder.ts';
 import { folderRepository } from '../../client/folder-repository.ts';
-import type { Framework } from '../frameworks/common/framework.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
 import { type Corrections, editableReferences, findCorrections, namedIn } from './corrections.ts';
 import {
@@ -60,7 +59,7 @@ export interface ProjectRequest extends ProjectLocation {
   /** The real path of the command's folder. */
   readonly folder: string;
   readonly site: 'local' | 'cluster';
-  readonly framework: Pick<Framework, 'name' | 'installed'>;
+  readonly framework: { readonly name: string; readonly installed?: readonly string[] };
   /** The folder of the reports, which is not copied. */
   readonly results?: string;
   readonly workers: WorkerSettings;

@@ -12,7 +12,7 @@ import { NotDivided } from '../common/not-divided.ts';
 import type { Plan } from './piece.ts';
 import { literalWords, textOf } from './shell-chain.ts';
 import { detectTox } from './tox.ts';
-import { orWhole, textOfFiles, wholeCommand } from './whole-command.ts';
+import { orWhole, textOfFiles, undivided, wholeCommand } from './whole-command.ts';
 
 /** The files that say what these programs run. */
 const SOURCES = [
@@ -32,7 +32,8 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
       (await detect(inner)),
   );
   const ctest = detectCtest(request);
-  if (ctest !== null) return (await detectAny(request)) ?? ctest;
+  if (ctest !== null)
+    return (await detectAny(request)) ?? { ...undivided(request, ctest.reason), installed: ctest.installed };
   const divider = new CommandDivider(detectAny, { ...request, name: null });
   try {
     const plan = await divider.plan();

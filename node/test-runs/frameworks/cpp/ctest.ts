@@ -3,8 +3,7 @@ import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { quote } from '../../../../src/base/text.ts';
 import type { CaseResult } from '../../../../src/testing/test.ts';
-import { undivided } from '../commands/whole-command.ts';
-import type { Framework, FrameworkRequest } from '../common/framework.ts';
+import type { FrameworkRequest } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { readStepLines } from '../common/step-files.ts';
@@ -20,7 +19,7 @@ const END_OF_OUTPUT = /^ +Start +\d+: |^\d+% tests passed/;
  * CTest, and any other command that may use a build folder of CMake. Fixtures, locks and `DEPENDS` hold only within one
  * process of CTest, so it is never divided.
  */
-export function detectCtest(request: FrameworkRequest): Framework | null {
+export function detectCtest(request: FrameworkRequest): { reason: NotDivided; installed: readonly string[] } | null {
   const { command, folder } = request;
   const isNamed = OF_CMAKE.test(command.join(' '));
   if (!isNamed && !MAY_USE_BUILD.test(command[0] ?? '')) return null;
@@ -38,7 +37,7 @@ export function detectCtest(request: FrameworkRequest): Framework | null {
       withMovedBuild({ script: [...checks, `CTEST_OUTPUT_ON_FAILURE=1 ${shellWords(whole)}`].join('\n') }),
     readCases: (result) => readCtestOutput(readStepLines(result, 'command.log')),
   };
-  return { ...undivided(request, new NotDivided('the tests of a CMake build are not divided', observer)), installed };
+  return { reason: new NotDivided('the tests of a CMake build are not divided', observer), installed };
 }
 
 /** Its JUnit XML cannot be requested through make or ninja, and reports a missing program as skipped. */
