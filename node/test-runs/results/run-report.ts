@@ -83,7 +83,7 @@ export type CoverageEvent =
   | { readonly kind: 'coverageIncomplete'; readonly problems: readonly string[] };
 
 /** The steps that run once before the workers start. */
-export type BuildStep = 'preparing' | 'compiling' | 'running the commands before the tests';
+export type BuildStep = 'preparing' | 'running the commands before the tests';
 
 /** It must not throw. */
 export type TestRunListener = (event: TestRunEvent) => void;

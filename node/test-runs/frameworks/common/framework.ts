@@ -1,5 +1,4 @@
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
-import type { BuildStep } from '../../results/run-report.ts';
 
 /**
  * A POSIX shell script that runs in the folder of the project, on any machine. It finds these folders:
@@ -61,10 +60,8 @@ export interface Framework {
   readonly usesCache?: true;
   /** Paths in the project that it needs even if they are large, caches or build folders. They are uploaded unless there is a `--prepare`. */
   readonly installed?: readonly string[];
-  /** Compiles the tests, once for all workers of a pool. */
+  /** The commands before the tests. They run once for all workers of a pool. */
   readonly build?: Step;
-  /** What messages call `build`. Absent: compiling. */
-  readonly buildName?: BuildStep;
   readonly list: Step;
   /**
    * @returns no tests for an empty suite
