@@ -85,7 +85,12 @@ export function needsRenewal({ ttlMs, usedAt }: Pick<ContentName, 'ttlMs' | 'use
 }
 
 /** The end of the keys of caches that the jobs of unprotected refs cannot change. */
-export const PROTECTED_SUFFIX = ' [protected]';
+export const PROTECTED_SUFFIX = ' (protected)';
+
+/** The second ending is that of the keys that a GitLab server has marked. Malformed commands may have any value here. */
+export function isProtectedKey(key: unknown): boolean {
+  return typeof key === 'string' && (key.endsWith(PROTECTED_SUFFIX) || key.endsWith('-protected (server)'));
+}
 
 /**
  * The exact name, or else the most recently set one with the first fallback prefix that matches. A protected name falls
@@ -95,12 +100,12 @@ export const PROTECTED_SUFFIX = ' [protected]';
 export function findName(names: ReadonlyMap<string, ContentName>, { name, fallbacks }: WantedName): ContentName | null {
   const exact = names.get(name);
   if (exact !== undefined) return exact;
-  const suffix = name.endsWith(PROTECTED_SUFFIX) ? PROTECTED_SUFFIX : '';
   for (const prefix of fallbacks) {
+    const acceptsAny = !name.endsWith(PROTECTED_SUFFIX) && !isProtectedKey(prefix);
     let newest: ContentName | null = null;
     for (const one of names.values()) {
-      if (one.name.startsWith(prefix) && one.name.endsWith(suffix) && (newest === null || isNewer(one, newest)))
-        newest = one;
+      const matches = one.name.startsWith(prefix) && (acceptsAny || isProtectedKey(one.name));
+      if (matches && (newest === null || isNewer(one, newest))) newest = one;
     }
     if (newest !== null) return newest;
   }

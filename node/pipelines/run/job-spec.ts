@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { PROTECTED_SUFFIX } from '../../../src/content/content-name.ts';
 import { PROTECTED_LABEL } from '../../../src/jobs/caches.ts';
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import { Rejection } from '../../../src/base/errors.ts';
@@ -6,7 +7,7 @@ import { levelHas } from '../../../src/base/features.ts';
 import { identifier } from '../../../src/base/fields.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { shorten } from '../../../src/base/text.ts';
-import { type Cache, type CiJob, FOLDERS, SCRIPT_TIMED_OUT } from '../../../src/gitlab/job/ci-job.ts';
+import { type CiJob, FOLDERS, SCRIPT_TIMED_OUT } from '../../../src/gitlab/job/ci-job.ts';
 import { type GivenVariables, slugOf, type Variable, Variables } from '../../../src/gitlab/job/variables.ts';
 import { translateJob } from '../../../src/gitlab/translate-job.ts';
 import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
@@ -53,8 +54,7 @@ export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSp
   const { spec, settings } = translateJob({ ...ciJob, warnings }, { constraints: required }, placement.level);
   const outputsOf = artifactsFrom.map((id, at) => ({ job: id, at: `${FOLDERS.dependencies}/${at}` }));
   const common = commonFields(start);
-  // The configuration can override this variable for its jobs, but not among those of the event.
-  const isProtected = new Variables(start.given.predefined).expand('$CI_COMMIT_REF_PROTECTED') === 'true';
+  const isProtected = hasProtectedRef(start);
   return {
     ...common,
     ...waitingFields(start),
@@ -98,7 +98,7 @@ function ciJobOf(start: Start<ScriptJob>): CiJob {
       ...(job.artifacts === null ? [] : [[FOLDERS.artifacts, job.artifacts] as const]),
     ]),
     caches: job.caches,
-    cacheName: (key, cache) => cacheName(key, cache, variables),
+    cacheName: (key, { unprotect }) => cacheName(key, !unprotect && hasProtectedRef(start), variables),
     ...(images === 'ignore' ? { image: null, services: [] } : { image, services: job.services }),
     findImage: (name) => ({ name }),
     machine: template.isolation === 'sandbox' ? 'isolated' : 'shared',
@@ -172,10 +172,14 @@ function constraintOf(tag: string): string {
   return `${identifier.safeParse(tag).data ?? (slugOf(tag) || 'tag')} == yes`;
 }
 
+/** The configuration can override this variable for its jobs, but not among those of the event. */
+function hasProtectedRef({ given }: Start): boolean {
+  return new Variables(given.predefined).expand('$CI_COMMIT_REF_PROTECTED') === 'true';
+}
+
 /** The cluster treats a fallback as the beginning of a key. With this ending it matches no longer key. */
-function cacheName(key: string, { unprotect }: Cache, variables: Variables): string {
-  const isProtected = !unprotect && variables.expand('$CI_COMMIT_REF_PROTECTED') === 'true';
-  return `${variables.expand('$CI_PROJECT_PATH')}: ${key} (${isProtected ? 'protected' : 'unprotected'})`;
+function cacheName(key: string, isProtected: boolean, variables: Variables): string {
+  return `${variables.expand('$CI_PROJECT_PATH')}: ${key}${isProtected ? PROTECTED_SUFFIX : ' (unprotected)'}`;
 }
 
 /**

@@ -1,5 +1,5 @@
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { PROTECTED_SUFFIX } from '../../content/content-name.ts';
+import { isProtectedKey } from '../../content/content-name.ts';
 import { isOfProtectedRef, PROTECTED_LABEL } from '../../jobs/caches.ts';
 import type { Enclosure } from '../../jobs/group.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
@@ -49,9 +49,9 @@ export function isUnprotectedJob(state: ClusterState, caller: Caller): boolean {
   return caller.kind === 'job' && clusterHas(state, 'protectedCaches') && !isOfProtectedRef(caller.job.spec);
 }
 
-/** @param keys of the caches that such a job wants to change. Malformed commands may have anything in their place. */
+/** @param keys of the caches that such a job wants to change. */
 export function refuseProtectedCaches(keys: readonly unknown[]): Refusal | null {
-  if (!keys.some((key) => typeof key === 'string' && key.endsWith(PROTECTED_SUFFIX))) return null;
+  if (!keys.some(isProtectedKey)) return null;
   return refuse('forbidden', 'caches: only the jobs of protected refs can change protected caches', 'caches');
 }
 
@@ -62,6 +62,16 @@ export function asUnprotected(spec: JobSpec): JobSpec | Refusal {
   return (
     refuseProtectedCaches(written.map((cache) => cache?.key)) ?? (isOfProtectedRef(spec) ? { ...spec, labels } : spec)
   );
+}
+
+/** For the jobs of a pipeline whose ref is not trusted. They still run, but store no protected cache. */
+export function withoutProtectedWrites(spec: JobSpec): JobSpec {
+  if (!Array.isArray(spec.caches)) return spec;
+  const caches = spec.caches.flatMap((cache) => {
+    if (!isProtectedKey(cache?.key)) return cache;
+    return cache.mode === 'write' ? [] : { ...cache, mode: 'read' as const };
+  });
+  return { ...spec, caches };
 }
 
 /** A job passes on only secrets that it has itself: a child must not give it those of other jobs of its project. */

@@ -19,6 +19,7 @@ import {
   isolateChild,
   isUnprotectedJob,
   permitChild,
+  withoutProtectedWrites,
 } from '../admission/child-jobs.ts';
 import { isPlacement, isSpec } from '../admission/field-checks.ts';
 import { limitAuthoredJob, type LimitedJob, scopePriority } from '../admission/limited-jobs.ts';
@@ -194,9 +195,10 @@ function noteKey(changes: ChangeSet, command: SubmitCommand, by: KeyOwner, { id,
 function limitSubmission(state: ClusterState, command: SubmitCommand, caller: Caller): (LimitedJob & Origin) | Refusal {
   const author = findGroupAuthor(state, command);
   // A job that starts a pipeline can claim any ref for it.
-  const isUnprotected =
-    isUnprotectedJob(state, caller) || (author?.job !== undefined && clusterHas(state, 'protectedCaches'));
-  const given = permitGroupKey(state, command, caller) ?? (isUnprotected ? asUnprotected(command.spec) : command.spec);
+  const hasClaimedRef = author?.job !== undefined && clusterHas(state, 'protectedCaches');
+  const wanted = hasClaimedRef ? withoutProtectedWrites(command.spec) : command.spec;
+  const isUnprotected = hasClaimedRef || isUnprotectedJob(state, caller);
+  const given = permitGroupKey(state, command, caller) ?? (isUnprotected ? asUnprotected(wanted) : wanted);
   const limited = 'code' in given ? given : limitAuthoredJob(author, caller, given);
   if ('code' in limited || caller.kind !== 'job') return limited;
   const spec = isolateChild({ ...caller.job.spec, isolation: isolationOf(caller.job.spec) }, limited.spec);

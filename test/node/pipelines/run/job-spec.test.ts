@@ -37,6 +37,11 @@ async function specOf(job: object, project: readonly Variable[] = []) {
 }
 
 describe('the spec of a job', () => {
+  it('gets no protected cache by calling its ref protected', async () => {
+    const { caches } = await specOf({ variables: { CI_COMMIT_REF_PROTECTED: 'true' }, cache: { paths: ['a'] } });
+    expect(caches).toMatchObject([{ key: ': default (unprotected)' }]);
+  });
+
   it('has its image, services, tags and times', async () => {
     const job = {
       variables: { V: '16' },

@@ -385,7 +385,7 @@ describe('a job that does not stop', () => {
 });
 
 describe('protected caches', () => {
-  const cache = { key: 'go [protected]', path: 'cache' };
+  const cache = { key: 'go (protected)', path: 'cache' };
   const MARKED = { access: 'project', labels: { 'ref.protected': 'true' } } as const;
   const SET = changeNames(['cache', 'a', cache.key]);
   const DENIED = refused('forbidden', 'caches');
@@ -404,6 +404,7 @@ describe('protected caches', () => {
   it('are only read by other jobs', () => {
     const { replica, job } = withJob();
     expect(replica.propose(job, [SET, NAME])).toEqual([DENIED, OK]);
+    expect(replica.propose(job, [changeNames(['cache', 'a', 'ci 1: npm-protected (server)'])])).toEqual([DENIED]);
     for (const mode of ['both', 'write', 'resident'] as const)
       expect(ask(replica, job, 2, { caches: [{ ...cache, mode }] })).toEqual(DENIED);
     expect(ask(replica, job, 2, { caches: [{ ...cache, mode: 'read' }] })).toEqual(OK);
@@ -413,10 +414,11 @@ describe('protected caches', () => {
     const { replica, job } = withJob();
     expect(replica.propose(run(replica, job, 2, MARKED), [SET])).toEqual([DENIED]);
     replica.propose(job, [createGroup(1, { project: 'a' })]);
-    const spec = { ...MARKED, project: 'a', group: groupId(1) };
+    const spec = { ...MARKED, project: 'a', group: groupId(1), caches: [cache] };
     const keyed = { ...submit(3, { spec, idempotency: { key: 'test', bodyHash: 'h' } }), keyScope: 'group' };
     expect(replica.propose(TEAM, [keyed as Command])).toEqual([OK]);
     expect(replica.state.jobs.get(jobId(3))?.spec.labels).toEqual({});
+    expect(replica.state.jobs.get(jobId(3))?.spec.caches).toEqual([{ ...cache, mode: 'read' }]);
   });
 
   it('are ordinary ones in the logs of level 3', () => {
