@@ -18,7 +18,7 @@ export interface VariableSources {
 const IMAGE = '@image';
 /** An engine or a command of `setup` may add credentials, so of their variables only those of installed software pass. */
 const OF_SOFTWARE =
-  /^(?:TZ|LANG|LANGUAGE|LC_\w+|CC|CXX|FC|(?:C|CPP|CXX|F|LD)FLAGS|VIRTUAL_ENV|\w*(?:PATH|HOME|ROOT|_PREFIX|_VERSION))$/;
+  /^(?:(?:TZ|LANG|LANGUAGE|LC_\w+|CC|CXX|FC|(?:C|CPP|CXX|F|LD)FLAGS|\w*_VERSION)=|(?:VIRTUAL_ENV|\w*(?:PATH|HOME|ROOT|_PREFIX))=[.:]*(?:\/|$))/;
 /** They describe the worker's own process. Each job has its own values, or none. */
 const OF_WORKER =
   /^(?:QUORATE_.*|PATH|HOME|TMPDIR|USER|LOGNAME|SHELL|(?:OLD)?PWD|SHLVL|_|XDG_RUNTIME_DIR|NODE_COMPILE_CACHE|\w+_VISIBLE_DEVICES)$/;
@@ -63,7 +63,7 @@ export function jobVariables(
     .concat(token ?? []);
   for (const { name, value } of variables) {
     const isComputed = words.has(`?${name}`);
-    const isOfSoftware = (isComputed || words.has(IMAGE)) && OF_SOFTWARE.test(name);
+    const isOfSoftware = (isComputed || words.has(IMAGE)) && OF_SOFTWARE.test(`${name}=${value}`);
     const isMeant = listed.has(name) || (words.has(name) && !isComputed) || isOfSoftware;
     const hasSecret = CREDENTIAL_VALUE.test(value) || secrets.some((secret) => value.includes(secret));
     if (isMeant && !isSecret(name) && !hasSecret) passed[name] = value;

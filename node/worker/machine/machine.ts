@@ -58,8 +58,7 @@ const WORKER_KEPT_LOG_BYTES = 32 * 1024 * 1024;
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64' };
 /** The values that name a platform. Any other, such as `os=ubuntu`, is the operator's own word for the machine. */
-const PLATFORM_VALUES =
-  /^(?:linux|darwin|win32|aix|sunos|\w+bsd|amd64|ia32|x86|i?[36]86|(?:arm|ppc|s390|riscv|loong|mips)\w*)$/;
+const PLATFORM_VALUES = /^(?:linux|darwin|win32|aix|sunos|\w+bsd|amd64|ia32|(?:arm|ppc|s390|riscv|loong|mips)\w*)$/;
 
 /** The resources of this machine or container for jobs, unless the configuration sets others. */
 export async function machineResources(config: RunnerConfig, dataDir: string): Promise<Resources> {
@@ -118,7 +117,9 @@ export function platformLabels(): { readonly os: string; readonly arch: string }
 export function correctedLabels(given: RunnerConfig['labels']): Readonly<Record<string, string>> {
   const wrong = Object.entries(platformLabels()).filter(([label, own]) => {
     const claimed = platformName(label, given[label] ?? own);
-    return claimed !== own && PLATFORM_VALUES.test(claimed);
+    // `arm` also names the family of `arm64`, and `armv7l` is a kind of `arm`.
+    const isRelated = own.startsWith(claimed) || claimed.replace(/v\d\w*$|le$/, '') === own;
+    return !isRelated && PLATFORM_VALUES.test(claimed);
   });
   return Object.fromEntries(wrong);
 }

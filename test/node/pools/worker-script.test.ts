@@ -38,7 +38,7 @@ it.each(['sh', 'bash'])('names the variables that the setup has changed in %s, a
 });
 
 it('gives jobs what the setup spells out or lists, but no value that it has fetched', async () => {
-  const setup = `export MODE=ci TEXT="a b" DB=$(echo hidden) LATER=none REPLACED=$(echo hidden)
+  const setup = `export MODE=ci TEXT="a b" DB=$(echo hidden) DB_ROOT=$(echo hidden) LATER=none REPLACED=$(echo hidden)
     read -r LATER <"$TMPDIR/secret"; export LD_LIBRARY_PATH="$TMPDIR/lib" ZONE=$(echo a) QUORATE_JOB_VARIABLES=ZONE`;
   const folder = await programFolder();
   writeFileSync(`${folder}/secret`, 'hidden\n');
