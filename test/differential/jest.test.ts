@@ -28,7 +28,7 @@ describe('with jest', needs('jest'), () => {
     ...jsonReport('--json', ' '),
   });
 
-  test('runs whole if it has coverage thresholds', async () => {
+  test('checks coverage thresholds in a whole command, or in one unit', async () => {
     const files = {
       ...configOf({ transform: {}, coverageProvider: 'v8', coverageThreshold: { global: { lines: 100 } } }),
       ...coveredLibrary('module.exports ='),
@@ -37,22 +37,26 @@ describe('with jest', needs('jest'), () => {
     const { summary, output, folder } = await (await suiteOf(files, ['jest', '--coverage'])).run();
     expect(summary, output).toEqual(['passed a.test.js#a', expect.stringMatching(/^failed jest --coverage/)]);
     expect(readFileSync(`${folder}/coverage.lcov`, 'utf8')).toContain('src/sign.js');
+    // A quarantined failure must not hide the threshold.
+    const listed = await suiteOf(files, ['jest', '--coverage'], { needsList: true });
+    expect((await listed.run()).error).toContain('threshold');
   });
 
   test.each([
     ['a reporter', `getLastError() { return new Error('no'); }`],
     [
       'an error after the last test',
-      `onRunComplete() { process.once('beforeExit', () => { throw new Error('no'); }); }`,
+      `onRunComplete() { process.once('beforeExit', () => { if (require('fs').existsSync(String(process.pid))) throw new Error('no'); }); }`,
     ],
   ])('fails because of %s', async (_, method) => {
     const files = {
       ...configOf({ transform: {}, reporters: ['./own.js'] }),
       'own.js': `module.exports = class { ${method} }`,
-      'a.test.js': `test('a', () => {})`,
+      'a.test.js': `test('a', () => require('fs').writeFileSync(String(process.pid), ''))`,
+      'b.test.js': '',
     };
     const file = { id: 'a.test.js', group: 'a.test.js', suite: 'a.test.js', name: null };
-    expect(await (await suiteOf(files, ['jest'])).run([file])).toMatchObject({
+    expect(await (await suiteOf(files, ['jest', '-w2'])).run([file])).toMatchObject({
       exitCode: 1,
       summary: ['passed a.test.js#a'],
     });
@@ -60,10 +64,9 @@ describe('with jest', needs('jest'), () => {
 
   test('has the number of the worker, and ends when a file is taken', async () => {
     const source = `setInterval(() => {}, 1000); test(process.env.JEST_WORKER_ID, () => {})`;
-    const suite = await suiteOf({ ...configOf({ transform: {} }), 'a.test.js': source, 'b.test.js': source }, [
-      'jest',
-      '-w2',
-    ]);
+    // With this many files, jest always uses child processes, and ends them.
+    const files = Object.fromEntries(Array.from({ length: 21 }, (_, at) => [`${at}.test.js`, source]));
+    const suite = await suiteOf({ ...configOf({ transform: {} }), ...files }, ['jest', '-w2']);
     const { exitCode, output, cases } = await runAsThirdWorker(suite, 1);
     expect({ exitCode, ran: output.match(/^(PASS|FAIL)/gm) }, output).toEqual({ exitCode: 0, ran: ['PASS'] });
     expect(cases).toMatchObject([{ name: '3' }]);

@@ -1,7 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
+import { startHere } from '../support/command-line/command-here.ts';
 import { needs } from '../support/needs/needs.ts';
+import { projectFolder } from '../support/workloads/project-folder.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
 
 const FILES = {
@@ -44,7 +46,7 @@ describe('with mocha', needs('mocha'), () => {
   test('gives a failure its own output, and a selector that repeats only it', async () => {
     const suite = await suiteOf(FILES, ['mocha']);
     const tests = await suite.list();
-    expect(tests.map(({ id }) => id)).toEqual(['test/a.js', 'test/b.mjs']);
+    expect(tests.map(({ id, unit }) => unit ?? id)).toEqual(['test/a.js', 'test/b.mjs']);
     const { cases, output: all } = await suite.run(tests.slice(0, 1));
     const { output, selector = [] } = cases.find(({ status }) => status === 'failed') ?? {};
     expect(all).not.toContain('has all hooks');
@@ -62,6 +64,28 @@ describe('with mocha', needs('mocha'), () => {
     const late = `const suite = describe('b', () => {}); before(() => { suite.addTest(it('c', () => missing())); suite.parent.tests.pop(); });`;
     const suite = await suiteOf({ 'test/a.js': `it('a', () => {})`, 'test/b.js': late }, ['mocha']);
     expect((await suite.run()).summary).toEqual(['passed test/a.js#a', 'failed test/b.js#b c']);
+  });
+
+  test.each([
+    ['--exit', ['--exit'], ''],
+    ['a hook after all tests', [], 'after(() => {});'],
+    ['a reporter of a package', ['--reporter', 'node_modules/judge'], ''],
+  ])('keeps the files together because of %s', async (_, flags, source) => {
+    const files = {
+      'test/a.js': `${source} it('a', () => {})`,
+      'node_modules/judge/index.js': 'module.exports = class {}',
+    };
+    expect(await (await suiteOf(files, ['mocha', ...flags])).list()).toMatchObject([{ unit: 'serial files' }]);
+  });
+
+  test('runs whole, in spite of a filter, if a script keeps the plugin out', async () => {
+    const { path } = await projectFolder({ 'test/a.js': `it('a', () => {})`, 'run.sh': 'NODE_OPTIONS= mocha "$@"' });
+    const flags = ['-C', path, '--local', '--no-history', '--workers', '1', '--framework', 'mocha', '--filter', 'a.js'];
+    const { stdout, stderr } = await startHere(['test', ...flags, '--', 'sh', 'run.sh'], {
+      PATH: process.env['PATH'] ?? '',
+    }).ended;
+    expect(stderr).toContain('filters do not apply');
+    expect(stdout).toContain('passed: 1 passed');
   });
 
   test.each([

@@ -33,7 +33,7 @@ compareWithFramework('vitest', {
   ...jsonReport('--reporter=json', ' > '),
 });
 
-test('runs whole if it has coverage thresholds', async () => {
+test('checks coverage thresholds in a whole command, or in one unit', async () => {
   const thresholds = { lines: 100, statements: -1, 'src/sign.js': { branches: 100, lines: 100, functions: 100 } };
   const files = {
     ...configOf({ coverage: { include: ['src/**'], thresholds } }),
@@ -43,6 +43,9 @@ test('runs whole if it has coverage thresholds', async () => {
   const { summary, output, folder } = await (await suiteOf(files, [...VITEST, '--coverage'])).run();
   expect(summary, output).toEqual(['passed a.test.js#a', expect.stringMatching(/^failed vitest run/)]);
   expect(readFileSync(`${folder}/coverage.lcov`, 'utf8')).toContain('src/sign.js');
+  // A quarantined failure must not hide the threshold.
+  const listed = await suiteOf({ ...files, 'b.test.js': 'missing()' }, [...VITEST, '--coverage'], { needsList: true });
+  expect((await listed.run()).error).toContain('threshold');
 });
 
 test('shows all files to a reporter of the project, which fails the run', async () => {

@@ -17,7 +17,7 @@ const PLAYWRIGHT_BATCH =
   '--workers=1 --max-failures=0 --test-list="$QUORATE_TEST_IN/tests" --output="test-results/batch-$$"';
 
 /** jest lists only whole files, whatever `split` requests. */
-export async function detectJest(request: FrameworkRequest): Promise<Framework | null> {
+export async function detectJest({ needsList, ...request }: FrameworkRequest): Promise<Framework | null> {
   const found = findNodeTool(request, 'jest', UNDIVIDED.jest);
   if (found === null) return null;
   const list = `${found.start} ${shellWords(found.args)}`;
@@ -27,7 +27,7 @@ export async function detectJest(request: FrameworkRequest): Promise<Framework |
     claimsUnits: true,
     ...((lastFlagValue(found.args, /^(-u|--update-?[sS]napshot)$/) ?? 'false') !== 'false' && { updatesFiles: true }),
     ...(!found.isWrapped && { select: selectionOf }),
-    ...pluginSteps({ split: request.split, options: { processors: availableParallelism() }, list }),
+    ...pluginSteps({ split: request.split, options: { processors: availableParallelism(), needsList }, list }),
   };
 }
 
@@ -44,7 +44,7 @@ export async function detectVitest(request: FrameworkRequest): Promise<Framework
     // The lines of one file start together, and listing them imports the files.
     ...(split !== 'test' && { claimsUnits: true, ...(!found.isWrapped && { select: selectionOf }) }),
     ...(updatesFiles && { updatesFiles }),
-    ...pluginSteps({ split, options: { updatesFiles }, list }),
+    ...pluginSteps({ split, options: { updatesFiles, needsList: request.needsList }, list }),
   };
 }
 

@@ -8,6 +8,10 @@ const { join, relative } = require('node:path');
 
 const { QUORATE_TEST_IN: IN, QUORATE_TEST_OUT: OUT, QUORATE_TEST_WORKER, QUORATE_TEST_WORKERS } = process.env;
 
+/** The built-in reporters and common packages that only present results. */
+const FORMATTERS =
+  /^((jest|mocha|vitest)-)?(default|agent|basic|blob|doc|dot|github(-actions)?|html|json(-stream)?|[jx]unit|landing|lcov|line|list|markdown|min(imal)?|mochawesome|null|nyan|progress|silent|sonar|spec|summary|tap(-flat)?|teamcity|tree|verbose|allure-\w+)(-reporters?)?$/;
+
 /** @typedef {Pick<Test, 'id' | 'group' | 'unit'>[]} Selection */
 /** @type {{ tests?: Selection, whole?: string, split?: 'file' | 'test' | null, options?: object }} */
 const { tests, whole, split, options = {} } = JSON.parse(readFileSync(join(IN, 'batch.json'), 'utf8'));
@@ -62,11 +66,23 @@ exports.list = (listed, { notices = [], ...rest }) => {
   exports.emit('list', { tests: listed, notices: notices.filter(Boolean), ...Object.fromEntries(set) });
 };
 
+/** The unit of all files that run in one process. They may rely on the order, or on being alone. */
+exports.SERIAL = 'serial files';
+exports.THRESHOLDS = 'its coverage thresholds need all tests';
+
+/** Why all files are one unit, if they are. @type {(setting: string | false | undefined) => string | undefined} */
+exports.serialNotice = (setting) => {
+  if (setting === exports.THRESHOLDS) return `the command runs on one worker, because ${setting}`;
+  return setting && !split
+    ? `files run on one worker because of ${setting}; to divide them, add --split file`
+    : undefined;
+};
+
 /** @type {(files: Pick<Test, 'id' | 'suite'>[], serialSetting: string | false, configured: object) => void} */
 exports.listFiles = (files, serialSetting, configured) => {
-  const unit = serialSetting && !split ? exports.SERIAL : undefined;
-  const listed = files.map((file) => ({ ...file, group: file.id, name: null, unit }));
-  exports.list(listed, { ...configured, notices: [unit && files.length > 1 && exports.serialNotice(serialSetting)] });
+  const notice = exports.serialNotice(serialSetting);
+  const listed = files.map((file) => ({ ...file, group: file.id, name: null, unit: notice && exports.SERIAL }));
+  exports.list(listed, { ...configured, notices: [files.length > 1 && notice] });
 };
 
 /** Blocks after the list until this process gets a batch. False: it has nothing to run. */
@@ -80,7 +96,6 @@ exports.runWhole = (reason) => {
   exports.list([], { undivided: reason });
   process.exit(0);
 };
-exports.THRESHOLDS = 'its coverage thresholds need all tests';
 
 /** @type {(name: string, version: string, first: string, below: string) => void} */
 exports.requireVersion = (name, version, first, below) => {
@@ -88,20 +103,15 @@ exports.requireVersion = (name, version, first, below) => {
   if (isBefore(first) || !isBefore(below)) exports.runWhole(`dividing is not tested with ${name} ${version}`);
 };
 
-/** The unit of all files that the user runs one after the other. They may rely on the order, or on being alone. */
-exports.SERIAL = 'serial files';
-/** @type {(setting: string) => string} */
-exports.serialNotice = (setting) => `files run on one worker because of ${setting}; to divide them, add --split file`;
-
 /**
- * A reporter of the project may judge the run as a whole, so it must see all files.
+ * An unknown reporter may judge the run as a whole, so it must see all files.
  * @param {unknown[]} reporters names, paths or objects, each alone or in a pair with its options
  */
-exports.ownReporter = (reporters) =>
+exports.unknownReporter = (reporters) =>
   reporters
-    .map((one) => (Array.isArray(one) ? one[0] : (one ?? '')))
-    .some((one) => typeof one !== 'string' || /^(?!.*node_modules\/)([./]|.*\.[cm]?[jt]s$)/.test(one)) &&
-  "the project's own reporter";
+    .map((one) => (Array.isArray(one) ? one[0] : (one ?? 'default')))
+    .some((one) => typeof one !== 'string' || !FORMATTERS.test(one.replace(/.*node_modules\/([^/]+).*/, '$1'))) &&
+  'a custom reporter';
 
 /** @type {(test: string, name?: string) => void} */
 exports.start = (test, name) => {

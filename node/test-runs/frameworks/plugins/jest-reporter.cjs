@@ -8,12 +8,15 @@ const { idOf } = require('./jest-sequencer.cjs');
 
 if (!batch.whole) batch.numberChildren('JEST_WORKER_ID');
 
+/** The exports of each loaded copy of a package of jest. @type {(name: string) => any[]} */
+const loaded = (name) =>
+  Object.values(require.cache).flatMap((one) => (one?.id?.endsWith(`/${name}/build/index.js`) ? one.exports : []));
+
 /** A reporter can keep files from running only by interrupting jest, which then ends as usual. */
 async function interrupt() {
   // jest would drop the result of the previous file.
   await new Promise(setImmediate);
-  for (const [path, { exports }] of Object.entries(require.cache))
-    if (path.endsWith('/jest-watcher/build/index.js')) exports.TestWatcher.prototype.isInterrupted = () => true;
+  for (const { TestWatcher } of loaded('jest-watcher')) TestWatcher.prototype.isInterrupted = () => true;
   throw new Error('another worker has taken this file');
 }
 
@@ -46,6 +49,16 @@ process.on('exit', () => {
   const [began, ended] = ['start', 'end'].map((mark) => performance.getEntriesByName(`jest/globalTeardown:${mark}`));
   if (began.length > ended.length) batch.emit('error', { text: 'the global teardown of jest failed' });
 });
+
+/** So does a missed coverage threshold. */
+function watchThresholds({ CoverageReporter: { prototype } }) {
+  const { getLastError } = prototype;
+  prototype.getLastError = function () {
+    const error = getLastError.call(this);
+    if (error) batch.emit('error', { text: error.message });
+    return error;
+  };
+}
 
 module.exports = class {
   /** @type {Map<string, number>} */
@@ -105,6 +118,7 @@ module.exports = class {
    * @param {AggregatedResult} total
    */
   onRunComplete(_contexts, { snapshot: { failure, uncheckedKeysByFile = [], filesRemovedList = [] } }) {
+    if (batch.tests) loaded('@jest/reporters').forEach(watchThresholds);
     const files = [...uncheckedKeysByFile.map(({ filePath }) => filePath), ...filesRemovedList].map(batch.pathOf);
     if (failure && files.length > 0) batch.emit('error', { text: `obsolete snapshots of ${files.join(', ')}` });
   }

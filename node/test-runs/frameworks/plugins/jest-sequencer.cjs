@@ -5,6 +5,10 @@
 
 const batch = require('./batch.cjs');
 
+/** Up to this many files, jest uses no child processes if its cache says that all are fast. */
+const IN_BAND_MAX_FILES = 20;
+const LATE_WORK_MS = 10_000;
+
 /** @type {(file: Test) => string} */
 const idOf = ({ context, path }) => batch.groupOf(context.config.displayName?.name, path);
 
@@ -14,12 +18,12 @@ const idOf = ({ context, path }) => batch.groupOf(context.config.displayName?.na
  */
 let jest;
 
-/** @type {(reader: NodeJS.Module, detach: () => void) => void} */
+/** @type {(reader: NodeJS.Module, detach: () => boolean) => void} */
 function install(reader, detach) {
   const { readConfigs } = reader.exports;
   reader.exports.readConfigs = (argv, ...rest) => {
     reader.exports.readConfigs = readConfigs;
-    detach();
+    if (!detach()) return readConfigs(argv, ...rest);
     if (batch.isListing()) batch.requireVersion('jest', reader.require('../package.json').version, '29.5', '31');
     const extend = (read) => {
       jest = { reader, argv, users: read.globalConfig, ours: withPlugin(read.globalConfig) };
@@ -54,18 +58,32 @@ async function asksForOneWorker() {
 async function list(found, options) {
   const { testSequencer, reporters, collectCoverage, coverageThreshold, testResultsProcessor } = jest.users;
   if (found.length === 0) batch.runWhole('jest finds no tests');
-  if (collectCoverage && Object.keys(coverageThreshold ?? {}).length > 0) batch.runWhole(batch.THRESHOLDS);
+  const thresholds = collectCoverage && Object.keys(coverageThreshold ?? {}).length > 0 && batch.THRESHOLDS;
+  if (thresholds && !batch.options.needsList) batch.runWhole(thresholds);
   if (Number(jest.users.testFailureExitCode) !== 1) batch.runWhole('it sets `testFailureExitCode`');
   const serial =
+    thresholds ||
     (!testSequencer.includes('/@jest/test-sequencer/') && 'a sequencer') ||
     ((await asksForOneWorker()) && '--runInBand or `maxWorkers: 1`') ||
-    batch.ownReporter([...(reporters ?? []), testResultsProcessor]);
+    batch.unknownReporter([...(reporters ?? []), testResultsProcessor]);
   // A sequencer may also leave files out.
   const Sequencer = serial && (await jest.reader.require('jest-util').requireOrImportModule(testSequencer));
   const files = Sequencer ? await new Sequencer(options).sort(found) : found;
   const listed = files.map((one) => ({ id: idOf(one), suite: batch.pathOf(one.path) }));
   batch.listFiles(listed, serial, {});
   if (!batch.awaitSelection()) process.exit(0);
+}
+
+/** jest ends a child process in which tests have left work, but waits for its own, which that work can still fail. */
+async function treatLateWorkAsAlone(/** @type {number} */ files) {
+  const { users, ours } = jest;
+  const isParallel = users.maxWorkers > 1 || (batch.options.processors > 2 && !(await asksForOneWorker()));
+  if (!isParallel || files === 1) return;
+  // jest reads `openHandlesTimeout` after its reporters and the global teardown.
+  const get = () => setTimeout(() => process.exit(), LATE_WORK_MS).unref() && users.openHandlesTimeout;
+  // A memory limit makes it use a child. Where its cache would decide, the work gets a limited time.
+  if (files > IN_BAND_MAX_FILES) ours.workerIdleMemoryLimit ??= Number.MAX_SAFE_INTEGER;
+  else Object.defineProperty(ours, 'openHandlesTimeout', { get, enumerable: false });
 }
 
 module.exports = class {
@@ -83,10 +101,7 @@ module.exports = class {
   async sort(files) {
     files.sort((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
     if (batch.isListing()) await list(files, this.options);
-    // jest ends a child process in which tests have left a timer, but waits for its own. So a batch uses a child if the
-    // whole suite would, which a memory limit brings about.
-    const isParallel = jest.users.maxWorkers > 1 || (batch.options.processors > 2 && !(await asksForOneWorker()));
-    if (isParallel && files.length > 1) jest.ours.workerIdleMemoryLimit ??= Number.MAX_SAFE_INTEGER;
+    await treatLateWorkAsAlone(files.length);
     const order = new Map([...batch.ids].map((id, at) => [id, at]));
     const selected = files.filter((file) => order.has(idOf(file)));
     selected.map(idOf).forEach(batch.expect);

@@ -24,7 +24,7 @@ function entriesOf(runner) {
 }
 
 /** @type {(runner: Runner, options: Record<string, any>, version: string) => never} */
-function list(runner, { parallel, passOnFailingTestSuite, file = [], reporter }, version) {
+function list(runner, { exit, parallel, passOnFailingTestSuite, file = [], reporter, globalTeardown = [] }, version) {
   const ids = [...new Set(entriesOf(runner).map(idOf))];
   batch.requireVersion('mocha', version, '3', '13');
   if (parallel || passOnFailingTestSuite)
@@ -35,12 +35,15 @@ function list(runner, { parallel, passOnFailingTestSuite, file = [], reporter },
   if (process.getActiveResourcesInfo?.().some((kind) => /TCP|UDP|Timeout|Process|FSEvent|Watcher/.test(kind)))
     batch.runWhole('loading its files starts a server, process or timer');
   const hasFirst = [file].flat().some((path) => ids.includes(batch.pathOf(resolve(path))));
-  const serial = hasFirst ? 'tests in --file' : batch.ownReporter([reporter]);
-  batch.listFiles(
-    ids.map((id) => ({ id, suite: id })),
-    serial,
-    { sharesProcess: true },
-  );
+  const exits = exit ?? (process.argv.includes('--exit') || parseInt(version) < 4);
+  // A last hook may judge all tests. With --exit, the end of each batch would drop errors that later files receive.
+  const serial =
+    (hasFirst && 'tests in --file') ||
+    ([runner.suite._afterAll, globalTeardown].flat().length > 0 && 'a hook after all tests') ||
+    (exits && '--exit') ||
+    batch.unknownReporter([reporter]);
+  const files = ids.map((id) => ({ id, suite: id }));
+  batch.listFiles(files, serial, { sharesProcess: true });
   process.exit(0);
 }
 
@@ -125,15 +128,13 @@ class Observer {
   }
 }
 
-/** @type {(main: NodeJS.Module, detach: () => void) => void} */
+/** @type {(main: NodeJS.Module, detach: () => boolean) => void} */
 exports.install = (main, detach) => {
   const Mocha = main.exports;
   const { run } = Mocha.prototype;
   Mocha.prototype.run = function (...args) {
-    // Tests may run a mocha of their own.
     Mocha.prototype.run = run;
-    exports.install = () => {};
-    detach();
+    if (!detach()) return run.apply(this, args);
     if (batch.isListing()) this.enableGlobalSetup?.(false);
     const { options, suite } = this;
     const { emit } = Mocha.Runner.prototype;

@@ -24,7 +24,7 @@ function list() {
     const serial = (sharesProcess && '--test-isolation=none') || (isSerial && '--test-concurrency=1');
     const paths = { count: process.argv.length - 1, areGlobs: parseInt(process.versions.node) > 20 };
     const undivided = files.length === 0 && 'node finds no tests';
-    batch.listFiles(files, serial || batch.ownReporter(reporters), { sharesProcess, paths, undivided });
+    batch.listFiles(files, serial || batch.unknownReporter(reporters), { sharesProcess, paths, undivided });
     process.exitCode = 0;
   });
 }

@@ -66,7 +66,7 @@ async function list(config, root) {
     projects.find(({ name = '' }) => name === project.title)?.workers,
   ];
   // Workers on one machine would compete for the port of a server.
-  const shared = webServer ? 'the `webServer`' : batch.ownReporter(options.reporters ?? [reporter].flat());
+  const shared = webServer ? 'the `webServer`' : batch.unknownReporter(options.reporters ?? [reporter].flat());
   const isSerial = (project) => !batch.split && (shared || limitsOf(project).some((limit) => String(limit) === '1'));
   // Projects that set up and tear down others run with each batch of those.
   const support = root.suites.map((one) => one.project()).flatMap((one) => [...one.dependencies, one.teardown]);

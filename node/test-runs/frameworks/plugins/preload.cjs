@@ -8,24 +8,30 @@ const { dirname, join } = require('node:path');
 const { env } = process;
 const OPTION = ` --require "${String(env.QUORATE_TEST_IN)}/node_modules/preload.cjs"`;
 const load = Reflect.get(Module.prototype, 'load');
+let isAttached = true;
 
-/** Keeps the plugin out of the processes that the framework and its tests start. */
+/** Keeps the plugin out of all that the framework and its tests start. False: they have started the caller. */
 function detach() {
-  env.NODE_OPTIONS = ` ${env.NODE_OPTIONS ?? ''}`.replace(OPTION, '').trim();
+  if (!isAttached) return false;
+  isAttached = false;
+  env.NODE_OPTIONS = ` ${env.NODE_OPTIONS ?? ''}`.replaceAll(OPTION, '').trim();
   if (env.NODE_OPTIONS === '') delete env.NODE_OPTIONS;
+  return true;
 }
 
 function attach() {
   const main = existsSync(process.argv[1] ?? '') ? realpathSync(process.argv[1]) : '';
-  if (main.endsWith('/vitest/vitest.mjs')) {
+  if (env.NODE_TEST_CONTEXT) detach();
+  else if (main.endsWith('/vitest/vitest.mjs')) {
     detach();
     void import('./vitest-reporter.mjs').then((plugin) => plugin.install(dirname(main)));
   } else if (/playwright(\/test)?\/cli\.js$/.test(main) && process.argv[2] === 'test') {
     detach();
     env.PW_TEST_REPORTER ??= join(__dirname, 'playwright-reporter.cjs');
   } else
-    Module.prototype.load = function (path) {
-      load.call(this, path);
+    Module.prototype.load = function (path, ...rest) {
+      load.call(this, path, ...rest);
+      if (!isAttached) return;
       if (/\/mocha\/lib\/mocha\.c?js$/.test(path)) require('./mocha.cjs').install(this, detach);
       if (path.endsWith('/jest-config/build/index.js')) require('./jest-sequencer.cjs').install(this, detach);
     };

@@ -100,12 +100,13 @@ class Reporter {
   async list(found) {
     const isOrdered = found.some((file) => unitOf(file) === batch.SERIAL);
     const files = isOrdered ? await new this.vitest.config.sequence.sequencer(this.vitest).sort(found) : found;
-    const divided = batch.split === 'test' ? files.filter((file) => unitOf(file) === undefined) : [];
+    const divided = batch.split === 'test' ? files.filter(({ pool }) => pool !== 'typescript') : [];
     const collected = divided.length > 0 ? await this.vitest.collectTests(divided) : null;
     const modules = new Map(collected?.testModules.map((module) => [groupOf(module), module]));
     // A file can be both a test of types and an ordinary one.
+    const ofTypes = new Set(files.filter(({ pool }) => pool === 'typescript').map(groupOf));
     const units = new Map(files.filter(unitOf).map((file) => [groupOf(file), unitOf(file)]));
-    const testsOf = (file) => this.testsOf(file, units.has(groupOf(file)) ? undefined : modules.get(groupOf(file)));
+    const testsOf = (file) => this.testsOf(file, ofTypes.has(groupOf(file)) ? undefined : modules.get(groupOf(file)));
     const tests = files.flatMap(testsOf).map((test) => ({ ...test, unit: units.get(test.group) }));
     const settings = configured(this.vitest, files);
     batch.list(tests, settings);
@@ -194,20 +195,20 @@ class Reporter {
   onTestRunEnd(modules, errors) {
     // vitest 3 reports no end of a file that cannot be imported.
     for (const module of modules) if (module.errors().length > 0) this.onTestModuleEnd(module);
-    if (batch.tests && process.exitCode) this.watchTeardown();
+    if (batch.tests && process.exitCode === 1 && modules.some((module) => !module.ok())) this.watchTeardown();
     const text = errors.map(textOf).join('\n\n');
     if (errors.length === 0 || this.vitest.config.dangerouslyIgnoreUnhandledErrors) return;
     // After the crash of a worker, its file runs again and gets the blame.
     batch.emit(errors.every(({ message }) => message?.startsWith('[vitest-pool]')) ? 'problem' : 'error', { text });
   }
 
-  /** Its failure shows only in the exit code, which failed tests have set already. They may be quarantined. */
+  /** Later failures show only in the exit code, which failed tests have set already. They may be quarantined. */
   watchTeardown() {
-    const ofTests = process.exitCode;
     process.exitCode = 0;
-    process.on('exit', (code) => {
-      if (code === 0) process.exitCode = ofTests;
-      else batch.emit('error', { text: 'vitest failed after its tests, as in a global teardown' });
+    process.prependListener('exit', (code) => {
+      if (code === 0) process.exitCode = 1;
+      else
+        batch.emit('error', { text: 'vitest failed after its tests, as in a global teardown or a coverage threshold' });
     });
   }
 

@@ -23,15 +23,16 @@ const isVersion3 = ({ version }) => parseInt(version) < 4;
 const isIsolated = ({ config }) => (config.poolOptions?.[config.pool]?.isolate ?? config.isolate) !== false;
 
 /**
- * The setting with which the user runs the files of a project one after the other.
+ * The setting that keeps the files of a project in one process.
  * @type {(project: TestProject) => string | undefined}
  */
 function serialSetting({ config, vitest, vite }) {
-  if (batch.split) return undefined;
   const root = vitest.config;
+  if (root.coverage.enabled && Object.values(root.coverage.thresholds ?? {}).some(Boolean)) return batch.THRESHOLDS;
+  if (batch.split) return undefined;
   if (config.fileParallelism === false || root.fileParallelism === false) return '`fileParallelism: false`';
   if (!/^(Base|Random)Sequencer$/.test(root.sequence.sequencer.name)) return 'a sequencer';
-  if (batch.ownReporter(root.reporters)) return batch.ownReporter(root.reporters);
+  if (batch.unknownReporter(root.reporters)) return batch.unknownReporter(root.reporters);
   const pool = { ...root.poolOptions?.[config.pool], ...config.poolOptions?.[config.pool] };
   if (pool.singleFork || pool.singleThread || (pool.maxForks ?? pool.maxThreads) === 1) return 'a single worker';
   // On a small machine, the default and a percentage give 1 too.
@@ -43,24 +44,24 @@ function serialSetting({ config, vitest, vite }) {
 
 /** Undefined: the file is on its own. @type {(file: TestSpecification) => string | undefined} */
 export function unitOf({ project, pool }) {
+  if (serialSetting(project)) return batch.SERIAL;
   // The compiler checks the whole project, however few files it is asked for.
-  if (pool === 'typescript') return `types of ${project.name}`;
-  return serialSetting(project) && batch.SERIAL;
+  return pool === 'typescript' ? `types of ${project.name}` : undefined;
 }
 
 /** @type {(vitest: Vitest, files: TestSpecification[]) => object} */
 export function configured(vitest, files) {
-  const { coverage, experimental, snapshotOptions, passWithNoTests } = vitest.config;
+  const { experimental, snapshotOptions, passWithNoTests } = vitest.config;
   const projects = [...new Set(files.map(({ project }) => project))];
   const serial = projects.map(serialSetting).find(Boolean);
   const isGrouped = new Set(projects.map(({ config }) => config.sequence.groupOrder)).size > 1;
   const undivided =
-    (coverage.enabled && Object.values(coverage.thresholds ?? {}).some(Boolean) && batch.THRESHOLDS) ||
+    (serial === batch.THRESHOLDS && !batch.options.needsList && serial) ||
     (process.argv[2] === 'bench' && 'it runs benchmarks') ||
     (experimental?.preParse && 'it sets `experimental.preParse`') ||
     (isGrouped && !batch.split && 'it sets `sequence.groupOrder`; to divide it, add --split file');
   const notices = [
-    serial && batch.serialNotice(serial),
+    batch.serialNotice(serial),
     snapshotOptions.updateSnapshot === 'all' &&
       !batch.options.updatesFiles &&
       'updated snapshots are returned only with -u',
