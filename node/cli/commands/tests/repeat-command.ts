@@ -17,18 +17,31 @@ const FILTER_LENGTH = 600;
 const NAME_END = '($|[.: [])';
 /** The parameters in an id of pytest may differ between runs, for example if they contain the time. */
 const PARAMETERS = /(?<=::\w+)\[.*$/s;
+/** The tests of a workspace begin with the label of their package. */
+const LABEL = /^\[.*?\] /;
+/** The shell may have expanded a secret of any name into `--env`, so only values that are too short for one are shown. */
+const SHORT_ASSIGNMENT = /^[^=]+=.{0,7}$/;
+/** The user and password of a URL, and what follows the name of a credential. */
+const CREDENTIALS =
+  /(?<=:\/\/)[^/\s]+(?=@)|(?<=(?:token|secret|pass(?:word|wd)?|[-_]key)=|-(?:token|password|secret|key) |Bearer )(?:"[^"]*"|'[^']*'|\S+)/gi;
+const CREDENTIAL_FLAG = /^-.*(?:token|password|secret|key)$/i;
 
 /** The command line of a run, narrowed to its failures, and without credentials. Null: nothing has failed. */
-export function repeatCommand(report: RunReport, options: TestOptions, mask: Mask): string | null {
+export function repeatCommand(report: RunReport, options: TestOptions, maskSecrets: Mask): string | null {
+  const mask: Mask = (text) => maskSecrets(text).replaceAll(CREDENTIALS, '***');
   const failures = report.cases.filter(({ verdict }) => verdict === 'failed');
   if (failures.length === 0) return null;
-  const { token: _token, prepareAgain: _again, ...kept } = options;
+  // A filter that no longer matches must not pass.
+  const { token: _token, prepareAgain: _again, allowEmpty: _empty, ...kept } = options;
   const listed = report.tests.map(({ test }) => test);
   const selection = selectionOf(testsToRepeat(failures, listed), listed, options, mask);
   // With its name alone, a variable gets its value from the shell.
-  const env = options.env?.map((entry) => (CREDENTIAL.test(entry) ? entry.replace(/=.*/s, '') : entry));
+  const env = options.env?.map((entry) =>
+    SHORT_ASSIGNMENT.test(entry) && !CREDENTIAL.test(entry) ? entry : entry.replace(/=.*/s, ''),
+  );
   const flags = Object.entries({ ...kept, env, ...selection }).flatMap(([name, value]) => wordsOf(name, value));
-  return quoteWords(['quorate', 'test', ...flags, '--', ...report.command].map(mask));
+  const command = report.command.map((word, at, all) => (CREDENTIAL_FLAG.test(all[at - 1] ?? '') ? '***' : word));
+  return quoteWords(['quorate', 'test', ...flags, '--', ...command].map(mask));
 }
 
 /** Whether it fails only after other tests of its batch. */
@@ -53,8 +66,13 @@ function selectionOf(tests: readonly Test[], listed: readonly Test[], options: T
   const isFiltered = options.filter !== undefined || options.exclude !== undefined;
   const keepsIds = isFiltered || options.split === 'test' || options.list !== undefined;
   const byGroup = !keepsIds && tests.some(({ name, unit }) => name === null || unit !== undefined);
-  const startOf = ({ id, name, group }: Test): string =>
-    byGroup && name !== null && id.startsWith(group) ? group : id.replace(PARAMETERS, '');
+  const packages = Map.groupBy(listed, ({ suite }) => LABEL.exec(suite)?.[0]);
+  const startOf = ({ id, suite, name, group }: Test): string => {
+    const label = LABEL.exec(suite)?.[0];
+    // With a filter, a package that has run whole may list its files.
+    if (label !== undefined && !isFiltered && packages.get(label)?.length === 1) return label.trimEnd();
+    return byGroup && name !== null && id.startsWith(group) ? group : id.replace(PARAMETERS, '');
+  };
   const starts = [...new Set(tests.map(startOf))];
   const pattern = starts.length === 1 ? `^${starts.map(escaped).join()}` : `^(${starts.map(escaped).join('|')})`;
   if (pattern.length > FILTER_LENGTH || starts.some((start) => mask(start) !== start)) return {};

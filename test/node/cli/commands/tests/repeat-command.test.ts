@@ -17,6 +17,7 @@ function repeat(listed: readonly Test[], failed: string | null, options: Options
 }
 
 it.each<[string, readonly Test[], Options, string]>([
+  ['a package that ran whole', [file('[a] jest'), file('[b] jest')], {}, String.raw`--split file --filter '^\[a\]'`],
   ['a file', [file('(a).js'), file('b.js')], {}, String.raw`--split file --filter '^\(a\).js'`],
   [
     'a package without those in it',
@@ -54,10 +55,12 @@ it('keeps the flags, but no credentials', () => {
     token: 't',
     history: false,
     batchSize: 2,
-    env: ['A=1', 'DB_PASSWORD=2'],
+    env: ['A=1', 'DB_PASSWORD=2', 'STRIPE=sk_12345678'],
+    allowEmpty: true,
+    prepare: 'NPM_TOKEN=x npm ci --registry https://me:pw@example.org',
     setup: 'x s3cr+t',
   } as const;
   expect(repeat([file('a')], 'a', options)).toBe(
-    "quorate test --no-history --batch-size 2 --env A=1 --env DB_PASSWORD --setup 'x ***' -- pytest",
+    "quorate test --no-history --batch-size 2 --env A=1 --env DB_PASSWORD --env STRIPE --prepare 'NPM_TOKEN=*** npm ci --registry https://***@example.org' --setup 'x ***' -- pytest",
   );
 });
