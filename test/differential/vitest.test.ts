@@ -20,7 +20,6 @@ compareWithFramework('vitest', {
       test('leaves state', () => { state = 1; });
       test('needs state', () => expect(state).toBe(1));
       test.todo('later');
-      test('has the usual process', () => expect([process.env.NODE_COMPILE_CACHE, ...process.execArgv].join()).not.toMatch(/compiled|forget/));
       test('has no snapshot', () => expect(1).toMatchSnapshot());
       test('has no inline snapshot', () => expect(1).toMatchInlineSnapshot());`,
     'free/broken.test.js': 'missing()',

@@ -2,13 +2,8 @@
 
 /** @import { TestModule, TestProject, TestSpecification, Vitest } from 'vitest/node' */
 
-import { writeFileSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import batch from './batch.cjs';
-
-/** Hides from the tests that their process has a compile cache. */
-const FORGET_CACHE = `if (process.env.NODE_COMPILE_CACHE === __dirname + '/compiled') delete process.env.NODE_COMPILE_CACHE;
-if (process.execArgv[0]?.endsWith('/forget-cache.cjs')) process.execArgv.shift();`;
 
 /** The tests of the batch, once it is known. @type {Map<string, string[]>} */
 const idsByGroup = new Map();
@@ -17,8 +12,6 @@ const idsByGroup = new Map();
 export const groupOf = ({ project, moduleId }) => batch.groupOf(project.name, moduleId);
 /** @type {(file: TestModule | TestSpecification) => string[]} */
 export const idsIn = (file) => idsByGroup.get(groupOf(file)) ?? [];
-/** @type {(vitest: Vitest) => boolean} */
-const isVersion3 = ({ version }) => parseInt(version) < 4;
 /** @type {(project: TestProject) => boolean} */
 const isIsolated = ({ config }) => (config.poolOptions?.[config.pool]?.isolate ?? config.isolate) !== false;
 
@@ -93,22 +86,6 @@ export function numberWorkers() {
 }
 
 /**
- * Each file has a new process, which would compile vitest and the dependencies again. From version 5 on, they can fill
- * Node's cache. It makes coverage less precise, so the programs that tests start do not inherit it.
- * @param {Vitest} vitest
- */
-function shareCompiledCode({ version, config }) {
-  const { env } = process;
-  if (parseInt(version) < 5 || config.coverage.enabled || env.NODE_V8_COVERAGE || env.NODE_COMPILE_CACHE) return;
-  writeFileSync(`${env.QUORATE_TEST_IN}/forget-cache.cjs`, FORGET_CACHE);
-  batch.beforeSpawn(({ args, envPairs }) => {
-    if (!args.some((word) => word.endsWith('/vitest/dist/workers/forks.js'))) return;
-    envPairs.push(`NODE_COMPILE_CACHE=${env.QUORATE_TEST_IN}/compiled`);
-    args.splice(1, 0, `--require=${env.QUORATE_TEST_IN}/forget-cache.cjs`);
-  });
-}
-
-/**
  * Gives vitest's pool one unit after the other, each as soon as it is claimed.
  * @param {Vitest} vitest
  * @param {() => void} onStart is called after the global setup
@@ -120,10 +97,9 @@ export function runByUnits(vitest, onStart) {
     await setUp(files);
     const run = vitest.pool.runTests.bind(vitest.pool);
     vitest.pool.runTests = async (_sorted, invalidates) => {
-      shareCompiledCode(vitest);
       onStart();
       // vitest 3 sorts the files of each call.
-      if (isVersion3(vitest)) vitest.config.sequence.sequencer.prototype.sort = async (sorted) => sorted;
+      if (parseInt(vitest.version) < 4) vitest.config.sequence.sequencer.prototype.sort = async (sorted) => sorted;
       const errors = [];
       // The result of the run is computed from `files`, so it has only those that were claimed.
       for (const part of partsOf(files.splice(0))) {
