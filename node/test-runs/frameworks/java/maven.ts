@@ -29,9 +29,6 @@ const FORK_FAILURE = /forked VM terminated|^\[ERROR\].*(?:in the fork|in startin
 const ANY_FAILURE = /for the individual test results/;
 const REPORT = /^(?<scope>selected|all)-\d+-?(?<execution>[^/]*)\/TEST-(?<name>[^/-]*)(?:-[^/]*)?\.xml$/;
 
-/** Maven ends before the optimizing compiler pays off. Tests run in another process, without this flag. */
-const QUICK_JVM = '-XX:TieredStopAtLevel=1';
-
 /**
  * Maven judges its results by their times, which copies do not keep. The mark is in the project, so it disappears when
  * the copy is restored.
@@ -85,8 +82,7 @@ function findObstacle(poms: string): string | undefined {
 function stepWithExtension(command: readonly string[]): Step {
   const program = quote(findProgram(command, PROGRAM)?.program.at(-1) ?? command[0] ?? '');
   // Local workers share the build folder, so the extension appears there at once.
-  const script = `export MAVEN_OPTS="${QUICK_JVM} $MAVEN_OPTS"
-extension="\${QUORATE_TEST_CACHE:-$QUORATE_TEST_BUILD}/maven-${hash('sha256', EXTENSION).slice(0, 16)}"
+  const script = `extension="\${QUORATE_TEST_CACHE:-$QUORATE_TEST_BUILD}/maven-${hash('sha256', EXTENSION).slice(0, 16)}"
 if [ ! -d "$extension/classes" ]; then
   home=$(readlink -f "$(command -v ${program})" 2>/dev/null)
   home=\${home%/bin/mvn}
@@ -97,7 +93,7 @@ if [ ! -d "$extension/classes" ]; then
   compiled="$QUORATE_TEST_IN/extension/classes"
   mkdir -p "$extension" "$compiled/META-INF/sisu"
   echo QuorateExtension >"$compiled/META-INF/sisu/javax.inject.Named"
-  "\${JAVA_HOME:+$JAVA_HOME/bin/}javac" -J${QUICK_JVM} -nowarn -Xlint:-options -proc:none -source 8 -target 8 \\
+  "\${JAVA_HOME:+$JAVA_HOME/bin/}javac" -nowarn -Xlint:-options -proc:none -source 8 -target 8 \\
     -cp "$home/lib/*" -d "$compiled" "$QUORATE_TEST_IN/QuorateExtension.java" || exit
   mv "$compiled" "$extension" 2>/dev/null
 fi
