@@ -27,7 +27,7 @@ const SECRET_PATH =
   /(?:^|\/)(?:\.(?:env(?:rc|[._-][^/]*)?|dev\.vars|npmrc|pypirc|netrc|pgpass|htpasswd|git-credentials|\w*history|ssh|aws|azure|kube|docker|gnupg|terraform|direnv|secrets?)|id_(?:[rd]sa|ecdsa|ed25519)|kubeconfig)(?:\/|$)|\.(?:env|key|p8|p12|pfx|jks|keystore|kdbx|tfvars|tfstate(?:\.backup)?)$/;
 const SECRET_WORD =
   /(?:^|[/._-])(?:secrets?|credentials?|variables\.ya?ml|token|passwords?|api[-_]?keys?)(?:$|[/._-])/i;
-const CODE = /\.(?:py[ic]?|[cm]?[jt]sx?|map|go|rs|java|class|kt|[ch](?:c|pp)?|s?o|d|html)$/;
+const CODE = /\.(?:py[ic]?|[cm]?[jt]sx?|map|go|rs|java|class|kt|[ch](?:c|pp)?|s?o|d|html|css|svg|png)(?:\.gz|\.br)?$/;
 const SETTINGS =
   /^\.|config|settings|local|secret|credential|\.(?:json|ya?ml|toml|ini|cfg|conf|properties|xml|pem|sh)$/i;
 const SECRET_TEXT =

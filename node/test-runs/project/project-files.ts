@@ -19,7 +19,15 @@ import type { ProjectLocation } from './locate-project.ts';
 import { copyOf, foldersFrom, isWithin, type Place, realPathOf } from './places.ts';
 import { environmentsInUse, importPathsOf, isEnvironment } from './python-environments.ts';
 import type { RunSecrets } from './run-secrets.ts';
-import { allExportsOf, chooseVariables, copiedFolders, exportsOf, type FindCopy, variablesOfJob } from './variables.ts';
+import {
+  allExportsOf,
+  certificateExports,
+  chooseVariables,
+  copiedFolders,
+  exportsOf,
+  type FindCopy,
+  variablesOfJob,
+} from './variables.ts';
 
 /** The copy of `root` in the work folder of a worker. */
 export const PROJECT = 'project';
@@ -211,7 +219,7 @@ async function exportsFor(request: ProjectRequest, passed: ProjectFiles['env'], 
   if (site === 'cluster') {
     const programs = copiedFolders((env['PATH'] ?? '').split(delimiter), folder, findCopy);
     if (programs !== null) lines.push(`export PATH=${programs}:"$PATH"`);
-    lines.push(...exportsOf({ VIRTUAL_ENV: env['VIRTUAL_ENV'] }, findCopy));
+    lines.push(...exportsOf({ VIRTUAL_ENV: env['VIRTUAL_ENV'] }, findCopy), ...certificateExports(env));
   }
   if (uses(framework, 'python') && !isActivated && (site === 'local' || workers.prepare === undefined)) {
     // A Python that is not copied would import an editable installation from the original folder.

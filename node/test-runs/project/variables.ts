@@ -22,6 +22,7 @@ const SETTINGS = new RegExp(
 /** Settings too, but these often hold passwords or fit only this machine. */
 const PRIVATE_SETTINGS =
   /^(?:MAVEN_(?:OPTS|ARGS)|GRADLE_OPTS|_?JAVA_(?:TOOL_)?OPTIONS|JDK_JAVA_OPTIONS|ORG_GRADLE_PROJECT_\w+)$/;
+const CERTIFICATES = /^(?:SSL_CERT_(?:FILE|DIR)|(?:REQUESTS|CURL)_CA_BUNDLE|NODE_EXTRA_CA_CERTS|PIP_CERT)$/;
 export const CREDENTIAL = /token|secret|passw|credential|(?:api|access|private)[-_]?key|auth\w*[= ]|:\/\/[^/\s]*@/i;
 /** They describe the session or the machine, not the project. */
 const OF_SESSION =
@@ -87,6 +88,13 @@ export function exportsOf(variables: NodeJS.ProcessEnv, findCopy: FindCopy): rea
     const word = OF_SESSION.test(name) || OF_TOOLS.test(name) ? null : inCopy(value, findCopy);
     return word === null ? [] : [`export ${name}=${word}`];
   });
+}
+
+/** Commands that let tools trust the same certificates as in the user's shell, on workers that have these system files. */
+export function certificateExports(shell: NodeJS.ProcessEnv): readonly string[] {
+  return entriesOf(shell)
+    .filter(([name, path]) => CERTIFICATES.test(name) && /^\/(?:etc|usr)\//.test(path))
+    .map(([name, path]) => `[ -n "$${name}" ] || [ ! -r ${quote(path)} ] || export ${name}=${quote(path)}`);
 }
 
 /** The copies of the folders in a list such as PATH, as a word for the shell. Null: none of them is copied. */

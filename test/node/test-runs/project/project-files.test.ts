@@ -123,6 +123,12 @@ describe('a worker on a cluster', () => {
     expect(await cachesOf(['node_modules/.cache'])).toEqual(['.cache/babel', '.cache/database']);
   });
 
+  it('trusts the certificates that the shell names, if the worker has them', async () => {
+    const { open } = await machineWith({ 'r/a': '' });
+    const { inWorker } = await open('r', { env: { SSL_CERT_DIR: '/usr/lib', PIP_CERT: '/etc/missing' } });
+    expect(await inWorker('echo "$SSL_CERT_DIR,$PIP_CERT"')).toBe('/usr/lib,\n');
+  });
+
   it('has the packages of a workspace, and links and variables that lead to its own copy', async () => {
     const { top, open } = await machineWith(
       {
