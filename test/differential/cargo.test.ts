@@ -43,6 +43,14 @@ function read(_folder: string, output: string): readonly string[] {
   ];
 }
 
+/** It fails if it finds its own output or the program of an earlier run. */
+const ONCE = `fn main() {
+  let out = std::path::PathBuf::from(std::env::var("OUT_DIR").unwrap());
+  assert!(!out.join("../../../two").exists());
+  std::fs::create_dir(out.join("generated")).unwrap();
+  println!("cargo:rerun-if-changed=build.rs");
+}`;
+
 const WITH_PATHS = { 'Cargo.toml': manifest('two'), 'src/main.rs': 'fn main() {}', 'tests/paths.rs': PATHS };
 
 describe('with Cargo', needs('cargo'), () => {
@@ -65,6 +73,7 @@ describe('with Cargo', needs('cargo'), () => {
     const env = { PATH: process.env['PATH']!, HOME: homedir(), XDG_CACHE_HOME: cache.path };
     const codeWith = async (exitCode: number) => {
       project.write({ 'src/main.rs': `fn main() { std::process::exit(${exitCode}) }` });
+      project.write({ 'build.rs': ONCE });
       utimesSync(join(project.path, 'src/main.rs'), 1e9, 1e9);
       const flags = ['-C', project.path, '--local', '--no-history', '--workers', '1', '--retries', '0'];
       return (await startHere(['test', ...flags, '--', 'cargo', 'test', '--test', 'paths'], env).ended).code;

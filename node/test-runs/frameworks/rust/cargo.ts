@@ -33,6 +33,16 @@ until [ "$target.owner" -ef "$_work" ]; do
   ln -sn "$_work" "$target.owner" 2>/dev/null || { [ -L "$target.owner" ] && target=$target+; } || exit
 done`;
 
+/** Tests could find the programs, scratch files and generated sources of another branch, which Cargo never removes. */
+const REMOVE_OWN_OUTPUT = `generating=$(find "$_work/project" -name build.rs | while IFS= read -r script; do
+    cd "\${script%/*}" && [ ! -e .cargo-checksum.json ] && sed -n 's/^name *= *.\\([[:alnum:]_-]*\\).*/\\1/p' Cargo.toml
+  done 2>/dev/null)
+  for profile in "$target"/* "$target"/*/*; do
+    [ -d "$profile/deps" ] || continue
+    rm -rf "$target/tmp" "$profile/examples" && find "$profile" -maxdepth 1 -type f -perm -100 ! -name '*.*' -exec rm {} + || exit
+    for name in $generating; do rm -rf "$profile/build/$name"-${'[0-9a-f]'.repeat(16)}; done
+  done`;
+
 /**
  * Cargo compares only the times of the project's own files, which say nothing in a copy. All that other workers have
  * compiled therefore becomes older than any source. Crates from registries and git stay valid, since versions identify them.
@@ -40,6 +50,7 @@ done`;
  * before the next step, so it then has to run again.
  */
 const USE_TARGET = `if [ "$(cat "$_work/cargo-target" 2>/dev/null)" != "$target" ]; then
+  ${REMOVE_OWN_OUTPUT}
   mkdir -p "$target" && TZ=UTC find "$target" -type f -exec touch -t 197001010000 {} + || exit
   printf %s "$target" >"$_work/cargo-target"
 fi

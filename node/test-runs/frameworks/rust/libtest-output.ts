@@ -5,6 +5,8 @@ import { appendLine, summaryOf } from '../common/transcript.ts';
 
 /** The exit code of libtest. */
 const FAILED = 101;
+/** A shell adds the number of a signal to it. */
+const SIGNALLED = 128;
 const MODE = / - (?:should panic|compile fail|compile)$/;
 const SECTION = /^---- (?<name>.+?)(?: stdout)? ----$/;
 const SUMMARY = /^test result: .*finished in (?<seconds>[\d.]+)s/;
@@ -50,6 +52,9 @@ export async function readLibtestOutput(
   const whole = { suite, name: suite };
   if (exitCode !== 0 && !cases.some(({ status }) => status === 'failed'))
     cases.push({ ...whole, ...failure(all.output, exitCode), ...(found.length > 0 && { outside: true }) });
+  // A crash has kept other tests from running, so the quarantine of a failed one does not excuse it.
+  else if (exitCode !== 0 && (ms === null || exitCode > SIGNALLED))
+    cases.push({ ...whole, ...failure(all.output, exitCode), outside: true, isSummary: true });
   else if (ms === null && found.length === 0) cases.push({ ...whole, status: 'passed', ms: 0 });
   return { ms: ms ?? 0, cases };
 }

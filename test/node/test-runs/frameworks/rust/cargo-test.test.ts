@@ -26,6 +26,7 @@ test('fails a binary that crashes, and names one that hangs', async () => {
     'demo tests/it.rs#a passed',
     'demo tests/it.rs#demo tests/it.rs failed',
   ]);
+  expect(casesOf(await read('test a ... FAILED\n', 134))).toContain('demo tests/it.rs#demo tests/it.rs failed');
   expect(await read('test a ... ok\n', null)).toMatchObject({
     results: new Map(),
     unfinished: { test: 'demo tests/it.rs' },
