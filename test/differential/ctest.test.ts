@@ -1,7 +1,10 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { detectFramework } from '../../node/test-runs/detect-framework.ts';
 import { locateProject } from '../../node/test-runs/project/locate-project.ts';
+import { TIMES } from '../../node/test-runs/project/relocate.ts';
+import { scriptInWork } from '../../node/test-runs/workers/job-layout.ts';
 import { projectFolder } from '../support/workloads/project-folder.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
 import { needs } from '../support/needs/needs.ts';
@@ -35,6 +38,20 @@ describe('with CTest', needs('cmake'), () => {
     },
     nameOf: ({ name }) => (name.startsWith('ctest') ? null : name),
     ends: 'failed',
+  });
+
+  test.each([
+    ['$PWD', 0],
+    ['$OTHER', 1],
+  ])('on a cluster, a build of %s outside of the project ends with %d', async (source, code) => {
+    const lists = 'project(p NONE)\nenable_testing()\nadd_test(passes true)';
+    const other = await projectFolder({ 'CMakeLists.txt': lists });
+    const work = await projectFolder({ 'project/CMakeLists.txt': lists, [TIMES]: '' });
+    const command = ['sh', '-c', `cmake -S ${source} -B $OTHER/build && cd $OTHER/build && ctest`];
+    const framework = await detectFramework({ command, folder: work.path, name: null, list: null, split: null });
+    const input = scriptInWork(framework.run([]), 1, { cwd: '.', exports: `export OTHER=${other.path}` });
+    const { status, stdout } = spawnSync('sh', { cwd: work.path, input, encoding: 'utf8' });
+    expect([status, stdout]).toEqual([code, expect.stringContaining('100% tests passed')]);
   });
 });
 

@@ -31,9 +31,8 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
       (inner.name === null ? (detectTox(inner) ?? detectNox(inner)) : null) ??
       (await detect(inner)),
   );
-  const ctest = detectCtest(request);
-  if (ctest !== null)
-    return (await detectAny(request)) ?? { ...undivided(request, ctest.reason), installed: ctest.installed };
+  const ctest = detectCtest(request, (reason) => undivided(request, reason));
+  if (ctest !== null) return (await detectAny(request)) ?? ctest;
   const divider = new CommandDivider(detectAny, { ...request, name: null });
   try {
     const plan = await divider.plan();

@@ -1,15 +1,19 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { foldersFrom } from '../../project/places.ts';
+import { TIMES } from '../../project/relocate.ts';
 import type { FrameworkRequest, Step } from '../common/framework.ts';
 
 const CACHE_FILE = 'CMakeCache.txt';
 const MOVE = readFileSync(new URL('../plugins/move-cmake-build.pl', import.meta.url), 'utf8');
 
+/** A condition for a shell. On the user's machine, the original of a build folder is as good as its copy. */
+export const IS_LOCAL = `[ ! -f "$_work/${TIMES}" ]`;
+
 /** The paths are replaced in a further copy, because changed files would be returned. What tests write is copied back. */
-const ENTER_COPY = `if [ -n "$(find "$_work/project" -name ${CACHE_FILE})" ]; then
-  copy=$QUORATE_TEST_IN/project
-  cp -RpP "$_work/project" "$copy" && link=$(cd "$copy" && perl ../move.pl) && : >"$copy.moved" || exit 1
+const ENTER_COPY = `copy=$QUORATE_TEST_IN/project
+if [ -z "$(find "$_work/project" -name ${CACHE_FILE})" ]; then :
+elif cp -RpP "$_work/project" "$copy" && link=$(cd "$copy" && perl ../move.pl) && echo "$link" >"$copy.moved"; then
   leave_copy() {
     cd "$copy" && find . -name CMakeFiles -prune -o -type f -newer "$copy.moved" ! -perm -100 -exec grep -LF "$link" {} + |
       tar cf - -T - | tar xf - -C "$_work/project"
@@ -17,11 +21,14 @@ const ENTER_COPY = `if [ -n "$(find "$_work/project" -name ${CACHE_FILE})" ]; th
   } 2>/dev/null
   trap leave_copy EXIT
   cd "$link\${PWD#"$_work/project"}" || exit
-fi`;
+else rm -rf "$copy" && false; fi`;
 
-/** A step whose build folders name the worker's files instead of the user's. */
-export function withMovedBuild({ script, files }: Step): Step {
-  return { script: `${ENTER_COPY}\n${script}`, files: { ...files, 'move.pl': MOVE } };
+/**
+ * A step whose build folders name the worker's files instead of the user's.
+ * @param mayStay a condition for a shell, under which it also runs if they cannot be moved
+ */
+export function withMovedBuild({ script, files }: Step, mayStay = 'false'): Step {
+  return { script: `${ENTER_COPY} || ${mayStay} || exit 1\n${script}`, files: { ...files, 'move.pl': MOVE } };
 }
 
 /** The build folders around the command's folder and the paths that it names, relative to the former. */

@@ -1,25 +1,35 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { quote } from '../../../../src/base/text.ts';
 import type { CaseResult } from '../../../../src/testing/test.ts';
-import type { FrameworkRequest } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { appendLine } from '../common/transcript.ts';
-import { buildsIn, namedBuilds, withMovedBuild } from './cmake-build.ts';
+import { buildsIn, IS_LOCAL, namedBuilds, withMovedBuild } from './cmake-build.ts';
 
 const OF_CMAKE = /(?:^|[\s/;&])(?:ctest|cmake)(?:\s|$)/;
 const MAY_USE_BUILD = /^(?:g?make|ninja|(?:ba)?sh)$|\//;
 const RESULT = /^ *(?:\d+\/\d+ )?Test +#(\d+): (.+?) \.+(?: {3}|\*{3})(\w.{0,99}?) +([\d.]+) sec$/;
 const END_OF_OUTPUT = /^ +Start +\d+: |^\d+% tests passed/;
+const NEXT = 'name a folder that contains it in --root';
+
+/** A preset or a script may lead to a folder of the machine, with a build of other sources. The moved copy is gone by now. */
+const EXPECT_OWN_BUILDS = `${IS_LOCAL} || LC_ALL=C sed -n 's/^Test project //p' "$QUORATE_TEST_OUT/command.log" | while IFS= read -r build; do
+  source=$(sed -n 's/^# Source directory: //p' "$build/CTestTestfile.cmake" 2>/dev/null)
+  [ ! -d "$build" ] || case \${source:-$build}/ in "$_work"/* | "$(cat "$QUORATE_TEST_IN/project.moved" 2>&1)"/*) ;;
+    *) echo "the build folder $build is not this run's copy; ${NEXT}"; exit 1 ;;
+  esac
+done`;
 
 /**
  * CTest, and any other command that may use a build folder of CMake. Fixtures, locks and `DEPENDS` hold only within one
  * process of CTest, so it is never divided.
+ * @param runWhole returns the framework for a command that is not divided
  */
-export function detectCtest(request: FrameworkRequest): { reason: NotDivided; installed: readonly string[] } | null {
+export function detectCtest(request: FrameworkRequest, runWhole: (reason: NotDivided) => Framework): Framework | null {
   const { command, folder } = request;
   const isNamed = OF_CMAKE.test(command.join(' '));
   if (!isNamed && !MAY_USE_BUILD.test(command[0] ?? '')) return null;
@@ -29,15 +39,20 @@ export function detectCtest(request: FrameworkRequest): { reason: NotDivided; in
   if (!isNamed && installed.length === 0) return null;
   // CTest passes if it finds no tests.
   const checks = named.map((path) => {
-    const message = `workers lack the build folder ${path}; name a folder that contains it in --root`;
-    return `case $(cd ./${quote(path)} && [ -f CMakeCache.txt ] && pwd -P)/ in "$_work"/*) ;; *) echo ${quote(message)}; exit 1 ;; esac`;
+    const message = `workers lack the build folder ${path}; ${NEXT}`;
+    const usesOriginal = command.includes(resolve(folder, path)) ? IS_LOCAL : 'false';
+    return `${usesOriginal} || case $(cd ./${quote(path)} && [ -f CMakeCache.txt ] && pwd -P)/ in "$copy"/*) ;; *) echo ${quote(message)}; exit 1 ;; esac`;
   });
   const observer: Observer = {
     step: (whole) =>
       withMovedBuild({ script: [...checks, `CTEST_OUTPUT_ON_FAILURE=1 ${shellWords(whole)}`].join('\n') }),
     readCases: (result) => readCtestOutput(readStepLines(result, 'command.log')),
   };
-  return { reason: new NotDivided('the tests of a CMake build are not divided', observer), installed };
+  const whole = runWhole(new NotDivided('the tests of a CMake build are not divided', observer));
+  // A folder that the command names and the user lacks is meant to be the worker's, as in an image.
+  if (named.length === 0 && command.includes('--test-dir')) return { ...whole, installed };
+  const checked = (step: Step): Step => ({ ...step, script: `(${step.script}\n) || exit\n${EXPECT_OWN_BUILDS}` });
+  return { ...whole, installed, run: (tests) => checked(whole.run(tests)) };
 }
 
 /** Its JUnit XML cannot be requested through make or ninja, and reports a missing program as skipped. */

@@ -1,13 +1,14 @@
 import { randomInt } from 'node:crypto';
 import { createReadStream, statSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
+import { quote } from '../../../../src/base/text.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { logged, readExitCode, readStepLines } from '../common/step-files.ts';
 import { summaryOf, Transcript, withDetails } from '../common/transcript.ts';
-import { namedBuilds, withMovedBuild } from './cmake-build.ts';
+import { IS_LOCAL, namedBuilds, withMovedBuild } from './cmake-build.ts';
 
 /** A program has the help text of the library, or loads it. */
 const SIGNATURE = /--gtest_list_tests|libgtest/;
@@ -33,7 +34,9 @@ export async function detectGoogleTest(request: FrameworkRequest): Promise<Frame
   const seed = `export GTEST_RANDOM_SEED=\${GTEST_RANDOM_SEED:-${randomInt(1, LARGEST_SEED)}}`;
   const start = `${ENVIRONMENT}\n${seed}\n${shellWords(words)}`;
   const builds = namedBuilds({ command: [program], folder });
-  const moved = (step: Step): Step => (builds.length > 0 ? withMovedBuild(step) : step);
+  // Most programs need no paths, but none may find the libraries or data of another checkout.
+  const mayStay = `${IS_LOCAL} || [ ! -e ${quote(folder)} ]`;
+  const moved = (step: Step): Step => (builds.length > 0 ? withMovedBuild(step, mayStay) : step);
   return {
     name: 'gtest',
     startupMs: 50,
@@ -83,11 +86,7 @@ async function readResults(tests: readonly Test[], result: StepResult): Promise<
   // A crash has another exit code, and may have prevented tests that `--gtest_also_run_disabled_tests` selects.
   if (exitCode !== 0 && exitCode !== 1) return read;
   const disabled = tests.filter(({ id }) => /(?:^|[./])DISABLED_/.test(id));
-  return {
-    ...read,
-
-    results: new Map([...disabled.map(skipped), ...read.results]),
-  };
+  return { ...read, results: new Map([...disabled.map(skipped), ...read.results]) };
 }
 
 function detailsOf({ status, output = '' }: CaseResult, id: string): Partial<CaseResult> {

@@ -34,7 +34,7 @@ if ($below) { make_path(dirname $new); symlink(getcwd, $new) or die "$new: $!\n"
 my $piece = substr($old, 0, 16);
 sub moved {
   my ($path, $isBinary) = @_;
-  my $isOwn = $path =~ /^\Q$old\E(?![\w.-])/ || ($isBinary && length $piece == 16 && !-e $path);
+  my $isOwn = $path =~ /^\Q$old\E(?![\w.-])/ || ($isBinary && length $piece == 16 && (!-e $path || $path eq $piece));
   return $isOwn ? $start . substr($piece, 8) : $piece;
 }
 
@@ -45,6 +45,8 @@ for my $path (grep { !-l } @files) {
   next unless $text =~ s/(?=(\Q$piece\E[^\0\n:]{0,1024}))\Q$piece\E/moved($1, $isBinary)/ge;
   my $file;
   unlink $path and open($file, '>:raw', $path) and print $file $text and close $file or die "$path: $!\n";
+  # macOS kills a program whose signature does not match.
+  system(qw(codesign -f -s -), $path) if $^O eq 'darwin' && $text =~ /^(?:\xcf\xfa\xed\xfe|\xca\xfe\xba\xbe)/;
   chmod $mode, $path;
   utime $time, $time, $path;
 }
