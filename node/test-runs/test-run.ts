@@ -310,6 +310,7 @@ function schedule(run: TestRun, listed: readonly Test[], { pools, slots }: Site,
     batchTests,
     sharesProcess,
     claimsUnits,
+    excusesBatches: false,
     hasFinalCheck: run.framework.conclude !== undefined,
     history,
   });

@@ -1,3 +1,4 @@
+import type { QueueOptions } from './pool-queue.ts';
 import type { CaseReport } from './report.ts';
 import type { Task } from './task.ts';
 
@@ -8,30 +9,44 @@ interface FailedBatch {
   readonly suspects: ReadonlyMap<Task, number>;
   readonly problem: string;
   readonly output: string;
+  /** How the suspects run next. */
+  readonly next: 'repeated' | 'divided';
 }
 
 /** The report of a batch names at most this many tests. */
 const NAMED_TESTS = 20;
 
-/** Batches that failed without showing which test was the cause. They fail the run unless a test fails in their parts. */
+/**
+ * Batches that failed without showing which test was the cause. If one passes when it is repeated, it is flaky. If only
+ * its parts pass, its tests depend on each other, which no test shows.
+ */
 export class DividedFailures {
+  readonly #options: QueueOptions;
   readonly #batches = new Set<FailedBatch>();
   readonly #lastOf = new Map<Task, FailedBatch>();
 
-  /** Replaces the batch that it is a part of. */
+  constructor(options: QueueOptions) {
+    this.#options = options;
+  }
+
+  /** Replaces the batch that it is a part of. @returns how its tasks have to run next */
   add(
     { index, worker }: { readonly index: number; readonly worker: { readonly pool: string } },
     tasks: readonly Task[],
     { problem = 'it failed', output = '' }: { readonly problem?: string; readonly output?: string },
-  ): void {
+  ): FailedBatch['next'] {
+    const { passes, retries, totalRetries, excusesBatches } = this.#options;
+    const mayRetry = excusesBatches && passes === 'any' && retries > 0 && totalRetries !== 0;
+    const next = mayRetry && !tasks.some((task) => this.#lastOf.has(task)) ? 'repeated' : 'divided';
     const suspects = new Map(tasks.map((task) => [task, task.runs.length]));
-    const batch = { index, pool: worker.pool, suspects, problem, output };
+    const batch = { index, pool: worker.pool, suspects, problem, output, next } as const;
     this.#batches.add(batch);
     for (const task of tasks) {
       const whole = this.#lastOf.get(task);
       if (whole !== undefined) this.#batches.delete(whole);
       this.#lastOf.set(task, batch);
     }
+    return next;
   }
 
   /** A case for each batch whose tests have all passed in their next run. */
@@ -43,17 +58,22 @@ export class DividedFailures {
     });
   }
 
-  #caseOf({ index, pool, suspects, problem, output }: FailedBatch, rerun: number): CaseReport {
+  #caseOf({ index, pool, suspects, problem, output, next }: FailedBatch, rerun: number): CaseReport {
+    const { isQuarantined, excusesBatches } = this.#options;
     const tests = [...suspects.keys()].flatMap(({ members }) => members.map(({ test }) => test));
+    const isFlaky =
+      next === 'repeated' ||
+      tests.some((test) => isQuarantined(test, { suite: test.suite, name: test.name ?? test.id }));
+    const how = next === 'repeated' ? 'only when their batch was repeated' : 'in smaller batches, but not together';
     const names = tests.slice(0, NAMED_TESTS).map(({ id }) => id);
     if (tests.length > NAMED_TESTS) names.push(`and ${tests.length - NAMED_TESTS} more`);
-    const message = `${tests.length} tests passed in smaller batches, but not together: ${problem}`;
+    const message = `${tests.length} tests passed ${how}: ${problem}`;
     return {
       test: null,
       suite: '',
       name: 'failure of a batch',
       pool,
-      verdict: 'failed',
+      verdict: excusesBatches && isFlaky ? 'flaky' : 'failed',
       attempts: [
         { status: 'failed', ms: 0, message, output: `${names.join('\n')}\n\n${output}`, batch: index },
         { status: 'passed', ms: 0, batch: rerun },

@@ -3,7 +3,7 @@ import type { Outlook } from './batching.ts';
 import { Estimates } from './estimates.ts';
 import type { Conclusion } from './report.ts';
 import type { Strategies } from './strategies.ts';
-import { addsTo, type Member, newTask, type Task, unitsOf } from './task.ts';
+import { addsTo, type Member, newTask, passedBesideFailure, type Task, unitsOf } from './task.ts';
 import { type History, qualifiedName, type Test } from './test.ts';
 import { hasFailure, judge, type Run, type VerdictRules } from './verdicts.ts';
 
@@ -14,6 +14,7 @@ export interface QueueOptions extends Strategies, VerdictRules {
   readonly batchTests: number;
   readonly sharesProcess: boolean;
   readonly claimsUnits: boolean;
+  readonly excusesBatches: boolean;
 }
 
 /** The worker that requests a batch, and the others of its pool. */
@@ -155,7 +156,12 @@ export class PoolQueue {
 
   /** Queues the tasks again whose process may have hidden an error. Passing there is not recorded as an attempt. */
   recheck(): void {
-    for (const task of this.#tasks) if (task.recheck === 'due') [task.recheck, task.queued] = ['running', 1];
+    for (const task of this.#tasks.filter(({ recheck }) => recheck === 'due')) {
+      task.recheck = 'none';
+      // A quarantined test would hide the error again.
+      const repeated = this.#detach(task, passedBesideFailure(task)) ?? task;
+      [repeated.recheck, repeated.queued, repeated.starts] = ['running', 1, task.starts];
+    }
   }
 
   /** Queues a run again that had no result through no fault of its test. */
@@ -204,11 +210,19 @@ export class PoolQueue {
 
   /** The tests that a crash of an earlier one has always kept from running become a unit of their own. */
   #detachUnreached(task: Task): void {
-    const [first, ...others] = task.members.filter(({ runs }) => runs.length === 0);
-    const [reached, ...rest] = task.members.filter(({ runs }) => runs.length > 0);
-    if (first === undefined || reached === undefined) return;
-    task.members = [reached, ...rest];
-    this.#tasks.push(newTask([first, ...others], 1));
+    const unreached = task.members.filter(({ runs }) => runs.length === 0);
+    this.#detach(task, unreached);
+  }
+
+  /** Queues some members as a new task. Null: they are none or all of them. */
+  #detach(task: Task, members: readonly Member[]): Task | null {
+    const [first, ...others] = members;
+    const [kept, ...rest] = new Set(task.members).difference(new Set(members));
+    if (first === undefined || kept === undefined) return null;
+    task.members = [kept, ...rest];
+    const detached = newTask([first, ...others], 1);
+    this.#tasks.push(detached);
+    return detached;
   }
 
   #isFailing({ members, failedOn }: Task): boolean {

@@ -5,7 +5,7 @@ import { PoolQueue, type QueueOptions, type Selection } from './pool-queue.ts';
 import type { BatchReport, CaseReport, Conclusion, Report } from './report.ts';
 import { DEFAULT_STRATEGIES, type Strategies } from './strategies.ts';
 import { type Rest, unitsToTake } from './take-over.ts';
-import { addsTo, type Member, type Task } from './task.ts';
+import { addsTo, type Member, passedBesideFailure, type Task } from './task.ts';
 import type { CaseResult, History, Test, TestResult } from './test.ts';
 import { hasFailure, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
@@ -23,6 +23,8 @@ export interface SchedulerOptions extends Partial<Strategies> {
   readonly sharesProcess?: boolean;
   /** Workers can give up the units of a batch that have not started: see `findTakeOver`. */
   readonly claimsUnits?: boolean;
+  /** False: a failure of a batch that no test explains is never flaky. */
+  readonly excusesBatches?: boolean;
   /** The run is incomplete until `finishCheck` is called. */
   readonly hasFinalCheck?: boolean;
   readonly isQuarantined?: VerdictRules['isQuarantined'];
@@ -75,6 +77,7 @@ const DEFAULTS = {
   batchTests: Infinity,
   sharesProcess: false,
   claimsUnits: false,
+  excusesBatches: true,
   isQuarantined: () => false,
 };
 
@@ -86,13 +89,14 @@ export class Scheduler {
   readonly #running = new Map<Batch, RunningBatch>();
   readonly #batches: BatchReport[] = [];
   readonly #errors: CaseReport[] = [];
-  readonly #divided = new DividedFailures();
+  readonly #divided: DividedFailures;
   #awaitsCheck: boolean;
 
   constructor({ pools = [''], hasFinalCheck = false, ...options }: SchedulerOptions) {
     this.#options = { ...DEFAULT_STRATEGIES, ...DEFAULTS, ...options };
     this.#awaitsCheck = hasFinalCheck;
     this.#pools = new Map(pools.map((name) => [name, new PoolQueue(this.#options)]));
+    this.#divided = new DividedFailures(this.#options);
   }
 
   /** The number of tests that have no verdict yet, in one pool or in all. */
@@ -237,14 +241,15 @@ export class Scheduler {
     this.#batches[index] = { ...report, tests, ...(attachments && { attachments }) };
     const failures = results.flatMap(({ cases }) => cases.filter(({ status }) => status === 'failed'));
     if (error !== undefined) failures.push(this.#recordError(index, worker.pool, error));
-    if (end === 'exited') for (const task of all.filter(isWhole)) noteRecheck(task, running, outcome);
+    if (end === 'exited') noteRechecks(all.filter(isWhole), running, outcome);
     if (queue.open === 0 && !queue.conclusions().includes('failed') && this.#errors.length === 0) queue.recheck();
     return failures;
   }
 
   /** Fails the run because of a process that had no batch. As a rule all workers report the same, so one error is enough. */
-  fail({ pool }: Worker, error: string): void {
-    if (this.#errors.length === 0) this.#recordError(Math.max(this.#batches.length - 1, 0), pool, error);
+  fail({ pool }: Worker, error: string | null): void {
+    if (error !== null && this.#errors.length === 0)
+      this.#recordError(Math.max(this.#batches.length - 1, 0), pool, error);
   }
 
   /** Whether it is time for the final check. */
@@ -306,7 +311,7 @@ export class Scheduler {
   }
 
   /** None of this counts as a failure of these tests. */
-  #runAgain(batch: Batch, { repeats }: RunningBatch, missing: readonly Task[], outcome: BatchOutcome): void {
+  #runAgain(batch: Batch, { all, repeats }: RunningBatch, missing: readonly Task[], outcome: BatchOutcome): void {
     const { end, unfinished, results } = outcome;
     const queue = this.#queueOf(batch.worker.pool);
     if (end === 'lost') return missing.forEach((task) => queue.lose(task, repeats));
@@ -318,8 +323,9 @@ export class Scheduler {
       return;
     }
     const isExplained = end === 'exited' && (outcome.error !== undefined || results.values().some(hasFailure));
-    if (outcome.hasFailed && !isExplained) this.#divided.add(batch, missing, outcome);
-    queue.split(missing, missing.some(({ passesAlone }) => passesAlone) ? repeats : null);
+    const next = outcome.hasFailed && !isExplained ? this.#divided.add(batch, missing, outcome) : 'divided';
+    if (next === 'repeated') queue.repeat(missing, all);
+    else queue.split(missing, missing.some(({ passesAlone }) => passesAlone) ? repeats : null);
   }
 
   #runningIn(pool: string): readonly (readonly [Batch, RunningBatch])[] {
@@ -352,11 +358,14 @@ function restOf({ tasks, dueMs, progress }: RunningBatch, queue: PoolQueue, now:
 }
 
 /** A task that has only accompanied a retry has no recorded run, so it stays due if its result would matter. */
-function noteRecheck(task: Task, { tasks }: RunningBatch, { results, mayHideError }: BatchOutcome): void {
-  if (task.recheck === 'running') return;
-  const matters = task.members.some((member) => addsTo(member, results.get(member.test.id) ?? { ms: 0, cases: [] }));
-  if (!matters) task.recheck = mayHideError ? 'due' : 'none';
-  else if (tasks.includes(task)) task.recheck = 'none';
+function noteRechecks(ended: readonly Task[], { tasks }: RunningBatch, outcome: BatchOutcome): void {
+  const { results, mayHideError, hasFailed } = outcome;
+  const isInDoubt = mayHideError && (hasFailed ?? results.values().some(hasFailure));
+  for (const task of ended.filter(({ recheck }) => recheck !== 'running')) {
+    const matters = task.members.some((member) => addsTo(member, results.get(member.test.id) ?? { ms: 0, cases: [] }));
+    if (!matters) task.recheck = isInDoubt ? 'due' : 'none';
+    else if (tasks.includes(task)) task.recheck = isInDoubt && passedBesideFailure(task).length > 0 ? 'due' : 'none';
+  }
 }
 
 function positionOfTask({ members }: Task): number {

@@ -67,6 +67,12 @@ export function addsTo({ runs }: Member, result: TestResult): boolean {
   return hasFailure(result) || runs.every(({ cases }) => cases.length < result.cases.length);
 }
 
+/** The members that have passed in its last run, if others have failed there. */
+export function passedBesideFailure({ members, runs }: Task): readonly Member[] {
+  const hasPassed = (run: Run): boolean => !hasFailure(run) && run.cases.some(({ status }) => status === 'passed');
+  return runs.at(-1)?.hasFailed ? members.filter((member) => member.runs.slice(-1).some(hasPassed)) : [];
+}
+
 /** One sample for each earlier run, with the first attempt of each test. */
 function combinedSamples(members: readonly Member[]): readonly Sample[] {
   const runs = new Map<number, Sample>();

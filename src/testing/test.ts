@@ -67,7 +67,7 @@ export interface BatchResults {
   readonly error?: string;
   /**
    * Failed tests explain the exit code, but such an error would have had the same. If the run would pass nevertheless,
-   * the other units of the batch run once more. After a timeout, it means that the results without a failure are not final.
+   * the other tests of the batch run once more. After a timeout, it means that the results without a failure are not final.
    */
   readonly mayHideError?: boolean;
 }

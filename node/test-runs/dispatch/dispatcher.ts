@@ -3,7 +3,7 @@ import { sleep } from '../../../src/async/sleep.ts';
 import { Condition } from '../../../src/async/wait.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { assert } from '../../../src/base/errors.ts';
-import type { Batch, Scheduler, TakeOver, Worker } from '../../../src/testing/scheduler.ts';
+import type { Batch, Scheduler, Worker } from '../../../src/testing/scheduler.ts';
 import { TAKE_OVER_CHECK_MS } from '../../../src/testing/take-over.ts';
 import type { Test } from '../../../src/testing/test.ts';
 import type { TestRunListener } from '../results/run-report.ts';
@@ -28,6 +28,13 @@ export interface DispatcherDependencies {
   readonly onEvent: TestRunListener;
 }
 
+/** A batch whose command has not ended, so that other workers may take its last units. */
+interface RunningBatch {
+  readonly workspace: Workspace;
+  /** Its remaining tests, once the last claim is answered. */
+  kept: Promise<readonly Test[]>;
+}
+
 /** Keeps a worker in each slot, schedules the first list of tests, and gives a batch to each that is free. */
 export class Dispatcher {
   readonly #dependencies: DispatcherDependencies;
@@ -40,8 +47,8 @@ export class Dispatcher {
   readonly #running = new Map<Batch, RunningBatch>();
   /** Whether a worker is running the final check. */
   #isChecking = false;
-  /** The number of workers that have listed, and whose process may still fail the run outside of a batch. */
-  #unsettled = 0;
+  /** Slots whose listing may still fail the run, which does not pass before that. */
+  readonly #listing = new Set<Slot>();
   readonly #changed = new Condition();
   #scheduler: Scheduler | 'unlisted' | 'listing' = 'unlisted';
   /** Null once a batch has reported something. */
@@ -119,14 +126,24 @@ export class Dispatcher {
       const began = now();
       const lists = steps.listsEverywhere() || this.#scheduler === 'unlisted';
       await using listing = lists ? steps.startListing(workspace, signal) : null;
+      this.#listing.add(slot);
       if (steps.listsEverywhere()) await listing?.paused();
       const scheduler = await this.#listed(listing);
       const worker = { id, machine, pool };
-      if (listing !== null) await this.#settle(scheduler, worker, steps.checkListing(listing, signal));
+      if (listing !== null) scheduler.fail(worker, await steps.checkListing(listing, signal));
       this.#starting.delete(slot);
-      for await (const work of this.#workFor(scheduler, worker, slot, { listing, ms: now() - began })) {
+      scheduler.join(worker);
+      using _joined = { [Symbol.dispose]: () => scheduler.leave(worker) };
+      while (listing?.isWaiting && !signal.aborted) {
+        const batch = scheduler.next(worker, now(), this.#startingBeside(slot), now() - began);
+        if (batch !== null) await this.#runBatch(scheduler, workspace, batch, listing).then(onBatch);
+        else if (!(await this.#takeOver(scheduler, worker)))
+          scheduler.fail(worker, await steps.dismiss(listing, signal));
+      }
+      this.#listing.delete(slot);
+      for await (const work of this.#workFor(scheduler, worker, slot)) {
         if (work === 'check') await this.#check(scheduler, workspace, worker);
-        else await this.#runBatch(scheduler, workspace, work, listing);
+        else await this.#runBatch(scheduler, workspace, work);
         onBatch();
       }
       return 'done';
@@ -140,6 +157,7 @@ export class Dispatcher {
       return error.next;
     } finally {
       this.#starting.delete(slot);
+      this.#listing.delete(slot);
       this.#notify();
     }
   }
@@ -162,43 +180,25 @@ export class Dispatcher {
     }
   }
 
-  /** The run does not end before this check of a listing does. */
-  async #settle(scheduler: Scheduler, worker: Worker, check: Promise<string | null>): Promise<void> {
-    this.#unsettled += 1;
-    const error = await check.finally(() => (this.#unsettled -= 1));
-    if (error !== null) scheduler.fail(worker, error);
+  #startingBeside(slot: Slot): number {
+    return [...this.#starting].filter(({ pool }) => pool === slot.pool).length;
   }
 
-  async *#workFor(
-    scheduler: Scheduler,
-    worker: Worker,
-    slot: Slot,
-    { listing, ms }: { readonly listing: RunningStep | null; readonly ms: number },
-  ): AsyncGenerator<Batch | 'check', void> {
-    const { steps, now } = this.#dependencies;
-    scheduler.join(worker);
-    try {
-      while (!this.#end.signal.aborted) {
-        const changed = this.#changed.next();
-        const starting = [...this.#starting].filter(({ pool }) => pool === slot.pool).length;
-        const batch = scheduler.next(worker, now(), starting, listing?.isWaiting ? ms : null);
-        if (batch !== null) yield batch;
-        else if (listing?.isWaiting) {
-          if (await this.#takeOver(scheduler, worker)) continue;
-          await this.#settle(scheduler, worker, steps.dismiss(listing, this.#end.signal));
-        } else if (scheduler.open() === 0 && this.#unsettled > 0) await changed;
-        else if (scheduler.needsCheck()) {
-          if (this.#isChecking) await changed;
-          else yield 'check';
-        } else if (scheduler.open() === 0) this.#finish();
-        // A device stays reserved, because otherwise a worker that is meant for another pool would get it.
-        else if (slot.pool !== null && this.#isSpare(scheduler, worker)) return;
-        else if (this.#idle.add(worker).size === this.#slots.size) this.#finish();
-        // A batch becomes late without any event, so an idle worker also looks at the others from time to time.
-        else if (!(await this.#takeOver(scheduler, worker))) await withTimeout(changed, TAKE_OVER_CHECK_MS);
+  async *#workFor(scheduler: Scheduler, worker: Worker, slot: Slot): AsyncGenerator<Batch | 'check', void> {
+    while (!this.#end.signal.aborted) {
+      const changed = this.#changed.next();
+      const batch = scheduler.next(worker, this.#dependencies.now(), this.#startingBeside(slot));
+      if (batch !== null) yield batch;
+      else if (scheduler.open() === 0) {
+        if (this.#isChecking || (this.#listing.size > 0 && scheduler.conclusion() !== 'failed')) await changed;
+        else if (scheduler.needsCheck()) yield 'check';
+        else this.#finish();
       }
-    } finally {
-      scheduler.leave(worker);
+      // A device stays reserved, because otherwise a worker that is meant for another pool would get it.
+      else if (slot.pool !== null && this.#isSpare(scheduler, worker)) return;
+      else if (this.#idle.add(worker).size === this.#slots.size) this.#finish();
+      // A batch becomes late without any event, so an idle worker also looks at the others from time to time.
+      else if (!(await this.#takeOver(scheduler, worker))) await withTimeout(changed, TAKE_OVER_CHECK_MS);
     }
   }
 
@@ -208,9 +208,15 @@ export class Dispatcher {
     const wanted = scheduler.findTakeOver(worker, now());
     if (wanted === null) return false;
     const running = this.#running.get(wanted.batch);
-    // Its worker may not have begun it yet.
-    if (running === undefined) scheduler.release(wanted.batch, 0, now());
-    if (running === undefined || (await running.giveUp(wanted, now)) === 0) return false;
+    if (running === undefined) {
+      // Its command has not begun yet, or has just ended.
+      scheduler.release(wanted.batch, 0, now());
+      return false;
+    }
+    const claimed = running.workspace.claim(wanted.first, wanted.last);
+    running.kept = claimed.then((units) => scheduler.release(wanted.batch, units, now()));
+    await running.kept;
+    if ((await claimed) === 0) return false;
     this.#notify();
     return true;
   }
@@ -232,34 +238,29 @@ export class Dispatcher {
     return others.length >= scheduler.open(pool);
   }
 
-  async #runBatch(
-    scheduler: Scheduler,
-    workspace: Workspace,
-    batch: Batch,
-    listing: RunningStep | null,
-  ): Promise<void> {
+  async #runBatch(scheduler: Scheduler, workspace: Workspace, batch: Batch, waiting?: RunningStep): Promise<void> {
     const { steps, now, onEvent } = this.#dependencies;
-    const running = new RunningBatch(scheduler, workspace, batch);
+    const running = { workspace, kept: Promise.resolve(batch.tests) };
     this.#running.set(batch, running);
     const request: BatchRequest = {
       ...batch,
-      listing,
-      kept: () => running.close(),
+      waiting,
+      kept: () => {
+        this.#running.delete(batch);
+        return running.kept;
+      },
       onOutput: (text) => onEvent({ kind: 'output', batch, text }),
       onResults(results) {
         scheduler.noteProgress(batch, results, now());
         onEvent({ kind: 'testsEnded', batch, results });
       },
     };
-    const outcome = await steps
-      .batch(workspace, request, this.#end.signal)
-      .catch(async (error: unknown) => {
-        await running.close();
-        scheduler.finish(batch, { end: 'lost', results: new Map() }, now());
-        throw error;
-      })
-      .finally(() => this.#running.delete(batch));
-    const missing = (await running.close()).length - outcome.results.size;
+    const outcome = await steps.batch(workspace, request, this.#end.signal).catch(async (error: unknown) => {
+      await request.kept();
+      scheduler.finish(batch, { end: 'lost', results: new Map() }, now());
+      throw error;
+    });
+    const missing = (await request.kept()).length - outcome.results.size;
     this.#silentBatches = this.#silentBatches === null || outcome.results.size > 0 ? null : this.#silentBatches + 1;
     const givesUp = batch.units === 1 && outcome.end !== 'stopped' && (this.#silentBatches ?? 0) >= SILENT_BATCHES;
     const error = givesUp ? { error: 'giving up, because the command reports no results at all' } : {};
@@ -281,37 +282,5 @@ export class Dispatcher {
   #notify(): void {
     this.#idle.clear();
     this.#changed.notify();
-  }
-}
-
-/** A batch on its worker. Until it ends, other workers may take its last units. */
-class RunningBatch {
-  readonly #scheduler: Scheduler;
-  readonly #workspace: Pick<Workspace, 'claim'>;
-  #kept: readonly Test[];
-  #claiming: Promise<number> | null = null;
-  #hasEnded = false;
-
-  constructor(scheduler: Scheduler, workspace: Pick<Workspace, 'claim'>, { tests }: Batch) {
-    this.#scheduler = scheduler;
-    this.#workspace = workspace;
-    this.#kept = tests;
-  }
-
-  /** Returns the units to the queue that have not started. @returns how many these are */
-  async giveUp({ batch, first, last }: TakeOver, now: () => number): Promise<number> {
-    if (this.#hasEnded) return 0;
-    this.#claiming = this.#workspace.claim(first, last).then((units) => {
-      this.#kept = this.#scheduler.release(batch, units, now());
-      return units;
-    });
-    return await this.#claiming;
-  }
-
-  /** For when its command has ended. The answer to a claim may still be on its way then. @returns its remaining tests */
-  async close(): Promise<readonly Test[]> {
-    this.#hasEnded = true;
-    await this.#claiming;
-    return this.#kept;
   }
 }

@@ -31,8 +31,8 @@ export interface StepsOptions extends StepLimits {
 export interface BatchRequest extends Pick<Batch, 'tests' | 'isRetry'> {
   /** Called when the command has ended. Returns the tests that no other worker has taken over. */
   readonly kept: () => Promise<readonly Test[]>;
-  /** The process of the worker that has listed. It runs the batch if it still waits. */
-  readonly listing: RunningStep | null;
+  /** The process that has listed, and waits for this batch. */
+  readonly waiting: RunningStep | undefined;
   /** Called with all results so far, while the command runs. */
   readonly onResults: (results: BatchResults['results']) => void;
   /** Only for `Step.showsOutput`. */
@@ -44,7 +44,9 @@ export class Steps {
   readonly #framework: Framework;
   readonly #coverage: CoverageMerger;
   readonly #options: StepsOptions;
-  readonly #finalParts = new FinalParts();
+  /** The files that batches leave for `Framework.conclude`, as far as they fit into `testFinalCheckBytes`. */
+  readonly #finalParts: Readonly<Record<string, string>>[] = [];
+  #finalBytesLeft: number = LIMITS.testFinalCheckBytes;
   /** The listing that the run follows. */
   #listed: { readonly exitCode: number | null; readonly units: ReadonlySet<string> } | null = null;
 
@@ -122,16 +124,14 @@ export class Steps {
 
   /** Whether the batches so far have left anything for `conclude`. */
   hasCheck(): boolean {
-    const parts = this.#finalParts.all;
-    return parts === null || (this.#framework.conclude?.(parts) ?? null) !== null;
+    return this.#finalBytesLeft < 0 || (this.#framework.conclude?.(this.#finalParts) ?? null) !== null;
   }
 
   /** @returns why the run fails although its tests have passed, or null */
   async conclude(workspace: Workspace, signal: AbortSignal): Promise<string | null> {
-    const parts = this.#finalParts.all;
-    if (parts === null)
+    if (this.#finalBytesLeft < 0)
       return `the data for the final check exceeds ${LIMITS.testFinalCheckBytes} bytes (testFinalCheckBytes)`;
-    const step = this.#framework.conclude?.(parts) ?? null;
+    const step = this.#framework.conclude?.(this.#finalParts) ?? null;
     if (step === null) return null;
     await using running = this.#start(workspace, step, signal);
     const { exitCode, output, timeout } = await running.ended;
@@ -149,13 +149,13 @@ export class Steps {
   }
 
   async #runTests(workspace: Workspace, request: BatchRequest, signal: AbortSignal): Promise<BatchOutcome> {
-    const { listing, tests } = request;
-    if (listing?.isWaiting) {
+    const { waiting, tests } = request;
+    if (waiting !== undefined) {
+      await using listing = waiting;
       listing.select(this.#framework.select?.(tests) ?? '', this.#options);
       const outcome = await this.#follow(listing, request);
       const [before, after] = [await listedUnits(await listing.paused()), await listedUnits(await listing.ended)];
       const error = 'the command started the framework again, and those tests did not run';
-      await listing[Symbol.asyncDispose]();
       return after.length > before.length ? { ...outcome, error } : outcome;
     }
     if (request.isRetry) await workspace.reset(signal);
@@ -177,9 +177,21 @@ export class Steps {
     const returned = await this.#options.files?.collect(ran, outcome.results, (text) => workspace.mask(text));
     if (outcome.end !== 'stopped') {
       await this.#coverage.add(ran);
-      if (this.#framework.conclude !== undefined) await this.#finalParts.add(ran.folder);
+      if (this.#framework.conclude !== undefined) await this.#addFinalPart(ran.folder);
     }
     return { ...outcome, ...returned };
+  }
+
+  async #addFinalPart(folder: string): Promise<void> {
+    const entries = await readdir(folder, { withFileTypes: true });
+    const part: Record<string, string> = {};
+    for (const { name } of entries.filter((entry) => entry.isFile() && entry.name.startsWith('final'))) {
+      const { size } = await stat(join(folder, name));
+      this.#finalBytesLeft -= size;
+      if (this.#finalBytesLeft < 0) return;
+      part[name] = await readFile(join(folder, name), 'utf8');
+    }
+    this.#finalParts.push(part);
   }
 
   /** If results are missing, the scheduler looks for the test that explains a failure, and fails the run without one. */
@@ -190,7 +202,7 @@ export class Steps {
     if (exitCode === null && timeout === null) return { results, end: 'stopped' };
     const isComplete = tests.every(({ id }) => results.has(id));
     const hasBegun = unfinished !== undefined || results.values().some(({ cases }) => cases.length > 0);
-    if (tests.length > 0 && !hasBegun && NOT_STARTED.includes(exitCode)) throw new CommandMissing(output);
+    if (tests.length > 0 && !hasBegun) expectStarted(ran);
     const failure = exitCode === null ? ran.isHung : exitCode !== 0;
     const common = { ...read, output, ...(failure && { hasFailed: true as const }) };
     if (exitCode === null) {
@@ -207,22 +219,21 @@ export class Steps {
 async function untilListed(listing: RunningStep, signal: AbortSignal): Promise<EndedStep> {
   const ran = await listing.paused();
   signal.throwIfAborted();
-  if (NOT_STARTED.includes(ran.exitCode)) throw new CommandMissing(ran.output);
+  expectStarted(ran);
   return ran;
 }
 
-/** This machine lacks the framework. Others may have it. */
-class CommandMissing extends WorkerLost {
-  constructor(output: string) {
-    super(`the command cannot be started: ${lastLine(output)}`, 'giveUp');
-  }
+/** If this machine lacks the framework, others may have it. */
+function expectStarted({ exitCode, output }: EndedStep): void {
+  if (NOT_STARTED.includes(exitCode))
+    throw new WorkerLost(`the command cannot be started: ${lastLine(output)}`, 'giveUp');
 }
 
 function lastLine(output: string): string {
   return output.trimEnd().split('\n').at(-1) ?? '';
 }
 
-function masked({ results, error, ...rest }: BatchResults, workspace: Workspace, root: string): BatchResults {
+function masked({ results, error, problem, ...rest }: BatchResults, workspace: Workspace, root: string): BatchResults {
   const readable = (text: string): string => withRelativePaths(workspace.mask(text), root);
   const mask = ({ name, message, output, ...one }: CaseResult): CaseResult => ({
     ...one,
@@ -235,28 +246,6 @@ function masked({ results, error, ...rest }: BatchResults, workspace: Workspace,
     ...rest,
     results: new Map(results.entries().map(([id, result]) => [id, { ...result, cases: result.cases.map(mask) }])),
     ...(error !== undefined && { error: workspace.mask(error) }),
+    ...(problem !== undefined && { problem: workspace.mask(problem) }),
   };
-}
-
-/** The files that batches leave for `Framework.conclude`. */
-class FinalParts {
-  readonly #parts: Readonly<Record<string, string>>[] = [];
-  #bytes = 0;
-
-  /** Null: they exceed `testFinalCheckBytes`. */
-  get all(): readonly Readonly<Record<string, string>>[] | null {
-    return this.#bytes > LIMITS.testFinalCheckBytes ? null : this.#parts;
-  }
-
-  async add(folder: string): Promise<void> {
-    const entries = await readdir(folder, { withFileTypes: true });
-    const part: Record<string, string> = {};
-    for (const { name } of entries.filter((entry) => entry.isFile() && entry.name.startsWith('final'))) {
-      const { size } = await stat(join(folder, name));
-      this.#bytes += size;
-      if (this.all === null) return;
-      part[name] = await readFile(join(folder, name), 'utf8');
-    }
-    this.#parts.push(part);
-  }
 }

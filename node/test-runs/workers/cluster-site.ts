@@ -14,7 +14,7 @@ import { inheritedFrom } from '../project/enclosing-job.ts';
 import { ToolVersions } from '../project/tool-versions.ts';
 import { uploadProject } from '../project/upload-project.ts';
 import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
-import { jobWorkspace, type Naming, outputIn } from './job-workspace.ts';
+import { type Inspect, jobWorkspace } from './job-workspace.ts';
 import {
   addableMachines,
   layOut,
@@ -49,7 +49,8 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
     runners === null
       ? layOutUnlisted(platforms[0] ?? null, request)
       : layOut([...runners, ...addableMachines(platforms)], request);
-  const compare = comparerOf(client, request);
+  const versions = new ToolVersions(request);
+  const [compared, reported] = [new Set<string>(), new Set<string>()];
   const inputs = new ClusterInputs(client, request, await uploadProject(client, request));
   const { id: group } = await client.groups.create({ name: `test ${suite}`, project });
   const opened = { begun: 0, attached: 0 };
@@ -73,17 +74,24 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       // `--setup` may install packages, which writes into their files. An image gets copies in any case.
       inputs: { rootDigest: await inputs.readyFor(template), writable: (workers.setup ?? common.image) !== undefined },
     };
-    const naming: Naming = async (runner, device) => ({
-      machine: machineNames(runners ?? [])(runner),
-      pool: pool ?? poolOf({ ...(await runnerOf(runner))?.labels, ...device }, poolBy),
-    });
+    const inspect: Inspect = async (runner, device, shell) => {
+      if (!compared.has(runner)) {
+        compared.add(runner);
+        for (const text of await versions.differences((await shell.run(`${versions.script}; :`)).toString())) {
+          if (!reported.has(text)) onEvent({ kind: 'notice', text });
+          reported.add(text);
+        }
+      }
+      const machine = machineNames(runners ?? [])(runner);
+      return { machine, pool: pool ?? poolOf({ ...(await runnerOf(runner))?.labels, ...device }, poolBy) };
+    };
     const first = workersIn(sets.slice(0, set));
     return Array.from({ length }, (_, at) => ({
       pool,
       async open(stop, onPlaced) {
         opened.begun += 1;
         const job = await startWorker(client, { ...worker, env: envOf(first + at) }, stop, onPlaced).catch(throwAsLoss);
-        const [workspace] = await Promise.all([jobWorkspace(client, job, request, naming, stop), compare(job)]);
+        const workspace = await jobWorkspace(client, job, request, inspect, stop);
         opened.attached += 1;
         return workspace;
       },
@@ -140,21 +148,6 @@ function templateOf({ project, workers, files, job }: SiteRequest): JobTemplate 
   });
   const container = image === undefined ? {} : { image: { name: image, entrypoint: [] } };
   return { ...checked, ...inheritedFrom(job, workers), ...container, retention: RETENTION, infeasible: 'refuse' };
-}
-
-/** Reports how the tools of each machine differ from those of the user. */
-function comparerOf(client: QuorateClient, request: SiteRequest): (job: JobView) => Promise<void> {
-  const versions = new ToolVersions(request);
-  const [runners, reported] = [new Set<string | undefined>(), new Set<string>()];
-  return async ({ id, attempts }) => {
-    const runner = attempts.at(-1)?.runner;
-    if (runners.has(runner)) return;
-    runners.add(runner);
-    for (const text of await versions.differences(await outputIn(client, id, `${versions.script}\n`))) {
-      if (!reported.has(text)) request.onEvent({ kind: 'notice', text });
-      reported.add(text);
-    }
-  };
 }
 
 async function startWorker(

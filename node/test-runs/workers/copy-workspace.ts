@@ -46,7 +46,7 @@ export interface WorkerHost extends Pick<Workspace, 'machine' | 'pool' | 'mask'>
   readonly work: string;
   scriptOf(step: Step, number: number): string;
   /** Runs a script in the work folder. @throws WorkerLost, as does the output */
-  start(script: Input, sink?: Sink): Promise<Shell>;
+  start(script: Input, sink: Sink): Promise<Shell>;
   /** Absent: it has none yet. */
   readonly control?: ControlShell;
 }
@@ -75,7 +75,7 @@ export class CopyWorkspace implements Workspace {
     this.machine = host.machine;
     this.pool = host.pool;
     this.#host = host;
-    this.#control = host.control ?? new ControlShell((input) => host.start(input));
+    this.#control = host.control ?? new ControlShell((input, sink) => host.start(input, sink));
     this.#root = posix.join(host.work, PROJECT, files.cwd);
     this.#files = files;
   }
@@ -151,35 +151,28 @@ exit "$_code"`;
     const gone = lacking.find((path) => isOpaque(path, start) && !isFolder(current, path));
     if (gone !== undefined) throw new WorkerLost(`a test has removed ${gone} from its copy of the project`);
     const folders = lacking.filter((path) => isFolder(start, path));
-    const closed = [...current].filter(([, { kind, mode }]) => kind === 'directory' && (mode & 0o700) !== 0o700);
+    const closed = [...current]
+      .filter(([, { kind, mode }]) => kind === 'directory' && (mode & 0o700) !== 0o700)
+      .map(([path]) => path);
     const byOrigin = Map.groupBy(
       lacking.filter((path) => !isFolder(start, path)),
       (path) => (this.#saved?.has(path) ? SAVED : BASE),
     );
     const byMode = Map.groupBy(
-      [...lacking, ...closed.map(([path]) => path)].filter(
-        (path) => (start.get(path)?.kind ?? 'symlink') !== 'symlink',
-      ),
+      [...lacking, ...closed].filter((path) => (start.get(path)?.kind ?? 'symlink') !== 'symlink'),
       (path) => start.get(path)?.mode.toString(8),
     );
-    const after = await this.#change(
-      'restoring the project',
-      [
-        ...forPaths(
-          'chmod u+rwx',
-          PROJECT,
-          closed.map(([path]) => path),
-        ),
-        ...forPaths('rm -rf', PROJECT, surplus),
-        ...forPaths('mkdir -p', PROJECT, folders),
-        ...[...byOrigin].flatMap(([origin, paths]) => copying(paths, origin, PROJECT)),
-        ...[...byMode].flatMap(([mode, paths]) => forPaths(`chmod ${mode}`, PROJECT, paths)),
-        ...(lacking.some((path) => start.get(path)?.kind === 'symlink' || RELOCATED.test(path))
-          ? [`[ ! -f ${BASE}.${ORIGIN} ] || cp -f ${BASE}.${ORIGIN} ${ORIGIN}`, relocationOf(this.#files)]
-          : [RESTORE_TIMES]),
-      ],
-      signal,
-    );
+    const commands = [
+      ...forPaths('chmod u+rwx', PROJECT, closed),
+      ...forPaths('rm -rf', PROJECT, surplus),
+      ...forPaths('mkdir -p', PROJECT, folders),
+      ...[...byOrigin].flatMap(([origin, paths]) => copying(paths, origin, PROJECT)),
+      ...[...byMode].flatMap(([mode, paths]) => forPaths(`chmod ${mode}`, PROJECT, paths)),
+      ...(lacking.some((path) => start.get(path)?.kind === 'symlink' || RELOCATED.test(path))
+        ? [`[ ! -f ${BASE}.${ORIGIN} ] || cp -f ${BASE}.${ORIGIN} ${ORIGIN}`, relocationOf(this.#files)]
+        : [RESTORE_TIMES]),
+    ];
+    const after = await this.#change('restoring the project', commands, signal);
     const mismatch = firstMismatch(start, after);
     if (mismatch !== undefined) throw new WorkerLost(`${this.mask(mismatch)} could not be restored for a retry`);
     this.#start = after;

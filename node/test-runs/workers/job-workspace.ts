@@ -12,10 +12,11 @@ import type { Input, Shell, Sink } from './run-step.ts';
 import type { SiteRequest } from './site-request.ts';
 import { lossOfAccess, WorkerLost, type Workspace } from './workspace.ts';
 
-/** @param device the labels of the device of the job */
-export type Naming = (
+/** Finds out where a worker is. @param device the labels of the device of its job */
+export type Inspect = (
   runner: string,
   device: Readonly<Record<string, string>>,
+  shell: ControlShell,
 ) => Promise<Pick<Workspace, 'machine' | 'pool'>>;
 
 /** Runs steps as commands in a running job. The job ends when this process exits. @throws WorkerLost */
@@ -23,22 +24,20 @@ export async function jobWorkspace(
   client: QuorateClient,
   job: JobView,
   { files, secrets }: Pick<SiteRequest, 'files' | 'secrets'>,
-  naming: Naming,
+  inspect: Inspect,
   signal: AbortSignal,
 ): Promise<Workspace> {
   const names = ['QUORATE_DEVICE_LABELS', 'QUORATE_TOKEN', ...(job.spec.secrets ?? [])];
   const start: WorkerHost['start'] = (script, sink) => startIn(client, job.id, script, sink);
-  const control = new ControlShell((input) => start(holding(input)));
+  const control = new ControlShell((input, sink) => start(holding(input), sink));
   try {
     const fields = ['printf %s "$(pwd -P)"', ...names.map((name) => `printenv ${quote(name)}`)];
     const [work = '', device, ...values] = (await control.run(fields.join("; printf '\\0'; "))).toString().split('\0');
     // printenv adds a newline.
     secrets.add(values.map((value) => value.slice(0, -1)));
+    const labels = JSON.parse(device?.trim() || '{}') as Record<string, string>;
     const host: WorkerHost = {
-      ...(await naming(
-        job.attempts.at(-1)?.runner ?? '',
-        JSON.parse(device?.trim() || '{}') as Record<string, string>,
-      )),
+      ...(await inspect(job.attempts.at(-1)?.runner ?? '', labels, control)),
       work,
       mask: (text) => secrets.mask(text),
       scriptOf: (step, number) =>
@@ -46,27 +45,12 @@ export async function jobWorkspace(
       start,
       control,
     };
-    return await CopyWorkspace.open(
-      host,
-      files,
-      fillFromInputs(job.spec.inputs?.writable ? 'writable' : 'shared'),
-      signal,
-    );
+    const fill = fillFromInputs(job.spec.inputs?.writable ? 'writable' : 'shared');
+    return await CopyWorkspace.open(host, files, fill, signal);
   } catch (error) {
     control.close();
     await client.jobs.cancel(job.id).catch(() => undefined);
     throw asLoss(error);
-  }
-}
-
-/** What a script prints in a running job. Empty if that fails, which the worker reports. */
-export async function outputIn(client: QuorateClient, job: string, script: string): Promise<string> {
-  try {
-    const { output } = await startIn(client, job, script);
-    return Buffer.concat(await Array.fromAsync(output)).toString();
-  } catch (error) {
-    if (error instanceof WorkerLost) return '';
-    throw error;
   }
 }
 
@@ -78,11 +62,11 @@ async function* holding(input: AsyncIterable<string>): AsyncGenerator<string, vo
 }
 
 async function send(input: Input, session: ExecSession): Promise<void> {
-  for await (const text of typeof input === 'string' ? [input] : input) void session.write(Buffer.from(text));
+  for await (const text of input) void session.write(Buffer.from(text));
   session.endInput();
 }
 
-async function startIn({ jobs }: QuorateClient, job: string, input: Input, sink?: Sink): Promise<Shell> {
+async function startIn({ jobs }: QuorateClient, job: string, input: Input, sink: Sink): Promise<Shell> {
   const session = await jobs.exec(job, { command: ['sh', '-s'] }).catch((error: unknown) => {
     throw asLoss(error);
   });
@@ -90,7 +74,13 @@ async function startIn({ jobs }: QuorateClient, job: string, input: Input, sink?
   let isStopped = false;
   async function* output(): Shell['output'] {
     try {
-      return yield* stdoutOf(session, sink);
+      let next = await session.output.next();
+      for (; !next.done; next = await session.output.next()) {
+        if (next.value.stream === 'stdout') yield next.value.data;
+        else await sink(next.value.data);
+      }
+      if (next.value.jobEnded) throw new WorkerLost('its job ended');
+      return next.value.exitCode ?? exitCodeOfSignal(next.value.signal);
     } catch (error) {
       if (isStopped) return null;
       throw asLoss(error);
@@ -105,17 +95,6 @@ async function startIn({ jobs }: QuorateClient, job: string, input: Input, sink?
       session.close();
     },
   };
-}
-
-async function* stdoutOf({ output }: ExecSession, stderr?: Sink): Shell['output'] {
-  let next = await output.next();
-  for (; !next.done; next = await output.next()) {
-    if (next.value.stream === 'stdout') yield next.value.data;
-    else await stderr?.(next.value.data);
-  }
-  const { exitCode, signal, jobEnded } = next.value;
-  if (jobEnded) throw new WorkerLost('its job ended');
-  return exitCode ?? exitCodeOfSignal(signal);
 }
 
 function asLoss(error: unknown): unknown {

@@ -11,8 +11,8 @@ import type { FinishedStep, StepControl } from './workspace.ts';
 /** Receives what a shell writes to standard error. It never rejects. */
 export type Sink = (chunk: Uint8Array) => Promise<void>;
 
-/** The standard input of a shell, whole or in pieces. */
-export type Input = string | AsyncIterable<string>;
+/** The standard input of a shell, in pieces. */
+export type Input = AsyncIterable<string>;
 
 /** How long a daemon that has left the process group may keep the output open. */
 const LINGER_MS = 1000;
@@ -72,7 +72,7 @@ export async function supervise(
 }
 
 /** Runs a script on this machine. Its processes end with it. */
-export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: Input, sink?: Sink): Shell {
+export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string | Input, sink?: Sink): Shell {
   const child = spawn('/bin/sh', ['-c', GUARDED_SHELL], {
     cwd,
     env,

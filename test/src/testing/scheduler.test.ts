@@ -61,6 +61,10 @@ it('repeats a slow start on a further worker only for tests that take longer tha
   expect(play('abcd', { ...options, history: () => samples('+', 9000) }).log).toMatch(/^0ab /);
 });
 
+it('looks for no hidden error in a batch without a failure', () => {
+  expect(play('ab', {}, (ids, batch) => ({ ...exited(ids), mayHideError: batch < 3 })).log).toBe('0ab');
+});
+
 describe('a test that fails', () => {
   it('is retried on another machine, and is flaky if it passes there', () => {
     expect(play('abc', { retries: 2 }, (ids, batch) => exited(ids, batch === 0 ? 'ab' : 'b'))).toMatchObject({
@@ -188,17 +192,21 @@ describe('a batch without results', () => {
     [{ retries: 0 }, 'failed'],
     [{ totalRetries: 0 }, 'failed'],
     [{ passes: 'all' }, 'failed'],
-    [{ retries: 0, isQuarantined: ({ id }) => id === 'b' }, 'failed'],
+    [{ retries: 0, isQuarantined: ({ id }) => id === 'b' }, 'flaky'],
+    [{ excusesBatches: false, isQuarantined: ({ id }) => id === 'b' }, 'failed'],
   ] satisfies [Partial<SchedulerOptions>, string][])('is reported if its parts pass, with %o', (options, verdict) => {
     const { cases, conclusion } = play('abcd', options, failsWith('ab'));
     expect(cases.slice(4)).toMatchObject([{ test: null, verdict, attempts: [{ output: 'a\nb\n\noh' }, {}] }]);
-    expect(conclusion).toBe(verdict);
+    expect(conclusion).toBe(verdict === 'flaky' ? 'passed' : 'failed');
   });
 
-  it('fails the run although it has failed only once', () => {
-    expect(play('abc', {}, (ids, batch) => (batch === 0 ? failsWith('a')(ids) : exited(ids)))).toMatchObject({
-      log: '0abc 0a 0bc',
-      verdicts: 'passed passed passed failed',
+  it.each([
+    [{}, '0abc 0abc', 'flaky'],
+    [{ excusesBatches: false }, '0abc 0a 0bc', 'failed'],
+  ])('that fails only once runs with %o as %s, and is %s', (options, log, verdict) => {
+    expect(play('abc', options, (ids, batch) => (batch === 0 ? failsWith('a')(ids) : exited(ids)))).toMatchObject({
+      log,
+      verdicts: `passed passed passed ${verdict}`,
     });
   });
 

@@ -19,7 +19,7 @@ import { projectFolder } from '../../../support/workloads/project-folder.ts';
 /** A framework with the tests a and b. A scenario replaces `before`, `each` or `after`. */
 const FRAMEWORK = String.raw`echo >>$SHARED/starts
 emit() { echo "$1" >>$QUORATE_TEST_OUT/events.jsonl; }
-list() { emit '{"event":"list","tests":[{"id":"'$1'","suite":"","name":null,"group":""}]}'; }
+list() { emit '{"event":"list","tests":[{"id":"'$1'","suite":"","name":null,"group":""'$unit'}]}'; }
 await() { until [ -e $SHARED/$1 ]; do sleep 0.01; done; }
 before() { :; }; each() { :; }; after() { :; }
 run() {
@@ -102,6 +102,8 @@ describe('steps in real shells', () => {
   const BOTH = 'each() { await joined-1; await joined-2; }\n';
   const FLAKY = 'each() { [ $1 = b ] || ! mkdir $SHARED/failed 2>/dev/null; }\n';
   const FAILS_AFTER_B = 'after() { case $1 in *b) false ;; esac; }';
+  const ONE_UNIT = `unit=',"unit":"u"'\n`;
+  const LATE = 'before() { [ $WORKER = 0 ] && await begun || { : >$SHARED/begun; await batchEnded; list c; }; }';
   const second = (script: string) => `${BOTH}before() { [ $WORKER = 0 ] || { await joined-1; ${script}; }; }`;
 
   it('start the framework once on each worker', async () => {
@@ -124,6 +126,7 @@ describe('steps in real shells', () => {
     ['a process without tests fails', `${BOTH}after() { [ -n "$1" ]; }`, 2, 'no failed test explains'],
     ['a later listing fails', second('exit 4'), 2, 'exit code 4'],
     ['a later listing has more units', second('list c'), 2, 'did not run: c'],
+    ['that listing ends after the last test', LATE, 2, 'did not run: c'],
     ['the command lists again', 'after() { list c; }', 1, 'started the framework again'],
   ])('fail the run if %s', async (_, scenario, workers, error) => {
     expect(await runScenario(scenario, workers)).toMatchObject({
@@ -135,6 +138,8 @@ describe('steps in real shells', () => {
   it.each([
     ['failed', FAILS_AFTER_B],
     ['passed', ''],
+    ['failed', ONE_UNIT + FAILS_AFTER_B],
+    ['passed', ONE_UNIT],
   ])('run the neighbours of a quarantined test again, and end as %s', async (conclusion, after) => {
     const ran = await runScenario(`each() { [ $1 = b ]; }\n${after}`, 1, { isQuarantined: () => true });
     expect(ran).toMatchObject({ conclusion, starts: 2 });
