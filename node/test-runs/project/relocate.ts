@@ -12,7 +12,7 @@ export const ORIGIN = 'origin';
 export const TIMES = `${OUTSIDE}/times`;
 export const RESTORE_TIMES = `[ ! -f ${TIMES} ] || sh ${TIMES} || exit`;
 /** The time of all inputs of a job. */
-const INPUT_TIME = Date.UTC(2000, 0, 1);
+export const INPUT_TIME = Date.UTC(2000, 0, 1);
 const PREPARED_AGE_MS = 100 * 365 * 24 * 60 * 60 * 1000;
 const PATHS_PER_COMMAND = 500;
 

@@ -2,9 +2,8 @@ import { hash } from 'node:crypto';
 import { readdirSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { UNUSED_MS } from '../../../../node/test-runs/project/project-cache.ts';
+import { DependencyStore, UNUSED_MS } from '../../../../node/test-runs/project/project-cache.ts';
 import { DigestCache } from '../../../../node/test-runs/project/upload-project.ts';
-import { DependencyStore } from '../../../../node/test-runs/workers/local-copies.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 
