@@ -13,8 +13,7 @@ import { listedLines, logged, readStepLines } from '../common/step-files.ts';
  * If it also gets the file `continue`, failed tests do not end the build, so that a quarantined one hides nothing.
  */
 const OTHER_CLASSES = 'other classes';
-const TEST_SOURCE =
-  /^(?<group>.*?)\/src\/\w{0,99}[tT]est\/(?:java|kotlin|groovy)\/(?<path>[\w/]+)\.(?:java|kt|groovy)$/;
+const TEST_SOURCE = /^\/src\/\w{0,99}[tT]est\/(?:java|kotlin|groovy)\/(?<path>[\w/]+)\.(?:java|kt|groovy)$/;
 /** It includes compiling. */
 const STARTUP_MS = 15_000;
 
@@ -97,9 +96,9 @@ export function observerOf(tool: JavaTool): Observer {
 /** The group of a class is its module. Classes with the same name are one test. */
 export async function readClasses(result: StepResult): Promise<readonly Test[]> {
   const classes = (await listedLines(result)).flatMap((file) => {
-    const { group = '', path = '' } = TEST_SOURCE.exec(file)?.groups ?? {};
-    const suite = path.replaceAll('/', '.');
-    return suite === '' ? [] : [{ id: suite, suite, name: null, group }];
+    const at = Math.max(file.indexOf('/src/'), 0);
+    const suite = TEST_SOURCE.exec(file.slice(at))?.groups?.['path']?.replaceAll('/', '.') ?? '';
+    return suite === '' ? [] : [{ id: suite, suite, name: null, group: file.slice(0, at) }];
   });
   return [...new Map(classes.map((test) => [test.id, test])).values()];
 }
