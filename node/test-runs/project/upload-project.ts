@@ -12,7 +12,6 @@ import { readSmallFile, treeOf } from '../../blobs/trees/tree-of-folder.ts';
 import { retryRequest } from '../../client/retry-request.ts';
 import { sendMissing } from '../../client/upload-folder.ts';
 import { UsageError } from '../../client/usage-error.ts';
-import type { Framework } from '../frameworks/common/framework.ts';
 import { DependencyStore, projectCache, trimProjectCache } from './project-cache.ts';
 import { INPUT_TIME } from './relocate.ts';
 import { listWorkFolder, type WorkFolderRequest } from './work-folder.ts';
@@ -26,7 +25,7 @@ const CACHE_LINE = /^([\d:-]+) ([\da-f]{64})$/gm;
 const PYC = { flags: 4, time: 8, size: 12, end: 16 };
 
 type Entries = readonly ScannedEntry[];
-type UploadRequest = WorkFolderRequest & { readonly framework: Pick<Framework, 'build'> };
+type UploadRequest = WorkFolderRequest & { readonly framework: { readonly build?: object } };
 
 /** Uploads what the cluster lacks of a work folder. @returns the digest of its root */
 export async function uploadProject(client: QuorateClient, request: UploadRequest): Promise<string> {
