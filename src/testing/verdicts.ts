@@ -25,7 +25,7 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
   const hidesCases = test.name === null && runs.every(({ cases }) => cases.every(({ outside }) => outside));
   const all = new Map(byName.flatMap(({ cases }) => [...cases]));
   const judged = Array.from(all, ([key, one]): CaseReport => {
-    const attempts = byName.flatMap(({ run, cases }) => attemptIn(run, cases.get(key), one));
+    const attempts = byName.flatMap(({ run, cases }) => attemptIn(test, run, cases.get(key), one));
     const verdict = verdictOf(attempts, rules.passes);
     const { suite, name, file, selector } = one;
     const isExcused = verdict === 'failed' && rules.isQuarantined(test, hidesCases ? { ...one, name: test.id } : one);
@@ -60,12 +60,16 @@ function namedAsBefore(cases: readonly CaseResult[], before: readonly CaseResult
 
 /** A failure outside of the cases has passed in a run that has reached the cases, and reports no such failure. */
 function attemptIn(
+  test: Test,
   { batch, cases }: Run,
   found: CaseResult | undefined,
   { outside }: CaseResult,
 ): CaseReport['attempts'] {
-  if (found === undefined)
-    return outside && cases.length > 0 && !cases.some((one) => one.outside) ? [{ status: 'passed', ms: 0, batch }] : [];
+  if (found === undefined) {
+    // A test with a random parameter has another name in each run, and so has not been repeated.
+    const hasReached = outside && cases.some(({ name }) => name.includes(test.name ?? ''));
+    return hasReached && !cases.some((one) => one.outside) ? [{ status: 'passed', ms: 0, batch }] : [];
+  }
   const { status, ms, message, output, attachments } = found;
   return [
     { status, ms, batch, ...(message && { message }), ...(output && { output }), ...(attachments && { attachments }) },
