@@ -120,6 +120,10 @@ export function hintsFor({ env, site }: ProjectRequest, files: ProjectFiles, out
       (list) => `workers do not get ${list} without --include PATH`,
     ),
     ...about(
+      /(?:EACCES|Permission denied).{0,500}(node_modules|site-packages)/.exec(output)?.slice(1) ?? [],
+      (name) => `the files in ${name} are read-only; with --setup true, workers get writable copies`,
+    ),
+    ...about(
       programs.flatMap((name) => here.map((bin) => join(bin, name)).find(existsSync) ?? []),
       (list) =>
         `workers have the programs of their machines, not ${list}; use --image or --prepare, or --env PATH if they have the same folders`,

@@ -53,9 +53,12 @@ export async function listWorkFolder(
     };
   const omitted = new Set(files.omitted.map(({ path }) => join(root, path)));
   const listShared = async (folder: Place): Promise<readonly ScannedEntry[]> => {
+    // TypeScript rewrites its state, which would be read-only.
     // Python trusts bytecode by the time of its source, which a cluster does not keep.
     const skips = (path: string): boolean =>
-      omitted.has(`${folder.source}/${path}`) || (site === 'cluster' && /^(?:__pycache__|\.git)$/.test(basename(path)));
+      path.endsWith('.tsbuildinfo') ||
+      omitted.has(`${folder.source}/${path}`) ||
+      (site === 'cluster' && /^(?:__pycache__|\.git)$/.test(basename(path)));
     return (await Array.fromAsync(scanFolder(folder.source, { signal, skips })))
       .filter((entry) => entry.kind !== 'other' && (site === 'local' || !isPrivate(entry)))
       .map(inCopy(folder));

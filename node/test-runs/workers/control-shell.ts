@@ -12,7 +12,7 @@ export class ControlShell {
   readonly #input = new PassThrough({ encoding: 'utf8' });
   readonly #shell: Promise<Shell>;
   /** The output of the last script. After a loss, all later scripts fail with the same reason. */
-  #last: Promise<unknown> = Promise.resolve();
+  #last: Promise<Buffer> = Promise.resolve(Buffer.alloc(0));
   /** Ends the output of each script. */
   readonly #mark = randomUUID();
   /** What the shell itself, or a program that starts it, has written to standard error. */

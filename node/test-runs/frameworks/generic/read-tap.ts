@@ -10,6 +10,8 @@ import { linesIn } from '../common/step-files.ts';
 /** A failure counts even without a plan, which a program that ends early may never print. */
 const TAP_LINE = /^(TAP version \d+$|1\.\.\d+($| +#)|( {4})*(not ok($| )|Bail out!))/;
 const VERSION_LINE = /^TAP version \d+$/;
+/** Without a version, these begin the next document if the last one is complete. */
+const FIRST_LINE = /^(?:1\.\.\d|(?:not )?ok 1\b)/;
 
 export interface ReportedCases {
   readonly cases: readonly CaseResult[];
@@ -33,7 +35,7 @@ export async function readTap(path: string): Promise<ReportedCases | null> {
     [current, isTap] = [new Level(new Parser()), false];
   };
   for await (const line of linesIn(path)) {
-    if (isTap && VERSION_LINE.test(line)) endDocument();
+    if (isTap && (VERSION_LINE.test(line) || (FIRST_LINE.test(line) && current.problem() === null))) endDocument();
     isTap ||= TAP_LINE.test(line);
     current.parser.write(`${line}\n`);
   }

@@ -123,6 +123,17 @@ describe('a worker on a cluster', () => {
     expect(await cachesOf(['node_modules/.cache'])).toEqual(['.cache/babel', '.cache/database']);
   });
 
+  it('lacks the state of TypeScript among its read-only dependencies', async () => {
+    const { open } = await machineWith({
+      'r/package.json': '',
+      'r/.gitignore': 'node_modules',
+      'r/node_modules/a/b.js': '',
+      'r/node_modules/a/b.tsbuildinfo': '',
+    });
+    const { paths } = await open('r', { name: 'vitest' });
+    expect(paths.filter((path) => path.includes('a/b.'))).toEqual(['project/node_modules/a/b.js']);
+  });
+
   it('trusts the certificates that the shell names, if the worker has them', async () => {
     const { open } = await machineWith({ 'r/a': '' });
     const { inWorker } = await open('r', { env: { SSL_CERT_DIR: '/usr/lib', PIP_CERT: '/etc/missing' } });

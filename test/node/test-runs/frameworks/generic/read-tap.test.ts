@@ -19,6 +19,12 @@ test.each<[string, string[], string[], string | null]>([
     ['passed a > b > x', 'failed a > b > y: not ok'],
     null,
   ],
+  [
+    'documents without a version',
+    ['ok 1 - a', '1..1', 'not ok 1 - b', '1..1', '1..1', 'ok 1 - c'],
+    ['passed a', 'failed b: not ok', 'passed c'],
+    null,
+  ],
   ['buffered subtests', ['ok 1 - a {', ...nested('ok 1 - x', '1..1'), '}', '1..1'], ['passed a > x'], null],
   [
     'the parents that node:test counts, and not its suites',
