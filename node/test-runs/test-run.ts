@@ -20,7 +20,7 @@ import { openHistory, type SuiteHistory } from './history/open-history.ts';
 import { expectAllTests, hintsFor, noticesOf } from './project/differences.ts';
 import { findEnclosingJob } from './project/enclosing-job.ts';
 import { locateProject, type ProjectLocation } from './project/locate-project.ts';
-import { findProjectFiles, type ProjectFiles, type ProjectRequest } from './project/project-files.ts';
+import { findProjectFiles, type ProjectRequest } from './project/project-files.ts';
 import { RunSecrets } from './project/run-secrets.ts';
 import { maskReport } from './record/mask-results.ts';
 import { asNote } from './record/results-builder.ts';
@@ -32,6 +32,7 @@ import { readQuarantine } from './settings/quarantine.ts';
 import type { TestRunSettings } from './settings/settings.ts';
 import { openClusterSite } from './workers/cluster-site.ts';
 import { openLocalSite } from './workers/local-site.ts';
+import type { SiteRequest } from './workers/site-request.ts';
 import { type Site, StepFailed, WorkerLost } from './workers/workspace.ts';
 
 export interface TestRunDependencies {
@@ -213,7 +214,7 @@ async function execute(
     throw error;
   };
   notify([...(framework.notices ?? []), ...noticesOf(project, files)]);
-  const site = await openSite(run, files, cleanup, signal).catch(explain);
+  const site = await openSite(run, { ...project, files, cleanup }).catch(explain);
   const samplesOf = (await history)?.samplesOf ?? (() => []);
   const returned = new ReturnedFiles({
     root: run.location.root,
@@ -270,20 +271,13 @@ function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectRequest {
   };
 }
 
-function openSite(
-  run: TestRun,
-  files: ProjectFiles,
-  cleanup: AsyncDisposableStack,
-  signal: AbortSignal,
-): Promise<Site> {
-  const { folder, suite, framework, targets, job, secrets } = run;
-  const [{ client, onEvent }, { command, env }] = [run.dependencies, run.location];
+function openSite(run: TestRun, given: ProjectRequest & Pick<SiteRequest, 'files' | 'cleanup'>): Promise<Site> {
+  const { suite, framework, targets, job, secrets } = run;
+  const { client, onEvent } = run.dependencies;
   const { project, poolBy = [] } = run.settings;
   const count = run.settings.workers.count ?? (framework.isOneTest && poolBy.length === 0 ? 1 : undefined);
   const workers = { ...run.settings.workers, count };
-  const findFiles = (): Promise<ProjectFiles> => findProjectFiles(projectRequestOf(run, signal));
-  const given = { folder, files, findFiles, command, suite, framework, project, poolBy, workers, env };
-  const request = { ...given, job, secrets, cleanup, signal, onEvent };
+  const request = { ...given, suite, framework, project, poolBy, workers, job, secrets, onEvent };
   return client === null ? openLocalSite(request, join(targets.folder, '.prepared')) : openClusterSite(client, request);
 }
 

@@ -1,4 +1,5 @@
-import { type FileCoverage, fileIn, type LineCoverage, parseCount, sortedByKey, tally } from './line-coverage.ts';
+import type { FileCoverage, LineCoverage } from './line-coverage.ts';
+import { addHits, fileIn, parseCount, sortedByKey, tally } from './line-coverage.ts';
 
 /** The records of one source file. */
 interface Section {
@@ -25,27 +26,27 @@ export async function readLcov(lines: AsyncIterable<string>): Promise<LineCovera
 function readRecord({ file, declared }: Section, kind: string, [first = '', ...rest]: readonly string[]): void {
   switch (kind) {
     case 'DA':
-      return file.addLine(parseCount(first), parseCount(rest[0]));
+      return addHits(file.lines, parseCount(first), parseCount(rest[0]));
     case 'BRDA': {
       const taken = rest.pop();
-      return file.addBranch([parseCount(first), ...rest].join(), taken === '-' ? 0 : parseCount(taken));
+      return addHits(file.namedBranches, [parseCount(first), ...rest].join(), taken === '-' ? 0 : parseCount(taken));
     }
     case 'FN': {
       // The name may follow the number of the last line.
       const name = rest.join().replace(/^\d+,/, '');
       declared.getOrInsert(name, []).push(parseCount(first));
-      return file.addFunction(`${first},${name}`, 0);
+      return addHits(file.functions, `${first},${name}`, 0);
     }
     case 'FNDA': {
       const line = declared.get(rest.join())?.shift();
-      if (line !== undefined) file.addFunction([line, ...rest].join(), parseCount(first));
+      if (line !== undefined) addHits(file.functions, [line, ...rest].join(), parseCount(first));
       return;
     }
     case 'FNL':
       declared.set(first, [parseCount(rest[0])]);
       return;
     case 'FNA':
-      return file.addFunction([declared.get(first)?.[0] ?? 0, ...rest.slice(1)].join(), parseCount(rest[0]));
+      return addHits(file.functions, [declared.get(first)?.[0] ?? 0, ...rest.slice(1)].join(), parseCount(rest[0]));
   }
 }
 

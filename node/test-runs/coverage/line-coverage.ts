@@ -10,21 +10,9 @@ export class FileCoverage {
   /** Hits by `LINE,NAME`. */
   readonly functions = new Map<string, number>();
   /** Hits by `LINE,BLOCK,BRANCH`. */
-  readonly #branches = new Map<string, number>();
+  readonly namedBranches = new Map<string, number>();
   /** By the number of the line, from formats that do not identify the branches that were taken. */
   readonly #branchCounts = new Map<number, Tally>();
-
-  addLine(line: number, hits: number): void {
-    addHits(this.lines, line, hits);
-  }
-
-  addFunction(key: string, hits: number): void {
-    addHits(this.functions, key, hits);
-  }
-
-  addBranch(key: string, hits: number): void {
-    addHits(this.#branches, key, hits);
-  }
 
   /** Two batches may have taken the same branches, so only the higher count is certain. */
   addBranchCount(line: number, count: Tally): void {
@@ -33,15 +21,15 @@ export class FileCoverage {
   }
 
   merge(other: FileCoverage): void {
-    for (const [line, hits] of other.lines) this.addLine(line, hits);
-    for (const [key, hits] of other.functions) this.addFunction(key, hits);
-    for (const [key, hits] of other.#branches) this.addBranch(key, hits);
+    for (const [line, hits] of other.lines) addHits(this.lines, line, hits);
+    for (const [key, hits] of other.functions) addHits(this.functions, key, hits);
+    for (const [key, hits] of other.namedBranches) addHits(this.namedBranches, key, hits);
     for (const [line, count] of other.#branchCounts) this.addBranchCount(line, count);
   }
 
   /** Hits by `LINE,BLOCK,BRANCH`. Branches that were only counted are numbered, the covered ones first. */
   branches(): ReadonlyMap<string, number> {
-    if (this.#branches.size > 0) return this.#branches;
+    if (this.namedBranches.size > 0) return this.namedBranches;
     const numbered = new Map<string, number>();
     for (const [line, { covered, total }] of this.#branchCounts)
       for (let branch = 0; branch < total; branch += 1) numbered.set(`${line},0,${branch}`, branch < covered ? 1 : 0);

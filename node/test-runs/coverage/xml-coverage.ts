@@ -2,6 +2,7 @@ import { basename, dirname, isAbsolute, join } from 'node:path/posix';
 import { element, startTag, XML_DECLARATION } from '../results/markup.ts';
 import { type Attributes, readXml, type XmlReader } from '../results/read-xml.ts';
 import {
+  addHits,
   type FileCoverage,
   fileIn,
   type LineCoverage,
@@ -48,10 +49,10 @@ function coberturaReader(coverage: LineCoverage): XmlReader {
       if (name === 'source') sources.push('');
       if (name === 'class') file = fileIn(coverage, pathIn(sources, filename));
       // Methods repeat the lines of their class.
-      if (name !== 'line' || open.includes('method')) return;
+      if (name !== 'line' || file === undefined || open.includes('method')) return;
       const [, covered = 0, total = 0] = /\((\d+)\/(\d+)\)/.exec(conditions)?.map(Number) ?? [];
-      file?.addLine(parseCount(number), parseCount(hits));
-      file?.addBranchCount(parseCount(number), checkedBranches(covered, total));
+      addHits(file.lines, parseCount(number), parseCount(hits));
+      file.addBranchCount(parseCount(number), checkedBranches(covered, total));
     },
     text(piece) {
       if (open.at(-1) === 'source') sources.push(`${sources.pop()}${piece}`);
@@ -73,9 +74,9 @@ function jacocoReader(coverage: LineCoverage): XmlReader {
     open(element, { name = '', nr, ci = '0', cb = '0', mb = '0' }) {
       if (element === 'package') folder = name;
       if (element === 'sourcefile') file = fileIn(coverage, join(folder, name));
-      if (element !== 'line') return;
-      file?.addLine(parseCount(nr), Math.min(parseCount(ci), 1));
-      file?.addBranchCount(parseCount(nr), checkedBranches(parseCount(cb), parseCount(cb) + parseCount(mb)));
+      if (element !== 'line' || file === undefined) return;
+      addHits(file.lines, parseCount(nr), Math.min(parseCount(ci), 1));
+      file.addBranchCount(parseCount(nr), checkedBranches(parseCount(cb), parseCount(cb) + parseCount(mb)));
     },
   };
 }

@@ -267,9 +267,7 @@ export class Dispatcher {
     const failures = scheduler.finish(batch, { ...outcome, ...error }, now());
     onEvent({ kind: 'testsEnded', batch, results: outcome.results });
     onEvent({ kind: 'batchEnded', batch, failures, open: scheduler.open() });
-    if (missing > 0 && batch.units > 1 && outcome.end !== 'stopped') {
-      onEvent({ kind: 'batchSplit', batch, missing, reason: outcome.problem });
-    }
+    if (missing > 0 && batch.units > 1 && outcome.end !== 'stopped') onEvent({ kind: 'batchSplit' });
     if (givesUp) this.#finish();
     this.#notify();
   }

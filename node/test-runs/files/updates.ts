@@ -1,9 +1,8 @@
-import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { chmod, lstat, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { pipeline } from 'node:stream/promises';
 import { errorCode } from '../../../src/base/errors.ts';
+import { hashFile } from '../../client/stored-content.ts';
 import { writeWhole } from '../../client/write-whole.ts';
 import { nameSome } from '../results/describe-case.ts';
 
@@ -35,14 +34,10 @@ export class Updates {
     this.#root = root;
   }
 
-  /** @returns whether it differs from what the workers started with */
-  async add(update: Update): Promise<boolean> {
+  /** Ignores a file that equals what the workers started with. */
+  async add(update: Update): Promise<void> {
     const [before, after] = await Promise.all([hashOf(update.original), hashOf(update.source)]);
-    if (before === after) return false;
-    const versions = this.#files.get(update.path) ?? { update, before, after: new Set() };
-    this.#files.set(update.path, versions);
-    versions.after.add(after);
-    return true;
+    if (before !== after) this.#files.getOrInsert(update.path, { update, before, after: new Set() }).after.add(after);
   }
 
   noteDeleted(path: string): void {
@@ -96,14 +91,10 @@ export class Updates {
 
 /** Null: there is no such file. */
 async function hashOf(path: string): Promise<string | null> {
-  const hash = createHash('sha256');
-  try {
-    await pipeline(createReadStream(path), hash);
-  } catch (error) {
+  return await hashFile(path).catch((error: unknown) => {
     if (/^(?:ENOENT|ENOTDIR|EISDIR)$/.test(errorCode(error) ?? '')) return null;
     throw error;
-  }
-  return hash.digest('hex');
+  });
 }
 
 function reasonOf(error: unknown): string {

@@ -5,7 +5,7 @@ import type { Configured, Framework, FrameworkRequest, Step } from './common/fra
 import { findProgram, type Invocation, shellWords } from './common/invocation.ts';
 import { NotDivided, type Observer } from './common/not-divided.ts';
 import { readList, readResults } from './common/plugin-events.ts';
-import { readStepLines } from './common/step-files.ts';
+import { readStepLines, withReasonFirst } from './common/step-files.ts';
 
 const MODULES = {
   'quorate_batch.py': readFileSync(new URL('./plugins/python/quorate_batch.py', import.meta.url), 'utf8'),
@@ -24,6 +24,7 @@ const FIND_MODULES = 'export PYTHONPATH="$QUORATE_TEST_IN${PYTHONPATH:+:$PYTHONP
 const TOX_METADATA = `(cd "$QUORATE_TEST_IN" && mkdir -p quorate_tox-1.dist-info && cd quorate_tox-1.dist-info &&
 printf 'Name: quorate_tox\\nVersion: 1\\n' >METADATA && printf '[tox]\\nquorate = quorate_tox\\n' >entry_points.txt)`;
 const COVERAGE_RUN = 'export QUORATE_TEST_COVERAGE_RUN=1 COVERAGE_FILE="$QUORATE_TEST_IN/.coverage"';
+const PRINT_NOTES = 'cat "$QUORATE_TEST_OUT/notes" 2>/dev/null';
 const SEEDS = 2 ** 32;
 /** Of the table of the coverage, in the output of the final check. */
 const CONCLUSION_LINES = 100;
@@ -127,7 +128,7 @@ function pythonFramework(
     conclude(parts) {
       const data = parts.flatMap((part, at) => Object.entries(part).map(([file, text]) => [`${at}-${file}`, text]));
       const files = { ...Object.fromEntries(data), ...MODULES, 'request.json': requestFor('conclude') };
-      return data.length === 0 ? null : { script: withNotesFirst(script), files };
+      return data.length === 0 ? null : withReasonFirst({ script, files }, PRINT_NOTES, CONCLUSION_LINES);
     },
     readResults,
   };
@@ -142,10 +143,4 @@ function familyOf({ id, unit = id }: Test): string {
 function withOwnPath(command: readonly string[]): string {
   const extended = (word: string): string => `PYTHONPATH="$QUORATE_TEST_IN":${shellWords([word.replace(/^\w+=/, '')])}`;
   return command.map((word) => (/^PYTHONPATH=\S+$/.test(word) ? extended(word) : shellWords([word]))).join(' ');
-}
-
-/** The first line of a failure is its reason in the reports. */
-function withNotesFirst(script: string): string {
-  const [log, notes] = ['"$QUORATE_TEST_OUT"/log', '"$QUORATE_TEST_OUT"/notes'];
-  return `(${script}\n) >${log} 2>&1; code=$?; cat ${notes} 2>/dev/null; tail -n ${CONCLUSION_LINES} ${log}; exit $code`;
 }

@@ -24,7 +24,7 @@ export function testKey({ id }: Test): string {
 export class BranchHistory {
   /** Most segments of an import have only a few of the keys. */
   readonly #holders = new Map<string, Segment[]>();
-  readonly #runs = new Set<string>();
+  readonly runIds = new Set<string>();
   readonly #lastRunAt: number = -Infinity;
   #suites: ReadonlyMap<string | null, readonly Subject[]> | null = null;
 
@@ -32,14 +32,10 @@ export class BranchHistory {
     for (const segment of segments) {
       for (const key of segment.series.keys()) this.#holders.getOrInsert(key, []).push(segment);
       for (const { id, at } of segment.runs) {
-        this.#runs.add(id);
+        this.runIds.add(id);
         this.#lastRunAt = Math.max(this.#lastRunAt, at);
       }
     }
-  }
-
-  get runIds(): ReadonlySet<string> {
-    return this.#runs;
   }
 
   subjects(): readonly Subject[] {

@@ -19,32 +19,13 @@ export interface Imported {
   readonly problems: readonly string[];
 }
 
-interface ReadFiles extends Pick<Imported, 'duplicates' | 'problems'> {
-  /** One for each new file. */
-  readonly segments: readonly Segment[];
-}
-
 /**
  * Adds JUnit XML files, or folders of them, to a history. Folders of reports also contain other XML, which is skipped.
+ * Nothing of a damaged file is used, because its cases would count again when the complete file is imported.
  * @throws UsageError if a file in `paths` is damaged, or if no file is readable
  */
 export async function importResults(history: StoredHistory, paths: readonly string[]): Promise<Imported> {
-  const { segments, duplicates, problems } = await readFiles(paths, (await history.read()).runIds);
-  if (segments.length + duplicates === 0)
-    throw new UsageError(problems[0] ?? `there are no .xml files in ${paths.join(', ')}`, 'specify JUnit XML files');
-  const kept = new BranchHistory(segments).toSegment();
-  await history.append(kept);
-  return { files: segments.length, cases: countResults(kept), duplicates, problems };
-}
-
-/** The attempts of a case in one file are one result. */
-function countResults(segment: Segment): number {
-  const runsOf = (key: string): number => new Set(samplesIn(segment, key).map(({ run }) => run.id)).size;
-  return segment.series.keys().reduce((sum, key) => sum + runsOf(key), 0);
-}
-
-/** Nothing of a damaged file is used, because its cases would count again when the complete file is imported. */
-async function readFiles(paths: readonly string[], known: ReadonlySet<string>): Promise<ReadFiles> {
+  const known = (await history.read()).runIds;
   const segments = new Map<string, Segment>();
   const problems: string[] = [];
   let duplicates = 0;
@@ -63,7 +44,17 @@ async function readFiles(paths: readonly string[], known: ReadonlySet<string>): 
     else if (paths.includes(file)) throw new UsageError(junit.problem, 'nothing was imported; omit this file');
     else problems.push(junit.problem);
   }
-  return { segments: [...segments.values()], duplicates, problems };
+  if (segments.size + duplicates === 0)
+    throw new UsageError(problems[0] ?? `there are no .xml files in ${paths.join(', ')}`, 'specify JUnit XML files');
+  const kept = new BranchHistory([...segments.values()]).toSegment();
+  await history.append(kept);
+  return { files: segments.size, cases: countResults(kept), duplicates, problems };
+}
+
+/** The attempts of a case in one file are one result. */
+function countResults(segment: Segment): number {
+  const runsOf = (key: string): number => new Set(samplesIn(segment, key).map(({ run }) => run.id)).size;
+  return segment.series.keys().reduce((sum, key) => sum + runsOf(key), 0);
 }
 
 async function filesAt(path: string): Promise<readonly string[]> {

@@ -1,19 +1,22 @@
 import { dirname, resolve } from 'node:path';
 import { z } from 'zod';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { type Batching, bySuite, fixedSize, isolate } from '../../../src/testing/batching.ts';
+import {
+  asListed,
+  bySuccessRate,
+  longestFirst,
+  preventive,
+  randomOrder,
+  type Repetition,
+  type Sorting,
+  type Strategies,
+  times,
+} from '../../../src/testing/strategies.ts';
 import type { Settings } from '../settings/settings.ts';
-import { flag, text, whole } from './fields.ts';
+import { decimal, flag, kind, text, timeLimit, whole } from './fields.ts';
 import { filteringSchema } from './filters.ts';
 import { parseMarathonfile } from './parse-marathonfile.ts';
-import {
-  batchingSchema,
-  executionSchema,
-  flakinessSchema,
-  poolingSchema,
-  retrySchema,
-  shardingSchema,
-  sortingSchema,
-} from './strategies.ts';
 
 interface ReadOptions {
   readonly env: NodeJS.ProcessEnv;
@@ -24,6 +27,9 @@ interface ReadOptions {
 type Marathonfile = z.output<ReturnType<typeof fileSchema>>;
 
 const MINUTE_MS = 60_000;
+
+const percentile = decimal(0, 100).default(50);
+const runs = whole(1, LIMITS.testRuns);
 
 /** What the file leaves out has the default of Marathon. @throws UsageError with all problems of the file */
 export async function readMarathonfile(file: string, { env, now }: ReadOptions): Promise<Settings> {
@@ -73,3 +79,74 @@ function strategiesOf(read: Marathonfile): Settings['strategies'] {
     dropsUnneeded: fast,
   };
 }
+
+function batchingSchema(now: number): z.ZodType<Batching> {
+  const options = {
+    size: whole(1),
+    durationMillis: whole(0).default(Infinity),
+    percentile,
+    timeLimit: timeLimit(now),
+    lastMileLength: whole(0).default(0),
+  };
+  return z.discriminatedUnion('type', [
+    kind('isolate', {}).transform(isolate),
+    kind('class-name', {}).transform(bySuite),
+    kind('fixed-size', options).transform((one) =>
+      fixedSize({
+        size: one.size,
+        durationMs: one.durationMillis,
+        percentile: one.percentile,
+        since: one.timeLimit,
+        lastMile: one.lastMileLength,
+      }),
+    ),
+  ]);
+}
+
+function sortingSchema(now: number): z.ZodType<Sorting> {
+  return z.discriminatedUnion('type', [
+    kind('no-sorting', {}).transform(asListed),
+    kind('random-order', {}).transform(() => randomOrder(now)),
+    kind('execution-time', { percentile, timeLimit: timeLimit(now) }).transform((one) =>
+      longestFirst({ percentile: one.percentile, since: one.timeLimit }),
+    ),
+    kind('success-rate', { ascending: flag.default(false), timeLimit: timeLimit(now) }).transform((one) =>
+      bySuccessRate(one.ascending ? 'ascending' : 'descending', { since: one.timeLimit }),
+    ),
+  ]);
+}
+
+function flakinessSchema(now: number): z.ZodType<Repetition> {
+  return z.discriminatedUnion('type', [
+    kind('ignore', {}).transform(() => times(1)),
+    kind('probability', { minSuccessRate: decimal(0, 1), maxCount: runs, timeLimit: timeLimit(now) }).transform(
+      ({ minSuccessRate, maxCount, timeLimit: since }) => preventive({ minSuccessRate, maxCount, since }),
+    ),
+  ]);
+}
+
+/** How often each test runs. */
+const shardingSchema: z.ZodType<number> = z.discriminatedUnion('type', [
+  kind('parallel', {}).transform(() => 1),
+  kind('count', { count: runs }).transform(({ count }) => count),
+]);
+
+const retrySchema: z.ZodType<Partial<Strategies>> = z.discriminatedUnion('type', [
+  kind('no-retry', {}).transform(() => ({ retries: 0 })),
+  kind('fixed-quota', {
+    retryPerTestQuota: whole(0, LIMITS.testRuns).default(3),
+    totalAllowedRetryQuota: whole(0).default(200),
+  }).transform((one) => ({ retries: one.retryPerTestQuota, totalRetries: one.totalAllowedRetryQuota })),
+]);
+
+const executionSchema = z.strictObject({
+  mode: z.enum(['ANY_SUCCESS', 'ALL_SUCCESS']).optional(),
+  fast: flag.default(true),
+});
+
+/** The labels that form pools. They are named like the types. */
+const poolingSchema: z.ZodType<readonly string[]> = z.discriminatedUnion('type', [
+  kind('omni', {}).transform(() => []),
+  kind(['abi', 'manufacturer', 'device-model', 'os-version'], {}).transform(({ type }) => [type]),
+  kind('combo', { list: z.array(z.lazy(() => poolingSchema)) }).transform(({ list }) => [...new Set(list.flat())]),
+]);

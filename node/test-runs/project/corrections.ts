@@ -19,12 +19,11 @@ export interface Corrections {
 
 export function findCorrections(places: readonly Place[], dependencies: readonly Place[]): Corrections {
   const environments = dependencies.filter(({ source }) => isEnvironment(source));
-  const scripts = dependencies.flatMap((folder) =>
-    (environments.includes(folder) ? filesWithPaths(folder.source) : shimsIn(folder.source)).map((name) =>
-      inside(folder, name),
-    ),
+  const files = dependencies.flatMap(({ source, path }) =>
+    (isEnvironment(source) ? filesWithPaths(source) : shimsIn(source))
+      .filter((name) => places.some(namedIn(textOf(join(source, name)))))
+      .map((name) => join(path, name)),
   );
-  const files = scripts.filter(({ source }) => places.some(namedIn(textOf(source)))).map(({ path }) => path);
   return { places, files, environments };
 }
 
@@ -43,10 +42,6 @@ export function namedIn(text: string): (place: Pick<Place, 'source'>) => boolean
 /** pnpm writes scripts with absolute paths into `.bin`, where npm has links. */
 function shimsIn(packages: string): readonly string[] {
   return listFolder(join(packages, '.bin')).map(({ name }) => join('.bin', name));
-}
-
-function inside({ source, path }: Place, name: string): Place {
-  return { source: join(source, name), path: join(path, name) };
 }
 
 /** Empty for links and for compiled programs. */

@@ -7,7 +7,7 @@ import { editableReferences, namedIn } from './corrections.ts';
 import { type Omitted, TEST_FILE, TEST_FOLDER, walk } from './ignored-files.ts';
 import { mayUse, uses } from './languages.ts';
 import { foldersFrom, isMissing, isWithin } from './places.ts';
-import { type ProjectFiles, type ProjectRequest } from './project-files.ts';
+import type { ProjectFiles, ProjectRequest } from './project-files.ts';
 import { environmentsInUse } from './python-environments.ts';
 import { missingNames } from './variables.ts';
 

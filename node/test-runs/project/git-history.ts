@@ -1,14 +1,14 @@
 import { hash, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { copyFile, mkdir, readdir, readFile, rename, utimes, writeFile } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { copyFile, mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { z } from 'zod';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import { describeAt, type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
 import { askGit, git } from '../../client/git.ts';
-import { projectCache, trimProjectCache } from './project-cache.ts';
+import { openCacheEntry, projectCache } from './project-cache.ts';
 
 export interface HistoryRequest {
   /** The top of a working copy, which may be a worktree or a submodule. */
@@ -115,12 +115,5 @@ async function openPackCache({ folder, scratch, env }: HistoryRequest, filter: r
   const shallow = await readFile(join(scratch, 'shallow'), 'utf8').catch(() => '');
   const key = [folder, filter, shallow, Math.floor(Date.now() / LIMITS.testDependenciesTtlMs)];
   const cache = join(projectCache(env, 'test-git'), hash('sha256', JSON.stringify(key)).slice(0, 24));
-  try {
-    await mkdir(cache, { recursive: true, mode: 0o700 });
-    await utimes(cache, new Date(), new Date());
-    await trimProjectCache(dirname(cache), LIMITS.testDependenciesTtlMs);
-    return cache;
-  } catch {
-    return scratch;
-  }
+  return await openCacheEntry(cache).catch(() => scratch);
 }

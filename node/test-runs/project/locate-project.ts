@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
-import { basename, delimiter, dirname, isAbsolute, join, relative, resolve } from 'node:path';
+import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
 import { askGit } from '../../client/git.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { foldersFrom, isWithin, realPathOf } from './places.ts';
@@ -59,7 +59,7 @@ export async function locateProject(
 
 /** A shell looks for a bare name in PATH. */
 function explicit(path: string): string {
-  return isAbsolute(path) || path.startsWith('../') ? path : `./${path}`;
+  return path.startsWith('../') ? path : `./${path}`;
 }
 
 /** The repository; without one the workspace, or the nearest project. A home folder has too much that is private. */

@@ -41,8 +41,7 @@ export function inputsOfPreparation(script: string, project: Project): Inputs {
   const inputs = script.split(/&&|\n/).map((command) => inputsOfCommand(command.trim(), project));
   // Another checkout may have taken the place of this one in an environment that both use.
   if (/ (?:-e|--editable) /.test(script) && !/venv|virtualenv/.test(script)) return null;
-  const lockFiles = pathsOf(project).filter((path) => LOCK_FILE.test(basename(path)));
-  return together([lockFiles, ...inputs]);
+  return together([named(project, LOCK_FILE), ...inputs]);
 }
 
 /** Separates the leading commands that only install dependencies from the rest. Null: the script has not both. */
@@ -120,12 +119,8 @@ function together(inputs: readonly Inputs[]): Inputs {
   return inputs.includes(null) ? null : inputs.flatMap((some) => some ?? []);
 }
 
-function pathsOf({ sources }: Project): readonly string[] {
-  return sources.filter(({ kind }) => kind === 'file').map(({ path }) => path);
-}
-
-function named(project: Project, name: RegExp): readonly string[] {
-  return pathsOf(project).filter((path) => name.test(basename(path)));
+function named({ sources }: Project, name: RegExp): readonly string[] {
+  return sources.filter(({ kind, path }) => kind === 'file' && name.test(basename(path))).map(({ path }) => path);
 }
 
 function read({ sources }: Project, path: string): string | null {

@@ -2,7 +2,7 @@ import { hash, randomUUID } from 'node:crypto';
 import { chmodSync, constants, copyFileSync, lstatSync, renameSync, type Stats, utimesSync } from 'node:fs';
 import { mkdir, readdir, rm, stat, utimes } from 'node:fs/promises';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
 
 /** A run may still need what was used more recently. */
@@ -26,6 +26,14 @@ export async function trimProjectCache(folder: string, ttlMs: number): Promise<v
     if (ageMs > (at < LIMITS.testCachedProjects ? ttlMs : UNUSED_MS)) await rm(path, { recursive: true, force: true });
 }
 
+/** Creates the folder of a project in a cache, marks it as used, and trims the others. */
+export async function openCacheEntry(folder: string): Promise<string> {
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await utimes(folder, new Date(), new Date());
+  await trimProjectCache(dirname(folder), LIMITS.testDependenciesTtlMs);
+  return folder;
+}
+
 /**
  * Read-only copies of the dependencies of one project, which the workers of this machine link to. A link to the user's
  * own file would let a test change it. Runs may use a store at the same time.
@@ -40,10 +48,10 @@ export class DependencyStore {
 
   /** It stays in the user's cache for later runs if the workers' folder, `temporary`, is on the same file system. */
   static async open(root: string, env: NodeJS.ProcessEnv, temporary: string): Promise<DependencyStore> {
-    const all = projectCache(env, 'test-dependencies');
-    const own = join(all, hash('sha256', root).slice(0, 32));
-    const cached = await useCache(all, own, temporary).catch(() => false);
-    const folder = cached ? own : join(temporary, 'dependencies');
+    const own = join(projectCache(env, 'test-dependencies'), hash('sha256', root).slice(0, 32));
+    const cached = await openCacheEntry(own).catch(() => null);
+    const canLink = cached !== null && (await stat(cached)).dev === (await stat(temporary)).dev;
+    const folder = canLink ? cached : join(temporary, 'dependencies');
     await mkdir(folder, { recursive: true });
     return new DependencyStore(folder);
   }
@@ -87,13 +95,4 @@ export function copyWithTime(
 
 function clone(source: string, target: string): void {
   copyFileSync(source, target, constants.COPYFILE_FICLONE);
-}
-
-async function useCache(all: string, own: string, temporary: string): Promise<boolean> {
-  await mkdir(all, { recursive: true, mode: 0o700 });
-  if ((await stat(all)).dev !== (await stat(temporary)).dev) return false;
-  await mkdir(own, { recursive: true });
-  await utimes(own, new Date(), new Date());
-  await trimProjectCache(all, LIMITS.testDependenciesTtlMs);
-  return true;
 }

@@ -4,7 +4,7 @@ import { runTool } from '../../platform/run-tool.ts';
 import { foldersFrom, isWithin } from './places.ts';
 
 export const PYTHON = /^(?:python|pypy)[\d.]*$/;
-const ASK_TIMEOUT_MS = 10_000;
+export const ASK_TIMEOUT_MS = 10_000;
 /** Prints the folders from which Python imports, with those of setuptools' editable installations. */
 const IMPORT_PATHS = `import os, sys
 finders = [module for name, module in sys.modules.items() if name.startswith('__editable__')]

@@ -2,18 +2,11 @@ import { quote } from '../../../src/base/text.ts';
 import { runTool } from '../../platform/run-tool.ts';
 import { uses } from './languages.ts';
 import { copyOf } from './places.ts';
-import type { ProjectFiles } from './project-files.ts';
-import { pythonOf } from './python-environments.ts';
+import type { ProjectFiles, ProjectRequest } from './project-files.ts';
+import { ASK_TIMEOUT_MS, pythonOf } from './python-environments.ts';
 
-interface VersionRequest {
-  readonly folder: string;
-  readonly command: readonly string[];
-  readonly framework: { readonly name: string };
-  readonly files: Pick<ProjectFiles, 'corrections' | 'env'>;
-  readonly env: NodeJS.ProcessEnv;
-}
+type VersionRequest = Pick<ProjectRequest, 'folder' | 'command' | 'framework' | 'env'> & { files: ProjectFiles };
 
-const ASK_TIMEOUT_MS = 10_000;
 /** The program behind each framework, its arguments, and the part of its version that decides what code means. */
 const TOOLS = [
   { language: 'python', program: 'python', args: '--version', version: /Python (\d+\.\d+)/ },

@@ -32,7 +32,7 @@ export async function uploadProject(client: QuorateClient, request: UploadReques
   const { files, env, signal, onEvent } = request;
   const cache = await DigestCache.open(env, files.root, Date.now());
   await using scratch = await mkdtempDisposable(join(tmpdir(), 'quorate-upload-'));
-  const listed = await listWorkFolder(request, 'cluster', scratch.path);
+  const listed = await listWorkFolder(request, scratch.path);
   const entries = [...listed, ...(await listBytecode(request, listed, scratch.path))];
   if (entries.length > LIMITS.treeEntries) {
     const what = `${files.root} has more than ${LIMITS.treeEntries} files, folders and links with its dependencies`;

@@ -5,17 +5,13 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { describeAt, type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
 import { nameSome } from '../results/describe-case.ts';
 import type { TestRunListener } from '../results/run-report.ts';
-import type { WorkerSettings } from '../settings/settings.ts';
 import { copyHistory } from './git-history.ts';
 import { isMissing, type Place, realPathOf, targetInCopy } from './places.ts';
 import { PROJECT, type ProjectFiles, type ProjectRequest } from './project-files.ts';
 import { TIMES, timesScript } from './relocate.ts';
 
-export interface WorkFolderRequest {
+export interface WorkFolderRequest extends Pick<ProjectRequest, 'site' | 'workers' | 'env' | 'signal'> {
   readonly files: ProjectFiles;
-  readonly workers: WorkerSettings;
-  readonly env: NodeJS.ProcessEnv;
-  readonly signal: AbortSignal;
   readonly onEvent: TestRunListener;
 }
 
@@ -27,12 +23,8 @@ const SETS_SECRET = /(?:KEY|TOKEN|SECRET|PASSW)\w*[= ]|:\/\/[^/\s]*:[^/\s]*@/;
  * The entries of a worker's folder, in which links lead to the copies of their targets.
  * @param scratch a folder for the files that the project does not have itself
  */
-export async function listWorkFolder(
-  request: WorkFolderRequest,
-  site: ProjectRequest['site'],
-  scratch: string,
-): Promise<readonly ScannedEntry[]> {
-  const { files, signal, onEvent } = request;
+export async function listWorkFolder(request: WorkFolderRequest, scratch: string): Promise<readonly ScannedEntry[]> {
+  const { files, site, signal, onEvent } = request;
   const { root, cwd, sources, dependencies, outside, corrections } = files;
   const folders = [
     ...dependencies.map((path) => ({ source: join(root, path), path: join(PROJECT, path) })),
@@ -64,7 +56,7 @@ export async function listWorkFolder(
       .map(inCopy(folder));
   };
   const [history, shared] = await Promise.all([
-    listRepositories(request, site, scratch),
+    listRepositories(request, scratch),
     Array.fromAsync(folders, listShared),
   ]);
   const entries = [...sources.map(inCopy({ source: root, path: PROJECT })), ...history, ...shared.flat()];
@@ -89,8 +81,7 @@ function isPrivate(entry: ScannedEntry): boolean {
 }
 
 async function listRepositories(
-  { files, env, signal, onEvent }: WorkFolderRequest,
-  site: ProjectRequest['site'],
+  { files, site, env, signal, onEvent }: WorkFolderRequest,
   temporary: string,
 ): Promise<readonly ScannedEntry[]> {
   const copies = await Array.fromAsync(files.repositories, async ({ path, isIncluded }) => {

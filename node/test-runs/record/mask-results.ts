@@ -1,10 +1,10 @@
 import type { CaseReport } from '../../../src/testing/report.ts';
 import { type MaskedTexts, SecretMask } from '../../platform/secret-mask.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
+import { entityOf, XML_DECLARATION } from '../results/markup.ts';
 import { type Attributes, readXml, type XmlReader } from '../results/read-xml.ts';
 import type { RunReport } from '../results/run-report.ts';
 
-const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
 /** The output is kept in buffers of about this size, outside the limited heap of the thread. */
 const PIECE_BYTES = 64 * 1024;
 
@@ -45,7 +45,8 @@ export function maskNames(one: CaseReport, secrets: Secrets): CaseReport {
 
 /** Masks texts and attributes after decoding them, so that no escape or encoding hides a secret. Comments are dropped. */
 export async function maskXml(content: AsyncIterable<Uint8Array>, texts: MaskedTexts): Promise<MaskedXml> {
-  const [writer, raw] = [new MaskingWriter(texts), new ObservedMask(texts)];
+  const [decoded, raw] = [new ObservedMask(texts), new ObservedMask(texts)];
+  const writer = new MaskingWriter(decoded);
   async function* observed(): AsyncGenerator<Uint8Array, void> {
     for await (const chunk of content) {
       raw.push(Buffer.from(chunk));
@@ -57,7 +58,7 @@ export async function maskXml(content: AsyncIterable<Uint8Array>, texts: MaskedT
     () => null,
     ({ message }: Error) => message,
   );
-  return { bytes: damage !== null || raw.hasMasked || writer.hasMasked ? writer.bytes() : null, damage };
+  return { bytes: damage !== null || raw.hasMasked || decoded.hasMasked ? writer.bytes() : null, damage };
 }
 
 /** Masks one text after the other. Results are in Latin-1, because a piece can end inside a character. */
@@ -97,20 +98,16 @@ class MaskingWriter implements XmlReader {
   readonly #mask: ObservedMask;
   readonly #pieces: Buffer[] = [];
   /** In Latin-1. */
-  #pending = '<?xml version="1.0" encoding="UTF-8"?>\n';
+  #pending = XML_DECLARATION;
 
-  constructor(texts: MaskedTexts) {
-    this.#mask = new ObservedMask(texts);
-  }
-
-  get hasMasked(): boolean {
-    return this.#mask.hasMasked;
+  constructor(mask: ObservedMask) {
+    this.#mask = mask;
   }
 
   open(element: string, attributes: Attributes): void {
     this.#writeText(this.#mask.end());
     const written = Object.entries(attributes).map(
-      ([name, value = '']) => ` ${this.#masked(name)}="${this.#masked(value).replaceAll(/[&<>"\t\r\n]/g, escape)}"`,
+      ([name, value = '']) => ` ${this.#masked(name)}="${this.#masked(value).replaceAll(/[&<>"\t\r\n]/g, entityOf)}"`,
     );
     this.#write(`<${this.#masked(element)}${written.join('')}>`);
   }
@@ -133,7 +130,7 @@ class MaskingWriter implements XmlReader {
   }
 
   #writeText(text: string): void {
-    this.#write(text.replaceAll(/[&<>]/g, escape));
+    this.#write(text.replaceAll(/[&<>]/g, entityOf));
   }
 
   #write(text: string): void {
@@ -142,8 +139,4 @@ class MaskingWriter implements XmlReader {
     this.#pieces.push(Buffer.from(this.#pending, 'latin1'));
     this.#pending = '';
   }
-}
-
-function escape(character: string): string {
-  return ENTITIES[character] ?? `&#${character.charCodeAt(0)};`;
 }

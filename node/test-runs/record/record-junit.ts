@@ -17,7 +17,7 @@ import { IDENTITY_TOKEN_START, MaskedTexts } from '../../platform/secret-mask.ts
 import { type JunitCase, type JunitRoom, readJunit } from '../results/read-junit.ts';
 import { REPORT_FILES } from '../results/report-files.ts';
 import { maskXml } from './mask-results.ts';
-import { asNote, fileEntry, ResultsBuilder } from './results-builder.ts';
+import { asNote, digestOf, fileEntry, ResultsBuilder } from './results-builder.ts';
 
 export interface JUnitReports {
   readonly project: string;
@@ -154,8 +154,7 @@ async function readAll({ blobs }: QuorateClient, reports: JUnitReports, room: Ju
     const { cases, problem } = await readJunit(path, changed === null ? content() : piecesOf(changed), room);
     if (changed !== null) {
       masked.push(changed);
-      const digest = { function: 'sha256', hash: createHash('sha256').update(changed).digest('hex') } as const;
-      entries.set(entry.path, fileEntry(entry.path, { ...digest, size: changed.length }));
+      entries.set(entry.path, fileEntry(entry.path, digestOf(changed)));
     }
     signal?.throwIfAborted();
     if (isRefusal(failure)) entries.delete(entry.path);

@@ -155,6 +155,6 @@ function encoded(bytes: Uint8Array<ArrayBuffer>): Encoded {
   return { digest: digestOf(bytes), bytes };
 }
 
-function digestOf(bytes: Uint8Array): Digest {
+export function digestOf(bytes: Uint8Array): Digest {
   return { function: 'sha256', hash: hash('sha256', bytes), size: bytes.length };
 }

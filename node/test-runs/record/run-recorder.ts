@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { TestCaseView, TestRunView } from '../../../src/api/views/test-run-view.ts';
 import { retry } from '../../../src/async/retry.ts';
-import { sleep } from '../../../src/async/sleep.ts';
+import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { errorMessage } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
@@ -15,7 +15,7 @@ import { scanFolder } from '../../blobs/trees/scan-folder.ts';
 import { treeOf } from '../../blobs/trees/tree-of-folder.ts';
 import { isTemporary } from '../../client/retry-request.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
-import { ownAttempts } from '../results/describe-case.ts';
+import { withRepeatsMarked } from '../results/describe-case.ts';
 import { safeAttachments, REPORT_FILES } from '../results/report-files.ts';
 import type { TestRunListener } from '../results/run-report.ts';
 import { maskNames } from './mask-results.ts';
@@ -137,7 +137,7 @@ export class RunRecorder {
         this.#hasChanged = true;
         if (!signal.aborted && !mayPass(error)) this.#giveUp(error);
       }
-      await sleep(pollMs, { signal }).catch(() => undefined);
+      await sleepOrAbort(pollMs, { signal });
     }
   }
 
@@ -237,19 +237,11 @@ function filesIn(folder: string): Promise<ResultFiles> {
 
 function toCaseView(one: CaseReport, batches: Report['batches']): TestCaseView {
   const { suite, name, pool, file, verdict } = one;
-  const own = new Set(ownAttempts(one));
-  const attempts = one.attempts.map((attempt) => {
-    const { status, ms, message, output, batch } = attempt;
+  const attempts = withRepeatsMarked(one).attempts.map((attempt) => {
+    const { status, ms, message, output, batch, repeat } = attempt;
     const attachments = safeAttachments(attempt);
-    return {
-      status,
-      ms,
-      machine: batches[batch]?.machine,
-      message,
-      output,
-      ...(!own.has(attempt) && { repeat: true as const }),
-      ...(attachments.length > 0 && { attachments }),
-    };
+    const machine = batches[batch]?.machine;
+    return { status, ms, machine, message, output, repeat, ...(attachments.length > 0 && { attachments }) };
   });
   return { suite, name, pool, file, verdict, attempts };
 }

@@ -1,8 +1,8 @@
 import { access, constants, lstat, mkdir, open, rm, stat, truncate } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
-import { type Attempt, type CaseReport, countVerdicts, type Verdict } from '../../../src/testing/report.ts';
+import { countVerdicts, type Verdict } from '../../../src/testing/report.ts';
 import { UsageError } from '../../client/usage-error.ts';
-import { ownAttempts } from '../results/describe-case.ts';
+import { type MarkedCase, withRepeatsMarked } from '../results/describe-case.ts';
 import { REPORT_FILES, writePieces } from '../results/report-files.ts';
 import type { RunReport } from '../results/run-report.ts';
 import { junitXml } from './junit-xml.ts';
@@ -21,14 +21,9 @@ export interface ReportTargets {
   readonly checkout?: string | undefined;
 }
 
-interface JsonCase extends CaseReport {
-  /** `repeat`: the execution was not a retry of this case. */
-  readonly attempts: readonly (Attempt & { readonly repeat?: true })[];
-}
-
 /** Described in docs/guides/test-results.md. */
 export interface JsonReport extends Omit<RunReport, 'tests'> {
-  readonly cases: readonly JsonCase[];
+  readonly cases: readonly MarkedCase[];
   readonly counts: Readonly<Record<Verdict | 'total', number>>;
 }
 
@@ -85,14 +80,6 @@ export function jsonOf({ tests: _tests, cases, batches, ...run }: RunReport): Js
     counts: { total: cases.length, ...countVerdicts(cases) },
     cases: cases.map(withRepeatsMarked),
     batches,
-  };
-}
-
-function withRepeatsMarked(one: CaseReport): JsonCase {
-  const own = new Set(ownAttempts(one));
-  return {
-    ...one,
-    attempts: one.attempts.map((attempt) => (own.has(attempt) ? attempt : { ...attempt, repeat: true })),
   };
 }
 

@@ -60,6 +60,19 @@ export function ownAttempts({ verdict, attempts }: CaseReport): readonly Attempt
   return attempts.filter(({ status }) => status === verdict).slice(0, 1);
 }
 
+export interface MarkedCase extends CaseReport {
+  /** `repeat`: the execution was not a retry of this case. */
+  readonly attempts: readonly (Attempt & { readonly repeat?: true })[];
+}
+
+export function withRepeatsMarked(one: CaseReport): MarkedCase {
+  const own = new Set(ownAttempts(one));
+  return {
+    ...one,
+    attempts: one.attempts.map((attempt) => (own.has(attempt) ? attempt : { ...attempt, repeat: true })),
+  };
+}
+
 /** One line that says why it failed. Empty if it never did. */
 export function failureReason(one: CaseReport): string {
   const { message, details } = plainAttemptText(failedAttempts(one)[0]);

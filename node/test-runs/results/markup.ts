@@ -34,6 +34,10 @@ function sourceOf(content: Content): string {
 
 function escape(text: string, special: RegExp): string {
   return text
-    .replaceAll(special, (character) => ENTITIES[character] ?? `&#${character.charCodeAt(0)};`)
+    .replaceAll(special, entityOf)
     .replaceAll(UNWRITABLE, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+export function entityOf(character: string): string {
+  return ENTITIES[character] ?? `&#${character.charCodeAt(0)};`;
 }

@@ -53,13 +53,8 @@ export type TestRunEvent =
       readonly failures: readonly CaseResult[];
       readonly open: number;
     }
-  /** `missing` tests of the batch have no result, and run again in smaller batches. */
-  | {
-      readonly kind: 'batchSplit';
-      readonly batch: Batch;
-      readonly missing: number;
-      readonly reason: string | undefined;
-    }
+  /** Some tests of a batch have no result, and run again in smaller batches. */
+  | { readonly kind: 'batchSplit' }
   /** `machine` is null if the worker never started. */
   | { readonly kind: 'workerLost'; readonly worker: string; readonly machine: string | null; readonly reason: string }
   /** Something that the user should know, such as a difference from the command alone. */

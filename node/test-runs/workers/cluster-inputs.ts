@@ -25,78 +25,71 @@ export type JobTemplate = Omit<JobSpec, 'command'>;
 /** The end of the log that is shown when preparing or compiling fails. */
 const SHOWN_LINES = 200;
 
-/** The files that the workers of a run start with. Trees are given by their root digests. */
-export class ClusterInputs {
-  readonly #client: QuorateClient;
-  readonly #request: SiteRequest;
-  readonly #sources: string;
+/** For the files that a set of workers starts with. Trees are given by their root digests. */
+interface InputsRequest extends SiteRequest {
+  readonly client: QuorateClient;
+  readonly sources: string;
+  readonly template: JobTemplate;
+}
 
-  constructor(client: QuorateClient, request: SiteRequest, sources: string) {
-    this.#client = client;
-    this.#request = request;
-    this.#sources = sources;
-  }
+/** The project after `--prepare` and the framework's build, on the machines of these jobs. */
+export async function prepareInputs(request: InputsRequest): Promise<string> {
+  const { framework, workers, sources } = request;
+  const prepared = workers.prepare === undefined ? sources : await runPreparation(request, workers.prepare);
+  if (framework.build === undefined) return prepared;
+  const step = { ...framework.build, script: `${USE_GO_MODULES}\n${framework.build.script}` };
+  return runJob(request, 'running the commands before the tests', step, prepared);
+}
 
-  /** The project after `--prepare` and the framework's build, on the machines of these jobs. */
-  async readyFor(template: JobTemplate): Promise<string> {
-    const { framework, workers } = this.#request;
-    const prepared = workers.prepare === undefined ? this.#sources : await this.#prepared(workers.prepare, template);
-    if (framework.build === undefined) return prepared;
-    const step = { ...framework.build, script: `${USE_GO_MODULES}\n${framework.build.script}` };
-    return this.#run('running the commands before the tests', step, prepared, template);
-  }
+/** Only the files that installing dependencies has added are cached, so that they can be combined with newer sources. */
+async function runPreparation(request: InputsRequest, preparation: Preparation): Promise<string> {
+  const { client, sources, template, files, signal } = request;
+  const prepare = (script: string, from: string): Promise<string> => runJob(request, 'preparing', { script }, from);
+  // Installing into an uploaded environment also changes and removes files.
+  if (files.corrections.environments.length > 0) return prepare(preparation.script, sources);
+  const parts = dividePreparation(preparation.script, files);
+  if (parts !== null)
+    return prepare(parts.rest, await runPreparation(request, { ...preparation, script: parts.install }));
+  const { constraints, image, isolation, project } = template;
+  const key = await keyOfPreparation(request, preparation, [constraints, image, isolation]);
+  if (key === null) return prepare(preparation.script, sources);
+  const name = { space: CACHE_SPACE, project, name: `test-prepare-${key}${cacheSuffix(request)}` };
+  const cached =
+    preparation.cache === 'refresh'
+      ? null
+      : await retryRequest(() => client.names.find(name).catch(nullOn('notFound')), signal);
+  const withSources = (added: string): Promise<string> => combineTrees(client, added, sources, 'keep');
+  if (cached !== null) return retryRequest(() => withSources(cached.digest), signal);
+  const whole = await prepare(preparation.script, sources);
+  return retryRequest(async () => {
+    const digest = await combineTrees(client, whole, sources, 'leaveOut');
+    await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL }).catch(nullOn('forbidden'));
+    return withSources(digest);
+  }, signal);
+}
 
-  /** Only the files that installing dependencies has added are cached, so that they can be combined with newer sources. */
-  async #prepared(preparation: Preparation, template: JobTemplate): Promise<string> {
-    const [client, { files, signal }] = [this.#client, this.#request];
-    const prepare = (script: string, from: string): Promise<string> =>
-      this.#run('preparing', { script }, from, template);
-    // Installing into an uploaded environment also changes and removes files.
-    if (files.corrections.environments.length > 0) return prepare(preparation.script, this.#sources);
-    const parts = dividePreparation(preparation.script, files);
-    if (parts !== null)
-      return prepare(parts.rest, await this.#prepared({ ...preparation, script: parts.install }, template));
-    const { constraints, image, isolation, project } = template;
-    const key = await keyOfPreparation(this.#request, preparation, [constraints, image, isolation]);
-    if (key === null) return prepare(preparation.script, this.#sources);
-    const name = { space: CACHE_SPACE, project, name: `test-prepare-${key}${cacheSuffix(this.#request)}` };
-    const cached =
-      preparation.cache === 'refresh'
-        ? null
-        : await retryRequest(() => client.names.find(name).catch(nullOn('notFound')), signal);
-    const withSources = (added: string): Promise<string> => combineTrees(client, added, this.#sources, 'keep');
-    if (cached !== null) return retryRequest(() => withSources(cached.digest), signal);
-    const whole = await prepare(preparation.script, this.#sources);
-    return retryRequest(async () => {
-      const digest = await combineTrees(client, whole, this.#sources, 'leaveOut');
-      await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL }).catch(nullOn('forbidden'));
-      return withSources(digest);
-    }, signal);
-  }
-
-  async #run(what: BuildStep, step: Step, rootDigest: string, template: JobTemplate): Promise<string> {
-    const [{ jobs }, { signal, onEvent, suite, files }] = [this.#client, this.#request];
-    const spec = {
-      ...template,
-      name: `${what} ${suite}`,
-      command: ['sh', '-s'],
-      outputs: KEPT,
-      caches: [toolCache(this.#request, template)],
-      inputs: { rootDigest, writable: true },
-    };
-    const stdin = [relocationOf(files), scriptInJob(step, 0, spec, files)].join('\n');
-    const idempotencyKey = randomUUID();
-    const { id } = await submitWithCache({ ...spec, stdin }, (one) =>
-      retryRequest(() => jobs.submit(one, { idempotencyKey, signal }), signal),
-    );
-    onEvent({ kind: 'stepStarted', step: what, job: id });
-    const job = await retryRequest(() => jobs.wait(id, { signal }), signal);
-    const result = job.attempts.at(-1)?.outputs?.rootDigest;
-    if (job.state === 'succeeded' && result !== undefined) return result;
-    if (job.state !== 'failed') throw new WorkerLost(`the job for ${what} ended as ${describeEnd(job)}`);
-    const lines = await Array.fromAsync(logLines(jobs.logs(id, { tail: SHOWN_LINES, signal })));
-    throw new StepFailed(`${what} ${describeEnd(job)}`, lines.flat().join('\n'));
-  }
+async function runJob(request: InputsRequest, what: BuildStep, step: Step, rootDigest: string): Promise<string> {
+  const { client, template, signal, onEvent, suite, files } = request;
+  const spec = {
+    ...template,
+    name: `${what} ${suite}`,
+    command: ['sh', '-s'],
+    outputs: KEPT,
+    caches: [toolCache(request, template)],
+    inputs: { rootDigest, writable: true },
+  };
+  const stdin = [relocationOf(files), scriptInJob(step, 0, spec, files)].join('\n');
+  const idempotencyKey = randomUUID();
+  const { id } = await submitWithCache({ ...spec, stdin }, (one) =>
+    retryRequest(() => client.jobs.submit(one, { idempotencyKey, signal }), signal),
+  );
+  onEvent({ kind: 'stepStarted', step: what, job: id });
+  const job = await retryRequest(() => client.jobs.wait(id, { signal }), signal);
+  const result = job.attempts.at(-1)?.outputs?.rootDigest;
+  if (job.state === 'succeeded' && result !== undefined) return result;
+  if (job.state !== 'failed') throw new WorkerLost(`the job for ${what} ended as ${describeEnd(job)}`);
+  const lines = await Array.fromAsync(logLines(client.jobs.logs(id, { tail: SHOWN_LINES, signal })));
+  throw new StepFailed(`${what} ${describeEnd(job)}`, lines.flat().join('\n'));
 }
 
 /**

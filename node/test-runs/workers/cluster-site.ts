@@ -13,13 +13,13 @@ import { awaitedGroup, watchWaits } from '../../client/watch-waits.ts';
 import { inheritedFrom } from '../project/enclosing-job.ts';
 import { ToolVersions } from '../project/tool-versions.ts';
 import { uploadProject } from '../project/upload-project.ts';
-import { ClusterInputs, type JobTemplate } from './cluster-inputs.ts';
+import { type JobTemplate, prepareInputs } from './cluster-inputs.ts';
 import { type Inspect, jobWorkspace } from './job-workspace.ts';
 import {
   addableMachines,
   layOut,
   layOutUnlisted,
-  machineNames,
+  machineName,
   poolOf,
   processorsOf,
   type WorkerSet,
@@ -51,7 +51,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       : layOut([...runners, ...addableMachines(platforms)], request);
   const versions = new ToolVersions(request);
   const [compared, reported] = [new Set<string>(), new Set<string>()];
-  const inputs = new ClusterInputs(client, request, await uploadProject(client, request));
+  const sources = await uploadProject(client, request);
   const { id: group } = await client.groups.create({ name: `test ${suite}`, project });
   const opened = { begun: 0, attached: 0 };
   const willEnd = (): boolean => opened.attached > 0 && opened.attached === opened.begun && !signal.aborted;
@@ -66,13 +66,14 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const slotsOf = async ({ pool, constraints, workers: length }: WorkerSet, set: number): Promise<readonly Slot[]> => {
     const envOf = (at: number): JobTemplate['env'] => ({ ...common.env, ...workerVariables(at, workersIn(sets)) });
     const template = { ...common, group, env: envOf(0), constraints: [...(common.constraints ?? []), ...constraints] };
+    const rootDigest = await prepareInputs({ ...request, client, sources, template });
     const worker = {
       ...template,
       name: `testing ${suite}`,
       resources,
       ...((framework.usesCache ?? framework.isOneTest) && { caches: [toolCache(request, template)] }),
       // `--setup` may install packages, which writes into their files. An image gets copies in any case.
-      inputs: { rootDigest: await inputs.readyFor(template), writable: (workers.setup ?? common.image) !== undefined },
+      inputs: { rootDigest, writable: (workers.setup ?? common.image) !== undefined },
     };
     const inspect: Inspect = async (runner, device, shell) => {
       if (!compared.has(runner)) {
@@ -82,7 +83,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
           reported.add(text);
         }
       }
-      const machine = machineNames(runners ?? [])(runner);
+      const machine = machineName(runners ?? [], runner);
       return { machine, pool: pool ?? poolOf({ ...(await runnerOf(runner))?.labels, ...device }, poolBy) };
     };
     const first = workersIn(sets.slice(0, set));

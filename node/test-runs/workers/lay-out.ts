@@ -148,11 +148,8 @@ function noRunner(labels: readonly string[]): Rejection {
 }
 
 /** The display name of a runner: its host, plus the end of its id if several runners share that host. */
-export function machineNames(runners: readonly RunnerView[]): (id: string) => string {
-  const hosts = new Map(runners.map(({ id, labels }) => [id, labels['host']]));
-  return (id) => {
-    const host = hosts.get(id);
-    const isUnique = runners.filter(({ labels }) => labels['host'] === host).length === 1;
-    return host !== undefined && isUnique ? host : `${host ?? 'runner'}-${id.slice(-6)}`;
-  };
+export function machineName(runners: readonly RunnerView[], id: string): string {
+  const host = runners.find((runner) => runner.id === id)?.labels['host'];
+  const isUnique = runners.filter(({ labels }) => labels['host'] === host).length === 1;
+  return host !== undefined && isUnique ? host : `${host ?? 'runner'}-${id.slice(-6)}`;
 }

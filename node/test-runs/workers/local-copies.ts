@@ -22,69 +22,56 @@ type LocalEntry = { readonly path: string } & (
   | { readonly kind: 'own' | 'shared'; readonly source: string; readonly stats: Stats }
 );
 
-/** Fills the work folders of this machine from a snapshot of the project, so that later edits do not reach the run. */
-export class LocalCopies {
-  readonly #snapshot: string;
-  /** Their sources are in the snapshot or in the store. */
-  readonly #entries: readonly LocalEntry[];
+type FillWorkFolder = (work: string, signal: AbortSignal) => Promise<void>;
 
-  /** One after another, so that the first worker can start early. */
-  readonly #filling = new Semaphore(1);
-
-  private constructor(snapshot: string, entries: readonly LocalEntry[]) {
-    this.#snapshot = snapshot;
-    this.#entries = entries;
-  }
-
-  static async snapshot(request: SiteRequest, temporary: string): Promise<LocalCopies> {
-    const { files, workers, env, cleanup, signal, onEvent } = request;
-    const snapshot = join(temporary, 'snapshot');
-    const listed = await listWorkFolder(request, 'local', temporary);
-    const folders = new Set(listed.map(({ kind, path }) => (kind === 'directory' ? path : dirname(path))));
-    // `--setup` may install packages, which writes into their files.
-    const shared = new Set(workers.setup === undefined ? folders.values().filter(isShared) : []);
-    const entries = Array.from(folders, (path): LocalEntry => ({ kind: 'directory', path }));
-    for (const entry of entries) place(entry, snapshot);
-    const leftOut: string[] = [];
-    let store: DependencyStore | undefined;
-    for (const entry of listed) {
-      try {
-        if (entry.kind === 'symlink') {
-          place(entry, snapshot);
-          entries.push(entry);
-        } else if (entry.kind === 'file') {
-          const { path, source } = entry;
-          const stats = lstatSync(source);
-          if (shared.has(dirname(path)) && !isCacheOfDependencies(path)) {
-            store ??= await DependencyStore.open(files.root, env, temporary);
-            entries.push({ kind: 'shared', path, stats, source: store.add(source, stats) });
-          } else {
-            copyWithTime(source, join(snapshot, path), stats);
-            entries.push({ kind: 'own', path, stats, source: join(snapshot, path) });
-          }
+/** The work folders of this machine are filled from a snapshot of the project, so that later edits do not reach the run. */
+export async function snapshotProject(request: SiteRequest, temporary: string): Promise<FillWorkFolder> {
+  const { files, workers, env, cleanup, signal, onEvent } = request;
+  const snapshot = join(temporary, 'snapshot');
+  const listed = await listWorkFolder(request, temporary);
+  const folders = new Set(listed.map(({ kind, path }) => (kind === 'directory' ? path : dirname(path))));
+  // `--setup` may install packages, which writes into their files.
+  const shared = new Set(workers.setup === undefined ? folders.values().filter(isShared) : []);
+  const entries = Array.from(folders, (path): LocalEntry => ({ kind: 'directory', path }));
+  for (const entry of entries) place(entry, snapshot);
+  const leftOut: string[] = [];
+  let store: DependencyStore | undefined;
+  for (const entry of listed) {
+    try {
+      if (entry.kind === 'symlink') {
+        place(entry, snapshot);
+        entries.push(entry);
+      } else if (entry.kind === 'file') {
+        const { path, source } = entry;
+        const stats = lstatSync(source);
+        if (shared.has(dirname(path)) && !isCacheOfDependencies(path)) {
+          store ??= await DependencyStore.open(files.root, env, temporary);
+          entries.push({ kind: 'shared', path, stats, source: store.add(source, stats) });
+        } else {
+          copyWithTime(source, join(snapshot, path), stats);
+          entries.push({ kind: 'own', path, stats, source: join(snapshot, path) });
         }
-      } catch (error) {
-        if (!/^(?:EACCES|ENOENT)$/.test(errorCode(error) ?? '')) throw error;
-        leftOut.push(entry.path.slice(PROJECT.length + 1));
       }
-      if (entries.length % ENTRIES_PER_TURN === 0) await nextTurn(undefined, { signal });
+    } catch (error) {
+      if (!/^(?:EACCES|ENOENT)$/.test(errorCode(error) ?? '')) throw error;
+      leftOut.push(entry.path.slice(PROJECT.length + 1));
     }
-    cleanup.defer(() => store?.trim());
-    if (leftOut.length > 0) onEvent({ kind: 'notice', text: `workers do not get ${nameSome(leftOut)} (not readable)` });
-    return new LocalCopies(snapshot, entries);
+    if (entries.length % ENTRIES_PER_TURN === 0) await nextTurn(undefined, { signal });
   }
+  cleanup.defer(() => store?.trim());
+  if (leftOut.length > 0) onEvent({ kind: 'notice', text: `workers do not get ${nameSome(leftOut)} (not readable)` });
+  // One after another, so that the first worker can start early.
+  const filling = new Semaphore(1);
+  return (work, stop) => filling.run(() => fill(work, snapshot, entries, stop));
+}
 
-  fill(work: string, signal: AbortSignal): Promise<void> {
-    return this.#filling.run(() => this.#fill(work, signal));
+/** @param entries their sources are in the snapshot or in the store */
+async function fill(work: string, snapshot: string, entries: LocalEntry[], signal: AbortSignal): Promise<void> {
+  for (const [at, entry] of entries.entries()) {
+    place(entry, work);
+    if (at % ENTRIES_PER_TURN === 0) await nextTurn(undefined, { signal });
   }
-
-  async #fill(work: string, signal: AbortSignal): Promise<void> {
-    for (const [at, entry] of this.#entries.entries()) {
-      place(entry, work);
-      if (at % ENTRIES_PER_TURN === 0) await nextTurn(undefined, { signal });
-    }
-    await symlink(join(this.#snapshot, PROJECT), join(work, BASE));
-  }
+  await symlink(join(snapshot, PROJECT), join(work, BASE));
 }
 
 function place(entry: LocalEntry, folder: string): void {

@@ -5,11 +5,12 @@ import { join } from 'node:path';
 import { quote } from '../../../src/base/text.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import type { Step } from '../frameworks/common/framework.ts';
+import { findProjectFiles } from '../project/project-files.ts';
 import type { BuildStep } from '../results/run-report.ts';
 import type { Preparation } from '../settings/settings.ts';
 import { CopyWorkspace, type WorkerHost } from './copy-workspace.ts';
 import { scriptInWork } from './job-layout.ts';
-import { LocalCopies } from './local-copies.ts';
+import { snapshotProject } from './local-copies.ts';
 import { scriptOf, startShell, supervise, workerVariables } from './run-step.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { type Site, type Slot, StepFailed } from './workspace.ts';
@@ -31,8 +32,7 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
     onEvent({ kind: 'stepStarted', step: what, job: null });
     const own = what.replaceAll(' ', '-');
     const folders = { project: quote(folder), build, in: inTemporary(`${own}/in`), out: inTemporary(`${own}/out`) };
-    const script = `_root=${quote(request.files.root)}\n${scriptOf(step, folders)}`;
-    const { exitCode, output } = await supervise(startShell(folder, envOf(0), script), { signal });
+    const { exitCode, output } = await supervise(startShell(folder, envOf(0), scriptOf(step, folders)), { signal });
     signal.throwIfAborted();
     if (exitCode !== 0) throw new StepFailed(`${what} failed with exit code ${exitCode}`, output);
   };
@@ -46,15 +46,15 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
   }
   if (framework.build !== undefined) await runOnce('running the commands before the tests', framework.build);
   const isUnchanged = isPrepared && framework.build === undefined;
-  const files = isUnchanged ? request.files : await request.findFiles();
+  const files = isUnchanged ? request.files : await findProjectFiles(request);
   if (!isPrepared) await writeFile(stamp, (await localKey({ ...request, files }, prepare)) ?? '');
-  const copies = await LocalCopies.snapshot({ ...request, files }, temporary);
+  const fill = await snapshotProject({ ...request, files }, temporary);
   const slotOf = (at: number): Slot => ({
     pool: '',
     async open(stop, onPlaced) {
       onPlaced();
       const work = await mkdtemp(join(temporary, `worker-${at + 1}-`));
-      await copies.fill(work, stop);
+      await fill(work, stop);
       const host: WorkerHost = {
         machine: hostname(),
         pool: '',

@@ -5,6 +5,7 @@ import { errorCode } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { quote } from '../../../src/base/text.ts';
 import { exitCodeOfSignal } from '../../client/job-exit.ts';
+import { killGroup } from '../../platform/run-tool.ts';
 import type { Step } from '../frameworks/common/framework.ts';
 import type { FinishedStep, StepControl } from './workspace.ts';
 
@@ -79,19 +80,12 @@ export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string |
     detached: true,
     stdio: ['pipe', 'pipe', 'pipe', 'pipe'],
   }) as ChildProcessByStdio<Writable, Readable, Readable>;
-  const kill = (): void => {
-    try {
-      if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
-    } catch {
-      // The group has no processes any more.
-    }
-  };
   let isStopped = false;
   Readable.from(script).pipe(child.stdin.on('error', () => undefined));
   child.on('error', (error) => child.stdout.destroy(error));
   const exited = Promise.withResolvers<number | null>();
   child.on('exit', (code, signal) => {
-    kill();
+    if (child.pid !== undefined) killGroup(child.pid);
     setTimeout(() => child.stdout.destroy(), LINGER_MS).unref();
     exited.resolve(code ?? (isStopped ? null : exitCodeOfSignal(signal)));
   });
@@ -111,7 +105,7 @@ export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string |
     output: output(),
     stop() {
       isStopped = true;
-      kill();
+      if (child.pid !== undefined) killGroup(child.pid);
     },
   };
 }

@@ -4,30 +4,21 @@ import { join, relative, resolve } from 'node:path';
 import type { JobView } from '../../../src/api/views/views.ts';
 import type { Framework } from '../frameworks/common/framework.ts';
 import { inputsOfPreparation } from '../project/preparation.ts';
-import type { ProjectFiles } from '../project/project-files.ts';
+import type { ProjectRequest } from '../project/project-files.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
-import type { TestRunListener } from '../results/run-report.ts';
-import type { Preparation, WorkerSettings } from '../settings/settings.ts';
+import type { WorkFolderRequest } from '../project/work-folder.ts';
+import type { Preparation } from '../settings/settings.ts';
 
-export interface SiteRequest {
-  readonly folder: string;
-  readonly files: ProjectFiles;
-  /** Looks again, after a step has changed the user's folder. */
-  readonly findFiles: () => Promise<ProjectFiles>;
-  readonly command: readonly string[];
+export interface SiteRequest extends ProjectRequest, WorkFolderRequest {
   readonly suite: string;
   readonly framework: Framework;
   readonly project: string | undefined;
   readonly poolBy: readonly string[];
-  readonly workers: WorkerSettings;
-  readonly env: NodeJS.ProcessEnv;
   /** The job in which the run was started. */
   readonly job: JobView | null;
   readonly secrets: RunSecrets;
   /** Stops everything that the site has started. */
   readonly cleanup: AsyncDisposableStack;
-  readonly signal: AbortSignal;
-  readonly onEvent: TestRunListener;
 }
 
 const TOP_MODULE = /^(?:src\/)?(?!test_)\w+(?:\/__init__)?\.py$/;

@@ -3,8 +3,10 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src/testing/test.ts';
 import type { Framework, Step, StepResult } from '../common/framework.ts';
+import { withReasonFirst } from '../common/step-files.ts';
+import { joinResults } from '../common/transcript.ts';
 import { type Part, type Piece, type Plan, scriptIn } from './piece.ts';
-import { finalFilesOf, joinResults, joinSteps, resultOfSubStep, withReasonFirst } from './sub-steps.ts';
+import { finalFilesOf, joinSteps, resultOfSubStep } from './sub-steps.ts';
 import { wholeCommand } from './whole-command.ts';
 
 /** The tests of all parts as one suite. The other commands run once, before and after the tests. */

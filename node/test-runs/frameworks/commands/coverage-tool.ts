@@ -4,7 +4,7 @@ import type { Detect, Framework, FrameworkRequest, Step } from '../common/framew
 import { findProgram, type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
 import { JAVASCRIPT_FRAMEWORK, SET_PATH, lastFlagValue } from '../javascript/node-plugin.ts';
 import { NotDivided } from '../common/not-divided.ts';
-import { withReasonFirst } from './sub-steps.ts';
+import { withReasonFirst } from '../common/step-files.ts';
 import { textOfFiles } from './whole-command.ts';
 
 const PLUGIN = readFileSync(new URL('../plugins/coverage-tool.cjs', import.meta.url), 'utf8');

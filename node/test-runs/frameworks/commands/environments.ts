@@ -1,9 +1,10 @@
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
 import { NotDivided } from '../common/not-divided.ts';
-import { readStepLines } from '../common/step-files.ts';
+import { listedLines, readStepLines } from '../common/step-files.ts';
+import { joinResults } from '../common/transcript.ts';
 import { skippedOnlyByWorker } from './skipped-environments.ts';
-import { joinResults, joinSteps, resultOfSubStep } from './sub-steps.ts';
+import { joinSteps, resultOfSubStep } from './sub-steps.ts';
 import { ASKS_FOR_UPDATE, readWhole, testOfCommand } from './whole-command.ts';
 
 /** tox or nox. */
@@ -11,9 +12,10 @@ export interface EnvironmentTool {
   readonly name: string;
   /** What it calls an environment. */
   readonly term: string;
-  readonly list: Step;
+  /** A command that prints the environments. */
+  readonly list: string;
   /** In the order in which they run. Those of one unit need the files of each other. */
-  readList(result: StepResult): Promise<readonly { readonly name: string; readonly unit?: string }[]>;
+  readList(lines: readonly string[]): readonly { readonly name: string; readonly unit?: string }[];
   /** A step of `runWhole`. */
   run(name: string): Step;
   /** Why the tool has skipped the environment, if this line of its output says so. */
@@ -48,10 +50,10 @@ export function environmentsFramework({ command, folder }: FrameworkRequest, too
     name,
     startupMs: 20,
     ...(ASKS_FOR_UPDATE.test(command.join(' ')) && { updatesFiles: true }),
-    list,
+    list: { script: `${list} >"$QUORATE_TEST_OUT/list"` },
     async readList(result) {
       // Older versions cannot list. If the configuration is wrong instead, the command itself reports that.
-      const listed = result.exitCode === 0 ? await tool.readList(result) : [];
+      const listed = result.exitCode === 0 ? tool.readList(await listedLines(result)) : [];
       if (listed.length === 0) throw new NotDivided(`${name} did not list its ${term}s`);
       isSingle = listed.length === 1;
       return listed.map(({ name: id, unit }) => ({
@@ -82,25 +84,20 @@ export function sharesCoverage(commands: string): boolean {
 }
 
 /**
- * Divides the arguments of a tool by its flags. Null: it has others.
+ * Divides the arguments of a tool by its flags. @throws NotDivided if it has others
  * @param flags patterns for a flag with its values, each word followed by a null byte
  */
 export function sortArguments(
   args: readonly string[],
   flags: Readonly<Record<'selecting' | 'kept' | 'dropped', RegExp>>,
-): Readonly<Record<'selecting' | 'kept' | 'positional', readonly string[]>> | null {
+): Readonly<Record<'selecting' | 'kept' | 'positional', readonly string[]>> {
   const end = args.includes('--') ? args.indexOf('--') : args.length;
   const sorted = { selecting: [] as string[], kept: [] as string[], dropped: [] as string[] };
-  for (
-    let rest = args
-      .slice(0, end)
-      .map((word) => `${word}\0`)
-      .join('');
-    rest !== '';
-  ) {
+  let rest = [...args.slice(0, end), ''].join('\0');
+  while (rest !== '') {
     const kind = (['selecting', 'kept', 'dropped'] as const).find((one) => flags[one].test(rest));
     const [words] = (kind && flags[kind].exec(rest)) ?? [];
-    if (kind === undefined || words === undefined) return null;
+    if (kind === undefined || words === undefined) throw new NotDivided('not all of its arguments are understood');
     sorted[kind].push(...words.split('\0').slice(0, -1));
     rest = rest.slice(words.length);
   }

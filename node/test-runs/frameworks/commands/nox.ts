@@ -2,7 +2,6 @@ import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
-import { listedLines } from '../common/step-files.ts';
 import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { runWhole, textOfFiles } from './whole-command.ts';
@@ -24,7 +23,6 @@ export function detectNox(request: FrameworkRequest): Framework | null {
   const found = findProgram(request.command, /^nox$/);
   if (found === null) return null;
   const args = sortArguments(found.args, FLAGS);
-  if (args === null) throw new NotDivided('not all of its arguments are understood');
   const noxfile = textOfFiles(request.folder, ['noxfile.py']);
   if (/\.notify\(|\brequires\s*=/.test(noxfile)) throw new NotDivided('its sessions start each other');
   // Each session is a function at the top level.
@@ -34,17 +32,14 @@ export function detectNox(request: FrameworkRequest): Framework | null {
   return environmentsFramework(request, {
     name: 'nox',
     term: 'session',
-    list: { script: `${nox(...args.selecting, '--list', '--json')} >"$QUORATE_TEST_OUT/list"` },
-    async readList(result) {
-      const names = sessionsIn((await listedLines(result)).findLast((line) => line.startsWith('[')) ?? '');
-      return names.map((name) => ({ name, ...(isOneUnit && { unit: 'noxfile.py' }) }));
+    list: nox(...args.selecting, '--list', '--json'),
+    readList(lines) {
+      const json = lines.findLast((line) => line.startsWith('[')) ?? '';
+      const sessions = Sessions.safeParse(parseJsonOrNull(json)).data ?? [];
+      return sessions.map(({ session: name }) => ({ name, ...(isOneUnit && { unit: 'noxfile.py' }) }));
     },
     run: (id) => runWhole({ id, script: nox('--sessions', id) }, 'python'),
     skipReason: (line, name, exitCode) =>
       exitCode === 0 && line.startsWith(`nox > Session ${name} skipped`) ? line.replace('nox > ', '') : undefined,
   });
-}
-
-function sessionsIn(json: string): readonly string[] {
-  return Sessions.safeParse(parseJsonOrNull(json)).data?.map(({ session }) => session) ?? [];
 }

@@ -1,12 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { quote } from '../../../../src/base/text.ts';
-import type { BatchResults } from '../../../../src/testing/test.ts';
 import type { Step, StepResult } from '../common/framework.ts';
 import { readExitCode } from '../common/step-files.ts';
-
-/** Of the output of a final check that has failed. */
-const SHOWN_LINES = 200;
 
 /** A step inside of another one. It has the subfolders `part-KEY` of the folders of that step. */
 export interface SubStep {
@@ -25,17 +21,6 @@ export function joinSteps(steps: readonly SubStep[]): Step {
   return { script, files: Object.fromEntries(files) };
 }
 
-/**
- * The first line of a final check is its reason in the reports. So this prints nothing unless the step fails.
- * @param reason a command that prints the first lines; it finds the output in the file `$log`, and the exit code in `$code`
- */
-export function withReasonFirst(step: Step, reason: string): Step {
-  const script = `log=$QUORATE_TEST_OUT/check.log
-(eval ${quote(step.script)}) >"$log" 2>&1 && exit
-code=$?; ${reason}; tail -n ${SHOWN_LINES} "$log"; exit $code`;
-  return { ...step, script };
-}
-
 /** Null: it has not started. */
 export async function resultOfSubStep(result: StepResult, key: number): Promise<StepResult | null> {
   if (!existsSync(join(result.folder, `part-${key}.exit`))) return null;
@@ -48,19 +33,6 @@ export function finalFilesOf(key: number, files: Readonly<Record<string, string>
   const prefix = `final-${key}-`;
   const own = Object.entries(files).filter(([name]) => name.startsWith(prefix));
   return Object.fromEntries(own.map(([name, text]) => [name.slice(prefix.length), text]));
-}
-
-export function joinResults(all: readonly BatchResults[]): BatchResults {
-  const errors = all.flatMap(({ error }) => error ?? []);
-  const unfinished = all.find((one) => one.unfinished)?.unfinished;
-  const problem = all.find((one) => one.problem)?.problem;
-  return {
-    results: new Map(all.flatMap(({ results }) => [...results])),
-    ...(unfinished && { unfinished }),
-    ...(all.some((one) => one.mayHideError) && { mayHideError: true }),
-    ...(problem && { problem }),
-    ...(errors.length > 0 && { error: errors.join('\n') }),
-  };
 }
 
 function scriptOf({ key, step, folder = '.' }: SubStep): string {

@@ -1,6 +1,5 @@
 import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
-import { listedLines } from '../common/step-files.ts';
 import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { runWhole } from './whole-command.ts';
@@ -31,17 +30,14 @@ export function detectTox(request: FrameworkRequest): Framework | null {
   const found = findProgram(request.command, /^tox$/);
   if (found === null) return null;
   const args = sortArguments(found.args.slice(/^(r|run|p|run-parallel)$/.test(found.args[0] ?? '') ? 1 : 0), FLAGS);
-  if (args === null) throw new NotDivided('not all of its arguments are understood');
   const tox = (mode: string, selecting: readonly string[]): string =>
     shellWords([...found.program, mode, '--colored', 'no', ...args.kept, ...selecting, ...args.positional]);
   const keys = ['-k', 'depends', 'commands_pre', 'commands', 'commands_post'];
   return environmentsFramework(request, {
     name: 'tox',
     term: 'environment',
-    list: {
-      script: `${tox('config', [...args.selecting, ...keys])} >"$QUORATE_TEST_OUT/list"`,
-    },
-    readList: async (result) => inUnits(environmentsIn(await listedLines(result))),
+    list: tox('config', [...args.selecting, ...keys]),
+    readList: (lines) => inUnits(environmentsIn(lines)),
     run(id): Step {
       const step = runWhole({ id, script: tox('run', ['-e', id]) }, 'python');
       return { ...step, script: `(${step.script})\nquorate_code=$?\n${NOTE_SKIP}\nexit $quorate_code` };

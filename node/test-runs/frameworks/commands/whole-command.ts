@@ -1,6 +1,7 @@
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
+import { readTextOrEmpty } from '../../../platform/fs/files.ts';
 import type { Detect, Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
@@ -105,10 +106,7 @@ export function testOfCommand(id: string): Test {
 
 /** Of those that exist. */
 export function textOfFiles(folder: string, names: readonly string[]): string {
-  const paths = names
-    .map((name) => join(folder, name))
-    .filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
-  return paths.map((path) => readFileSync(path, 'utf8')).join('\n');
+  return names.map((name) => readTextOrEmpty(join(folder, name))).join('\n');
 }
 
 /** Leaves the files `command.*`. A daemon that keeps the output open does not delay the end. */

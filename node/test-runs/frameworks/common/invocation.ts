@@ -25,8 +25,7 @@ export function findProgram(command: readonly string[], name: RegExp): Invocatio
   return { program: command.slice(0, at + 1), args: command.slice(at + 1) };
 }
 
-/** @param replacement the words that stand in for each removed flag */
-export function withoutFlags(args: readonly string[], flags: Flags, replacement: readonly string[] = []): string[] {
+export function withoutFlags(args: readonly string[], flags: Flags): string[] {
   let values = 0;
   return args.flatMap((word, at) => {
     if (!word.startsWith('-')) return (values -= 1) < 0 ? word : [];
@@ -35,7 +34,7 @@ export function withoutFlags(args: readonly string[], flags: Flags, replacement:
     const count = flags[name] ?? flags[name.replace(/\..*/, '')];
     const least = /^(true|false|\d+)$/.test(args[at + 1] ?? '') ? 1 : 0;
     values = count === undefined || word.includes('=') ? 0 : Math.max(count, least);
-    return count === undefined ? word : replacement;
+    return count === undefined ? word : [];
   });
 }
 

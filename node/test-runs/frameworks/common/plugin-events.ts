@@ -47,6 +47,7 @@ const Event = z.discriminatedUnion('event', [
   z.object({ event: z.enum(['error', 'problem']), text: Text }),
 ]);
 type Event = z.infer<typeof Event>;
+const DAMAGED: Event = { event: 'problem', text: 'the results file is truncated or damaged' };
 
 export async function readList({ folder, exitCode }: StepResult): Promise<readonly Test[]> {
   if (exitCode !== 0) throw new Rejection('invalidRequest', `listing the tests failed with exit code ${exitCode}`);
@@ -101,10 +102,6 @@ export function unexplainedExit({ exitCode, output }: StepResult): Pick<BatchRes
 }
 
 async function* eventsIn(folder: string): AsyncGenerator<Event, void> {
-  for await (const line of linesIn(join(folder, 'events.jsonl'))) yield parseEvent(line);
-}
-
-function parseEvent(line: string): Event {
-  const event = Event.safeParse(parseJsonOrNull(line)).data;
-  return event ?? { event: 'problem', text: 'the results file is truncated or damaged' };
+  for await (const line of linesIn(join(folder, 'events.jsonl')))
+    yield Event.safeParse(parseJsonOrNull(line)).data ?? DAMAGED;
 }

@@ -2,9 +2,12 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { splitLines } from '../../../../src/base/line-splitter.ts';
+import { quote } from '../../../../src/base/text.ts';
 import { clipOutput } from '../../results/describe-case.ts';
-import type { StepResult } from './framework.ts';
+import type { Step, StepResult } from './framework.ts';
 
+/** Of the output of a final check that has failed. */
+const SHOWN_LINES = 200;
 /** One line may list all tests of a suite. Twice as much must still fit into a string. */
 const LINE_MAX_LENGTH = 200 * 1024 * 1024;
 
@@ -43,4 +46,15 @@ export async function* linesIn(path: string, maxLength = LINE_MAX_LENGTH): Async
   const options = { endings: 'lf', maxLength: 2 * maxLength, onOverflow: clip } as const;
   for await (const line of splitLines(file.createReadStream(), options))
     yield clip(line.endsWith('\r') ? line.slice(0, -1) : line);
+}
+
+/**
+ * The first line of a final check is its reason in the reports. So this prints nothing unless the step fails.
+ * @param reason a command that prints the first lines; it finds the output in the file `$log`, and the exit code in `$code`
+ */
+export function withReasonFirst(step: Step, reason: string, shownLines = SHOWN_LINES): Step {
+  const script = `log=$QUORATE_TEST_OUT/check.log
+(eval ${quote(step.script)}) >"$log" 2>&1 && exit
+code=$?; ${reason}; tail -n ${shownLines} "$log"; exit $code`;
+  return { ...step, script };
 }

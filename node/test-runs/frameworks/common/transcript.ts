@@ -110,14 +110,16 @@ export function withDetails(
   return { ...read, results: new Map(results) };
 }
 
-/** The results of several processes of one batch, each of which is judged by its own exit code. */
-export function combined(parts: readonly BatchResults[]): BatchResults {
-  const [unfinished] = parts.flatMap((part) => part.unfinished ?? []);
-  const error = parts.flatMap((part) => part.error ?? []).join('\n');
+/** The results of several processes of one batch. */
+export function joinResults(all: readonly BatchResults[]): BatchResults {
+  const errors = all.flatMap(({ error }) => error ?? []);
+  const unfinished = all.find((one) => one.unfinished)?.unfinished;
+  const problem = all.find((one) => one.problem)?.problem;
   return {
-    results: new Map(parts.flatMap(({ results }) => [...results])),
-    mayHideError: false,
+    results: new Map(all.flatMap(({ results }) => [...results])),
     ...(unfinished && { unfinished }),
-    ...(error && { error }),
+    ...(all.some((one) => one.mayHideError) && { mayHideError: true }),
+    ...(problem && { problem }),
+    ...(errors.length > 0 && { error: errors.join('\n') }),
   };
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
-import { appendLine, combined, type StartedCase, summaryOf, Transcript } from '../common/transcript.ts';
+import { appendLine, joinResults, type StartedCase, summaryOf, Transcript } from '../common/transcript.ts';
 import { OWN_WORK } from './go-command.ts';
 
 const text = z.string().default('');
@@ -32,7 +32,7 @@ export async function readGoEvents(
   const ran = [...packages.values()].filter(({ isBroken }) => !isBroken || !exitCode).map((one) => one.results());
   const error = broken.length > 0 ? `Go cannot build ${broken.map(([suite]) => suite).join(', ')}\n${ofGo.output}` : '';
   const results = new Map(broken.flatMap(([, own]) => own.map(({ id }) => [id, { ms: 0, cases: [] }])));
-  return combined([...ran, { results, ...(error && { error }) }]);
+  return joinResults([...ran, { results, ...(error && { error }) }]);
 }
 
 class PackageRun {

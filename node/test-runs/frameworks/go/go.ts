@@ -7,7 +7,7 @@ import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { logged, readExitCode, readStepLines } from '../common/step-files.ts';
-import { combined, withDetails } from '../common/transcript.ts';
+import { joinResults, withDetails } from '../common/transcript.ts';
 import { GoCommand } from './go-command.ts';
 import { type GoPackages, GoSelection, listPackages, listTests, packagesIn } from './go-listing.ts';
 import { explainFailure, readGoEvents, readGoText } from './go-output.ts';
@@ -69,7 +69,7 @@ export async function detectGo({ command, name, split, env = {} }: FrameworkRequ
       const parts = await Array.fromAsync(splitIntoProcesses(batch, packages), async ({ tests }, at) =>
         readGoEvents(tests, readStepLines(result, `${at}.log`), await readExitCode(result, `${at}`), afterFailure),
       );
-      return withDetails({ ...combined(parts), mayHideError: split === 'test' }, (one) => {
+      return withDetails({ ...joinResults(parts), mayHideError: split === 'test' }, (one) => {
         const file = packages.get(one.suite)?.get(one.name.replace(/\/.*/, ''));
         return { ...(file && { file }), ...explainFailure(one) };
       });

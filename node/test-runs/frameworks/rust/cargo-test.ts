@@ -5,7 +5,7 @@ import type { Framework, FrameworkRequest, Step, StepResult } from '../common/fr
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { logged, readExitCode, readStepLines } from '../common/step-files.ts';
-import { combined, withDetails } from '../common/transcript.ts';
+import { joinResults, withDetails } from '../common/transcript.ts';
 import { cargoPrelude, updatesSnapshots } from './cargo.ts';
 import { readCargoText, readLibtestOutput } from './libtest-output.ts';
 
@@ -87,7 +87,8 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
     run: (tests) => select(tests.map(({ id }) => programs.get(id)?.key)),
     async readResults(tests, result) {
       const parts = await Array.fromAsync(tests, (test, at) => readProgram(test, String(at + 1), result));
-      return withDetails(combined(parts), (one, id) => detailsOf(one, programs.get(id)));
+      // Each program is judged by its own exit code.
+      return withDetails({ ...joinResults(parts), mayHideError: false }, (one, id) => detailsOf(one, programs.get(id)));
     },
   };
 }

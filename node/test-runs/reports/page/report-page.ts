@@ -11,12 +11,6 @@ import { timeline } from './timeline.ts';
 
 const SLOWEST_SHOWN = 10;
 const VERDICTS = Object.keys(VERDICT_WORDS) as readonly Verdict[];
-const HEADLINES: Readonly<Record<RunReport['result'], string>> = {
-  passed: 'Passed',
-  failed: 'Failed',
-  interrupted: 'Interrupted',
-  incomplete: 'Incomplete',
-};
 const SCRIPT = `(${searchTests.toString()})(document, ${JSON.stringify(VERDICT_WORDS)});`;
 
 /** One HTML file that loads nothing but attached images and videos. Only the list of all tests needs its script. */
@@ -48,7 +42,7 @@ function caseRow(one: CaseReport, details: CaseDetails): Row {
 }
 
 function headlineOf({ result, cases }: RunReport): string {
-  return result === 'passed' && cases.length === 0 ? 'No tests' : HEADLINES[result];
+  return result === 'passed' && cases.length === 0 ? 'No tests' : result.charAt(0).toUpperCase() + result.slice(1);
 }
 
 function head(report: RunReport): Markup {

@@ -56,8 +56,8 @@ async function machineWith(files: Readonly<Record<string, string>>, links: Reado
         workers,
         signal,
         onEvent: (event) => void (event.kind === 'notice' && notices.push(event.text)),
+        site: 'cluster',
       },
-      'cluster',
       (await projectFolder({})).path,
     );
     const inWorker = async (script: string): Promise<string> => {

@@ -22,6 +22,8 @@ async function projectOf(files: Readonly<Record<string, string>>) {
     onTestFinished(() => cleanup.disposeAsync());
     const env = { PATH: process.env['PATH'], XDG_CACHE_HOME: scratch };
     const common = {
+      root,
+      site: 'local' as const,
       folder: root,
       framework: { name: 'generic' } as Framework,
       workers: { count: 2 },
@@ -29,11 +31,9 @@ async function projectOf(files: Readonly<Record<string, string>>) {
       env,
       signal,
     };
-    const findFiles = () => findProjectFiles({ ...common, root, site: 'local' });
     const request = {
       ...common,
-      files: await findFiles(),
-      findFiles,
+      files: await findProjectFiles(common),
       suite: '',
       project: undefined,
       poolBy: [],
