@@ -14,7 +14,7 @@ import { detectFramework } from './detect-framework.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import { Steps } from './dispatch/steps.ts';
 import { ReturnedFiles } from './files/returned-files.ts';
-import type { Framework } from './frameworks/common/framework.ts';
+import type { Configured, Framework } from './frameworks/common/framework.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
 import { expectAllTests, hintsFor, noticesOf } from './project/differences.ts';
@@ -26,7 +26,7 @@ import { maskReport } from './record/mask-results.ts';
 import { asNote } from './record/results-builder.ts';
 import { type RunEnd, RunRecorder } from './record/run-recorder.ts';
 import { clearReports, type ReportTargets, writeReports } from './reports/write-reports.ts';
-import { failedAttempts, plainAttemptText } from './results/describe-case.ts';
+import { failedAttempts, nameSome, plainAttemptText } from './results/describe-case.ts';
 import { shortestPossibleMs, type RunReport, type TestRunListener } from './results/run-report.ts';
 import { readQuarantine } from './settings/quarantine.ts';
 import type { TestRunSettings } from './settings/settings.ts';
@@ -287,13 +287,10 @@ function schedule(run: TestRun, listed: readonly Test[], { pools, slots }: Site,
   const { name, startupMs, batchTests = Infinity, claimsUnits = false } = run.framework;
   const configured = run.framework.configured?.() ?? {};
   const sharesProcess = run.framework.sharesProcess === true || configured.sharesProcess === true;
-  const isWhole = run.framework.isOneTest ?? configured.isOneTest;
-  const tests = isWhole ? listed : (settings.filter?.(listed) ?? listed);
   // A single worker runs all tests in one process, as the framework does.
   const isOneBatch = sharesProcess && settings.workers.count === 1 && settings.split === undefined;
   for (const text of configured.notices ?? []) onEvent({ kind: 'notice', text });
-  if (isWhole && settings.filter)
-    onEvent({ kind: 'notice', text: 'filters do not apply to it; select tests with the arguments of the command' });
+  const tests = applyFilters(run, listed, configured);
   const scheduler = new Scheduler({
     ...(isOneBatch && { batching: (queue) => queue }),
     ...settings.strategies,
@@ -310,4 +307,17 @@ function schedule(run: TestRun, listed: readonly Test[], { pools, slots }: Site,
   });
   onEvent({ kind: 'listed', framework: configured.isOneTest ? 'command' : name, tests, pools, workers: slots.length });
   return scheduler;
+}
+
+/** A command that runs whole may contain the selected tests, so it stays. */
+function applyFilters(run: TestRun, listed: readonly Test[], { isOneTest, wholeParts }: Configured): readonly Test[] {
+  const { filter, isExcluded } = run.settings;
+  if (filter === undefined) return listed;
+  const isSingle = run.framework.isOneTest ?? isOneTest;
+  const isWhole = ({ id }: Test): boolean => isSingle ?? wholeParts?.includes(id) ?? false;
+  const kept = listed.filter((test) => isSingle ?? (isWhole(test) && !isExcluded?.(test)));
+  const what = isSingle ? 'it' : nameSome(kept.map(({ id }) => id));
+  const text = `filters do not apply to ${what}; select tests with the arguments of the command`;
+  if (kept.length > 0) run.dependencies.onEvent({ kind: 'notice', text });
+  return [...kept, ...filter(listed.filter((test) => !isWhole(test)))];
 }

@@ -3,6 +3,8 @@ import { succeeds, suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
 import { coveredLibrary } from './javascript-suites.ts';
 import { needs } from '../support/needs/needs.ts';
+import { projectFolder } from '../support/workloads/project-folder.ts';
+import { startHere } from '../support/command-line/command-here.ts';
 
 const matches = (pattern: RegExp) => (_: string, output: string) =>
   Array.from(output.matchAll(pattern), ([, name, status = '']) => `${name} ${STATUS[status] ?? 'failed'}`);
@@ -66,6 +68,18 @@ describe.for([
       nameOf: onlyPrinted,
     });
   });
+});
+
+test.each([
+  ['--filter', 'p/a', true],
+  ['--exclude', 'p/[bc]', false],
+])('with %s %s, a package that is not divided runs: %s', async (flag, pattern, runs) => {
+  const { path } = await projectFolder(WORKSPACE);
+  const flags = ['-C', path, '--local', '--no-history', '--workers', '1', flag, pattern];
+  const env = { PATH: process.env['PATH'] ?? '' };
+  const { stdout, stderr } = await startHere(['test', ...flags, '--', 'npm', 'test', '--workspaces'], env).ended;
+  expect(stdout).toContain(`passed: ${runs ? 3 : 2} passed`);
+  expect(stderr.includes('filters do not apply to [p/b] npm run test')).toBe(runs);
 });
 
 describe('make', needs('make'), () => {

@@ -7,6 +7,8 @@ export interface Settings {
   readonly strategies: Partial<Strategies>;
   /** Selects the tests to run. @throws UsageError if the listing lacks the property that it selects by */
   readonly filter?: (tests: readonly Test[]) => readonly Test[];
+  /** Whether `--exclude` names it. Only that leaves out a part of the command that runs whole. */
+  readonly isExcluded?: (test: Test) => boolean;
   /** Whether files and classes stay whole. Absent: the framework decides. */
   readonly split?: 'file' | 'test';
   /** Labels of runners or devices. Each combination of their values is a pool. */

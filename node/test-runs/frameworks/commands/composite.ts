@@ -83,7 +83,8 @@ function combined(parts: readonly Part[]): Framework {
     configured() {
       const all = frameworks.map((framework) => framework.configured?.() ?? {});
       const notices = [...new Set(all.flatMap((one) => one.notices ?? []))];
-      return { notices, ...(all.some((one) => one.sharesProcess) && { sharesProcess: true }) };
+      const wholeParts = members.flatMap((member) => member.wholeIds());
+      return { notices, wholeParts, ...(all.some((one) => one.sharesProcess) && { sharesProcess: true }) };
     },
     run: (tests) => joined(members.map((member) => member.run(tests))),
     conclude: (finals) => joined(members.map((member) => member.conclude(finals))),
@@ -139,6 +140,11 @@ class Member {
       this.#tests.set(id, test);
       return { ...test, id, suite, group, ...(test.unit !== undefined && { unit: this.#label + test.unit }) };
     });
+  }
+
+  wholeIds(): readonly string[] {
+    const { isOneTest, configured } = this.#part.framework;
+    return (isOneTest ?? configured?.().isOneTest) ? [...this.#tests.keys()] : [];
   }
 
   run(tests: readonly Test[]): Step | null {

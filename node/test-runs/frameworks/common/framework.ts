@@ -93,6 +93,8 @@ export interface Framework {
 }
 
 export interface Configured extends Partial<Pick<Framework, 'notices' | 'sharesProcess' | 'isOneTest' | 'startupMs'>> {
+  /** The ids of the parts that run whole. A filter cannot see the tests in them. */
+  readonly wholeParts?: readonly string[];
   /** The command passes if there are no tests. */
   readonly allowsEmpty?: true;
 }
