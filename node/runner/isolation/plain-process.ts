@@ -8,6 +8,7 @@ import {
   giveFolders,
   giveInputs,
   giveStreams,
+  isAttemptOpen,
   openAttempt,
   openPathTo,
   PASSAGE_MODE,
@@ -64,7 +65,8 @@ function userProcess(user: string): Enclose {
       kind: 'ready',
       owner: account,
       request: { ...entry.request, executable: argv[0] ?? '', argv, stdin },
-      enter,
+      // The folder opens once the inputs belong to the user.
+      enter: (wanted) => (isAttemptOpen(layout) ? enter(wanted) : { kind: 'notReady' }),
       release: () => closeAttempt(layout),
     };
   };

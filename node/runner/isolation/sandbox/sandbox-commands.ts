@@ -1,4 +1,4 @@
-import { closeSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, readlinkSync } from 'node:fs';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { Entry } from '../../launch/enclosure.ts';
 import { createAllocator, loadLibc } from '../../system/libc.ts';
@@ -151,7 +151,17 @@ function openOwners(inside: string, openOwner: OpenOwner): readonly OpenFile[] {
  */
 function firstInside(bwrap: number): string | null {
   const first = firstChild(bwrap);
-  return first === null || firstChild(first) === null ? null : first;
+  return first === null || !hasOwnPids(first) || firstChild(first) === null ? null : first;
+}
+
+/** The commands before bwrap have children too, which are in the namespaces of the machine. */
+function hasOwnPids(pid: string): boolean {
+  try {
+    return readlinkSync(`/proc/${pid}/ns/pid`) !== readlinkSync('/proc/self/ns/pid');
+  } catch {
+    // It has ended.
+    return false;
+  }
 }
 
 function firstChild(pid: number | string): string | null {

@@ -48,6 +48,11 @@ export function openAttempt({ root }: Pick<AttemptLayout, 'root'>): void {
   chmodSync(root, PASSAGE_MODE);
 }
 
+/** @throws a system error */
+export function isAttemptOpen({ root }: Pick<AttemptLayout, 'root'>): boolean {
+  return (lstatSync(root).mode & 0o777) === PASSAGE_MODE;
+}
+
 /** Once a job has ended, the next ones of the same user cannot reach its files. @throws a system error */
 export function closeAttempt({ root }: Pick<AttemptLayout, 'root'>): void {
   chmodSync(root, OWN_FOLDER_MODE);

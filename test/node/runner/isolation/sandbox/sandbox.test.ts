@@ -284,19 +284,23 @@ function namespaces(): readonly string[] {
     });
 }
 
-test('a sandbox can be entered only once its program has started: until then, its first process sees the machine', async () => {
-  const seccomp = { path: '/dev/null' };
-  const account = { uid: 1, gid: 1, additionalGids: [] } as unknown as JobAccount;
-  const openOwner = () => expect.fail('root can enter without it');
-  const enter = (pid: number) =>
-    enterSandbox({ executable: 'bwrap', seccomp, account, openOwner }, { command: ['true'], env: {}, cwd: '/' }, pid)
-      .kind;
-  const processes = spawn('sh', ['-c', 'sh -c "sleep 1000; :"; :'], { detached: true });
-  const pid = processes.pid ?? 0;
-  onTestFinished(() => void process.kill(-pid, 'SIGKILL'));
-  const childOf = (parent: number) =>
-    until(() => Number(readFileSync(`/proc/${parent}/task/${parent}/children`, 'latin1').split(' ')[0]) || null);
-  const inner = await childOf(pid);
-  await childOf(inner);
-  expect([enter(pid), enter(inner)]).toEqual(['ready', 'notReady']);
+describe('a sandbox that is starting', needs('sandboxes'), () => {
+  const OWN_PIDS = 'exec unshare --map-root-user --pid --fork';
+
+  test.each([
+    ['notReady', 'its inputs get their owner', 'sh -c "sleep 1000; :"; :', 2],
+    ['notReady', 'its first process still sees the machine', `${OWN_PIDS} sleep 1000`, 1],
+    ['ready', 'its program runs', `${OWN_PIDS} sh -c "sleep 1000; :"`, 2],
+  ])('is %s for further processes while %s', async (expected, _, script, depth) => {
+    const pid = spawn('sh', ['-c', script], { detached: true }).pid ?? 0;
+    onTestFinished(() => void process.kill(-pid, 'SIGKILL'));
+    const childOf = (parent: number) =>
+      until(() => Number(readFileSync(`/proc/${parent}/task/${parent}/children`, 'latin1').split(' ')[0]) || null);
+    const inner = await childOf(pid);
+    if (depth > 1) await childOf(inner);
+    const account = { uid: 1, gid: 1, additionalGids: [] } as unknown as JobAccount;
+    const openOwner = () => expect.fail('root can enter without it');
+    const sandbox = { executable: 'bwrap', seccomp: { path: '/dev/null' }, account, openOwner };
+    expect(enterSandbox(sandbox, { command: ['true'], env: {}, cwd: '/' }, pid).kind).toBe(expected);
+  });
 });
