@@ -9,8 +9,6 @@ import { projectFolder } from '../../../support/workloads/project-folder.ts';
 
 type Files = Readonly<Record<string, string>>;
 
-export { succeeds } from './suite-of.ts';
-
 export function requestFor(command: string, folder = '/project') {
   return { command: command.split(' '), folder, name: null, list: null, split: null };
 }
