@@ -98,7 +98,7 @@ describe('quorate test on three nodes', () => {
     await run(['--prepare', 'x/bin/virtualenv venv'], ['p', 'p'], { GITHUB_REF_PROTECTED: 'true' });
     await run(['--suite', 'two'], ['b', 'ab']);
     const names = await Array.fromAsync(client.names.list({ space: 'cache' }), ({ name }) => name);
-    expect(names).toContainEqual(expect.stringMatching(/^test-prepare-\w+ \[protected\]$/));
+    expect(names).toContainEqual(expect.stringMatching(/^test-prepare-\w+ \(protected\)$/));
   });
 
   it('masks secrets, passes on CI, and uploads likely secrets only on request', async () => {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { needs } from '../../../support/needs/needs.ts';
 import { ExecClient } from '../exec/exec-client.ts';
-import { pidIn, useSharedNode } from '../support.ts';
+import { pidIn, until, useSharedNode } from '../support.ts';
 
 describe('a job as another user', needs('root'), () => {
   const shared = useSharedNode({ graceMs: 300 });
@@ -45,6 +45,19 @@ describe('a job as another user', needs('root'), () => {
     );
     await typed.end();
     expect(typed.text()).toBe(`${user}\r\nmore\r\n`);
+    node.supervisor.stop(key, 'lost');
+  });
+
+  test('can be entered at once, while its inputs still get their owner', async () => {
+    const node = shared();
+    const inputs = join(node.dataDir, 'many');
+    for (let at = 0; at < 2000; at += 1) mkdirSync(join(inputs, String(at)), { recursive: true });
+    const key = node.start({ command: ['sleep', '1000'], inputs: {} }, { inputs, user });
+    await until(() => node.events.find((event) => event.kind === 'started' && event.job === key.job));
+    const command = ['sh', '-c', `find "$(pwd)" -user ${user} | wc -l`];
+    const early = new ExecClient(node.supervisor.openExec({ key, command, terminal: null }));
+    await early.end();
+    expect(early.text()).toBe('2001\n');
     node.supervisor.stop(key, 'lost');
   });
 
