@@ -53,6 +53,18 @@ describe('with CTest', needs('cmake'), () => {
     const { status, stdout } = spawnSync('sh', { cwd: work.path, input, encoding: 'utf8' });
     expect([status, stdout]).toEqual([code, expect.stringContaining('100% tests passed')]);
   });
+
+  test.each(['-Q', '--quiet'])('on a cluster, %s does not hide that a preset leads to another build', async (flag) => {
+    const other = await projectFolder({ 'CTestTestfile.cmake': 'add_test(passes true)' });
+    const configurePresets = [{ name: 'p', binaryDir: other.path }];
+    const presets = { version: 3, configurePresets, testPresets: [{ name: 'p', configurePreset: 'p' }] };
+    const work = await projectFolder({ 'project/CMakePresets.json': JSON.stringify(presets), [TIMES]: '' });
+    const command = ['ctest', flag, '--preset', 'p'];
+    const framework = await detectFramework({ command, folder: work.path, name: null, list: null, split: null });
+    const input = scriptInWork(framework.run([]), 1, { cwd: '.', exports: '' });
+    const { status, stdout } = spawnSync('sh', { cwd: work.path, input, encoding: 'utf8' });
+    expect([status, stdout]).toEqual([1, expect.stringContaining("is not this run's copy")]);
+  });
 });
 
 test('a run in a build folder copies the sources above it', async () => {

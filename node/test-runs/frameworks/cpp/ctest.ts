@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { quote } from '../../../../src/base/text.ts';
 import type { CaseResult } from '../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
-import { shellWords } from '../common/invocation.ts';
+import { findProgram, shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { appendLine } from '../common/transcript.ts';
@@ -45,7 +45,9 @@ export function detectCtest(request: FrameworkRequest, runWhole: (reason: NotDiv
   });
   const observer: Observer = {
     step: (whole) =>
-      withMovedBuild({ script: [...checks, `CTEST_OUTPUT_ON_FAILURE=1 ${shellWords(whole)}`].join('\n') }),
+      withMovedBuild({
+        script: [...checks, `CTEST_OUTPUT_ON_FAILURE=1 ${shellWords(withoutQuiet(whole))}`].join('\n'),
+      }),
     readCases: (result) => readCtestOutput(readStepLines(result, 'command.log')),
   };
   const whole = runWhole(new NotDivided('the tests of a CMake build are not divided', observer));
@@ -53,6 +55,13 @@ export function detectCtest(request: FrameworkRequest, runWhole: (reason: NotDiv
   if (named.length === 0 && command.includes('--test-dir')) return { ...whole, installed };
   const checked = (step: Step): Step => ({ ...step, script: `(${step.script}\n) || exit\n${EXPECT_OWN_BUILDS}` });
   return { ...whole, installed, run: (tests) => checked(whole.run(tests)) };
+}
+
+/** Only its output shows which build CTest has used. The words after `--test-command` belong to another program. */
+function withoutQuiet(command: readonly string[]): readonly string[] {
+  const found = findProgram(command, /^ctest$/);
+  if (found === null || found.args.includes('--test-command')) return command;
+  return [...found.program, ...found.args.filter((word) => word !== '-Q' && word !== '--quiet')];
 }
 
 /** Its JUnit XML cannot be requested through make or ninja, and reports a missing program as skipped. */
