@@ -37,7 +37,10 @@ it('keeps what Maven has installed for later steps, and only its downloads for l
   const { run } = startJob();
   run('cd "$maven"; add a/1/a.jar b/1/b.jar b/maven-metadata-local.xml c/1-SNAPSHOT/c.jar d/1/d.jar.lastUpdated');
   expect(run('list "$maven"')).toHaveLength(5);
-  expect(startJob().run('list "$maven"')).toEqual(['./a/1/a.jar']);
+  run('cd "$maven"; for name in a b; do echo "$name.jar>central=" >$name/1/_remote.repositories; done');
+  // These two installs were interrupted.
+  run('cd "$maven"; add e/1/e.jar f/1/f.jar; echo "e.jar>=" >e/1/_remote.repositories');
+  expect(startJob().run('list "$maven"')).toEqual(['./a/1/_remote.repositories', './a/1/a.jar']);
 });
 
 it('caches no settings, credentials or programs of Cargo and Gradle', async () => {
