@@ -15,6 +15,8 @@ export interface Test {
   readonly unit?: string;
   /** Markers, tags or annotations. Absent: the framework does not list them. */
   readonly tags?: readonly string[];
+  /** It stands for a file that cannot be loaded, whose tests are unknown. */
+  readonly isBroken?: true;
 }
 
 /** One execution of a test case. A test has several cases if it is a file, or has subtests. */

@@ -1,7 +1,9 @@
-import { describe } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { compareWithFramework, type PlantedSuite } from './compare-with-framework.ts';
+import { startHere } from '../support/command-line/command-here.ts';
 import { needs } from '../support/needs/needs.ts';
 import { PYTHON } from '../support/needs/tools-folder.ts';
+import { projectFolder } from '../support/workloads/project-folder.ts';
 
 function compare(title: string, modules: readonly string[], suite: PlantedSuite): void {
   const [first] = modules;
@@ -191,6 +193,21 @@ def tearDownModule(): raise RuntimeError("rows are left")
 class A(unittest.TestCase):
     def test_a(self): pass`,
   },
+});
+
+describe('a file that cannot be imported', needs('pytest'), () => {
+  test.each([
+    ['pytest', [], 1],
+    ['unittest', [], 1],
+    ['unittest', ['--exclude', 'broken'], 0],
+  ])('with --filter, %s and %j, ends the run with %d', async (module, more, code) => {
+    const source = 'import unittest\nclass A(unittest.TestCase):\n    def test_wanted(self): pass';
+    const { path } = await projectFolder({ 'test_a.py': source, 'test_broken.py': `import missing\n${source}` });
+    const flags = ['-C', path, '--local', '--no-history', '--workers', '1', '--retries', '0', '--filter', 'wanted'];
+    const env = { PATH: process.env['PATH'] ?? '', PYTEST_DISABLE_PLUGIN_AUTOLOAD: '1' };
+    const { ended } = startHere(['test', ...flags, ...more, '--', PYTHON, '-m', module], env);
+    expect(await ended).toMatchObject({ code, stdout: expect.stringContaining('1 passed') });
+  });
 });
 
 const DJANGO_TESTS = `import os, django.db, django.test

@@ -99,7 +99,9 @@ async function overrideMarathonfile({ env }: CommandContext, options: TestOption
       split: 'test',
       isExcluded,
       filter: (tests) =>
-        (read.filter?.(tests) ?? tests).filter((test) => (filter.length === 0 || isWanted(test)) && !isExcluded(test)),
+        (read.filter?.(tests) ?? tests).filter(
+          (test) => (filter.length === 0 || test.isBroken || isWanted(test)) && !isExcluded(test),
+        ),
     }),
     ...(poolBy !== undefined && { poolBy }),
     ...(suite !== undefined && { suite }),

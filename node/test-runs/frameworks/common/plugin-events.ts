@@ -20,6 +20,7 @@ const Listed = z.object({
   group: z.string(),
   unit: z.string().exactOptional(),
   tags: z.array(z.string()).exactOptional(),
+  isBroken: z.literal(true).exactOptional(),
 });
 const Case = z.object({
   suite: z.string(),

@@ -50,6 +50,9 @@ class Selector:
         items = sorted(session.items, key=lambda item: (files[group_of(item)], self.collected.get(item, 0)))
         tests = listed_items(session.config, items, self.mode)
         others = {test_of(id_of(report)): listed_collector(id_of(report)) for report in self.uncollected}
+        for report in self.uncollected:
+            if report.failed:
+                others[test_of(id_of(report))].update(isBroken=True)
         # For pytest, a suite whose files all skip themselves is empty.
         return list({**others, **tests}.values()) if tests else []
 

@@ -51,6 +51,8 @@ def select_from(suite: Any) -> Selection | None:
         module = module_of(test)
         listed = dict(suite=module, name=None) if SPLIT == "file" else names_of(test)
         tests[id_of(test)] = dict(listed, id=id_of(test), group=module, **({} if SPLIT else dict(unit=module)))
+        if type(test).__name__ == "_FailedTest":
+            tests[id_of(test)].update(isBroken=True)
     selection = select(list(tests.values()))
     if tests and selection is None:
         sys.exit()
