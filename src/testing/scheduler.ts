@@ -241,7 +241,8 @@ export class Scheduler {
     this.#batches[index] = { ...report, tests, ...(attachments && { attachments }) };
     const failures = results.flatMap(({ cases }) => cases.filter(({ status }) => status === 'failed'));
     if (error !== undefined) failures.push(this.#recordError(index, worker.pool, error));
-    if (end === 'exited') noteRechecks(all.filter(isWhole), running, outcome);
+    const hasHung = end === 'timedOut' && outcome.hasFailed && outcome.mayHideError;
+    if (end === 'exited' || hasHung) noteRechecks(all.filter(isWhole), running, outcome);
     if (queue.open === 0 && !queue.conclusions().includes('failed') && this.#errors.length === 0) queue.recheck();
     return failures;
   }

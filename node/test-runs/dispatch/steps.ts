@@ -208,7 +208,7 @@ export class Steps {
     if (exitCode === null) {
       const error = isComplete && { error: `the command ${timeout} after its last test\n${output}` };
       const final = read.mayHideError ? new Map(results.entries().filter(([, one]) => hasFailure(one))) : results;
-      return { ...common, ...error, results: final, problem: `it ${timeout}`, end: 'timedOut' };
+      return { mayHideError: failure, ...common, ...error, results: final, problem: `it ${timeout}`, end: 'timedOut' };
     }
     const error = isComplete && !results.values().some(hasFailure) && unexplainedExit(ran);
     const problem = `it has no result; the exit code was ${exitCode}`;

@@ -65,6 +65,13 @@ it('looks for no hidden error in a batch without a failure', () => {
   expect(play('ab', {}, (ids, batch) => ({ ...exited(ids), mayHideError: batch < 3 })).log).toBe('0ab');
 });
 
+it('looks for an error that a flaky hang has hidden', () => {
+  const hang = { end: 'timedOut', hasFailed: true, mayHideError: true, unfinished: { test: 'b' } } as const;
+  const run = (ids: string, batch: number): BatchOutcome =>
+    batch === 0 ? { ...exited('a'), ...hang } : { ...exited(ids), ...(ids === 'a' && { error: 'leak' }) };
+  expect(play('ab', { retries: 1 }, run)).toMatchObject({ log: '0ab 1b 0a', conclusion: 'failed' });
+});
+
 describe('a test that fails', () => {
   it('is retried on another machine, and is flaky if it passes there', () => {
     expect(play('abc', { retries: 2 }, (ids, batch) => exited(ids, batch === 0 ? 'ab' : 'b'))).toMatchObject({
