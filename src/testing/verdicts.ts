@@ -63,11 +63,12 @@ function attemptIn(
   test: Test,
   { batch, cases }: Run,
   found: CaseResult | undefined,
-  { outside }: CaseResult,
+  { outside, execution }: CaseResult,
 ): CaseReport['attempts'] {
   if (found === undefined) {
+    const comparable = cases.filter((one) => execution === undefined || one.execution === execution);
     // A test with a random parameter has another name in each run, and so has not been repeated.
-    const hasReached = outside && cases.some(({ name }) => name.includes(test.name ?? ''));
+    const hasReached = outside && comparable.some(({ name }) => name.includes(test.name ?? ''));
     return hasReached && !cases.some((one) => one.outside) ? [{ status: 'passed', ms: 0, batch }] : [];
   }
   const { status, ms, message, output, attachments } = found;

@@ -71,6 +71,19 @@ test('does not take a retry that ends before a class for a success of its hook',
   ]);
 });
 
+test.each([
+  ['first', 'failed'],
+  ['second', 'flaky'],
+])('after a retry of the %s execution, a hook that failed in the second is %s', async (execution, verdict) => {
+  const { tests } = await open();
+  const batches = [
+    await read(1, { 'selected-2-a@second/TEST-p.A.xml': FAILED_HOOK }),
+    await read(1, { [`selected-1-a@${execution}/TEST-p.A.xml`]: PASSED }),
+  ];
+  const runs = batches.map(({ results }, batch) => ({ ...results.get('p.A')!, batch }));
+  expect(judge(tests[0]!, '', runs, { passes: 'any', isQuarantined: () => false })[0]).toMatchObject({ verdict });
+});
+
 test.each(['The forked VM terminated', 'See reports for the individual test results.'])(
   'fails a build that has continued after `%s`',
   async (log) => {
