@@ -28,8 +28,9 @@ const CREDENTIALS_IN_URL = /(?<=:\/\/).*@|\?.*/g;
 /** Not the stash, which may hold ignored files. */
 const REFS = ['refs/heads', 'refs/remotes', 'refs/tags'];
 
-/** The packs have all objects that the tips lead to. They also have those that were only in the index, whose list has the hash `staged`. */
-const Packed = z.object({ tips: z.array(z.string()), packs: z.array(z.string()), staged: z.string() });
+/** The packs have all objects that the tips lead to. They also have those that were only in the index: `staged`. */
+const Packed = z.object({ tips: z.array(z.string()), packs: z.array(z.string()), staged: z.array(z.string()) });
+const NOTHING_PACKED: z.infer<typeof Packed> = { tips: [], packs: [], staged: [] };
 
 /** The entries of a `.git` with the history, branches, tags and index of a working copy. @throws Rejection */
 export async function copyHistory(request: HistoryRequest): Promise<readonly ScannedEntry[]> {
@@ -79,7 +80,7 @@ async function packObjects(
   const cache = await openPackCache(request, filter);
   const stored = Packed.safeParse(parseJsonOrNull(await readFile(join(cache, 'state'), 'utf8').catch(() => ''))).data;
   const isUsable = stored?.packs.every((name) => existsSync(join(cache, name)));
-  let packed = stored && isUsable ? stored : { tips: [], packs: [], staged: '' };
+  let packed = stored && isUsable ? stored : NOTHING_PACKED;
   // A partial clone must not fetch what it lacks, and git may have removed an earlier tip.
   const list = ['rev-list', '--objects', '--missing=allow-any', '--ignore-missing', '--indexed-objects', ...filter];
   const listSince = async (known: readonly string[]): Promise<string> => {
@@ -87,19 +88,25 @@ async function packObjects(
     const range = [...tips, ...known.map((tip) => `^${tip}`), ...known.slice(0, 1).map((tip) => `^${tip}^{tree}`)];
     return (await git(folder, [...list, '--stdin'], { signal, input: `${range.join('\n')}\n` })).toString();
   };
-  const input = await listSince(packed.tips);
-  if (input !== '' && hash('sha256', input) !== packed.staged) {
+  let input = await listSince(packed.tips);
+  // What was unstaged instead of committed may be a secret.
+  if (!idsIn(input).isSupersetOf(new Set(packed.staged))) [packed, input] = [NOTHING_PACKED, await listSince([])];
+  if (idsIn(input).size > packed.staged.length) {
     // Git writes a pack among its objects and then renames it, which fails across file systems.
     const env = { GIT_OBJECT_DIRECTORY: cache, GIT_ALTERNATE_OBJECT_DIRECTORIES: JSON.stringify(`${common}/objects`) };
     const made = await git(folder, ['pack-objects', '--quiet', join(cache, 'pack')], { signal, input, env });
     const names = (made.toString().match(/\w+/g) ?? []).flatMap((id) => [`pack-${id}.pack`, `pack-${id}.idx`]);
-    const staged = hash('sha256', await listSince(tips));
+    const staged = [...idsIn(await listSince(tips))];
     packed = { tips: [...tips], packs: [...new Set([...packed.packs, ...names])], staged };
     const unfinished = join(cache, randomUUID());
     await writeFile(unfinished, JSON.stringify(packed));
     await rename(unfinished, join(cache, 'state'));
   }
   return packed.packs.map((name) => describeAt(join(cache, name), `objects/pack/${name}`));
+}
+
+function idsIn(objectList: string): ReadonlySet<string> {
+  return new Set(objectList.match(/^[\da-f]+/gm));
 }
 
 async function filterFor({ folder, objects }: HistoryRequest): Promise<readonly string[]> {

@@ -360,6 +360,17 @@ describe('a worker on a cluster', () => {
     expect([all.includes('https://example.org/r'), all.includes('hunter2')]).toEqual([true, false]);
   });
 
+  it('loses a file that was staged in an earlier run, and then unstaged', async () => {
+    const { open, git } = await machineWith({ 'r/.gitignore': '.env', 'r/.env': 'hunter2' });
+    const objectsAfter = async (...commands: string[]) => {
+      for (const one of commands) git('-C', 'r', ...one.split(' '));
+      return (await open('r')).inWorker('cd project; git fsck && git cat-file --batch --batch-all-objects');
+    };
+    expect(await objectsAfter('init', 'add .', 'commit -m first', 'add -f .env')).toContain('hunter2');
+    const objects = await objectsAfter('reset');
+    expect([objects.includes('first'), objects.includes('hunter2')]).toEqual([true, false]);
+  });
+
   it('names flags that mean something else for a batch', async () => {
     const { open } = await machineWith({ 'r/x': '' });
     expect((await open('r', { command: ['timeout', '9', 'pytest', '--junitxml=a.xml'] })).notices).toEqual([
