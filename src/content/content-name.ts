@@ -100,8 +100,8 @@ export function isProtectedKey(key: unknown): boolean {
 export function findName(names: ReadonlyMap<string, ContentName>, { name, fallbacks }: WantedName): ContentName | null {
   const exact = names.get(name);
   if (exact !== undefined) return exact;
+  const acceptsAny = !isProtectedKey(name);
   for (const prefix of fallbacks) {
-    const acceptsAny = !name.endsWith(PROTECTED_SUFFIX) && !isProtectedKey(prefix);
     let newest: ContentName | null = null;
     for (const one of names.values()) {
       const matches = one.name.startsWith(prefix) && (acceptsAny || isProtectedKey(one.name));

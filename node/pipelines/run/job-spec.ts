@@ -98,7 +98,7 @@ function ciJobOf(start: Start<ScriptJob>): CiJob {
       ...(job.artifacts === null ? [] : [[FOLDERS.artifacts, job.artifacts] as const]),
     ]),
     caches: job.caches,
-    cacheName: (key, { unprotect }) => cacheName(key, !unprotect && hasProtectedRef(start), variables),
+    cacheName: (key, { unprotect }) => cacheName(key, !unprotect && hasProtectedRef(start), start.given),
     ...(images === 'ignore' ? { image: null, services: [] } : { image, services: job.services }),
     findImage: (name) => ({ name }),
     machine: template.isolation === 'sandbox' ? 'isolated' : 'shared',
@@ -178,8 +178,9 @@ function hasProtectedRef({ given }: Start): boolean {
 }
 
 /** The cluster treats a fallback as the beginning of a key. With this ending it matches no longer key. */
-function cacheName(key: string, isProtected: boolean, variables: Variables): string {
-  return `${variables.expand('$CI_PROJECT_PATH')}: ${key}${isProtected ? PROTECTED_SUFFIX : ' (unprotected)'}`;
+function cacheName(key: string, isProtected: boolean, { predefined }: GivenVariables): string {
+  const repository = new Variables(predefined).expand('$CI_PROJECT_PATH');
+  return `${repository}: ${key}${isProtected ? PROTECTED_SUFFIX : ' (unprotected)'}`;
 }
 
 /**

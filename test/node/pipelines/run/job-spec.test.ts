@@ -38,7 +38,10 @@ async function specOf(job: object, project: readonly Variable[] = []) {
 
 describe('the spec of a job', () => {
   it('gets no protected cache by calling its ref protected', async () => {
-    const { caches } = await specOf({ variables: { CI_COMMIT_REF_PROTECTED: 'true' }, cache: { paths: ['a'] } });
+    const { caches } = await specOf({
+      variables: { CI_COMMIT_REF_PROTECTED: 'true', CI_PROJECT_PATH: 'other' },
+      cache: { paths: ['a'] },
+    });
     expect(caches).toMatchObject([{ key: ': default (unprotected)' }]);
   });
 

@@ -163,7 +163,8 @@ describe('the caches of jobs', () => {
     const [same, other] = [await makeWork('same'), await makeWork('other')];
     await caches.restore(jobWith(wanted), same, never);
     await caches.restore(jobWith(wanted, 'another'), other, never);
-    await caches.restore(jobWith(wanted.map((one) => ({ ...one, key: 'deps-2 (protected)' }))), other, never);
+    for (const key of ['deps-2 (protected)', 'deps-2-protected (server)'])
+      await caches.restore(jobWith(wanted.map((one) => ({ ...one, key }))), other, never);
     expect([await readdir(same), await readdir(other)]).toEqual([['deps'], []]);
   });
 
