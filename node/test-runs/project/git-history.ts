@@ -8,7 +8,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import { describeAt, type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
 import { askGit, git } from '../../client/git.ts';
-import { openCacheEntry, projectCache } from './project-cache.ts';
+import { openCacheEntry, projectCache, trimProjectCache, UNUSED_MS } from './project-cache.ts';
 
 export interface HistoryRequest {
   /** The top of a working copy, which may be a worktree or a submodule. */
@@ -89,8 +89,11 @@ async function packObjects(
     return (await git(folder, [...list, '--stdin'], { signal, input: `${range.join('\n')}\n` })).toString();
   };
   let input = await listSince(packed.tips);
-  // What was unstaged instead of committed may be a secret.
-  if (!idsIn(input).isSupersetOf(new Set(packed.staged))) [packed, input] = [NOTHING_PACKED, await listSince([])];
+  // What was unstaged, amended or deleted with its branch may be a secret.
+  if (!idsIn(input).isSupersetOf(new Set(packed.staged)) || !(await areReachable(folder, packed.tips, tips))) {
+    await trimProjectCache(cache, UNUSED_MS);
+    [packed, input] = [NOTHING_PACKED, await listSince([])];
+  }
   if (idsIn(input).size > packed.staged.length) {
     // Git writes a pack among its objects and then renames it, which fails across file systems.
     const env = { GIT_OBJECT_DIRECTORY: cache, GIT_ALTERNATE_OBJECT_DIRECTORIES: JSON.stringify(`${common}/objects`) };
@@ -103,6 +106,14 @@ async function packObjects(
     await rename(unfinished, join(cache, 'state'));
   }
   return packed.packs.map((name) => describeAt(join(cache, name), `objects/pack/${name}`));
+}
+
+/** Whether the tips lead to all these commits and tags. Git fails if it has removed one. */
+async function areReachable(folder: string, objects: readonly string[], tips: readonly string[]): Promise<boolean> {
+  if (new Set(objects).isSubsetOf(new Set(tips))) return true;
+  const input = `${[...objects, ...tips.map((tip) => `^${tip}`)].join('\n')}\n`;
+  const lost = await git(folder, ['rev-list', '--objects', '--filter=tree:0', '--stdin'], { input }).catch(() => null);
+  return lost?.length === 0;
 }
 
 function idsIn(objectList: string): ReadonlySet<string> {
