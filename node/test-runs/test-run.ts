@@ -17,7 +17,7 @@ import { ReturnedFiles } from './files/returned-files.ts';
 import type { Configured, Framework } from './frameworks/common/framework.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
-import { expectAllTests, hintsFor, noticesOf } from './project/differences.ts';
+import { doubtsAbout, expectAllTests, hintsFor, noticesOf } from './project/differences.ts';
 import { findEnclosingJob } from './project/enclosing-job.ts';
 import { locateProject, type ProjectLocation } from './project/locate-project.ts';
 import { findProjectFiles, type ProjectRequest } from './project/project-files.ts';
@@ -241,7 +241,9 @@ async function execute(
   const failures = report.cases
     .filter(({ verdict }) => verdict === 'failed')
     .map((one) => plainAttemptText(failedAttempts(one)[0]).details);
-  notify(hintsFor(project, files, failures.join('\n')));
+  const result = signal.aborted ? 'interrupted' : scheduler.conclusion();
+  const doubts = result === 'passed' ? doubtsAbout(report.cases, project, files) : [];
+  notify([...hintsFor(project, files, failures.join('\n')), ...doubts]);
   return {
     suite,
     branch,
@@ -250,7 +252,7 @@ async function execute(
     startedAt,
     totalMs: now(),
     lowerBoundMs: shortestPossibleMs(report),
-    result: signal.aborted ? 'interrupted' : scheduler.conclusion(),
+    result: doubts.length > 0 ? 'incomplete' : result,
     ...report,
   };
 }

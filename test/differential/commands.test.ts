@@ -85,7 +85,7 @@ test.each([
 describe('make', needs('make'), () => {
   compareWithFramework('a check that fails after the tests', {
     files: {
-      Makefile: 'export MODE := a\n.PHONY: test\ntest: built.txt\n\tnode --test\n\t./eslint\nbuilt.txt:\n\ttouch $@\n',
+      Makefile: 'export MODE := a\n.PHONY: test\ntest: built.txt\n\tnode --test\n\t./eslint\nbuilt.txt:\n\tmkdir $@\n',
       eslint: '#!/bin/sh\nexit 1',
       'a.test.js': nodeTests({ built: IS_BUILT('built.txt'), variable: `env.MODE === 'a'` }),
     },

@@ -1,7 +1,11 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, delimiter, dirname, join, relative } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { quote } from '../../../src/base/text.ts';
+import type { CaseReport } from '../../../src/testing/report.ts';
+import { formatCommand } from '../../client/format.ts';
 import { UsageError } from '../../client/usage-error.ts';
+import { readTextOrEmpty } from '../../platform/fs/files.ts';
 import { nameSome } from '../results/describe-case.ts';
 import { editableReferences, namedIn } from './corrections.ts';
 import { type Omitted, TEST_FILE, TEST_FOLDER, walk } from './ignored-files.ts';
@@ -21,43 +25,66 @@ const FOREIGN = /(?:^|\/)(?:\.[^/]+|node_modules|lib\/python[^/]*|pkg\/mod|vendo
 const REPORT_FLAG = /^--(?:junit-?xml|html|report-log|json-report|outputFile|cov-report=(?:xml|html|json|lcov))\b/;
 const VARIABLE =
   /(?:\benv\.|\benv:|\$[{(]?|(?:env|environ|Env|Variable|var|var_os|env!)(?:\.get)?\s*[([]\s*(?:named\s*=\s*)?["'`])(\w+)|["'](\w+)["'] (?:not )?in (?:os\.)?environ|\{([\w\s,]{1,200})\}\s*=\s*process\.env/g;
-const SKIPS = /skip|\b(?:runIf|assume\w+|EnabledIf\w*)\b|exists|is_?(?:file|dir)/i;
+/** The credentials and the state of package managers, shells and bundlers, which tests do not read. */
+const OF_TOOLS = /(?:^|\/)\.(?:npmrc|pypirc|git-credentials|\w*history|direnv|next|nuxt|angular|parcel-cache)(?:\/|$)/;
+const SKIPS = /skip|\b(?:runIf|assume\w+|EnabledIf\w*)\b/i;
+const CHECKS_FILES = /exists|is_?(?:file|dir)/i;
 const LISTS_FILES = /glob\b|globSync|(?:list|iter|scan|read_?)dir|\bwalk(?:dir)?\(|listFiles|Files\.list/i;
 /** What builds and installers leave, and so is not worth a notice. */
 const GENERATED =
   /(?:^|\/)(?:dist|build|lib|out|coverage|vendor|\.husky|[^/]*\.egg-info)\/|lock(?:\.json|\.yaml)?$|\.(?:s?o|a|d|map)$/;
 
-/** A run must not pass without some of its tests, or without the data from which they are made. @throws UsageError */
-export function expectAllTests({ folder, workers }: ProjectRequest, files: ProjectFiles): void {
+/** A test that is never defined leaves no trace in the results, so this is checked before the run. @throws UsageError */
+export function expectAllTests(request: ProjectRequest, files: ProjectFiles): void {
   const isTest = ({ path }: { readonly path: string }): boolean =>
     !FOREIGN.test(`${path}/`) && (TEST_FILE.test(path) || TEST_FOLDER.test(path));
-  const isNotCreated = (path: string): boolean =>
-    ![workers.prepare?.script, workers.setup].join(' ').split(' ').includes(path);
-  const large = omittedFor(files, 'large').filter((path) => !FOREIGN.test(`${path}/`) && isNotCreated(path));
-  const secrets = omittedFor(files, 'secret').filter(isNotCreated);
-  const code = large.length + secrets.length > 0 ? readCode(files, TEST_CODE) : [];
-  for (const path of large)
-    if (maySelectTests(path, code) || walk(folder, path).take(LIMITS.treeEntries).some(isTest))
-      throw new UsageError(
-        `${path} has tests or their data, but git ignores it and it is too large to copy unasked`,
-        `add --include ${path}, or --include with the part of it that the tests need`,
-      );
-  const given = new Set([...Object.keys(files.env), ...files.unlisted.names, ...(workers.secrets ?? [])]);
-  const words = new Set(code.flatMap((text) => (SKIPS.test(text) ? text.split(/\W+/) : [])));
-  for (const path of secrets) {
-    const text = basename(path).includes('.env') ? readFileSync(join(folder, path), 'latin1') : '';
-    const names = new Set(text.match(/(?<=^(?:export )?)[A-Z]\w+(?= ?=)/gm));
-    const [name] = names.intersection(words).difference(given);
-    if (name !== undefined || (names.isDisjointFrom(given) && maySelectTests(path, code)))
-      throw new UsageError(
-        `tests may be skipped without ${path}, which is not uploaded because it is likely a secret`,
-        `add --include ${path}${name === undefined ? '' : `, --secret ${name} or --env ${name}=VALUE`}, or use --local`,
-      );
-  }
+  const large = undecided(request, files, 'large').filter((path) => !FOREIGN.test(`${path}/`));
+  const paths = [...large, ...undecided(request, files, 'secret')];
+  const code = paths.length > 0 ? readCode(files, TEST_CODE) : [];
+  const path =
+    paths.find((one) => mayDefineTests(one, code)) ??
+    large.find((one) => walk(request.folder, one).take(LIMITS.treeEntries).some(isTest));
+  if (path === undefined) return;
+  const reason = large.includes(path) ? 'ignored and large' : 'likely a secret';
+  throw new UsageError(`tests may be left out, because workers do not get ${path} (${reason})`, choicesFor([path]));
 }
 
-/** Whether the tests may silently do without a path: they name it and can skip, or they list its folder. */
-function maySelectTests(path: string, code: readonly string[]): boolean {
+/** Why these cases do not show that the command passes. Any code can decide to skip, so each skipped test counts. */
+export function doubtsAbout(cases: readonly CaseReport[], request: ProjectRequest, files: ProjectFiles): string[] {
+  const paths = [...undecided(request, files, 'secret'), ...undecided(request, files, 'large')];
+  const doubts = [
+    ...about(paths, (list) => `${list}, which workers do not get; ${choicesFor(paths)}`),
+    ...about(
+      request.framework.unknownSteps ?? [],
+      (list) => `a service that ${list} starts; move that to --setup, or to --prepare if it only writes files`,
+    ),
+  ].map((text) => `the run does not pass, because tests may have been skipped for lack of ${text}`);
+  if (doubts.length === 0 || cases.some(({ verdict }) => verdict === 'skipped')) return doubts;
+  // A command that reports no cases does not report its skips either.
+  const hidesSkips = cases.some(({ test, suite, name }) => suite === test && test.endsWith(name));
+  return hidesSkips && readCode(files, TEST_CODE).some((text) => SKIPS.test(text)) ? doubts : [];
+}
+
+/** The omitted paths that the user has not replaced, with a command that names them or with all their variables. */
+function undecided({ folder, workers }: ProjectRequest, files: ProjectFiles, reason: Omitted['reason']): string[] {
+  const scripts = `${workers.prepare?.script ?? ''} ${workers.setup ?? ''}`;
+  const given = new Set([...Object.keys(files.env), ...files.unlisted.names, ...(workers.secrets ?? [])]);
+  return omittedFor(files, reason).filter((path) => {
+    const isNamed = new RegExp(`(?:^|[\\s>'"])(?:\\./)?${RegExp.escape(path)}(?![\\w.-])`).test(scripts);
+    const text = reason === 'secret' && basename(path).includes('.env') ? readTextOrEmpty(join(folder, path)) : '';
+    const settings = text.split('\n').filter((line) => /^\s*[^\s#]/.test(line));
+    const isGiven = text !== '' && settings.every((line) => given.has(/(\w+) ?=/.exec(line)?.[1] ?? ''));
+    return !isNamed && !isGiven && !OF_TOOLS.test(path);
+  });
+}
+
+function choicesFor(paths: readonly string[]): string {
+  const [path, setup] = [paths.length === 1 ? paths[0] : 'PATH', `: without ${formatCommand(paths)}`];
+  return `add --include ${path}, or --setup ${quote(setup)} if no test needs that`;
+}
+
+/** Whether test code lists the folder of a path, or looks for the path and has no way to report a skip. */
+function mayDefineTests(path: string, code: readonly string[]): boolean {
   const naming = (one: string): readonly string[] => {
     const name = RegExp.escape(basename(one));
     const asPath = new RegExp(
@@ -66,8 +93,9 @@ function maySelectTests(path: string, code: readonly string[]): boolean {
     );
     return one.endsWith('.') ? [] : code.filter((text) => asPath.test(text));
   };
-  const isListed = !basename(path).startsWith('.') && naming(dirname(path)).some((text) => LISTS_FILES.test(text));
-  return isListed || (naming(path).length > 0 && code.some((text) => SKIPS.test(text) || LISTS_FILES.test(text)));
+  if (naming(path).some((text) => CHECKS_FILES.test(text) && !SKIPS.test(text))) return true;
+  const related = naming(path).length > 0 ? code : naming(dirname(path));
+  return !basename(path).startsWith('.') && related.some((text) => LISTS_FILES.test(text));
 }
 
 /** The differences that can change a result without any sign, to be shown before the run. */
@@ -79,16 +107,10 @@ export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonl
   const { root, command, workers, site } = request;
   const scripts = [...command, workers.setup, site === 'local' ? '' : workers.prepare?.script].join(' ');
   const original = root !== '/' && namedIn(scripts)({ source: root }) ? [root] : [];
+  const withheld = [...omittedFor(files, 'secret'), ...omittedFor(files, 'large')];
   const everywhere = [
     ...above,
-    ...about(
-      omittedFor(files, 'secret'),
-      (list) => `workers do not get ${list} (likely secrets) without --include PATH`,
-    ),
-    ...about(
-      omittedFor(files, 'large'),
-      (list) => `workers do not get ${list} (ignored and large) without --include PATH`,
-    ),
+    ...about(withheld, (list) => `workers do not get ${list} (likely secrets or large) without --include PATH`),
     ...about(original, (path) => `a command names ${path}, of which workers have only copies; use relative paths`),
     ...(request.framework.name === 'command' ? [] : commandNotices(command)),
   ];
@@ -209,7 +231,7 @@ function readCode({ sources, cwd }: ProjectFiles, pattern: RegExp): readonly str
   return sources
     .filter((entry) => entry.kind === 'file')
     .filter(({ path, size }) => isNear(path) && pattern.test(path) && size <= room && (room -= size) >= 0)
-    .map(({ source }) => readFileSync(source, 'latin1'));
+    .map(({ source }) => readTextOrEmpty(source));
 }
 
 /** Relative to the folder of the command, as `--include` needs them. */

@@ -67,7 +67,11 @@ export interface ProjectRequest extends ProjectLocation {
   /** The real path of the command's folder. */
   readonly folder: string;
   readonly site: 'local' | 'cluster';
-  readonly framework: { readonly name: string; readonly installed?: readonly string[] };
+  readonly framework: {
+    readonly name: string;
+    readonly installed?: readonly string[];
+    readonly unknownSteps?: readonly string[];
+  };
   /** The folder of the reports, which is not copied. */
   readonly results?: string;
   readonly workers: WorkerSettings;

@@ -18,7 +18,7 @@ export interface RunReport extends Report {
   readonly lowerBoundMs: number;
   /** What the user should know about the run, such as differences from the command alone. */
   readonly notices?: readonly string[];
-  /** `incomplete`: tests could not run because of the cluster. */
+  /** `incomplete`: tests could not run because of the cluster, or may have skipped for what workers lack. */
   readonly result: Conclusion | 'interrupted';
 }
 

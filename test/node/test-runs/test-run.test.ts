@@ -61,6 +61,15 @@ describe('runTests', () => {
     expect(events.at(-1)?.kind).toBe('finished');
   });
 
+  it('does not pass if a divided script skips a test after an unknown step', async () => {
+    const { run } = await suiteOf(
+      { 'db.sh': ':', 'a.test.js': `require('node:test')('a', { skip: true }, () => {});` },
+      { command: ['sh', '-c', 'sh db.sh && node --test'], list: undefined, split: 'file' },
+    );
+    const { result, notices } = await run();
+    expect([result, notices?.at(-1)]).toEqual(['incomplete', expect.stringContaining('`sh db.sh` starts')]);
+  });
+
   it('passes although the history is unavailable', async () => {
     const { events, run } = await suiteOf({ 'a.sh': ':' });
     expect((await run('not-a-folder')).result).toBe('passed');

@@ -5,7 +5,7 @@ import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src
 import type { Framework, Step, StepResult } from '../common/framework.ts';
 import { withReasonFirst } from '../common/step-files.ts';
 import { joinResults } from '../common/transcript.ts';
-import { type Part, type Piece, type Plan, scriptIn } from './piece.ts';
+import { isUnknown, type Part, type Piece, type Plan, scriptIn } from './piece.ts';
 import { finalFilesOf, joinSteps, resultOfSubStep } from './sub-steps.ts';
 import { wholeCommand } from './whole-command.ts';
 
@@ -17,12 +17,9 @@ export function compositeFramework({ before, parts, after }: Plan): Framework {
     const check = framework.conclude?.(finals);
     return inSequence([...(check ? [withReasonFirst(check, ':')] : []), ...after.map(stepAfter)]);
   };
-  const notices = before
-    .filter(({ role }) => role === 'other')
-    .map(({ text }) => `\`${text}\` runs once before the tests: workers get its files, but no process that it starts`);
   return {
     ...framework,
-    notices: [...new Set([...notices, ...(framework.notices ?? [])])],
+    unknownSteps: before.filter(isUnknown).map(({ text }) => `\`${text}\``),
     ...(build && { build }),
     ...((framework.conclude !== undefined || after.length > 0) && { conclude }),
   };

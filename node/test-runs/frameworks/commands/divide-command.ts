@@ -3,7 +3,8 @@ import { basename, join } from 'node:path';
 import type { Detect, FrameworkRequest } from '../common/framework.ts';
 import { readMake } from './make.ts';
 import { readPackageScript, readScriptRunner } from './package-scripts.ts';
-import { type Divide, inFolder, keep, type Piece, type Plan, planOf, type Reader, type Scope } from './piece.ts';
+import type { Divide, Piece, Plan, Reader, Scope } from './piece.ts';
+import { inFolder, isUnknown, keep, planOf } from './piece.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { literalWords, readChain, textOf, type Word } from './shell-chain.ts';
 import { wholeCommand } from './whole-command.ts';
@@ -105,7 +106,8 @@ export class CommandDivider {
     const pieces = (await this.#read(words, scope)) ?? [await this.#command(words, scope)];
     const last = (wanted: Piece['role']): Piece | undefined => pieces.findLast(({ role }) => role === wanted);
     if (last('tests') !== undefined) return pieces;
-    return [{ ...(last('other') ?? last('build') ?? { role: 'check' }), scope, text: textOf(words) }];
+    const tool = { role: last('build') ? 'build' : 'check', isGuessed: pieces.some(isUnknown) } as const;
+    return [{ ...(last('other') ?? tool), scope, text: textOf(words) }];
   }
 
   async #command(words: readonly Word[], scope: Scope): Promise<Piece> {

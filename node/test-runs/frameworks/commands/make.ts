@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { calledBy, inFolder, keep, type Piece, type Reader, withRoleOfName, withVariables } from './piece.ts';
+import { calledBy, inFolder, isUnknown, keep, withRoleOfName, withVariables } from './piece.ts';
+import type { Piece, Reader } from './piece.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { literalWords, matchesName, textOf } from './shell-chain.ts';
 import { textOfFiles } from './whole-command.ts';
@@ -72,7 +73,7 @@ export const readMake: Reader = async (words, outer, divide) => {
       const own = withRoleOfName(target, await run(target).catch(keep(start, text)));
       // A file is left to make, which knows when to build it.
       const isFile = !phony.includes(target) && /[./]/.test(target) && own.every(({ role }) => role !== 'tests');
-      pieces.push(...(isFile ? [{ scope: start, text, role: 'build' } as const] : own));
+      pieces.push(...(isFile ? [{ scope: start, text, role: 'build', isGuessed: own.some(isUnknown) } as const] : own));
     }
     return pieces;
   };

@@ -28,7 +28,7 @@ export interface Scope {
 export type Piece = { readonly scope: Scope; readonly text: string } & (
   | { readonly role: 'tests'; readonly framework: Framework; readonly hasPatterns?: boolean }
   /** Both need nothing from the tests. A `check` only reads files, and a `build` also writes them. */
-  | { readonly role: 'check' | 'build' }
+  | { readonly role: 'check' | 'build'; readonly isGuessed?: boolean }
   /** `reason` says why it is not divided further. */
   | { readonly role: 'other'; readonly reason: string }
 );
@@ -61,6 +61,11 @@ export function planOf(pieces: readonly Piece[]): Plan | string {
   return { before, parts, after: pieces.slice(first).filter(({ role }) => role !== 'tests') };
 }
 
+/** Such a command may start a service, whatever the name of its script or target suggests. */
+export function isUnknown(piece: Piece): boolean {
+  return piece.role === 'other' || (piece.role !== 'tests' && piece.isGuessed === true);
+}
+
 /** For `catch`: a command that is not understood stays as it is. */
 export function keep(scope: Scope, text: string): (error: unknown) => readonly Piece[] {
   return (error) => {
@@ -74,7 +79,8 @@ export function withRoleOfName(name: string, pieces: readonly Piece[]): readonly
   const isCheck = /^(test[:_-])?((es)?lint|vet|type-?check|types)([:_-]|$)/.test(name) && !name.includes('fix');
   const isBuild = /^(build|compile|clean|generate|format|fmt)([:_-]|$)/.test(name);
   if (!(isCheck || isBuild) || pieces.some(({ role }) => role === 'tests')) return pieces;
-  return pieces.map((piece) => (piece.role === 'other' ? { ...piece, role: isCheck ? 'check' : 'build' } : piece));
+  const role = isCheck ? 'check' : 'build';
+  return pieces.map((piece) => (piece.role === 'other' ? { ...piece, role, isGuessed: true } : piece));
 }
 
 /** @param path relative to the folder of the scope */

@@ -62,6 +62,8 @@ export interface Framework {
   readonly installed?: readonly string[];
   /** The commands before the tests. They run once for all workers of a pool. */
   readonly build?: Step;
+  /** The commands of `build` that may start a service, which workers would lack. */
+  readonly unknownSteps?: readonly string[];
   readonly list: Step;
   /**
    * @returns no tests for an empty suite

@@ -13,12 +13,13 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { expectAllTests, hintsFor, noticesOf } from '../../../../node/test-runs/project/differences.ts';
+import { doubtsAbout, expectAllTests, hintsFor, noticesOf } from '../../../../node/test-runs/project/differences.ts';
 import { locateProject } from '../../../../node/test-runs/project/locate-project.ts';
 import { findProjectFiles } from '../../../../node/test-runs/project/project-files.ts';
 import { relocationOf } from '../../../../node/test-runs/project/relocate.ts';
 import { ToolVersions } from '../../../../node/test-runs/project/tool-versions.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import type { CaseReport } from '../../../../src/testing/report.ts';
 import { listWorkFolder } from '../../../../node/test-runs/project/work-folder.ts';
 import type { WorkerSettings } from '../../../../node/test-runs/settings/settings.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
@@ -270,8 +271,8 @@ describe('a worker on a cluster', () => {
 
   it.each([
     ['for one in (ROOT / "videos").glob("*"): pass', /--include videos/, { include: ['videos/small'] }],
-    ['@skipUnless(settings.API_KEY)', /--include .env, --secret API_KEY/, { secrets: ['API_KEY'] }],
-    ['if not exists("certs/a.key"): skip()', /--include certs.a.key/, { include: ['certs'] }],
+    ['if exists(".env"): define()', /--include .env/, { secrets: ['API_KEY'] }],
+    ['if not exists(".env"): skip(API_KEY)', null, {}],
     ['cases = listdir("certs")', /--include certs.a.key/, { include: ['certs'] }],
     ['skip(); assert page["videos"]', null, {}],
     ['connect(environ["API_KEY"])', null, {}],
@@ -282,6 +283,25 @@ describe('a worker on a cluster', () => {
     const check = (run: Run) => open('', run).then(({ request, files }) => expectAllTests(request, files));
     if (next !== null) await expect(check({})).rejects.toMatchObject({ next: expect.stringMatching(next) });
     await check({ workers });
+  });
+
+  it('does not pass with a skipped test until the user has decided about each withheld file', async () => {
+    const { open } = await machineWith({
+      '.gitignore': '*',
+      '.env': '# a\nA=a\nexport b=b',
+      '.npmrc': '',
+      't/a': 'skip',
+    });
+    const passed = { test: 't/a', pool: '', suite: 't/a', name: 'one', verdict: 'passed', attempts: [] } as const;
+    const skipped = { ...passed, verdict: 'skipped' } as const;
+    const doubts = (one: CaseReport, workers: WorkerSettings = {}) =>
+      open('', { workers }).then(({ request, files }) => doubtsAbout([one], request, files).join());
+    expect(await doubts(passed)).toBe('');
+    expect(await doubts({ ...passed, name: 't/a' })).toContain('--include .env');
+    for (const workers of [{ secrets: ['A'] }, { setup: 'cat .env.example' }])
+      expect(await doubts(skipped, workers)).toContain("--include .env, or --setup ': without .env'");
+    for (const workers of [{ include: ['.env'] }, { secrets: ['A'], env: { b: '' } }, { setup: ': without .env' }])
+      expect(await doubts(skipped, workers)).toBe('');
   });
 
   it('gives an edited file another time, even if it has a fixed one here', async () => {
@@ -360,14 +380,22 @@ describe('a worker on a cluster', () => {
     expect([all.includes('https://example.org/r'), all.includes('hunter2')]).toEqual([true, false]);
   });
 
-  it('loses a file that was staged in an earlier run, and then unstaged', async () => {
+  it.each([
+    [['add -f .env'], ['reset']],
+    [
+      ['add -f .env', 'commit -m two'],
+      ['rm --cached .env', 'commit --amend --allow-empty -m two'],
+    ],
+    [['tag -a v1 -m hunter2'], ['tag -d v1']],
+    [['tag -a v1 -m hunter2'], ['tag -d v1', 'prune']],
+  ])('loses what %j has added to an earlier run after %j', async (adding, removing) => {
     const { open, git } = await machineWith({ 'r/.gitignore': '.env', 'r/.env': 'hunter2' });
     const objectsAfter = async (...commands: string[]) => {
       for (const one of commands) git('-C', 'r', ...one.split(' '));
       return (await open('r')).inWorker('cd project; git fsck && git cat-file --batch --batch-all-objects');
     };
-    expect(await objectsAfter('init', 'add .', 'commit -m first', 'add -f .env')).toContain('hunter2');
-    const objects = await objectsAfter('reset');
+    expect(await objectsAfter('init', 'add .', 'commit -m first', ...adding)).toContain('hunter2');
+    const objects = await objectsAfter(...removing);
     expect([objects.includes('first'), objects.includes('hunter2')]).toEqual([true, false]);
   });
 

@@ -79,16 +79,22 @@ describe('scripts of a package', () => {
     ['c8 jest && c8 check-coverage', /`c8 check-coverage` must keep its place/],
     ['node t.js', /`node t.js` is no framework/],
     ['docker compose up -d && jest', /--setup/],
+    ['node db.js && jest', /`node db.js` may start a service/],
+    ['npm run build:db && jest', /`npm run build:db` may start a service/],
     ['tsc && jest *.test.js', /after a build/],
     ['run-p serve unit:a', /at the same time/],
     ['jest --shard=1/2', /--shard/],
     ['npm test', /calls itself/],
   ])('runs `%s` whole', async (script, reason) => {
-    expect(await planOf('npm test', withTest(script, { serve: 'node server.js' }))).toMatch(reason);
+    expect(await planOf('npm test', withTest(script, { serve: 'node server.js', 'build:db': './db && tsc' }))).toMatch(
+      reason,
+    );
   });
 
   test('names the command that fails before the tests', async () => {
-    const { framework, execute } = await suiteOf(withTest('true && sh -c "exit 3" && tsc && jest'), ['npm', 'test']);
+    const { framework, execute } = await suiteOf(withTest('true && sh -c "exit 3" && tsc && jest'), ['npm', 'test'], {
+      split: 'file',
+    });
     const { exitCode, output } = await execute(framework.build ?? { script: '' });
     expect([exitCode, output.split('\n').at(-2)]).toEqual([3, '`sh -c "exit 3"` failed with exit code 3']);
   });
@@ -97,11 +103,6 @@ describe('scripts of a package', () => {
     const { framework, execute } = await suiteOf(withTest('jest && echo fine && ./eslint'), ['npm', 'test']);
     const { output } = await execute(framework.conclude?.([]) ?? { script: '' });
     expect(output).toMatch(/^`.\/eslint` failed with exit code 127\n.*not found/);
-  });
-
-  test('says that an unknown command before the tests runs only once', async () => {
-    const { framework } = await suiteOf(withTest('node seed.js && jest'), ['npm', 'test']);
-    expect(framework.notices).toContainEqual(expect.stringMatching(/^`node seed.js` runs once/));
   });
 });
 
@@ -157,7 +158,7 @@ describe('make', () => {
   test.each([
     ['.PHONY: test\ntest:\n  @jest \\\n    a', '| jest a |'],
     [
-      'X = $(shell date)\nJ ?= jest\nJ += $(ARGS)\n.PHONY: test lint\ntest: lint gen.js\n  $(J)\nlint:\n  eslint .',
+      'X = $(shell date)\nJ ?= jest\nJ += $(ARGS)\n.PHONY: test lint\ntest: lint gen.js\n  $(J)\nlint:\n  eslint .\ngen.js:\n  tsc',
       'eslint ., make ARGS=b gen.js | jest b |',
     ],
     ['.PHONY: test unit\ntest:\n  $(MAKE) unit\n  eslint .\nunit:\n  cd test && jest', '| test: jest | eslint .'],
@@ -167,6 +168,7 @@ describe('make', () => {
   });
 
   test.each([
+    ['.PHONY: test\ntest: db.pid\n  jest\ndb.pid:\n  ./db', /`make db.pid` may start a service/],
     ['test:\n  jest', /how to build test/],
     ['.PHONY: test\ntest:\n  -jest', /ignores the failure/],
     ['.PHONY: test\nX := $(wildcard *.js)\ntest:\n  jest $(X)', /only make understands/],
