@@ -52,6 +52,8 @@ export interface Identity {
   readonly access?: JobAccess;
   /** Only for such a job without limits: the scopes that it has for its own children and groups in all projects. */
   readonly ownScopes?: readonly Scope[];
+  /** Only for the token of a job. It must not learn the digests of protected caches, which are enough to read them. */
+  readonly isUnprotectedJob?: true;
 }
 
 export function jobPrincipal(job: JobAttempt): Principal {

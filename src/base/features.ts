@@ -174,8 +174,8 @@ export const FEATURES = {
   loginOptions: 3,
   /** A job keeps the limits of the token that wrote it, even if another token resubmits it. */
   keptJobLimits: 3,
-  /** Only the jobs of protected refs can change protected caches. */
-  protectedCaches: 4,
+  /** Jobs of unprotected refs cannot use protected caches, or replace the images of others. */
+  protectedRefs: 4,
 
   // Content and layers
 

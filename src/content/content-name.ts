@@ -16,6 +16,8 @@ export interface ContentName extends NamedContent {
   readonly name: string;
   /** The principal that set it last. */
   readonly owner: string;
+  /** Only for images: a job of an unprotected ref set it last, so such jobs may replace and delete it. */
+  readonly byUnprotectedJob?: true;
   readonly createdAt: Timestamp;
   readonly changedAt: Timestamp;
   /** When it was last used, approximately, or set. */
@@ -84,7 +86,7 @@ export function needsRenewal({ ttlMs, usedAt }: Pick<ContentName, 'ttlMs' | 'use
   return now - usedAt > (ttlMs === null ? RECORDED_EVERY_MS : ttlMs * RENEWED_EVERY);
 }
 
-/** The end of the keys of caches that the jobs of unprotected refs cannot change. */
+/** The end of the keys of caches that the jobs of unprotected refs can neither read nor change. */
 export const PROTECTED_SUFFIX = ' (protected)';
 
 /** The second ending is that of the keys that a GitLab server has marked. Malformed commands may have any value here. */
@@ -92,19 +94,23 @@ export function isProtectedKey(key: unknown): boolean {
   return typeof key === 'string' && (key.endsWith(PROTECTED_SUFFIX) || key.endsWith('-protected (server)'));
 }
 
+export function isProtectedCache({ space, name }: NameReference): boolean {
+  return space === CACHE_SPACE && isProtectedKey(name);
+}
+
 /**
- * The exact name, or else the most recently set one with the first fallback prefix that matches. A protected name falls
- * back only to protected ones.
+ * The exact name, or else the most recently set one with the first fallback prefix that matches. Protected names and
+ * others never fall back to each other.
  * @param names of one space and project, by name
  */
 export function findName(names: ReadonlyMap<string, ContentName>, { name, fallbacks }: WantedName): ContentName | null {
   const exact = names.get(name);
   if (exact !== undefined) return exact;
-  const acceptsAny = !isProtectedKey(name);
+  const isProtected = isProtectedKey(name);
   for (const prefix of fallbacks) {
     let newest: ContentName | null = null;
     for (const one of names.values()) {
-      const matches = one.name.startsWith(prefix) && (acceptsAny || isProtectedKey(one.name));
+      const matches = one.name.startsWith(prefix) && isProtectedKey(one.name) === isProtected;
       if (matches && (newest === null || isNewer(one, newest))) newest = one;
     }
     if (newest !== null) return newest;

@@ -14,7 +14,7 @@ export interface Enclosure extends Pick<JobSpec, 'network' | 'secrets'>, Pick<Jo
 /** The rights with which the jobs of a group were written. */
 export interface Author extends Rights {
   /** Absent: it is not a job with access to its project. */
-  readonly job?: Enclosure & { readonly depth: number };
+  readonly job?: Enclosure & { readonly depth: number; readonly ofProtectedRef?: true };
 }
 
 /** The number of jobs of a group in each state. */

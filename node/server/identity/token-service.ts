@@ -15,6 +15,7 @@ import type { Job, LiveJob } from '../../../src/jobs/job.ts';
 import type { RunnerTerms } from '../../../src/matching/hosted-runner.ts';
 import type { WorkerTerms } from '../../../src/matching/worker.ts';
 import { rightsOfJob } from '../../../src/state/access/permissions.ts';
+import { isUnprotectedJob } from '../../../src/state/admission/protected-refs.ts';
 import type { TokenRecord } from '../../../src/state/tables/records.ts';
 import { type ClusterState, isLive } from '../../../src/state/tables/state.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -267,7 +268,8 @@ function createdView(record: TokenRecord, token: NewToken): CreatedToken {
 export function jobIdentity(state: Pick<ClusterState, 'tokens' | 'cluster'>, attempt: JobAttempt, job: Job): Identity {
   const rights = rightsOfJob(state, job, Date.now());
   const own = rights.access !== undefined && job.limits === undefined && { ownScopes: JOB_SCOPES };
-  return { principal: jobPrincipal(attempt), project: job.plan.project, ...rights, ...own };
+  const unprotected = isUnprotectedJob(state, job) && { isUnprotectedJob: true as const };
+  return { principal: jobPrincipal(attempt), project: job.plan.project, ...rights, ...own, ...unprotected };
 }
 
 /** The job, while the token of this attempt is valid. At a hosted runner that ends with the token of the runner. */

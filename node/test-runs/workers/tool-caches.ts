@@ -63,7 +63,7 @@ ${VARIABLES}
 ${role === 'worker' ? USE_GO_MODULES : `trap ${quote(PASS_ON)} EXIT`}`;
 }
 
-/** The runs of protected refs have caches of their own. The cluster decides whether a job may change them. */
+/** The runs of protected refs have caches of their own. The cluster decides whether a job may use them. */
 export function cacheSuffix({ env, job }: Pick<SiteRequest, 'env' | 'job'>): string {
   const isClaimed = [env['CI_COMMIT_REF_PROTECTED'], env['GITHUB_REF_PROTECTED']].includes('true');
   return isClaimed || (job !== null && isOfProtectedRef(job.spec)) ? PROTECTED_SUFFIX : '';
@@ -76,12 +76,12 @@ export function toolCache(request: SiteRequest, { constraints, image }: Omit<Job
   return { key, path: CACHE, mode: 'resident', on: 'finished' };
 }
 
-/** Below level 4, a cluster has no resident caches, and copies them instead. One that is protected may be read-only. */
+/** Below level 4, a cluster has no resident caches, and copies them instead. One that is protected may be refused. */
 export function submitWithCache<Job>(spec: JobSpec, submit: (spec: JobSpec) => Promise<Job>): Promise<Job> {
   return submit(spec).catch((error: unknown) => {
     const [cache] = spec.caches ?? [];
     if (!(error instanceof ApiError) || cache === undefined) throw error;
-    if (error.code === 'forbidden') return submit({ ...spec, caches: [{ ...cache, mode: 'read' }] });
+    if (error.code === 'forbidden') return submit({ ...spec, caches: [] });
     if (error.code !== 'needsUpgrade' && error.code !== 'invalidRequest') throw error;
     return submit({ ...spec, caches: [{ ...cache, mode: 'both' }] });
   });

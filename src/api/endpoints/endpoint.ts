@@ -1,4 +1,5 @@
 import type { z } from 'zod';
+import type { Identity } from '../../access/auth.ts';
 import type { Rights, Scope } from '../../access/grants.ts';
 import type { Secret } from '../../access/secret.ts';
 import type { NodeId } from '../../base/ids.ts';
@@ -67,7 +68,7 @@ export interface StateMoment {
   readonly sees: (project: string) => boolean;
   /** Whether the caller has the scope `admin`. */
   readonly isAdmin?: boolean;
-  readonly rights?: Rights;
+  readonly rights?: Rights & Pick<Identity, 'isUnprotectedJob'>;
   /** By the clock of this node. */
   readonly now?: Timestamp;
 }

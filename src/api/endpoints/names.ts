@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { readBy } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { parseName } from '../../content/cas/digest.ts';
-import { contentName, nameSpace, REGISTRY_SPACES } from '../../content/content-name.ts';
+import { contentName, isProtectedCache, nameSpace, REGISTRY_SPACES } from '../../content/content-name.ts';
 import { labelsSchema } from '../../jobs/spec.ts';
 import { consistency, durationMs, pageSchema, pageQuery, projectField as project, several } from '../fields/fields.ts';
 import { contentNameView, toContentNameView } from '../views/content-name-view.ts';
@@ -37,11 +37,12 @@ export const listNames = endpoint({
     consistency,
   }),
   responses: { 200: { description: 'One page of the list.', schema: pageSchema(contentNameView) } },
-  answer({ names }, { query: { limit, cursor = '', prefix = '', ...group } }, { sees }) {
+  answer({ names }, { query: { limit, cursor = '', prefix = '', ...group } }, { sees, rights }) {
     const wanted = names
       .in(group.space, group.project)
       .values()
-      .filter(({ name }) => sees(group.project) && name > cursor && name.startsWith(prefix));
+      .filter(({ name }) => sees(group.project) && name > cursor && name.startsWith(prefix))
+      .filter((name) => !(rights?.isUnprotectedJob && isProtectedCache(name)));
     const page = firstOf(wanted, limit + 1);
     const items = page.slice(0, limit).map(toContentNameView);
     return { items, nextCursor: page.length > limit ? (items.at(-1)?.name ?? null) : null };

@@ -26,7 +26,7 @@ export const contentNameView = z
 export type ContentNameView = Wire<typeof contentNameView>;
 
 export function toContentNameView(record: ContentName): ContentNameView {
-  const { ttlMs, createdAt, changedAt, usedAt, ...rest } = record;
+  const { ttlMs, createdAt, changedAt, usedAt, byUnprotectedJob: _, ...rest } = record;
   const expiresAt = expiryOfName(record);
   return {
     ...rest,

@@ -1,13 +1,10 @@
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { isProtectedKey } from '../../content/content-name.ts';
-import { isOfProtectedRef, PROTECTED_LABEL } from '../../jobs/caches.ts';
 import type { Enclosure } from '../../jobs/group.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import type { LiveJob } from '../../jobs/job.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import type { Caller, JobCaller } from '../access/permissions.ts';
+import type { JobCaller } from '../access/permissions.ts';
 import { projectOfSpec } from '../access/projects.ts';
-import { clusterHas } from '../tables/cluster-level.ts';
 import { refusePrivateSecrets, secretsOf } from '../tables/secrets.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -42,36 +39,6 @@ export function permitChild(
 /** Caches are what later jobs of a project run. Without the ancestors, a child could get them for its own children. */
 export function isFromOtherProject({ plan, fromOtherProject }: LiveJob, child: JobSpec): boolean {
   return fromOtherProject === true || projectOfSpec(child) !== plan.project;
-}
-
-/** Whether the caller is a job that must leave protected caches alone. */
-export function isUnprotectedJob(state: ClusterState, caller: Caller): boolean {
-  return caller.kind === 'job' && clusterHas(state, 'protectedCaches') && !isOfProtectedRef(caller.job.spec);
-}
-
-/** @param keys of the caches that such a job wants to change. */
-export function refuseProtectedCaches(keys: readonly unknown[]): Refusal | null {
-  if (!keys.some(isProtectedKey)) return null;
-  return refuse('forbidden', 'caches: only the jobs of protected refs can change protected caches', 'caches');
-}
-
-/** The spec of a job that can change protected caches neither itself nor with its token. */
-export function asUnprotected(spec: JobSpec): JobSpec | Refusal {
-  const written = Array.isArray(spec.caches) ? spec.caches.filter((cache) => cache?.mode !== 'read') : [];
-  const { [PROTECTED_LABEL]: _, ...labels } = spec.labels ?? {};
-  return (
-    refuseProtectedCaches(written.map((cache) => cache?.key)) ?? (isOfProtectedRef(spec) ? { ...spec, labels } : spec)
-  );
-}
-
-/** For the jobs of a pipeline whose ref is not trusted. They still run, but store no protected cache. */
-export function withoutProtectedWrites(spec: JobSpec): JobSpec {
-  if (!Array.isArray(spec.caches)) return spec;
-  const caches = spec.caches.flatMap((cache) => {
-    if (!isProtectedKey(cache?.key)) return cache;
-    return cache.mode === 'write' ? [] : { ...cache, mode: 'read' as const };
-  });
-  return { ...spec, caches };
 }
 
 /** A job passes on only secrets that it has itself: a child must not give it those of other jobs of its project. */

@@ -14,6 +14,7 @@ import { ACCESS_SCOPES, refuseWithoutAccess } from '../../access/job-access.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import { clusterImage, fullName } from '../../content/images/image-name.ts';
+import { isOfProtectedRef } from '../../jobs/caches.ts';
 import type { Author } from '../../jobs/group.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import type { Job } from '../../jobs/job.ts';
@@ -75,8 +76,8 @@ export function limitStoredJob(caller: Caller, spec: JobSpec, written: JobLimits
 }
 
 /** The rights of a caller whose jobs in a project are limited; undefined if they are not. */
-export function limitedRightsOf(caller: Caller, project: string): Author | undefined {
-  if (caller.kind === 'job') return rightsOfParent(caller.job, project);
+export function limitedRightsOf(state: ClusterState, caller: Caller, project: string): Author | undefined {
+  if (caller.kind === 'job') return rightsOfParent(state, caller.job, project);
   if (caller.kind !== 'token' || submissionGrants(caller, project) === null) return undefined;
   return { scopes: caller.scopes, grants: caller.grants ?? [] };
 }
@@ -85,7 +86,11 @@ export function limitedRightsOf(caller: Caller, project: string): Author | undef
 const NO_LIMITS: JobLimits = { priority: LIMITS.priorityMax, isolation: [...SEPARATED, 'process'] };
 
 /** What is submitted on behalf of a job may do no more than its children. */
-function rightsOfParent({ spec, limits, depth = 0, inCi }: Job, project: string): Author | undefined {
+function rightsOfParent(
+  state: ClusterState,
+  { spec, limits, depth = 0, inCi }: Job,
+  project: string,
+): Author | undefined {
   const grant = { projects: [project], scopes: ROLES.submitter };
   if (spec.access !== 'project') return limits && { scopes: [], grants: [{ ...grant, ...limits, access: 'own' }] };
   const { network, secrets } = spec;
@@ -95,6 +100,7 @@ function rightsOfParent({ spec, limits, depth = 0, inCi }: Job, project: string)
     ...(network && { network }),
     ...(secrets && { secrets }),
     ...(inCi && { inCi }),
+    ...(clusterHas(state, 'protectedRefs') && isOfProtectedRef(spec) && { ofProtectedRef: true as const }),
   };
   return { scopes: [], grants: [{ ...grant, ...(limits ?? NO_LIMITS) }], job };
 }

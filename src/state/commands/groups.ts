@@ -65,7 +65,7 @@ export const createGroup = defineLogCommand({
     if (refusal !== null) return refusal;
     const { name, project, labels, maxRunning, onFailure } = spec;
     const group = newGroup(id, { name, project, labels, maxRunning, onFailure }, by.id, changes.now);
-    const rights = clusterHas(changes.state, 'keptJobLimits') ? limitedRightsOf(by, project) : undefined;
+    const rights = clusterHas(changes.state, 'keptJobLimits') ? limitedRightsOf(changes.state, by, project) : undefined;
     changes.putGroup({ ...group, ...(rights && { rights }) });
     return { ok: true, group: id };
   },

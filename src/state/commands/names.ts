@@ -27,7 +27,7 @@ import {
 } from '../../content/content-name.ts';
 import { manifestDeletion } from '../../content/images/manifest-links.ts';
 import { permitWithAccess } from '../access/delegation.ts';
-import { isUnprotectedJob, refuseProtectedCaches } from '../admission/child-jobs.ts';
+import { isUnprotectedCaller, refuseProtectedNames } from '../admission/protected-refs.ts';
 import { refuseFullStorage, refuseOverShare } from '../admission/quotas.ts';
 import { DONE } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -77,13 +77,15 @@ export const changeNames = defineLogCommand({
     const objects = named.map(({ space, name }) => `${space}/${name}`);
     return { action: set.length > 0 ? 'setName' : 'deleteName', kind: 'name', objects };
   },
-  apply(changes, { set, deleted, needed = [], owner }, caller) {
+  apply(changes, { set: given, deleted, needed = [], owner }, caller) {
     const { now, state } = changes;
-    const forbidden = caller.kind === 'system' ? null : permitNames(caller, [...set, ...deleted]);
+    const forbidden = caller.kind === 'system' ? null : permitNames(caller, [...given, ...deleted]);
     if (forbidden !== null) return forbidden;
-    const keys = [...set, ...deleted].filter(({ space }) => space === CACHE_SPACE).map(({ name }) => name);
-    const unprotected = isUnprotectedJob(state, caller) ? refuseProtectedCaches(keys) : null;
-    if (unprotected !== null) return unprotected;
+    const isUnprotected = isUnprotectedCaller(state, caller);
+    // A branch may build the same image as a protected ref. Its push succeeds, but must not make the image its own.
+    const set = isUnprotected ? given.filter((name) => !isKnownImage(state, name)) : given;
+    const denied = isUnprotected ? refuseProtectedNames(state, [...set, ...deleted]) : null;
+    if (denied !== null) return denied;
     const tooLarge = set.find(({ space, bytes }) => space === CACHE_SPACE && bytes > LIMITS.cacheBytes);
     if (tooLarge !== undefined) {
       return refuse('tooLarge', `the cache ${tooLarge.name} has more than ${LIMITS.cacheBytes} bytes (cacheBytes)`);
@@ -105,7 +107,8 @@ export const changeNames = defineLogCommand({
       const by = caller.kind === 'system' ? (owner ?? caller.id) : caller.id;
       const times = { createdAt: known?.createdAt ?? now.at, changedAt: now.at, usedAt: now.at };
       const what = { digest, content, parts, bytes, attributes, ttlMs };
-      changes.put(state.names, key, { space, project, name, ...what, owner: by, ...times });
+      const mark = isUnprotected && space === IMAGE_SPACE && { byUnprotectedJob: true as const };
+      changes.put(state.names, key, { space, project, name, ...what, owner: by, ...mark, ...times });
     }
     for (const project of new Set(set.filter(({ space }) => space === CACHE_SPACE).map((name) => name.project))) {
       const surplus = state.names.caches.surplus(project, LIMITS.cacheBytes, new Set(set.map(nameKey)));
@@ -115,6 +118,10 @@ export const changeNames = defineLogCommand({
   },
 });
 export type ChangeNamesCommand = CommandOf<typeof changeNames>;
+
+function isKnownImage({ names }: ClusterState, name: NewName): boolean {
+  return name.space === IMAGE_SPACE && names.get(nameKey(name))?.digest === name.digest;
+}
 
 /** Refuses a change of names for which the cluster or a project has no room. */
 export function refuseNames(
@@ -194,6 +201,10 @@ export const deleteManifest = defineLogCommand({
     if (deletion.kind === 'listed') {
       return refuse('conflict', `delete the index ${deletion.index} first, which lists this manifest`);
     }
+    const denied = isUnprotectedCaller(changes.state, caller)
+      ? refuseProtectedNames(changes.state, deletion.names)
+      : null;
+    if (denied !== null) return denied;
     for (const name of deletion.names) changes.put(names, nameKey(name), null);
     return DONE;
   },

@@ -106,7 +106,7 @@ export const createPipeline = defineLogCommand({
     }
     const labels = { [GROUP_LABELS.record]: record, ...(origin !== null && { [GROUP_LABELS.origin]: origin }) };
     const group = createGroup(id, { name, project, labels, maxRunning: null, onFailure: 'continue' }, caller.id, now);
-    const rights = limitedRightsOf(caller, project);
+    const rights = limitedRightsOf(changes.state, caller, project);
     changes.putGroup({ ...group, ...(rights && { rights }), pipeline: true });
     const described = { id, project, name, record, origin, commit, ref, source, ...starter };
     const created = { createdBy: caller.id, owner, createdAt: now.at };

@@ -13,17 +13,11 @@ import { featuresOfSpec } from '../../jobs/spec-level.ts';
 import { isTraceparent } from '../../jobs/traceparent.ts';
 import { submitterOf } from '../access/delegation.ts';
 import type { Caller } from '../access/permissions.ts';
-import {
-  asUnprotected,
-  isFromOtherProject,
-  isolateChild,
-  isUnprotectedJob,
-  permitChild,
-  withoutProtectedWrites,
-} from '../admission/child-jobs.ts';
+import { isFromOtherProject, isolateChild, permitChild } from '../admission/child-jobs.ts';
 import { isPlacement, isSpec } from '../admission/field-checks.ts';
 import { limitAuthoredJob, type LimitedJob, scopePriority } from '../admission/limited-jobs.ts';
 import { planSubmission } from '../admission/planning.ts';
+import { limitProtection } from '../admission/protected-refs.ts';
 import { refuseMoreJobs } from '../admission/quotas.ts';
 import { findRelatedJobs, isKnownOutcome } from '../admission/related-jobs.ts';
 import {
@@ -194,11 +188,7 @@ function noteKey(changes: ChangeSet, command: SubmitCommand, by: KeyOwner, { id,
 /** Returns the spec within the limits of those on whose behalf it is submitted. Without limits it is unchanged. */
 function limitSubmission(state: ClusterState, command: SubmitCommand, caller: Caller): (LimitedJob & Origin) | Refusal {
   const author = findGroupAuthor(state, command);
-  // A job that starts a pipeline can claim any ref for it.
-  const hasClaimedRef = author?.job !== undefined && clusterHas(state, 'protectedCaches');
-  const wanted = hasClaimedRef ? withoutProtectedWrites(command.spec) : command.spec;
-  const isUnprotected = hasClaimedRef || isUnprotectedJob(state, caller);
-  const given = permitGroupKey(state, command, caller) ?? (isUnprotected ? asUnprotected(wanted) : wanted);
+  const given = permitGroupKey(state, command, caller) ?? limitProtection(state, caller, author, command);
   const limited = 'code' in given ? given : limitAuthoredJob(author, caller, given);
   if ('code' in limited || caller.kind !== 'job') return limited;
   const spec = isolateChild({ ...caller.job.spec, isolation: isolationOf(caller.job.spec) }, limited.spec);

@@ -9,6 +9,7 @@ import { type Digest, formatName, parseName, type WantedBlob } from '../../../..
 import { TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
 import {
   findName,
+  isProtectedCache,
   type NamedContent,
   nameKey,
   type NameReference,
@@ -45,7 +46,7 @@ export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly 
       const found = await core.state.read(consistency, ({ names }) =>
         findName(names.in(space, project), { name, fallbacks }),
       );
-      if (found === null) throw unknownName(query, fallbacks);
+      if (found === null || (identity.isUnprotectedJob && isProtectedCache(found))) throw unknownName(query, fallbacks);
       uses.record(identity, found);
       return json(toContentNameView(found));
     }),

@@ -153,7 +153,7 @@ describe('the caches of jobs', () => {
     expect(stored).toEqual(['a', 'b', 'a', 'b']);
   });
 
-  it('come from a fallback of their project, which is protected if they are', async () => {
+  it('come from a fallback of their project, which is protected exactly if they are', async () => {
     const { caches, makeWork } = await openCaches();
     const first = await makeWork('first');
     await mkdir(join(first, 'deps'));
@@ -165,6 +165,8 @@ describe('the caches of jobs', () => {
     await caches.restore(jobWith(wanted, 'another'), other, never);
     for (const key of ['deps-2 (protected)', 'deps-2-protected (server)'])
       await caches.restore(jobWith(wanted.map((one) => ({ ...one, key }))), other, never);
+    await caches.store(jobWith([{ key: 'main (protected)', path: 'deps' }]), first, 'succeeded');
+    await caches.restore(jobWith([{ key: 'branch', path: 'deps', fallback: ['main'] }]), other, never);
     expect([await readdir(same), await readdir(other)]).toEqual([['deps'], []]);
   });
 
@@ -344,7 +346,8 @@ describe('resident caches', () => {
   it('are not replaced by the folder of a job that had nothing to do', async () => {
     const { begin } = await openMachine();
     const [busy, idle] = [await begin(), await begin()];
-    await Promise.all([busy.end({ a: 100 }), idle.end({ b: 1 })]);
+    await writeFile(join(busy.deps, 'a'), 'x'.repeat(100));
+    await Promise.all([busy.end(), idle.end({ b: 1 })]);
     expect([(await begin()).files, (await begin()).files]).toEqual([['a'], ['a']]);
   });
 

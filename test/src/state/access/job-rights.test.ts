@@ -384,45 +384,93 @@ describe('a job that does not stop', () => {
   });
 });
 
-describe('protected caches', () => {
+describe('protected refs', () => {
   const cache = { key: 'go (protected)', path: 'cache' };
-  const MARKED = { access: 'project', labels: { 'ref.protected': 'true' } } as const;
+  const OUTSIDE_CI = { access: 'project' } as const;
+  const BRANCH = { access: 'project', labels: { 'gitlab.job': '7' } } as const;
+  const MAIN = { access: 'project', labels: { ...BRANCH.labels, 'ref.protected': 'true' } } as const;
   const SET = changeNames(['cache', 'a', cache.key]);
   const DENIED = refused('forbidden', 'caches');
+  const FORBIDDEN = refused('forbidden');
+  const [OLD, NEW] = [`sha256:${'1'.repeat(64)}`, `sha256:${'2'.repeat(64)}`];
 
-  function withJob(spec?: Partial<JobSpec>) {
+  function withJob(spec: Partial<JobSpec>) {
     const replica = withTeam();
     replica.system({ kind: 'raiseLevel', level: 4 });
     return { replica, job: run(replica, TEAM, 1, spec) };
   }
 
-  it('are changed by a job of a protected ref and by its children', () => {
-    const { replica, job } = withJob(MARKED);
-    expect([...replica.propose(job, [SET]), ask(replica, job, 2, { caches: [cache] })]).toEqual([OK, OK]);
-  });
-
-  it('are only read by other jobs', () => {
-    const { replica, job } = withJob();
-    expect(replica.propose(job, [SET, NAME])).toEqual([DENIED, OK]);
-    expect(replica.propose(job, [changeNames(['cache', 'a', 'ci 1: npm-protected (server)'])])).toEqual([DENIED]);
-    for (const mode of ['both', 'write', 'resident'] as const)
-      expect(ask(replica, job, 2, { caches: [{ ...cache, mode }] })).toEqual(DENIED);
-    expect(ask(replica, job, 2, { caches: [{ ...cache, mode: 'read' }] })).toEqual(OK);
-  });
-
-  it('are out of reach of a child or a pipeline that such a job calls protected', () => {
-    const { replica, job } = withJob();
-    expect(replica.propose(run(replica, job, 2, MARKED), [SET])).toEqual([DENIED]);
+  /** The stored spec of a job in a pipeline that the job `starter` has started. */
+  function inPipeline(starter: Partial<JobSpec>, given: Partial<JobSpec>) {
+    const { replica, job } = withJob(starter);
     replica.propose(job, [createGroup(1, { project: 'a' })]);
-    const spec = { ...MARKED, project: 'a', group: groupId(1), caches: [cache] };
+    replica.reload();
+    const spec = { ...given, project: 'a', group: groupId(1) };
     const keyed = { ...submit(3, { spec, idempotency: { key: 'test', bodyHash: 'h' } }), keyScope: 'group' };
     expect(replica.propose(TEAM, [keyed as Command])).toEqual([OK]);
-    expect(replica.state.jobs.get(jobId(3))?.spec.labels).toEqual({});
-    expect(replica.state.jobs.get(jobId(3))?.spec.caches).toEqual([{ ...cache, mode: 'read' }]);
+    const { labels, caches } = replica.job(3).spec;
+    return { labels, caches };
+  }
+
+  function push(tag: string, digest: string): Command {
+    const set = [`app@${digest}`, `app:${tag}`].flatMap((name) => changeNames(['image', 'a', name], { digest }).set);
+    return { ...SET, set };
+  }
+  const untag = (tag: string) => ({ ...SET, set: [], deleted: [{ space: 'image', project: 'a', name: `app:${tag}` }] });
+  const remove = (digest: string): Command => ({ kind: 'deleteManifest', project: 'a', path: 'app', digest });
+
+  it.each([MAIN, OUTSIDE_CI])('share caches and images with the job %j, its children and its pipelines', (spec) => {
+    const { replica, job } = withJob(spec);
+    replica.propose(TEAM, [push('1', OLD)]);
+    const child = run(replica, job, 2, { access: 'project', caches: [cache] });
+    expect(replica.propose(job, [SET, push('1', NEW)])).toEqual([OK, OK]);
+    expect(replica.propose(child, [SET, push('1', OLD)])).toEqual([OK, OK]);
+    expect(inPipeline(spec, { ...MAIN, caches: [cache] })).toEqual({ labels: MAIN.labels, caches: [cache] });
+    expect(inPipeline(spec, BRANCH).labels).toEqual(BRANCH.labels);
+  });
+
+  it('have caches that other jobs cannot change', () => {
+    const { replica, job } = withJob(BRANCH);
+    expect(replica.propose(job, [SET, NAME])).toEqual([DENIED, OK]);
+    expect(replica.propose(job, [changeNames(['cache', 'a', 'ci 1: npm-protected (server)'])])).toEqual([DENIED]);
+  });
+
+  it.each([BRANCH, {}])('have caches that the job %j cannot give to a child', (spec) => {
+    const { replica, job } = withJob(spec);
+    for (const mode of ['both', 'read', 'write', 'resident'] as const)
+      expect(ask(replica, job, 2, { caches: [{ ...cache, mode }] })).toEqual(DENIED);
+  });
+
+  it('cannot be claimed for a child or a pipeline', () => {
+    const { replica, job } = withJob(BRANCH);
+    expect(replica.propose(run(replica, job, 2, MAIN), [SET])).toEqual([DENIED]);
+    expect(replica.propose(run(replica, job, 3, OUTSIDE_CI), [SET])).toEqual([DENIED]);
+    const open = { key: 'npm (unprotected)', path: 'npm' };
+    expect(inPipeline(BRANCH, { ...MAIN, caches: [cache, open] })).toEqual({ labels: BRANCH.labels, caches: [open] });
+  });
+
+  it('have images that other jobs cannot replace or delete, even after pushing the same', () => {
+    const { replica, job } = withJob(BRANCH);
+    replica.propose(run(replica, TEAM, 2, MAIN), [push('1', OLD)]);
+    expect(replica.propose(job, [push('1', OLD), push('branch', OLD)])).toEqual([OK, OK]);
+    expect(replica.propose(job, [push('1', NEW), untag('1')])).toEqual([FORBIDDEN, FORBIDDEN]);
+    replica.propose(TEAM, [untag('1')]);
+    expect(replica.propose(job, [remove(OLD)])).toEqual([FORBIDDEN]);
+  });
+
+  it('leave other jobs their images, until they push these themselves', () => {
+    const { replica, job } = withJob(BRANCH);
+    replica.propose(run(replica, TEAM, 2, BRANCH), [push('1', OLD), push('2', OLD)]);
+    replica.reload();
+    expect(replica.propose(job, [push('1', NEW), untag('2'), remove(OLD)])).toEqual([OK, OK, OK]);
+    replica.propose(run(replica, TEAM, 3, MAIN), [push('1', NEW)]);
+    expect(replica.propose(job, [push('1', OLD), remove(NEW)])).toEqual([FORBIDDEN, FORBIDDEN]);
   });
 
   it('are ordinary ones in the logs of level 3', () => {
     const replica = withTeam();
-    expect(replica.propose(run(replica, TEAM, 1), [SET])).toEqual([OK]);
+    replica.propose(TEAM, [push('1', OLD)]);
+    expect(replica.propose(run(replica, TEAM, 1, BRANCH), [SET, push('1', NEW)])).toEqual([OK, OK]);
+    expect([...replica.state.names.values()].filter((name) => name.byUnprotectedJob)).toEqual([]);
   });
 });

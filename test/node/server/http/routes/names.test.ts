@@ -4,7 +4,8 @@ import type { Page } from '../../../../../src/api/fields/fields.ts';
 import { buildTree } from '../../../../../src/content/cas/tree.ts';
 import { QuorateClient } from '../../../../../src/client/client.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
-import { changeNames, START } from '../../../../src/builders.ts';
+import { jobIdentity } from '../../../../../node/server/identity/token-service.ts';
+import { changeNames, jobId, START, submit } from '../../../../src/builders.ts';
 import { FakeBlobs } from '../fake-blobs.ts';
 import { FakeCore } from '../fake-core.ts';
 import { serve } from '../serving.ts';
@@ -38,6 +39,24 @@ async function serveNames() {
 }
 
 describe('content names', () => {
+  it.each([
+    ['true', ['go (protected)'], 200],
+    ['false', [], 404],
+  ])('show a CI job with ref.protected=%s the protected caches %j', async (isProtected, listed, status) => {
+    const { ask, client, core, digest } = await serveNames();
+    const { replica } = core;
+    replica.system({ kind: 'raiseLevel', level: 3 }, { kind: 'raiseLevel', level: 4 });
+    await client.names.set({ space: 'cache', name: 'go (protected)', digest, content: 'blob' });
+    const labels = { 'gitlab.job': '7', 'ref.protected': isProtected };
+    replica.local(submit(1, { spec: { access: 'project', labels } }));
+    core.anonymous = jobIdentity(replica.state, { id: jobId(1), attempt: 1 }, replica.job(1));
+    expect(await Array.fromAsync(client.names.list({ space: 'cache' }), ({ name }) => name)).toEqual(listed);
+    for (const name of ['go', 'other'])
+      expect((await ask('GET', `/v1/names/find?space=cache&name=${name}%20(protected)&fallback=g`)).status).toBe(
+        status,
+      );
+  });
+
   it('are set, found, listed in pages and deleted, whatever characters they have', async () => {
     const { client, digest, ask } = await serveNames();
     for (const name of KEYS) {

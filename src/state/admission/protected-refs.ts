@@ -1,0 +1,79 @@
+import { type Refusal, refuse } from '../../base/refusal.ts';
+import {
+  type ContentName,
+  IMAGE_SPACE,
+  isProtectedCache,
+  isProtectedKey,
+  nameKey,
+  type NameReference,
+} from '../../content/content-name.ts';
+import { isOfProtectedRef, PROTECTED_LABEL } from '../../jobs/caches.ts';
+import type { Author } from '../../jobs/group.ts';
+import type { Job } from '../../jobs/job.ts';
+import type { JobSpec } from '../../jobs/spec.ts';
+import type { Caller } from '../access/permissions.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
+import type { ClusterState } from '../tables/state.ts';
+
+/** What keeps the code of unprotected refs from the caches and images of protected ones (ADR 105). */
+
+const PROTECTED_CACHE = refuse(
+  'forbidden',
+  'caches: only the jobs of protected refs can use protected caches',
+  'caches',
+);
+
+/** Outside CI, a job with access to its project acts for its submitter, and may use protected variables too. */
+export function isUnprotectedJob(state: Pick<ClusterState, 'cluster'>, { spec, inCi }: Job): boolean {
+  return clusterHas(state, 'protectedRefs') && !isOfProtectedRef(spec) && (inCi === true || spec.access !== 'project');
+}
+
+export function isUnprotectedCaller(state: ClusterState, caller: Caller): boolean {
+  return caller.kind === 'job' && isUnprotectedJob(state, caller.job);
+}
+
+/**
+ * The spec of a job that is protected only if those who submit it are.
+ * @param author of its pipeline, if it belongs to one whose rights are limited
+ */
+export function limitProtection(
+  state: ClusterState,
+  caller: Caller,
+  author: Author | undefined,
+  { spec, keyScope }: { readonly spec: JobSpec; readonly keyScope?: 'group' | undefined },
+): JobSpec | Refusal {
+  if (!clusterHas(state, 'protectedRefs')) return spec;
+  // Malformed commands may have any value here.
+  const caches = Array.isArray(spec.caches) ? spec.caches : [];
+  const open = caches.filter((cache) => !isProtectedKey(cache?.key));
+  const usesProtected = open.length < caches.length;
+  // A job can claim any ref for a pipeline that it starts. Its jobs still run, as they do when a cache is missing.
+  if (author?.job?.inCi && !author.job.ofProtectedRef)
+    return withoutLabel(usesProtected ? { ...spec, caches: open } : spec);
+  if (isUnprotectedCaller(state, caller)) return usesProtected ? PROTECTED_CACHE : withoutLabel(spec);
+  // A child continues the work of its parent, while a pipeline has a ref of its own.
+  const inherits = keyScope === undefined && caller.kind === 'job' && isOfProtectedRef(caller.job.spec);
+  return inherits && spec.access === 'project'
+    ? { ...spec, labels: { [PROTECTED_LABEL]: 'true', ...spec.labels } }
+    : spec;
+}
+
+function withoutLabel(spec: JobSpec): JobSpec {
+  const { [PROTECTED_LABEL]: _, ...labels } = spec.labels ?? {};
+  return isOfProtectedRef(spec) ? { ...spec, labels } : spec;
+}
+
+/** @param changed the names that an unprotected job wants to set or delete */
+export function refuseProtectedNames({ names }: ClusterState, changed: readonly NameReference[]): Refusal | null {
+  if (changed.some(isProtectedCache)) return PROTECTED_CACHE;
+  const image = changed.find((name) => isProtectedImage(names.get(nameKey(name))));
+  if (image === undefined) return null;
+  return refuse(
+    'forbidden',
+    `a job of an unprotected ref cannot replace or delete ${image.project}/${image.name}, because no such job pushed it: use another tag, or delete it with a token of the project`,
+  );
+}
+
+function isProtectedImage(name: ContentName | undefined): boolean {
+  return name?.space === IMAGE_SPACE && name.byUnprotectedJob !== true;
+}
