@@ -31,19 +31,18 @@ done`;
 
 /**
  * Only downloads are cached, and no settings, credentials or installed programs. What `mvn install` has left among them
- * would stand in for the sources of this run, and a failed download would not be tried again. An interrupted install
- * has no metadata yet, but its files lack a repository in `_remote.repositories`.
+ * would stand in for the sources of this run, and a failed download would not be tried again. So a file stays only if it
+ * has the checksum of its download. A complete install may write checksums too, but names no repository for its files.
  */
 const LINK_CACHE = `_link() { mkdir -p "$@" && ln -s "$@"; }
 _link "$_cache/cargo/registry" "$_cache/cargo/git" home/.cargo
 _link "$_cache/gradle/caches" "$_cache/gradle/wrapper" "$_cache/gradle/jdks" home/.gradle
 _link "$_cache/m2/repository" "$_cache/m2/wrapper" home/.m2
-find "$_cache/m2/repository" -name '*-SNAPSHOT' -prune -exec rm -rf {} + -o -name '*.lastUpdated' -exec rm -f {} + \\
-  -o -name maven-metadata-local.xml -exec sh -c 'for file; do rm -rf "\${file%/*}"; done' sh {} +
 find "$_cache/m2/repository" -name _remote.repositories -exec grep -l '>=$' {} + |
   while IFS= read -r _file; do rm -rf "\${_file%/*}"; done
-find "$_cache/m2/repository" -type f \\( -name '*.jar' -o -name '*.pom' \\) \\
-  -exec sh -c 'for file; do [ -s "\${file%/*}/_remote.repositories" ] || rm -f "$file"; done' sh {} +`;
+find "$_cache/m2/repository" \\( -name '*-SNAPSHOT' -o -name maven-metadata-local.xml \\) -prune -exec rm -rf {} + -o -type f \\
+  ! -name '*.sha1' ! -name _remote.repositories -exec "$(command -v sha1sum || command -v shasum || echo rm)" {} + |
+  while read -r _sum _file; do _known=; read -r _known <"$_file.sha1"; case $_known in *"$_sum"*) ;; *) rm -f "$_file" ;; esac; done`;
 
 /**
  * Starts each step of a job with the cache. Tools use what `--prepare` has left in the home folder, or else what the image

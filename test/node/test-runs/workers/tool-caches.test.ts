@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -38,9 +39,11 @@ it('keeps what Maven has installed for later steps, and only its downloads for l
   run('cd "$maven"; add a/1/a.jar b/1/b.jar b/maven-metadata-local.xml c/1-SNAPSHOT/c.jar d/1/d.jar.lastUpdated');
   expect(run('list "$maven"')).toHaveLength(5);
   run('cd "$maven"; for name in a b; do echo "$name.jar>central=" >$name/1/_remote.repositories; done');
-  // These two installs were interrupted.
-  run('cd "$maven"; add e/1/e.jar f/1/f.jar; echo "e.jar>=" >e/1/_remote.repositories');
-  expect(startJob().run('list "$maven"')).toEqual(['./a/1/_remote.repositories', './a/1/a.jar']);
+  // These installs were interrupted, the last one while it replaced a download.
+  run('cd "$maven"; add e/1/e.jar f/1/f.jar g/1/g.jar; echo "e.jar>=" >e/1/_remote.repositories');
+  run(`cd "$maven"; for name in a e g; do printf ${hash('sha1', '')} >$name/1/$name.jar.sha1; done`);
+  run('cd "$maven"; echo "g.jar>central=" >g/1/_remote.repositories; echo installed >g/1/g.jar');
+  expect(startJob().run('list "$maven" | grep -v -e sha1 -e _remote')).toEqual(['./a/1/a.jar']);
 });
 
 it('caches no settings, credentials or programs of Cargo and Gradle', async () => {
