@@ -40,30 +40,45 @@ describe('with CTest', needs('cmake'), () => {
     ends: 'failed',
   });
 
+  const LISTS = 'project(p NONE)\nenable_testing()\nadd_test(passes true)';
+
+  /** Runs the command like a worker of a cluster. @param folder that of the user */
+  async function runOnWorker(command: readonly string[], work: string, folder: string, exports = '') {
+    const framework = await detectFramework({ command, folder, name: null, list: null, split: null });
+    const input = scriptInWork(framework.run([]), 1, { cwd: '.', exports });
+    const { status, stdout } = spawnSync('sh', { cwd: work, input, encoding: 'utf8' });
+    return [status, stdout];
+  }
+
   test.each([
-    ['$PWD', 0],
-    ['$OTHER', 1],
-  ])('on a cluster, a build of %s outside of the project ends with %d', async (source, code) => {
-    const lists = 'project(p NONE)\nenable_testing()\nadd_test(passes true)';
-    const other = await projectFolder({ 'CMakeLists.txt': lists });
-    const work = await projectFolder({ 'project/CMakeLists.txt': lists, [TIMES]: '' });
-    const command = ['sh', '-c', `cmake -S ${source} -B $OTHER/build && cd $OTHER/build && ctest`];
-    const framework = await detectFramework({ command, folder: work.path, name: null, list: null, split: null });
-    const input = scriptInWork(framework.run([]), 1, { cwd: '.', exports: `export OTHER=${other.path}` });
-    const { status, stdout } = spawnSync('sh', { cwd: work.path, input, encoding: 'utf8' });
-    expect([status, stdout]).toEqual([code, expect.stringContaining('100% tests passed')]);
+    ['cmake -S . -B $OTHER/build && cd $OTHER/build && ctest -Q', 0, ''],
+    ['cmake -S $OTHER -B $OTHER/build && cd $OTHER/build && ctest', 1, "is not this run's copy"],
+    ['cmake -B own && ctest --test-dir own && ctest --test-dir $OTHER >/dev/null', 1, "is not this run's copy"],
+    ['ctest --preset p', 1, "is not this run's copy"],
+    ['cd $OTHER && "$(dirname "$(command -v cmake)")"/ctest -Q', 1, 'has not shown which build'],
+  ])('on a cluster, the script `%s` ends with %d', async (script, code, message) => {
+    const other = await projectFolder({ 'CMakeLists.txt': LISTS, 'CTestTestfile.cmake': 'add_test(passes true)' });
+    const configurePresets = [{ name: 'p', binaryDir: other.path }];
+    const testPresets = [{ name: 'p', configurePreset: 'p', output: { quiet: true } }];
+    const { path } = await projectFolder({
+      'project/CMakeLists.txt': LISTS,
+      'project/CMakePresets.json': JSON.stringify({ version: 3, configurePresets, testPresets }),
+      'project/test.sh': script,
+      [TIMES]: '',
+    });
+    const ended = await runOnWorker(['sh', 'test.sh'], path, join(path, 'project'), `export OTHER=${other.path}`);
+    expect(ended).toEqual([code, expect.stringContaining(message)]);
   });
 
-  test.each(['-Q', '--quiet'])('on a cluster, %s does not hide that a preset leads to another build', async (flag) => {
-    const other = await projectFolder({ 'CTestTestfile.cmake': 'add_test(passes true)' });
-    const configurePresets = [{ name: 'p', binaryDir: other.path }];
-    const presets = { version: 3, configurePresets, testPresets: [{ name: 'p', configurePreset: 'p' }] };
-    const work = await projectFolder({ 'project/CMakePresets.json': JSON.stringify(presets), [TIMES]: '' });
-    const command = ['ctest', flag, '--preset', 'p'];
-    const framework = await detectFramework({ command, folder: work.path, name: null, list: null, split: null });
-    const input = scriptInWork(framework.run([]), 1, { cwd: '.', exports: '' });
-    const { status, stdout } = spawnSync('sh', { cwd: work.path, input, encoding: 'utf8' });
-    expect([status, stdout]).toEqual([1, expect.stringContaining("is not this run's copy")]);
+  test.each([
+    ['uploaded', 0, '100% tests passed'],
+    ['older', 1, 'another version of ./data'],
+  ])("another machine with the %s files at the user's path ends with %d", async (data, code, message) => {
+    const { path } = await projectFolder({ 'user/CMakeLists.txt': LISTS, 'user/data': 'uploaded', [TIMES]: '' });
+    const upload = `cmake -S user -B user/build && cp -R user base && cp -R user project && printf ${data} >user/data`;
+    execFileSync('sh', ['-c', upload], { cwd: path, stdio: 'ignore' });
+    const ended = await runOnWorker(['ctest', '--test-dir', 'build'], path, join(path, 'user'), 'uname() { :; }');
+    expect(ended).toEqual([code, expect.stringContaining(message)]);
   });
 });
 

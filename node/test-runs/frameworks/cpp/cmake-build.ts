@@ -1,5 +1,7 @@
-import { existsSync, globSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
+import { quote } from '../../../../src/base/text.ts';
 import { foldersFrom } from '../../project/places.ts';
 import { TIMES } from '../../project/relocate.ts';
 import type { FrameworkRequest, Step } from '../common/framework.ts';
@@ -13,7 +15,7 @@ export const IS_LOCAL = `[ ! -f "$_work/${TIMES}" ]`;
 /** The paths are replaced in a further copy, because changed files would be returned. What tests write is copied back. */
 const ENTER_COPY = `copy=$QUORATE_TEST_IN/project
 if [ -z "$(find "$_work/project" -name ${CACHE_FILE})" ]; then :
-elif cp -RpP "$_work/project" "$copy" && link=$(cd "$copy" && perl ../move.pl) && echo "$link" >"$copy.moved"; then
+elif cp -RpP "$_work/project" "$copy" && link=$(cd "$copy" && perl ../move.pl "$unverified" "$_work/base") && echo "$link" >"$copy.moved"; then
   leave_copy() {
     cd "$copy" && find . -name CMakeFiles -prune -o -type f -newer "$copy.moved" ! -perm -100 -exec grep -LF "$link" {} + |
       tar cf - -T - | tar xf - -C "$_work/project"
@@ -25,10 +27,15 @@ else rm -rf "$copy" && false; fi`;
 
 /**
  * A step whose build folders name the worker's files instead of the user's.
+ * @param folder of the command on this machine
  * @param mayStay a condition for a shell, under which it also runs if they cannot be moved
  */
-export function withMovedBuild({ script, files }: Step, mayStay = 'false'): Step {
-  return { script: `${ENTER_COPY} || ${mayStay} || exit 1\n${script}`, files: { ...files, 'move.pl': MOVE } };
+export function withMovedBuild(folder: string, { script, files }: Step, mayStay = 'false'): Step {
+  const identity = quote(`${hostname()} ${statSync(folder, { bigint: true }).ino}`);
+  const enter = `unverified=${quote(folder)}
+if ${IS_LOCAL} || [ "$(uname -n) $(perl -e 'print +(stat shift)[1]' "$unverified")" = ${identity} ]; then unverified=; fi
+${ENTER_COPY} || ${mayStay} || exit 1`;
+  return { script: `${enter}\n${script}`, files: { ...files, 'move.pl': MOVE } };
 }
 
 /** The build folders around the command's folder and the paths that it names, relative to the former. */

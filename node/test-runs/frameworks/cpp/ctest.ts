@@ -1,8 +1,10 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { CaseResult } from '../../../../src/testing/test.ts';
+import { readTextOrEmpty } from '../../../platform/fs/files.ts';
 import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
@@ -11,13 +13,30 @@ import { appendLine } from '../common/transcript.ts';
 import { buildsIn, IS_LOCAL, namedBuilds, withMovedBuild } from './cmake-build.ts';
 
 const OF_CMAKE = /(?:^|[\s/;&])(?:ctest|cmake)(?:\s|$)/;
+const RUNS_CTEST = /^(?:[^#\n]*[ \t/;&(])?ctest(?:[\s;)]|$)/m;
 const MAY_USE_BUILD = /^(?:g?make|ninja|(?:ba)?sh)$|\//;
 const RESULT = /^ *(?:\d+\/\d+ )?Test +#(\d+): (.+?) \.+(?: {3}|\*{3})(\w.{0,99}?) +([\d.]+) sec$/;
 const END_OF_OUTPUT = /^ +Start +\d+: |^\d+% tests passed/;
 const NEXT = 'name a folder that contains it in --root';
 
+/** The first `ctest` on PATH. It asks CTest which build the arguments lead to, in a log that nothing silences. */
+const NOTE_BUILD = `#!/bin/sh
+(for word; do
+  shift
+  case $word in --preset* | --test-dir*) set -- "$@" "$word" ;; esac
+  case $flag in --preset | --test-dir) set -- "$@" "$word" ;; esac
+  flag=$word
+done
+"$QUORATE_CTEST" "$@" -N -O "$0.$$" && [ $# != 0 -o -f CTestTestfile.cmake ] && cat "$0.$$" >>"$0.log") >/dev/null 2>&1
+exec "$QUORATE_CTEST" "$@"`;
+const NOTE_BUILDS = `if ! ${IS_LOCAL} && QUORATE_CTEST=$(command -v ctest); then
+  chmod +x "$QUORATE_TEST_IN/ctest" && export QUORATE_CTEST PATH="$QUORATE_TEST_IN:$PATH"
+fi`;
+const USED_BUILDS = `cat "$QUORATE_TEST_IN/ctest.log" "$QUORATE_TEST_OUT/command.log" 2>/dev/null | LC_ALL=C sed -n 's/^Test project //p'`;
+const EXPECT_ANY_BUILD = `${IS_LOCAL} || [ -n "$(${USED_BUILDS})" ] ||
+  { echo 'CTest has not shown which build it has tested; let it print its output, with -V for a script of -S'; exit 1; }`;
 /** A preset or a script may lead to a folder of the machine, with a build of other sources. The moved copy is gone by now. */
-const EXPECT_OWN_BUILDS = `${IS_LOCAL} || LC_ALL=C sed -n 's/^Test project //p' "$QUORATE_TEST_OUT/command.log" | while IFS= read -r build; do
+const EXPECT_OWN_BUILDS = `${IS_LOCAL} || ${USED_BUILDS} | while IFS= read -r build; do
   source=$(sed -n 's/^# Source directory: //p' "$build/CTestTestfile.cmake" 2>/dev/null)
   [ ! -d "$build" ] || case \${source:-$build}/ in "$_work"/* | "$(cat "$QUORATE_TEST_IN/project.moved" 2>&1)"/*) ;;
     *) echo "the build folder $build is not this run's copy; ${NEXT}"; exit 1 ;;
@@ -31,7 +50,8 @@ done`;
  */
 export function detectCtest(request: FrameworkRequest, runWhole: (reason: NotDivided) => Framework): Framework | null {
   const { command, folder } = request;
-  const isNamed = OF_CMAKE.test(command.join(' '));
+  const runsCtest = RUNS_CTEST.test(`${command.join(' ')}\n${scriptOf(request)}`);
+  const isNamed = runsCtest || OF_CMAKE.test(command.join(' '));
   if (!isNamed && !MAY_USE_BUILD.test(command[0] ?? '')) return null;
   const named = namedBuilds(request);
   const installed =
@@ -45,19 +65,28 @@ export function detectCtest(request: FrameworkRequest, runWhole: (reason: NotDiv
   });
   const observer: Observer = {
     step: (whole) =>
-      withMovedBuild({
-        script: [...checks, `CTEST_OUTPUT_ON_FAILURE=1 ${shellWords(withoutQuiet(whole))}`].join('\n'),
+      withMovedBuild(folder, {
+        files: { ctest: NOTE_BUILD },
+        script: [...checks, NOTE_BUILDS, `CTEST_OUTPUT_ON_FAILURE=1 ${shellWords(withoutQuiet(whole))}`].join('\n'),
       }),
     readCases: (result) => readCtestOutput(readStepLines(result, 'command.log')),
   };
   const whole = runWhole(new NotDivided('the tests of a CMake build are not divided', observer));
   // A folder that the command names and the user lacks is meant to be the worker's, as in an image.
   if (named.length === 0 && command.includes('--test-dir')) return { ...whole, installed };
-  const checked = (step: Step): Step => ({ ...step, script: `(${step.script}\n) || exit\n${EXPECT_OWN_BUILDS}` });
+  const expectations = `${runsCtest ? EXPECT_ANY_BUILD : ''}\n${EXPECT_OWN_BUILDS}`;
+  const checked = (step: Step): Step => ({ ...step, script: `(${step.script}\n) || exit\n${expectations}` });
   return { ...whole, installed, run: (tests) => checked(whole.run(tests)) };
 }
 
-/** Only its output shows which build CTest has used. The words after `--test-command` belong to another program. */
+/** The text of the script that the command starts, if it starts one. */
+function scriptOf({ command, folder }: FrameworkRequest): string {
+  const path = resolve(folder, command.find((word) => !/^(?:(?:ba)?sh$|-)/.test(word)) ?? '');
+  const text = existsSync(path) && statSync(path).size < LIMITS.testScannedBytes ? readTextOrEmpty(path) : '';
+  return text.includes('\0') ? '' : text;
+}
+
+/** Only its output has the cases. The words after `--test-command` belong to another program. */
 function withoutQuiet(command: readonly string[]): readonly string[] {
   const found = findProgram(command, /^ctest$/);
   if (found === null || found.args.includes('--test-command')) return command;

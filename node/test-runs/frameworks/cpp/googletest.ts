@@ -36,7 +36,7 @@ export async function detectGoogleTest(request: FrameworkRequest): Promise<Frame
   const builds = namedBuilds({ command: [program], folder });
   // Most programs need no paths, but none may find the libraries or data of another checkout.
   const mayStay = `${IS_LOCAL} || [ ! -e ${quote(folder)} ]`;
-  const moved = (step: Step): Step => (builds.length > 0 ? withMovedBuild(step, mayStay) : step);
+  const moved = (step: Step): Step => (builds.length > 0 ? withMovedBuild(folder, step, mayStay) : step);
   return {
     name: 'gtest',
     startupMs: 50,

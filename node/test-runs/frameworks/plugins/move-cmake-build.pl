@@ -21,6 +21,14 @@ for my $build (sort { length $a <=> length $b } map { m{^\.(.*)/CMakeCache\.txt$
 }
 die "the path $old is too short to be replaced; build in a folder with at least 8 characters\n" if length $old < 8;
 
+# An encoded path is not replaced, so it must not lead to other files than the uploaded ones.
+my ($unverified, $uploaded) = @ARGV;
+if (-e $old && index("$unverified/", "$old/") == 0) {
+  -f "$old/$_" && contents("$old/$_") eq contents("$uploaded/$_")
+    or die "this machine has another version of $_ in $old, which the build could use; pass --isolation sandbox, or build with --prepare\n"
+    for grep { -f "$uploaded/$_" } @files;
+}
+
 my ($name, $below) = substr($old, 8) =~ m{([^/]*)(.*)}s;
 until ($start && ($below ? mkdir("$start$name", 0700) : symlink(getcwd, "$start$name"))) {
   die "cannot create $start$name: $!\n" if $start && !$!{EEXIST};
