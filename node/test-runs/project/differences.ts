@@ -59,10 +59,19 @@ export function doubtsAbout(cases: readonly CaseReport[], request: ProjectReques
       (list) => `a service that ${list} starts; move that to --setup, or to --prepare if it only writes files`,
     ),
   ].map((text) => `the run does not pass, because tests may have been skipped for lack of ${text}`);
-  if (doubts.length === 0 || cases.some(({ verdict }) => verdict === 'skipped')) return doubts;
+  if (doubts.length === 0 || cases.some((one) => one.verdict === 'skipped' && isSelected(one, request))) return doubts;
   // A command that reports no cases does not report its skips either.
   const hidesSkips = cases.some(({ test, suite, name }) => suite === test && test.endsWith(name));
   return hidesSkips && readCode(files, TEST_CODE).some((text) => SKIPS.test(text)) ? doubts : [];
+}
+
+/** jest and vitest report the cases that `-t` leaves out as skipped. It may not apply to a labelled part of a script. */
+function isSelected({ test, name }: CaseReport, { command, framework }: ProjectRequest): boolean {
+  const args = command.slice(command.findLastIndex((word) => /^(?:jest|vitest|p?npm|yarn)$/.test(basename(word))));
+  const pattern = args.findLast((_, at) => args[at - 1] === '-t');
+  if (pattern === undefined || !/^(?:jest|vitest)$/.test(framework.name) || test.startsWith('[')) return true;
+  const spellings = [name, name.replace(/ \(\d+\)$/, '')].flatMap((one) => [one, one.replaceAll(' > ', ' ')]);
+  return [pattern, pattern.replaceAll(' > ', ' ')].some((text) => spellings.some((one) => RegExp(text, 'i').test(one)));
 }
 
 /** The omitted paths that the user has not replaced, with a command that names them or with all their variables. */

@@ -295,8 +295,11 @@ describe('a worker on a cluster', () => {
     const passed = { test: 't/a', pool: '', suite: 't/a', name: 'one', verdict: 'passed', attempts: [] } as const;
     const skipped = { ...passed, verdict: 'skipped' } as const;
     const doubts = (one: CaseReport, workers: WorkerSettings = {}) =>
-      open('', { workers }).then(({ request, files }) => doubtsAbout([one], request, files).join());
+      open('', { workers }).then((run) => doubtsAbout([one], run.request, run.files).join());
     expect(await doubts(passed)).toBe('');
+    const { request, files } = await open('', { name: 'vitest', command: ['npx', 'vitest', '-t', '^a b$'] });
+    const counts = ['a > b (2)', 'a > c'].map((name) => doubtsAbout([{ ...skipped, name }], request, files).length);
+    expect(counts).toEqual([1, 0]);
     expect(await doubts({ ...passed, name: 't/a' })).toContain('--include .env');
     for (const workers of [{ secrets: ['A'] }, { setup: 'cat .env.example' }])
       expect(await doubts(skipped, workers)).toContain("--include .env, or --setup ': without .env'");
