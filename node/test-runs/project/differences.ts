@@ -69,7 +69,7 @@ export function doubtsAbout(cases: readonly CaseReport[], request: ProjectReques
 function isSelected({ test, name }: CaseReport, { command, framework }: ProjectRequest): boolean {
   const args = command.slice(command.findLastIndex((word) => /^(?:jest|vitest|p?npm|yarn)$/.test(basename(word))));
   const pattern = args.findLast((_, at) => args[at - 1] === '-t');
-  if (pattern === undefined || !/^(?:jest|vitest)$/.test(framework.name) || test.startsWith('[')) return true;
+  if (pattern === undefined || !/^(?:jest|vitest)$/.test(framework.name) || test?.startsWith('[')) return true;
   const spellings = [name, name.replace(/ \(\d+\)$/, '')].flatMap((one) => [one, one.replaceAll(' > ', ' ')]);
   return [pattern, pattern.replaceAll(' > ', ' ')].some((text) => spellings.some((one) => RegExp(text, 'i').test(one)));
 }
