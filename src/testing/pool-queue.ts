@@ -3,7 +3,7 @@ import type { Outlook } from './batching.ts';
 import { Estimates } from './estimates.ts';
 import type { Conclusion } from './report.ts';
 import type { Strategies } from './strategies.ts';
-import { addsTo, type Member, newTask, passedBesideFailure, type Task, unitsOf } from './task.ts';
+import { addsTo, besideFailure, failedPatterns, type Member, newTask, type Task, unitsOf } from './task.ts';
 import { type History, qualifiedName, type Test } from './test.ts';
 import { hasFailure, judge, type Run, type VerdictRules } from './verdicts.ts';
 
@@ -159,8 +159,14 @@ export class PoolQueue {
     for (const task of this.#tasks.filter(({ recheck }) => recheck === 'due')) {
       task.recheck = 'none';
       // A quarantined test would hide the error again.
-      const repeated = this.#detach(task, passedBesideFailure(task)) ?? task;
+      const repeated = this.#detach(task, besideFailure(task)) ?? task;
       [repeated.recheck, repeated.queued, repeated.starts] = ['running', 1, task.starts];
+      const partial = repeated.members.filter((member) => failedPatterns(member).length > 0);
+      if (partial.length === 0) continue;
+      for (const member of partial) member.omitted.push(failedPatterns(member));
+      // It runs alone, because a pattern would also match the cases of other units.
+      [repeated.queued, repeated.batched] = [0, 1];
+      this.#parts.push({ tasks: [repeated], repeats: null });
     }
   }
 

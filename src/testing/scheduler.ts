@@ -5,7 +5,7 @@ import { PoolQueue, type QueueOptions, type Selection } from './pool-queue.ts';
 import type { BatchReport, CaseReport, Conclusion, Report } from './report.ts';
 import { DEFAULT_STRATEGIES, type Strategies } from './strategies.ts';
 import { type Rest, unitsToTake } from './take-over.ts';
-import { addsTo, type Member, passedBesideFailure, type Task } from './task.ts';
+import { addsTo, besideFailure, keepsFailing, type Member, type Task } from './task.ts';
 import type { CaseResult, History, Test, TestResult } from './test.ts';
 import { hasFailure, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
@@ -138,10 +138,7 @@ export class Scheduler {
     const batch = {
       index: this.#batches.length,
       worker,
-      tests: inOrder(
-        all.flatMap(({ members }) => members),
-        ({ position }) => position,
-      ).map(({ test }) => test),
+      tests: inOrder(all.flatMap(membersToRun), ({ position }) => position).map(({ test }) => test),
       units: all.length,
       isRetry: all.some(({ starts }) => starts > 0),
       startMs: now,
@@ -204,8 +201,8 @@ export class Scheduler {
     running.tasks = running.tasks.slice(0, running.tasks.length - units);
     // Without success, it is at its last unit or has not begun. Asking less and less often covers both.
     running.offeredFromMs = units > 0 ? now : now + (now - batch.startMs);
-    const kept = new Set(running.tasks.flatMap(({ members }) => members.map(({ test }) => test)));
-    return batch.tests.filter((test) => kept.has(test));
+    const kept = new Set(running.tasks.flatMap(({ members }) => members.map(({ test }) => test.id)));
+    return batch.tests.filter(({ id }) => kept.has(id));
   }
 
   /** @returns the cases that have failed in it. A second outcome of a batch is ignored */
@@ -222,6 +219,12 @@ export class Scheduler {
     const isWhole = ({ members }: Task): boolean => members.every(({ test }) => outcome.results.has(test.id));
     // A unit that has crashed would keep those after it from running. Those that were taken over had been loaded.
     const neighbours = this.#options.sharesProcess ? all.filter((task) => !found.has(task) || isWhole(task)) : null;
+    // Tests that have passed in a process that was too slow lack its exit code. Half of them are likely to end in time.
+    const wasTooSlow = outcome.end === 'timedOut' && !outcome.hasFailed && outcome.mayHideError === true;
+    const hasPassed = (task: Task): boolean => found.get(task)?.values().some(hasFailure) === false;
+    const unconfirmed = wasTooSlow && repeats === null && !tasks.every(isWhole) ? tasks.filter(hasPassed) : [];
+    for (const task of unconfirmed) found.delete(task);
+    queue.split(unconfirmed, null);
     const results: TestResult[] = [];
     for (const [task, own] of found) {
       if (own === null) continue;
@@ -241,8 +244,9 @@ export class Scheduler {
     this.#batches[index] = { ...report, tests, ...(attachments && { attachments }) };
     const failures = results.flatMap(({ cases }) => cases.filter(({ status }) => status === 'failed'));
     if (error !== undefined) failures.push(this.#recordError(index, worker.pool, error));
-    const hasHung = end === 'timedOut' && outcome.hasFailed && outcome.mayHideError;
-    if (end === 'exited' || hasHung) noteRechecks(all.filter(isWhole), running, outcome);
+    const ended = all.filter((task) => isWhole(task) || found.get(task));
+    if (end === 'exited' || (end === 'timedOut' && outcome.mayHideError)) noteRechecks(ended, running, outcome);
+    failures.push(...this.#failInseparable(batch, tasks));
     if (queue.open === 0 && !queue.conclusions().includes('failed') && this.#errors.length === 0) queue.recheck();
     return failures;
   }
@@ -311,6 +315,16 @@ export class Scheduler {
     return all.has('incomplete') ? 'incomplete' : 'passed';
   }
 
+  /** Excusing single cases needs a process that passes without them. */
+  #failInseparable({ index, worker }: Batch, tasks: readonly Task[]): readonly CaseResult[] {
+    const advice = 'still fails without its failed cases, which may hide another error; quarantine all of it';
+    return tasks
+      .flatMap(({ members }) => members.filter(keepsFailing))
+      .filter(({ runs }) => runs.some((run) => run.batch === index && hasFailure(run)))
+      .filter(({ test }) => !this.#options.isQuarantined(test, { suite: test.suite, name: test.name ?? test.id }))
+      .map(({ test }) => this.#recordError(index, worker.pool, `${test.id} ${advice}`));
+  }
+
   /** None of this counts as a failure of these tests. */
   #runAgain(batch: Batch, { all, repeats }: RunningBatch, missing: readonly Task[], outcome: BatchOutcome): void {
     const { end, unfinished, results } = outcome;
@@ -360,13 +374,22 @@ function restOf({ tasks, dueMs, progress }: RunningBatch, queue: PoolQueue, now:
 
 /** A task that has only accompanied a retry has no recorded run, so it stays due if its result would matter. */
 function noteRechecks(ended: readonly Task[], { tasks }: RunningBatch, outcome: BatchOutcome): void {
-  const { results, mayHideError, hasFailed } = outcome;
-  const isInDoubt = mayHideError && (hasFailed ?? results.values().some(hasFailure));
+  const { end, results, mayHideError, hasFailed } = outcome;
+  const isInDoubt = mayHideError && (hasFailed ?? (end === 'timedOut' || results.values().some(hasFailure)));
   for (const task of ended.filter(({ recheck }) => recheck !== 'running')) {
-    const matters = task.members.some((member) => addsTo(member, results.get(member.test.id) ?? { ms: 0, cases: [] }));
-    if (!matters) task.recheck = isInDoubt ? 'due' : 'none';
-    else if (tasks.includes(task)) task.recheck = isInDoubt && passedBesideFailure(task).length > 0 ? 'due' : 'none';
+    const matters = task.members.some((member) => {
+      const result = results.get(member.test.id);
+      return result === undefined || addsTo(member, result);
+    });
+    if (!matters) task.recheck = isInDoubt && mayHideError !== 'inUnit' ? 'due' : 'none';
+    else if (tasks.includes(task)) task.recheck = isInDoubt && besideFailure(task).length > 0 ? 'due' : 'none';
   }
+}
+
+/** Omitted cases also stay out of the retries after a recheck, where they would hide its failure again. */
+function membersToRun({ members, recheck }: Task): readonly Member[] {
+  if (recheck !== 'running' && members.every(({ omitted }) => omitted.length === 0)) return members;
+  return members.map((member) => ({ ...member, test: { ...member.test, omits: member.omitted.flat() } }));
 }
 
 function positionOfTask({ members }: Task): number {

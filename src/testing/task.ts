@@ -2,6 +2,9 @@ import { durationOf } from './estimates.ts';
 import type { History, Sample, Test, TestResult } from './test.ts';
 import { hasFailure, type Run } from './verdicts.ts';
 
+/** How often a test is repeated without its failed cases. Others may fail then, because they depend on those. */
+const MAX_OMISSIONS = 5;
+
 /** A test in one pool. */
 export interface Member {
   readonly test: Test;
@@ -10,6 +13,8 @@ export interface Member {
   readonly position: number;
   readonly runs: Run[];
   usualMs: number | null;
+  /** For each of its rechecks, the patterns of the cases that had failed just before. */
+  readonly omitted: (readonly string[])[];
 }
 
 /** A unit in one pool: tests that are scheduled and retried together. */
@@ -42,7 +47,7 @@ export interface Task {
 export function unitsOf(tests: readonly Test[], history: History): readonly Task['members'][] {
   const members = tests.map((test, position): Member => {
     const samples = history(test);
-    return { test, samples, position, runs: [], usualMs: durationOf(samples) };
+    return { test, samples, position, runs: [], omitted: [], usualMs: durationOf(samples) };
   });
   return [...Map.groupBy(members, ({ test }) => test.unit ?? test).values()] as [Member, ...Member[]][];
 }
@@ -67,10 +72,24 @@ export function addsTo({ runs }: Member, result: TestResult): boolean {
   return hasFailure(result) || runs.every(({ cases }) => cases.length < result.cases.length);
 }
 
-/** The members that have passed in its last run, if others have failed there. */
-export function passedBesideFailure({ members, runs }: Task): readonly Member[] {
+/** The patterns of the cases that have failed in its last run. Empty unless it can run without all of these. */
+export function failedPatterns({ runs }: Member): readonly string[] {
+  const patterns = runs.at(-1)?.cases.flatMap(({ status, pattern }) => (status === 'failed' ? [pattern] : [])) ?? [];
+  return patterns.every((pattern) => pattern !== undefined) ? patterns : [];
+}
+
+/** If its last run has failed: the members that have passed there, or can run without their failed cases. */
+export function besideFailure({ members, runs }: Task): readonly Member[] {
   const hasPassed = (run: Run): boolean => !hasFailure(run) && run.cases.some(({ status }) => status === 'passed');
-  return runs.at(-1)?.hasFailed ? members.filter((member) => member.runs.slice(-1).some(hasPassed)) : [];
+  if (!runs.at(-1)?.hasFailed) return [];
+  return members.filter(
+    (member) => member.runs.slice(-1).some(hasPassed) || (failedPatterns(member).length > 0 && !keepsFailing(member)),
+  );
+}
+
+/** Leaving out its failed cases has not helped, as when their names differ in each process. */
+export function keepsFailing({ omitted }: Member): boolean {
+  return omitted.length >= MAX_OMISSIONS;
 }
 
 /** One sample for each earlier run, with the first attempt of each test. */

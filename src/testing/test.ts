@@ -17,6 +17,8 @@ export interface Test {
   readonly tags?: readonly string[];
   /** It stands for a file that cannot be loaded, whose tests are unknown. */
   readonly isBroken?: true;
+  /** Only in a batch that looks for a hidden error: the `pattern` of each case that must not run. */
+  readonly omits?: readonly string[];
 }
 
 /** One execution of a test case. A test has several cases if it is a file, or has subtests. */
@@ -35,6 +37,8 @@ export interface CaseResult {
   readonly output?: string;
   /** The arguments that select this case in the framework's own command, such as `['a.test.ts', '-t', 'adds']`. */
   readonly selector?: readonly string[];
+  /** A regular expression for its name. Absent: the framework cannot run its test without it. */
+  readonly pattern?: string;
   readonly attachments?: readonly Attachment[];
   /** It stands for a failure outside of the cases, as in an import or a hook, and is absent when there is none. */
   readonly outside?: true;
@@ -70,8 +74,9 @@ export interface BatchResults {
   /**
    * Failed tests explain the exit code, but such an error would have had the same. If the run would pass nevertheless,
    * the other tests of the batch run once more. After a timeout, it means that the results without a failure are not final.
+   * `inUnit`: each unit has its own process, so this concerns only those with a failure.
    */
-  readonly mayHideError?: boolean;
+  readonly mayHideError?: boolean | 'inUnit';
 }
 
 /** An earlier execution of a test. */

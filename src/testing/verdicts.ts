@@ -25,10 +25,15 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
   const hidesCases = test.name === null && runs.every(({ cases }) => cases.every(({ outside }) => outside));
   const all = new Map(byName.flatMap(({ cases }) => [...cases]));
   const judged = Array.from(all, ([key, one]): CaseReport => {
-    const attempts = byName.flatMap(({ run, cases }) => attemptIn(test, run, cases.get(key), one));
+    // Failed cases may have hidden a failure outside of them, which appears only in a later run.
+    const first = byName.findIndex(({ cases }) => cases.has(key));
+    const relevant = byName.filter(({ run }, at) => at >= first || !run.cases.some(({ pattern }) => pattern));
+    const attempts = relevant.flatMap(({ run, cases }) => attemptIn(test, run, cases.get(key), one));
     const verdict = verdictOf(attempts, rules.passes);
     const { suite, name, file, selector } = one;
-    const isExcused = verdict === 'failed' && rules.isQuarantined(test, hidesCases ? { ...one, name: test.id } : one);
+    // A failure of a whole suite, such as a package that does not compile, is not that of the test that reports it.
+    const owner = one.outside && name === test.suite && test.name !== null ? { ...test, id: name, name: null } : test;
+    const isExcused = verdict === 'failed' && rules.isQuarantined(owner, hidesCases ? { ...one, name: test.id } : one);
     return {
       ...common,
       suite,

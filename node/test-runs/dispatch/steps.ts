@@ -207,8 +207,8 @@ export class Steps {
     const common = { ...read, output, ...(failure && { hasFailed: true as const }) };
     if (exitCode === null) {
       const error = isComplete && { error: `the command ${timeout} after its last test\n${output}` };
-      const final = read.mayHideError ? new Map(results.entries().filter(([, one]) => hasFailure(one))) : results;
-      return { mayHideError: failure, ...common, ...error, results: final, problem: `it ${timeout}`, end: 'timedOut' };
+      const final = new Map(results.entries().filter(([, one]) => read.mayHideError !== true || hasFailure(one)));
+      return { mayHideError: true, ...common, ...error, results: final, problem: `it ${timeout}`, end: 'timedOut' };
     }
     const error = isComplete && !results.values().some(hasFailure) && unexplainedExit(ran);
     const problem = `it has no result; the exit code was ${exitCode}`;

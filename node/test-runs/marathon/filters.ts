@@ -12,6 +12,8 @@ interface Filter {
   readonly matches: (test: Test) => boolean;
   /** Whether it distinguishes the tests of one class. */
   readonly splits: boolean;
+  /** It compares the name of a class or package, which even a file that cannot be loaded has. */
+  readonly namesSuite?: boolean;
 }
 
 /** What each type of filter compares. */
@@ -69,8 +71,11 @@ export function filteringSchema(folder: string): z.ZodType<Pick<Settings, 'filte
     .transform(({ allowlist, blocklist }) => {
       const all = compose('SUBTRACT', [compose('INTERSECTION', allowlist), ...blocklist]);
       if (all === null) return {};
+      // A file that cannot be loaded may contain any of the wanted tests.
+      const isKept = (test: Test): boolean =>
+        test.isBroken ? !blocklist.some((one) => one?.namesSuite && one.matches(test)) : all.matches(test);
       return {
-        filter: (tests: readonly Test[]) => tests.filter(all.matches),
+        filter: (tests: readonly Test[]) => tests.filter(isKept),
         ...(all.splits && { split: 'test' as const }),
       };
     });
@@ -89,6 +94,7 @@ async function readNameFilter(
     return {
       matches: (test) => NAMES_OF[type](test).some(options.regex ?? isListed),
       splits: !FOR_CLASSES.has(type),
+      namesSuite: FOR_CLASSES.has(type),
     };
   } catch (error) {
     context.addIssue({ code: 'custom', path: ['file'], message: `cannot be read: ${errorMessage(error)}` });

@@ -72,6 +72,20 @@ it('looks for an error that a flaky hang has hidden', () => {
   expect(play('ab', { retries: 1 }, run)).toMatchObject({ log: '0ab 1b 0a', conclusion: 'failed' });
 });
 
+it('looks for an error that the timeout of a batch has hidden', () => {
+  const slow = { end: 'timedOut', mayHideError: true, unfinished: { test: 'c' } } as const;
+  const run = (ids: string, batch: number): BatchOutcome =>
+    batch === 0 ? { ...exited('ab'), ...slow } : { ...exited(ids), ...(ids === 'a' && { error: 'leak' }) };
+  expect(play('abc', {}, run)).toMatchObject({ log: '0abc 0c 0a 0b', conclusion: 'failed' });
+});
+
+it('excuses a case that cannot be omitted only with its whole test', () => {
+  const cases = [{ ...one('known', 'failed'), pattern: 'known' }];
+  const run = (): BatchOutcome => ({ end: 'exited', mayHideError: true, results: new Map([['a', { ms: 1, cases }]]) });
+  expect(play('a', { isQuarantined: (_, { name }) => name === 'known' }, run).conclusion).toBe('failed');
+  expect(play('a', { isQuarantined: () => true }, run).conclusion).toBe('passed');
+});
+
 describe('a test that fails', () => {
   it('is retried on another machine, and is flaky if it passes there', () => {
     expect(play('abc', { retries: 2 }, (ids, batch) => exited(ids, batch === 0 ? 'ab' : 'b'))).toMatchObject({

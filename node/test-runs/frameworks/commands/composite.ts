@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../src/testing/test.ts';
-import type { Framework, Step, StepResult } from '../common/framework.ts';
+import type { Configured, Framework, Step, StepResult } from '../common/framework.ts';
 import { withReasonFirst } from '../common/step-files.ts';
 import { joinResults } from '../common/transcript.ts';
 import { isUnknown, type Part, type Piece, type Plan, scriptIn } from './piece.ts';
@@ -81,7 +81,8 @@ function combined(parts: readonly Part[]): Framework {
       const all = frameworks.map((framework) => framework.configured?.() ?? {});
       const notices = [...new Set(all.flatMap((one) => one.notices ?? []))];
       const wholeParts = members.flatMap((member) => member.wholeIds());
-      return { notices, wholeParts, ...(all.some((one) => one.sharesProcess) && { sharesProcess: true }) };
+      const ofAny = (flag: keyof Configured): Configured => (all.some((one) => one[flag]) ? { [flag]: true } : {});
+      return { notices, wholeParts, ...ofAny('sharesProcess'), ...ofAny('forbidsRetries') };
     },
     run: (tests) => joined(members.map((member) => member.run(tests))),
     conclude: (finals) => joined(members.map((member) => member.conclude(finals))),
@@ -171,7 +172,10 @@ class Member {
   }
 
   #own(tests: readonly Test[]): readonly Test[] {
-    return tests.flatMap(({ id }) => this.#tests.get(id) ?? []);
+    return tests.flatMap(({ id, omits }) => {
+      const own = this.#tests.get(id);
+      return own === undefined ? [] : { ...own, ...(omits && { omits }) };
+    });
   }
 
   #caseOf(id: string, one: CaseResult): CaseResult {

@@ -31,6 +31,7 @@ const Case = z.object({
   message: Text.transform((text) => text.trim().replace(/\n.*/s, '')).exactOptional(),
   output: Text.exactOptional(),
   selector: z.array(z.string()).exactOptional(),
+  pattern: z.string().exactOptional(),
   attachments: z.array(z.object({ name: z.string(), path: z.string() })).exactOptional(),
   outside: z.literal(true).exactOptional(),
 });

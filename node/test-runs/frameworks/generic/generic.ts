@@ -139,7 +139,7 @@ async function readSeparate(tests: readonly Test[], step: StepResult, format: Fo
   const results = new Map<string, TestResult>();
   for (const [at, test] of tests.entries()) {
     const execution = await readExecution(join(step.folder, String(at)), format);
-    if (execution === null) return { results, unfinished: { test: test.id } };
+    if (execution === null) return { results, mayHideError: false, unfinished: { test: test.id } };
     results.set(test.id, toTestResult(test, execution));
   }
   return { results };

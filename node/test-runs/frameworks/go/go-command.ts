@@ -70,7 +70,7 @@ export class GoCommand {
     return this.packages.length === 0 && this.#forTests.some((word) => !word.startsWith('-'));
   }
 
-  list(mode: '-find' | '-deps -test', template: string): string {
+  list(mode: '-e -find' | '-deps -test', template: string): string {
     const flags = this.#own.flatMap(([name, word]) => (OF_LISTING.test(name) ? word : []));
     return `${this.#program} list ${mode} ${shellWords([...flags, '-f', template, ...this.packages])}`;
   }

@@ -25,7 +25,7 @@ export type GoPackages = ReadonlyMap<string, ReadonlyMap<string, string>>;
 /** It compiles nothing, so `TestMain` runs as often as with `go test`. A package outside of modules has no portable name. */
 export function listPackages(go: GoCommand): string {
   return `${go.prelude}
-${go.list('-find', `package {{.ImportPath}}${FILES.join('')}`)} >"$QUORATE_TEST_IN/files" || exit
+${go.list('-e -find', `package {{.ImportPath}}${FILES.join('')}`)} >"$QUORATE_TEST_IN/files" || exit
 ! grep -q '^package _/' "$QUORATE_TEST_IN/files" &&
   LC_ALL=C awk -v start="$start/" '${ADD_DECLARATIONS}' "$QUORATE_TEST_IN/files" >"$QUORATE_TEST_OUT/list"`;
 }

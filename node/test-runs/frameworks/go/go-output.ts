@@ -30,9 +30,11 @@ export async function readGoEvents(
   }
   const broken = exitCode ? [...bySuite].filter(([suite]) => packages.get(suite)?.isBroken) : [];
   const ran = [...packages.values()].filter(({ isBroken }) => !isBroken || !exitCode).map((one) => one.results());
-  const error = broken.length > 0 ? `Go cannot build ${broken.map(([suite]) => suite).join(', ')}\n${ofGo.output}` : '';
-  const results = new Map(broken.flatMap(([, own]) => own.map(({ id }) => [id, { ms: 0, cases: [] }])));
-  return joinResults([...ran, { results, ...(error && { error }) }]);
+  const unbuilt = broken.flatMap(([suite, own]) => {
+    const failure = { suite, name: suite, status: 'failed', ms: 0, message: 'Go cannot build it', ...ofGo } as const;
+    return own.map(({ id }, at) => [id, { ms: 0, cases: at === 0 ? [failure] : [] }] as const);
+  });
+  return joinResults([...ran, { results: new Map(unbuilt) }]);
 }
 
 class PackageRun {
@@ -106,11 +108,17 @@ export async function readGoText(lines: AsyncIterable<string>): Promise<readonly
   return cases.map((one) => ({ ...one, ...explainFailure(one) }));
 }
 
-export function explainFailure({ suite, name, status, output }: CaseResult): Partial<CaseResult> {
+export function explainFailure(
+  { suite, name, status, output }: CaseResult,
+  others: readonly CaseResult[] = [],
+): Partial<CaseResult> {
   if (status !== 'failed') return {};
   const message = output ? reasonIn(output) : 'a subtest failed, or the test failed without a message';
   const levels = name.split('/').map((level) => `^${level.replaceAll(/[\\.+*?()|[\]{}^$]/g, '\\$&')}$`);
+  // Only the failed subtests are omitted, so that the others run.
+  const isParent = others.some((one) => one.status === 'failed' && one.name.startsWith(`${name}/`));
   return {
+    ...(name !== suite && { pattern: isParent ? '^$' : levels.join('/') }),
     ...(message && { message }),
     ...(name === suite ? { selector: [suite], outside: true } : { selector: [suite, '-run', levels.join('/')] }),
   };

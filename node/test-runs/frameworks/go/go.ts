@@ -30,7 +30,8 @@ interface Process {
   readonly isWhole: boolean;
 }
 
-export async function detectGo({ command, name, split, env = {} }: FrameworkRequest): Promise<Framework | null> {
+export async function detectGo(request: FrameworkRequest): Promise<Framework | null> {
+  const { command, name, split, needsList, env = {} } = request;
   const [program = '', verb, ...args] = command;
   if (verb !== 'test' || (name !== 'go' && !/^go(?:1\.[\w.]+|tip)?$/.test(basename(program)))) return null;
   const go = new GoCommand(program, args, env['GOFLAGS'] || storedFlags(env));
@@ -39,6 +40,8 @@ export async function detectGo({ command, name, split, env = {} }: FrameworkRequ
     readCases: (result) => readGoText(readStepLines(result, 'command.log')),
   };
   expectDivisible(go, observer);
+  const isSerial = go.flags.get('p') === '1';
+  if (isSerial && !needsList) throw new NotDivided('-p 1 asks for one package at a time', observer);
   const selection = new GoSelection(go.flags.get('run'), go.flags.get('skip'));
   const updates =
     args.some((word) => UPDATE_FLAG.test(word)) ||
@@ -59,7 +62,7 @@ export async function detectGo({ command, name, split, env = {} }: FrameworkRequ
       isCold = existsSync(join(result.folder, 'cold'));
       packages = await packagesIn(readStepLines(result, 'list'), selection);
       if (result.exitCode !== 0 || packages.size === 0) throw new NotDivided('Go cannot list its packages', observer);
-      return listTests(packages, split);
+      return listTests(packages, split).map((test) => (isSerial ? { ...test, unit: 'all packages' } : test));
     },
     run(tests) {
       const scripts = splitIntoProcesses(tests, packages).map((one, at) => scriptOf(one, at, { go, selection, seed }));
@@ -69,9 +72,10 @@ export async function detectGo({ command, name, split, env = {} }: FrameworkRequ
       const parts = await Array.fromAsync(splitIntoProcesses(batch, packages), async ({ tests }, at) =>
         readGoEvents(tests, readStepLines(result, `${at}.log`), await readExitCode(result, `${at}`), afterFailure),
       );
-      return withDetails({ ...joinResults(parts), mayHideError: split === 'test' }, (one) => {
+      const read = joinResults(parts);
+      return withDetails({ ...read, mayHideError: split === 'test' || 'inUnit' }, (one, id) => {
         const file = packages.get(one.suite)?.get(one.name.replace(/\/.*/, ''));
-        return { ...(file && { file }), ...explainFailure(one) };
+        return { ...(file && { file }), ...explainFailure(one, read.results.get(id)?.cases) };
       });
     },
   };
@@ -87,7 +91,6 @@ function storedFlags(env: NodeJS.ProcessEnv): string {
 function expectDivisible({ flags, packages, mayHidePackages }: GoCommand, observer: Observer): void {
   const flag = flags.keys().find((name) => UNDIVIDED_FLAG.test(name));
   if (flag !== undefined) throw new NotDivided(`it has the flag -${flag}`, observer);
-  if (flags.get('p') === '1') throw new NotDivided('-p 1 asks for one package at a time', observer);
   if (mayHidePackages || packages.some((word) => word.endsWith('.go')))
     throw new NotDivided('it does not begin with packages', observer);
 }
@@ -131,6 +134,9 @@ function scriptOf(
   // With `-count`, Go never reports a cached result.
   const flags = ['-json', `-count=${quote(go.flags.get('count') ?? '1')}`];
   if (!isWhole) flags.push(`-run=${quote(selection.narrowTo(tests.flatMap(({ name }) => name ?? [])))}`);
+  // Go follows the first alternative that matches, so parents precede their subtests.
+  const omits = tests.flatMap((test) => test.omits ?? []).toSorted();
+  if (omits.length > 0) flags.push(`-skip=${quote([go.flags.get('skip') || [], omits].flat().join('|'))}`);
   // A retry in another order would hide the failure that shuffling has found.
   if (go.flags.get('shuffle') === 'on') flags.push(`-shuffle=${seed}`);
   if (go.flags.entries().some(([name, value]) => name.startsWith('cover') && value !== 'false'))

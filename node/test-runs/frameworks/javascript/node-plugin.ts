@@ -41,6 +41,7 @@ const Listing = z.object({
   /** Why the command must run whole. */
   undivided: z.string().exactOptional(),
   sharesProcess: z.literal(true).exactOptional(),
+  forbidsRetries: z.literal(true).exactOptional(),
   allowsEmpty: z.literal(true).exactOptional(),
   /** Only of node: how many of its arguments name files, and whether it reads them as globs. */
   paths: z.object({ count: z.number(), areGlobs: z.boolean() }).exactOptional(),
@@ -79,7 +80,7 @@ export function withPlugins({ script, files }: Step, request: object): Required<
 }
 
 export function selectionOf(tests: readonly Test[]): string {
-  return JSON.stringify(tests.map(({ id, group, unit }) => ({ id, group, unit })));
+  return JSON.stringify(tests.map(({ id, group, unit, omits }) => ({ id, group, unit, omits })));
 }
 
 /** The steps of a framework whose plugin uses batch.cjs. */

@@ -4,7 +4,8 @@ import { findProgram, type Flags, shellWords, withoutFlags } from '../common/inv
 import { NotDivided } from '../common/not-divided.ts';
 import { lastFlagValue, pluginSteps, SET_PATH, withPlugins } from './node-plugin.ts';
 
-const UNDIVIDED = /^--(test-(shard|rerun-failures|coverage-(lines|branches|functions))|experimental-.*config-file)\b/;
+const UNDIVIDED = /^--(test-(shard|rerun-failures)|experimental-.*config-file)\b/;
+const THRESHOLDS: Flags = { '--testCoverageLines': 1, '--testCoverageBranches': 1, '--testCoverageFunctions': 1 };
 const REPORTERS: Flags = { '--testReporter': 1, '--testReporterDestination': 1 };
 /** They make node run the user's code in its own process, even if it starts no file. */
 const OWN_PROCESS: Flags = { '--testIsolation': 1, '--experimentalTestIsolation': 1, '--testGlobalSetup': 1 };
@@ -21,7 +22,8 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
   if (args.includes('--watch')) throw new UsageError('--watch never ends', 'remove it');
   if (request.env?.['NODE_OPTIONS']?.includes('--test-')) throw new NotDivided('NODE_OPTIONS has flags for its tests');
   const observed = (words: readonly string[]): string => `${SET_PATH}\n${shellWords(words)} ${addedReporters(args)}`;
-  const flag = args.find((word) => UNDIVIDED.test(word));
+  const threshold = args.find((word) => /^--test-coverage-(lines|branches|functions)/.test(word));
+  const flag = args.find((word) => UNDIVIDED.test(word)) ?? (request.needsList ? undefined : threshold);
   if (flag !== undefined)
     throw new NotDivided(`it uses ${flag}`, {
       step: (command, whole) =>
@@ -36,14 +38,17 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
       split: request.split,
       options: {
         reporters: args.join(' ').match(/(?<=--test-reporter[= ])\S+/g) ?? [],
+        hasThresholds: threshold !== undefined,
         isSerial: lastFlagValue(args, /^--test-concurrency$/) === '1',
         sharesProcess: lastFlagValue(args, /^--(experimental-)?test-isolation$/) === 'none',
       },
       list: `${SET_PATH}\n${shellWords(program)} ${REPORTER} ${listed}`,
       run(tests, { paths }) {
-        const flags = withoutFlags(args.slice(0, args.length - (paths?.count ?? 0)), { '--testConcurrency': 1 });
+        const replaced: Flags = { '--testConcurrency': 1, ...(tests.some(({ omits }) => omits) && THRESHOLDS) };
+        const flags = withoutFlags(args.slice(0, args.length - (paths?.count ?? 0)), replaced);
+        const skips = tests.flatMap(({ omits = [] }) => omits.map((pattern) => `--test-skip-pattern=${pattern}`));
         const files = tests.map(({ id }) => (paths?.areGlobs ? id.replace(/[[*?(]/g, '[$&]') : id));
-        const words = [...flags, ...files.map((file) => file.replace(/^-/, './-'))];
+        const words = [...skips, ...flags, ...files.map((file) => file.replace(/^-/, './-'))];
         return { script: `${observed(program)} --test-concurrency=1 ${shellWords(words)}` };
       },
     }),

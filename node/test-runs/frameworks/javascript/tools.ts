@@ -1,5 +1,10 @@
+import { globSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import { join, relative } from 'node:path';
+import { z } from 'zod';
+import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import { UsageError } from '../../../client/usage-error.ts';
+import { readTextOrEmpty } from '../../../platform/fs/files.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { shellWords, withoutFlags } from '../common/invocation.ts';
 import { findNodeTool, lastFlagValue, pluginSteps, selectionOf } from './node-plugin.ts';
@@ -16,19 +21,33 @@ const UNDIVIDED = {
 const PLAYWRIGHT_BATCH =
   '--workers=1 --max-failures=0 --test-list="$QUORATE_TEST_IN/tests" --output="test-results/batch-$$"';
 
+/** The result and the milliseconds of each file, by its path. */
+const JestCache = z.record(z.string(), z.tuple([z.number(), z.number()]));
+
 /** jest lists only whole files, whatever `split` requests. */
 export async function detectJest({ needsList, ...request }: FrameworkRequest): Promise<Framework | null> {
   const found = findNodeTool(request, 'jest', UNDIVIDED.jest);
   if (found === null) return null;
   const list = `${found.start} ${shellWords(found.args)}`;
+  const options = { processors: availableParallelism(), timings: cachedTimings(request), needsList };
   return {
     name: 'jest',
     startupMs: 700,
     claimsUnits: true,
     ...((lastFlagValue(found.args, /^(-u|--update-?[sS]napshot)$/) ?? 'false') !== 'false' && { updatesFiles: true }),
     ...(!found.isWrapped && { select: selectionOf }),
-    ...pluginSteps({ split: request.split, options: { processors: availableParallelism(), needsList }, list }),
+    ...pluginSteps({ split: request.split, options, list }),
   };
+}
+
+/** For each configuration that the user has run in this folder. They decide whether jest waits for late work. */
+function cachedTimings({ folder, env = {} }: FrameworkRequest): readonly Record<string, number>[] {
+  const cwd = join(env['TMPDIR'] || env['TMP'] || env['TEMP'] || '/tmp', `jest_${process.getuid?.().toString(36)}`);
+  return globSync('perf-cache-*', { cwd }).flatMap((name) => {
+    const cache = JestCache.safeParse(parseJsonOrNull(readTextOrEmpty(join(cwd, name)))).data ?? {};
+    const own = Object.entries(cache).filter(([path]) => path.startsWith(join(folder, '/')));
+    return own.length > 0 ? Object.fromEntries(own.map(([path, [, ms]]) => [relative(folder, path), ms])) : [];
+  });
 }
 
 export async function detectVitest(request: FrameworkRequest): Promise<Framework | null> {
@@ -61,6 +80,7 @@ export async function detectPlaywright(request: FrameworkRequest): Promise<Frame
       split: request.split,
       options: {
         updatesFiles,
+        needsList: request.needsList,
         workers: lastFlagValue(found.args, /^(-j|--workers)$/) ?? (found.args.includes('-j1') ? '1' : undefined),
         reporters: lastFlagValue(found.args, /^--reporter$/)?.split(','),
         allowsEmpty: found.args.some((word) => /^--(pass-with-no-tests|only-changed)/.test(word)),

@@ -12,7 +12,7 @@ const { QUORATE_TEST_IN: IN, QUORATE_TEST_OUT: OUT, QUORATE_TEST_WORKER, QUORATE
 const FORMATTERS =
   /^((jest|mocha|vitest)-)?(default|agent|basic|blob|doc|dot|github(-actions)?|html|json(-stream)?|[jx]unit|landing|lcov|line|list|markdown|min(imal)?|mochawesome|null|nyan|progress|silent|sonar|spec|summary|tap(-flat)?|teamcity|tree|verbose|allure-\w+)(-reporters?)?$/;
 
-/** @typedef {Pick<Test, 'id' | 'group' | 'unit'>[]} Selection */
+/** @typedef {Pick<Test, 'id' | 'group' | 'unit' | 'omits'>[]} Selection */
 /** @type {{ tests?: Selection, whole?: string, split?: 'file' | 'test' | null, options?: object }} */
 const { tests, whole, split, options = {} } = JSON.parse(readFileSync(join(IN, 'batch.json'), 'utf8'));
 
@@ -27,6 +27,10 @@ function select(selection) {
   const units = [...new Set(selection?.map(({ id, unit }) => unit ?? id))];
   const positions = new Map(units.map((unit, at) => [unit, at]));
   exports.tests = selection;
+  /** It runs without the failed tests, so its coverage is too low for thresholds. */
+  exports.isRecheck = selection?.some(({ omits }) => omits);
+  /** A regular expression for the names of the cases that must not run. Empty: there are none. */
+  exports.omitted = selection?.flatMap(({ omits = [] }) => omits).join('|');
   exports.ids = new Set(selection?.map(({ id }) => id));
   /** The position of each test's unit in the batch, by the id of the test. */
   exports.unitOf = new Map(selection?.map(({ id, unit }) => [id, positions.get(unit ?? id)]));
@@ -45,6 +49,8 @@ exports.pathOf = (file) => relative(project, file);
 exports.groupOf = (name, file) => (name ? `[${name}] ` : '') + exports.pathOf(file);
 /** A regular expression that matches only this text. @type {(text: string) => string} */
 exports.escaped = (text) => text.replace(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`);
+/** Narrows the user's expression for the names to run. @type {(wanted?: string) => string} */
+exports.withoutOmitted = (wanted = '') => `^(?!${exports.omitted})[^]*?(?:${wanted})`;
 
 /** @type {(event: 'list' | 'start' | 'end' | 'error' | 'problem', fields: object) => void} */
 exports.emit = (event, fields) => {
@@ -59,9 +65,10 @@ exports.emit = (event, fields) => {
 
 /**
  * @param {Test[]} listed
- * @param {{ notices?: unknown[], sharesProcess?: boolean, allowsEmpty?: boolean }} configured `Listing` in node-plugin.ts
+ * @param {{ notices?: unknown[], updates?: boolean }} configured and the other fields of `Listing` in node-plugin.ts
  */
-exports.list = (listed, { notices = [], ...rest }) => {
+exports.list = (listed, { notices = [], updates, ...rest }) => {
+  if (updates && !options.updatesFiles) notices.push('updated snapshots are returned only with -u');
   const set = Object.entries(rest).filter(([, value]) => value);
   exports.emit('list', { tests: listed, notices: notices.filter(Boolean), ...Object.fromEntries(set) });
 };

@@ -99,6 +99,7 @@ module.exports = class {
       status: status === 'passed' ? status : 'skipped',
       ...(status === 'failed' && {
         ...failure(failureMessages[0], failureMessages, location?.line),
+        pattern: `^${batch.escaped(fullName)}$`,
         selector: [suite, '-t', `^${batch.escaped(fullName)}$`],
       }),
     }));

@@ -7,6 +7,7 @@ const batch = require('./batch.cjs');
 
 /** Up to this many files, jest uses no child processes if its cache says that all are fast. */
 const IN_BAND_MAX_FILES = 20;
+const SLOW_FILE_MS = 1000;
 const LATE_WORK_MS = 10_000;
 
 /** @type {(file: Test) => string} */
@@ -45,17 +46,16 @@ function withPlugin(config) {
   return batch.whole ? observed : { ...observed, testSequencer: __filename, maxWorkers: 1, bail: 0, verbose: false };
 }
 
-/** On a small machine, the default and a percentage give one worker too. */
-async function asksForOneWorker() {
-  const { argv, reader, users } = jest;
-  if (users.maxWorkers > 1) return false;
+/** As it was written, because the default and a percentage depend on the machine. Empty: the default. */
+async function requestedWorkers() {
+  const { argv, reader } = jest;
   // With `--projects`, there may be no configuration above them.
   const { config } = await reader.exports.readInitialOptions(argv.config).catch(() => ({ config: {} }));
-  return argv.runInBand || String(argv.maxWorkers ?? config.maxWorkers) === '1';
+  return String(argv.runInBand ? 1 : (argv.maxWorkers ?? config.maxWorkers ?? ''));
 }
 
-/** @type {(found: Test[], options: object) => Promise<void>} */
-async function list(found, options) {
+/** @type {(found: Test[], workers: string, options: object) => Promise<void>} */
+async function list(found, workers, options) {
   const { testSequencer, reporters, collectCoverage, coverageThreshold, testResultsProcessor } = jest.users;
   if (found.length === 0) batch.runWhole('jest finds no tests');
   const thresholds = collectCoverage && Object.keys(coverageThreshold ?? {}).length > 0 && batch.THRESHOLDS;
@@ -64,7 +64,7 @@ async function list(found, options) {
   const serial =
     thresholds ||
     (!testSequencer.includes('/@jest/test-sequencer/') && 'a sequencer') ||
-    ((await asksForOneWorker()) && '--runInBand or `maxWorkers: 1`') ||
+    (workers === '1' && '--runInBand or `maxWorkers: 1`') ||
     batch.unknownReporter([...(reporters ?? []), testResultsProcessor]);
   // A sequencer may also leave files out.
   const Sequencer = serial && (await jest.reader.require('jest-util').requireOrImportModule(testSequencer));
@@ -74,14 +74,25 @@ async function list(found, options) {
   if (!batch.awaitSelection()) process.exit(0);
 }
 
+/** Whether jest certainly does so on the user's machine. @type {(files: Test[], workers: string) => boolean} */
+function usesChildrenAlone(files, workers) {
+  const { processors, timings } = batch.options;
+  const count = workers.endsWith('%') ? (processors * parseInt(workers)) / 100 : Number(workers || processors - 1);
+  if (count < 2 || files.length === 1) return false;
+  const paths = files.map(({ path }) => batch.pathOf(path));
+  const { cacheDirectory } = jest.reader.exports.defaults;
+  const hasDefaultCache = files.every(({ context }) => context.config.cacheDirectory === cacheDirectory);
+  const isKnown = hasDefaultCache && !paths.some((path) => path.startsWith('../'));
+  const areFast = (ms) => paths.some((path) => ms[path]) && !paths.some((path) => ms[path] >= SLOW_FILE_MS);
+  return files.length > IN_BAND_MAX_FILES || (isKnown && !timings.some(areFast));
+}
+
 /** jest ends a child process in which tests have left work, but waits for its own, which that work can still fail. */
-async function treatLateWorkAsAlone(/** @type {number} */ files) {
+function endLateWork(/** @type {number} */ files) {
   const { users, ours } = jest;
-  const isParallel = users.maxWorkers > 1 || (batch.options.processors > 2 && !(await asksForOneWorker()));
-  if (!isParallel || files === 1) return;
   // jest reads `openHandlesTimeout` after its reporters and the global teardown.
   const get = () => setTimeout(() => process.exit(), LATE_WORK_MS).unref() && users.openHandlesTimeout;
-  // A memory limit makes it use a child. Where its cache would decide, the work gets a limited time.
+  // A memory limit makes it use a child. A small suite saves that start, and its work gets more time than alone.
   if (files > IN_BAND_MAX_FILES) ours.workerIdleMemoryLimit ??= Number.MAX_SAFE_INTEGER;
   else Object.defineProperty(ours, 'openHandlesTimeout', { get, enumerable: false });
 }
@@ -100,8 +111,11 @@ module.exports = class {
    */
   async sort(files) {
     files.sort((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
-    if (batch.isListing()) await list(files, this.options);
-    await treatLateWorkAsAlone(files.length);
+    const workers = await requestedWorkers();
+    if (batch.isListing()) await list(files, workers, this.options);
+    if (usesChildrenAlone(files, workers)) endLateWork(files.length);
+    if (batch.isRecheck) jest.ours.coverageThreshold = undefined;
+    if (batch.omitted) jest.ours.testNamePattern = batch.withoutOmitted(jest.users.testNamePattern);
     const order = new Map([...batch.ids].map((id, at) => [id, at]));
     const selected = files.filter((file) => order.has(idOf(file)));
     selected.map(idOf).forEach(batch.expect);

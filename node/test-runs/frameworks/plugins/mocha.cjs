@@ -53,6 +53,9 @@ function select(runner) {
   // Empty suites stay, because a hook may still add tests to them.
   const others = new Set(entriesOf(runner).filter((entry) => !batch.ids.has(idOf(entry))));
   for (const kind of ['tests', 'suites']) root[kind] = root[kind].filter((entry) => !others.has(entry));
+  // Skipping the omitted tests would fail with --forbid-pending.
+  const empty = { fn() {}, async: 0, sync: true };
+  if (batch.omitted) root.eachTest((test) => test.fullTitle().match(batch.omitted) && Object.assign(test, empty));
   const goOn = (suite) => suite.bail(false).suites.forEach(goOn);
   if (root.bail()) goOn(root);
   runner.total = runner.grepTotal(root);
@@ -124,7 +127,8 @@ class Observer {
     const isHook = test.type === 'hook';
     const pattern = isHook ? batch.escaped(test.parent?.fullTitle?.() ?? '') : `${batch.escaped(test.fullTitle())}$`;
     const details = { message: String(error.message), output: `${textOf(error)}\n${this.printed}` };
-    return { status: 'failed', ...details, selector: ['--grep', `^${pattern}`], ...(isHook && { outside: true }) };
+    const scope = isHook ? { outside: true } : { pattern: `^${pattern}` };
+    return { status: 'failed', ...details, selector: ['--grep', `^${pattern}`], ...scope };
   }
 }
 

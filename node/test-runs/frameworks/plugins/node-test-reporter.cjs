@@ -7,7 +7,8 @@ const { resolve } = require('node:path');
 const { inspect } = require('node:util');
 const batch = require('./batch.cjs');
 
-const { isSerial, reporters, sharesProcess } = batch.options;
+const { isSerial, reporters, sharesProcess, hasThresholds } = batch.options;
+const CAN_SKIP = process.allowedNodeEnvironmentFlags.has('--test-skip-pattern');
 /** @type {(path: string) => string} */
 const idOf = (path) => batch.pathOf(resolve(path));
 
@@ -24,7 +25,8 @@ function list() {
     const serial = (sharesProcess && '--test-isolation=none') || (isSerial && '--test-concurrency=1');
     const paths = { count: process.argv.length - 1, areGlobs: parseInt(process.versions.node) > 20 };
     const undivided = files.length === 0 && 'node finds no tests';
-    batch.listFiles(files, serial || batch.unknownReporter(reporters), { sharesProcess, paths, undivided });
+    const reason = hasThresholds ? batch.THRESHOLDS : serial || batch.unknownReporter(reporters);
+    batch.listFiles(files, reason, { sharesProcess, paths, undivided });
     process.exitCode = 0;
   });
 }
@@ -77,7 +79,9 @@ class FileReport {
         message,
         output,
         selector,
-        ...((isFile || kind === 'suite') && { outside: true }),
+        ...(isFile || kind === 'suite'
+          ? { outside: true }
+          : CAN_SKIP && { pattern: `^${batch.escaped(path.join(' ').trim())}$` }),
       });
     } else this.cases.push({ ...common, status: 'passed' });
   }
@@ -137,6 +141,8 @@ async function* report(events) {
       current = files.get(id) ?? new FileReport(id);
       files.set(id, current);
     }
+    if (hasThresholds && /^Error: .* does not meet threshold/.test(data?.message))
+      batch.emit('error', { text: data.message });
     if (current === undefined) continue;
     if (type === 'test:start') current.start(data);
     else if (type === 'test:pass' || type === 'test:fail') current.add(type, data);

@@ -65,16 +65,14 @@ async function list(config, root) {
     options.workers ?? workers,
     projects.find(({ name = '' }) => name === project.title)?.workers,
   ];
-  // Workers on one machine would compete for the port of a server.
-  const shared = webServer ? 'the `webServer`' : batch.unknownReporter(options.reporters ?? [reporter].flat());
-  const isSerial = (project) => !batch.split && (shared || limitsOf(project).some((limit) => String(limit) === '1'));
   // Projects that set up and tear down others run with each batch of those.
   const support = root.suites.map((one) => one.project()).flatMap((one) => [...one.dependencies, one.teardown]);
   const listed = root.suites.filter(({ title }) => !support.includes(title));
-  if (!batch.split && (config.globalTimeout > 0 || listed.length < root.suites.length))
-    batch.runWhole(
-      `it has ${config.globalTimeout > 0 ? 'a `globalTimeout`' : 'setup projects'}; to divide it, add --split file`,
-    );
+  const ofRun = config.globalTimeout > 0 ? 'a `globalTimeout`' : listed.length < root.suites.length && 'setup projects';
+  const undivided = ofRun && !batch.split && !options.needsList && `it has ${ofRun}; to divide it, add --split file`;
+  // Workers on one machine would compete for the port of a server.
+  const shared = webServer ? 'the `webServer`' : ofRun || batch.unknownReporter(options.reporters ?? [reporter].flat());
+  const isSerial = (project) => !batch.split && (shared || limitsOf(project).some((limit) => String(limit) === '1'));
   const only = new Set(root.suites.flatMap(focused));
   const tests = listed.flatMap((project) =>
     project.suites
@@ -85,15 +83,10 @@ async function list(config, root) {
         unit: isSerial(project) ? batch.SERIAL : (options.updatesFiles && test.suite) || undefined,
       })),
   );
-  const notices = [
-    listed.some(isSerial) && batch.serialNotice(shared || '`workers: 1`'),
-    config.failOnFlakyTests &&
-      '`failOnFlakyTests` covers the retries of Playwright; add --retries 0 to allow no others',
-    ['all', 'changed'].includes(config.updateSnapshots) &&
-      !options.updatesFiles &&
-      'updated snapshots are returned only with -u',
-  ];
-  batch.list(tests, { notices, allowsEmpty: options.allowsEmpty });
+  const notices = [listed.some(isSerial) && batch.serialNotice(shared || '`workers: 1`')];
+  const updates = ['all', 'changed'].includes(config.updateSnapshots);
+  const forbidsRetries = config.failOnFlakyTests;
+  batch.list(tests, { notices, updates, undivided, forbidsRetries, allowsEmpty: options.allowsEmpty });
 }
 
 module.exports = { describe, list, modesOf };

@@ -128,7 +128,8 @@ class Reporter {
     for (const test of all) if (!isSkipped(test) && !lines.has(lineOf(test))) lines.set(lineOf(test), test);
     // vitest runs all tests of a selected line, even skipped ones.
     const isAmbiguous = all.some((test) => !test.location || (isSkipped(test) && lines.has(lineOf(test))));
-    if (lines.size === 0 || isAmbiguous || !module.ok()) return [whole];
+    if (module?.ok() === false) return [{ ...whole, isBroken: true }];
+    if (lines.size === 0 || isAmbiguous) return [whole];
     return [...lines].map(([id, { fullName, tags }]) => ({ ...whole, id, name: fullName, tags }));
   }
 
@@ -138,6 +139,9 @@ class Reporter {
    */
   select(files) {
     for (const one of this.configs) Object.assign(one, { bail: 0, minWorkers: 1, maxWorkers: 1 });
+    if (batch.isRecheck) delete this.vitest.coverageProvider?.resolveOptions().thresholds;
+    for (const one of batch.omitted ? new Set(this.configs) : [])
+      one.testNamePattern = new RegExp(batch.withoutOmitted(one.testNamePattern?.source), one.testNamePattern?.flags);
     numberWorkers();
     runByUnits(this.vitest, () => (this.since = performance.now()));
     return files
@@ -230,7 +234,8 @@ class Reporter {
     Object.assign(result, isTest ? { ms: task.diagnostic()?.duration ?? 0 } : { ms: 0, outside: true });
     if (state !== 'failed') return { ...result, status: state === 'passed' ? state : 'skipped', message: note };
     const output = [...errors.map(textOf), this.logs.get(task.id) ?? ''].join('\n');
-    const details = { selector: this.selectorOf(module, task), attachments: isTest ? attachmentsOf(task) : undefined };
+    const selector = this.selectorOf(module, task);
+    const details = { selector, ...(isTest && { pattern: `^${selector.at(-1)}$`, attachments: attachmentsOf(task) }) };
     return { ...result, ...details, status: state, message: String(errors[0]?.message ?? ''), output };
   }
 

@@ -23,6 +23,7 @@ function serialSetting({ config, vitest, vite }) {
   const root = vitest.config;
   if (root.coverage.enabled && Object.values(root.coverage.thresholds ?? {}).some(Boolean)) return batch.THRESHOLDS;
   if (batch.split) return undefined;
+  if (new Set(vitest.projects.map((one) => one.config.sequence.groupOrder)).size > 1) return '`sequence.groupOrder`';
   if (config.fileParallelism === false || root.fileParallelism === false) return '`fileParallelism: false`';
   if (!/^(Base|Random)Sequencer$/.test(root.sequence.sequencer.name)) return 'a sequencer';
   if (batch.unknownReporter(root.reporters)) return batch.unknownReporter(root.reporters);
@@ -47,20 +48,16 @@ export function configured(vitest, files) {
   const { experimental, snapshotOptions, passWithNoTests } = vitest.config;
   const projects = [...new Set(files.map(({ project }) => project))];
   const serial = projects.map(serialSetting).find(Boolean);
-  const isGrouped = new Set(projects.map(({ config }) => config.sequence.groupOrder)).size > 1;
+  const isGrouped = serial === '`sequence.groupOrder`';
   const undivided =
     (serial === batch.THRESHOLDS && !batch.options.needsList && serial) ||
     (process.argv[2] === 'bench' && 'it runs benchmarks') ||
     (experimental?.preParse && 'it sets `experimental.preParse`') ||
-    (isGrouped && !batch.split && 'it sets `sequence.groupOrder`; to divide it, add --split file');
-  const notices = [
-    batch.serialNotice(serial),
-    snapshotOptions.updateSnapshot === 'all' &&
-      !batch.options.updatesFiles &&
-      'updated snapshots are returned only with -u',
-  ];
+    (isGrouped && !batch.options.needsList && 'it sets `sequence.groupOrder`; to divide it, add --split file');
+  const notices = [batch.serialNotice(serial)];
+  const updates = snapshotOptions.updateSnapshot === 'all';
   const sharesProcess = projects.some((project) => !project.config.pool.startsWith('vm') && !isIsolated(project));
-  return { notices, undivided, sharesProcess, allowsEmpty: Boolean(passWithNoTests) };
+  return { notices, updates, undivided, sharesProcess, allowsEmpty: Boolean(passWithNoTests) };
 }
 
 /** Each vitest numbers its own workers from 1. */

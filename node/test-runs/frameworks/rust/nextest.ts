@@ -56,7 +56,8 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
     readCases: async (result) => [...(await readCases(result)).values()],
   };
   const config = await readFile(join(folder, '.config/nextest.toml'), 'utf8').catch(() => '');
-  if (LIMITS_THREADS.test(`${command.join(' ')}\n${config}`))
+  const isLimited = LIMITS_THREADS.test(`${command.join(' ')}\n${config}`);
+  if (isLimited && !request.needsList)
     throw new NotDivided('its test groups or thread limits would not hold between workers', observer);
   const [nextest, args] = [shellWords(command.slice(0, at + 1)), withoutFlags(command.slice(at + 2), REPLACED)];
   const list = `${nextest} list -T json ${shellWords(withoutFlags(args, OF_RUN))} >"$QUORATE_TEST_OUT/list"`;
@@ -71,7 +72,7 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
     async readList(result) {
       const tests = await readList(result);
       if (result.exitCode !== 0 || tests.length === 0) throw new NotDivided('nextest lists no tests for it', observer);
-      return tests;
+      return isLimited ? tests.map((test) => ({ ...test, unit: 'all tests' })) : tests;
     },
     run(tests) {
       const words = [...tests.flatMap((test) => ['-E', exactFilter(test)]), ...withoutFlags(args, FILTERS)];

@@ -116,6 +116,15 @@ describe('filters', () => {
     expect(await kept(`blocklist: [${filters}]`)).toBe('open list');
   });
 
+  it.each([
+    ['allowlist: [{type: simple-class-name, values: [Cart]}]', 1],
+    ['allowlist: [{type: annotation, values: [slow]}]', 1],
+    ['blocklist: [{type: package, values: [old]}]', 0],
+  ])('with %s, %i file that cannot be loaded stays', async (lists, count) => {
+    const { filter } = await read(`filteringConfiguration: {${lists}}`);
+    expect(filter?.([{ ...testOfLine('old.test_cart'), isBroken: true }])).toHaveLength(count);
+  });
+
   it('forms fragments by the signed MD5 hash of the name', async () => {
     const fragments = [0, 1, 2].map((index) => kept(`allowlist: [{type: fragmentation, index: ${index}, count: 3}]`));
     expect(await Promise.all(fragments)).toEqual(['', 'list', 'add pay open']);

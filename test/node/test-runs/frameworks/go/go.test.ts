@@ -78,8 +78,9 @@ describe('with Go', { ...needs('go'), timeout: 300_000 }, () => {
       'untested/a.go': 'package a\nvar one int = "text"',
       'vetted/a_test.go': 'package a\nimport "testing"\nfunc TestA(t *testing.T) { t.Logf("%d", "text") }',
     });
-    const { error } = await (await openSuite(detectGo, 'go test ./...', path)).run(/./);
-    expect(error).toMatch(/^Go cannot build m\/untested, m\/vetted\n(?=.*a\.go:2)(?=.*a_test\.go:3)/s);
+    const batch = await (await openSuite(detectGo, 'go test ./...', path)).run(/./);
+    expect(casesOf(batch)).toEqual(['m/untested#m/untested failed', 'm/vetted#m/vetted failed']);
+    expect(batch.results.get('m/untested')?.cases[0]?.output).toMatch(/(?=.*a\.go:2)(?=.*a_test\.go:3)/s);
   });
 
   test('keeps the flags and the selection of the user', async () => {

@@ -1,0 +1,71 @@
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { startHere } from '../support/command-line/command-here.ts';
+import { needs } from '../support/needs/needs.ts';
+import { projectFolder } from '../support/workloads/project-folder.ts';
+
+type Files = Readonly<Record<string, string>>;
+
+async function run(command: string, files: Files, quarantine: string): Promise<string> {
+  const { path } = await projectFolder({ ...files, quarantine });
+  const flags = ['--local', '--no-history', '--workers=1', '--retries=0', '--quarantine', join(path, 'quarantine')];
+  const env = { PATH: process.env['PATH'] ?? '', HOME: process.env['HOME'] ?? '' };
+  const { code, stdout, stderr } = await startHere(['test', '-C', path, ...flags, '--', ...command.split(' ')], env)
+    .ended;
+  return `${code} ${stdout}${stderr}`;
+}
+
+const CASES = `describe('a', () => { it('known (1)', () => { throw new Error('no'); }); it('b', () => {}); });`;
+const FAIL_AT_EXIT = `process.on('exit', () => { process.exitCode = 1; })`;
+const EXCUSED = /^0 .*1 quarantined/s;
+const FAILED_OUTSIDE = /^1 .*error outside of the tests/s;
+
+describe('a quarantined case hides no other failure of its process', { timeout: 120_000 }, () => {
+  test('in jest', needs('jest'), async () => {
+    const project = (error: string): Files => ({
+      'package.json': JSON.stringify({ jest: { transform: {}, reporters: ['./own.js'] } }),
+      'own.js': `module.exports = class { getLastError() { return ${error}; } }`,
+      'a.test.js': CASES,
+    });
+    expect(await run('jest', project('undefined'), '*known*')).toMatch(EXCUSED);
+    expect(await run('jest', project('new Error()'), '*known*')).toMatch(FAILED_OUTSIDE);
+  });
+
+  test('in vitest', async () => {
+    const files = {
+      'a.test.js': CASES,
+      'own.mjs': 'export default class { onTestRunEnd() { process.exitCode = 1; } }',
+    };
+    expect(await run('vitest run --globals', files, '*known*')).toMatch(EXCUSED);
+    expect(await run('vitest run --globals --reporter=./own.mjs', files, '*known*')).toMatch(FAILED_OUTSIDE);
+  });
+
+  test('in mocha', needs('mocha'), async () => {
+    const late = `it('c', () => { process.once('beforeExit', () => ${FAIL_AT_EXIT}); })`;
+    expect(await run('mocha --forbid-pending', { 'test/a.js': CASES }, '*known*')).toMatch(EXCUSED);
+    expect(await run('mocha', { 'test/a.js': CASES + late }, '*known*')).toMatch(FAILED_OUTSIDE);
+  });
+
+  test('in node --test', async () => {
+    const source = `import { describe, it } from 'node:test'; ${CASES}`;
+    const covered = 'node --test --experimental-test-coverage --test-coverage-lines=1';
+    expect(await run('node --test', { 'a.test.mjs': source + FAIL_AT_EXIT }, '*known*')).toMatch(/^1 /);
+    expect(await run(covered, { 'a.test.mjs': source }, '*known*')).toMatch(EXCUSED);
+  });
+
+  test('in Go, where only the name of a package excuses its build', needs('go'), async () => {
+    const project = (rest: string): Files => ({
+      'go.mod': 'module m',
+      'a/a_test.go': `package a\nimport ("os"; "testing")\nfunc TestA(t *testing.T) { t.Fatal(os.Args) }\n${rest}`,
+    });
+    const leak = project('func TestB(t *testing.T) {}\nfunc TestMain(m *testing.M) { m.Run(); os.Exit(1) }');
+    expect(await run('go test ./...', leak, 'm/a.TestA')).toMatch(FAILED_OUTSIDE);
+    const nested = project(`var bad bool
+      func TestB(t *testing.T) { t.Run("x", func(t *testing.T) { t.Fail() }); t.Run("y", func(*testing.T) { bad = true }) }
+      func TestMain(m *testing.M) { m.Run(); if bad { os.Exit(1) } }`);
+    expect(await run('go test ./...', nested, 'm/a.TestA\nm/a#TestB/x')).toMatch(FAILED_OUTSIDE);
+    expect(await run('go test ./...', project(''), 'm/a.TestA')).toMatch(EXCUSED);
+    expect(await run('go test ./...', project('var x int = ""'), 'm/a.TestA')).toMatch(/^1 /);
+    expect(await run('go test -p 1 ./...', { ...project(''), 'a/b.go': 'pack a' }, 'm/a')).toMatch(EXCUSED);
+  });
+});
