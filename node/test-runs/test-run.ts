@@ -131,6 +131,7 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
   await using cleanup = new AsyncDisposableStack();
   const notices = new Set<string>();
   const onEvent: TestRunListener = (event) => {
+    if (event.kind === 'notice' && notices.has(event.text)) return;
     if (event.kind === 'notice') notices.add(event.text);
     else if (event.kind === 'groupCreated') recorder?.noteGroup(event.group);
     else if (event.kind === 'batchEnded') recorder?.noteResults();
@@ -296,6 +297,7 @@ function schedule(run: TestRun, listed: readonly Test[], { pools, slots }: Site,
   const scheduler = new Scheduler({
     ...(isOneBatch && { batching: (queue) => queue }),
     ...settings.strategies,
+    ...(configured.forbidsRetries && { retries: 0 }),
     ...quarantine,
     tests,
     pools,

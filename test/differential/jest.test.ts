@@ -1,5 +1,7 @@
-import { readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import { detectFramework } from '../../node/test-runs/detect-framework.ts';
 import { suiteOf } from '../node/test-runs/frameworks/suite-of.ts';
 import { compareWithFramework } from './compare-with-framework.ts';
 import { coveredLibrary, jsonReport, runAsThirdWorker } from './javascript-suites.ts';
@@ -42,17 +44,11 @@ describe('with jest', needs('jest'), () => {
     expect((await listed.run()).error).toContain('threshold');
   });
 
-  test.each([
-    ['a reporter', `getLastError() { return new Error('no'); }`],
-    [
-      'an error after the last test',
-      `onRunComplete() { process.once('beforeExit', () => { if (require('fs').existsSync(String(process.pid))) throw new Error('no'); }); }`,
-    ],
-  ])('fails because of %s', async (_, method) => {
+  test('fails because of a reporter', async () => {
     const files = {
       ...configOf({ transform: {}, reporters: ['./own.js'] }),
-      'own.js': `module.exports = class { ${method} }`,
-      'a.test.js': `test('a', () => require('fs').writeFileSync(String(process.pid), ''))`,
+      'own.js': `module.exports = class { getLastError() { return new Error('no'); } }`,
+      'a.test.js': `test('a', () => {})`,
       'b.test.js': '',
     };
     const file = { id: 'a.test.js', group: 'a.test.js', suite: 'a.test.js', name: null };
@@ -60,6 +56,31 @@ describe('with jest', needs('jest'), () => {
       exitCode: 1,
       summary: ['passed a.test.js#a'],
     });
+  });
+
+  test("waits for late work if the user's cache makes jest do so", async () => {
+    const { root, execute } = await suiteOf(
+      {
+        'package.json': JSON.stringify({ jest: { transform: {} } }),
+        'a.test.js': `test('a', () => {})`,
+        'b.test.js': `test('b', () => {})`,
+        // The clock runs faster, and timers keep their order.
+        'late.js': `module.exports = () => {
+          const real = setTimeout;
+          globalThis.setTimeout = (call, ms) => real(call, ms / 1000);
+          setImmediate(() => setTimeout(() => process.exit(7), 100_000));
+        }`,
+      },
+      ['true'],
+    );
+    const env = { PATH: process.env['PATH'], TMPDIR: root };
+    execFileSync('jest', ['a.test.js'], { cwd: root, env, stdio: 'ignore' });
+    const [cache = ''] = globSync(`${root}/jest_*/perf-cache-*`);
+    writeFileSync(cache, readFileSync(cache, 'utf8').replace(/\d+\]/, '5]'));
+    const command = ['env', `TMPDIR=${root}`, 'jest', '-w2', '--globalTeardown=./late.js'];
+    const framework = await detectFramework({ command, folder: root, env, name: null, list: null, split: null });
+    const step = framework.run([{ id: 'a.test.js', group: 'a.test.js', suite: 'a.test.js', name: null }]);
+    expect(await execute(step)).toMatchObject({ exitCode: 7 });
   });
 
   test('has the number of the worker, and ends when a file is taken', async () => {

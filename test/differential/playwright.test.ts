@@ -38,5 +38,6 @@ describe('with Playwright', needs('playwright'), () => {
     const attached = cases[0]?.attachments?.filter(({ name }) => name.startsWith('numbers'));
     expect(attached?.map(({ path }) => readFileSync(join(suite.root, path), 'utf8'))).toEqual(['2,2', '2,6']);
     expect(suite.framework.configured?.().notices?.[0]).toContain('`workers: 1`');
+    expect(suite.framework.configured?.().forbidsRetries).toBe(true);
   });
 });

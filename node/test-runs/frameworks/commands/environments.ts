@@ -1,33 +1,42 @@
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
-import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
+import { shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { listedLines, readStepLines } from '../common/step-files.ts';
 import { joinResults } from '../common/transcript.ts';
-import { skippedOnlyByWorker } from './skipped-environments.ts';
-import { joinSteps, resultOfSubStep } from './sub-steps.ts';
-import { ASKS_FOR_UPDATE, readWhole, testOfCommand } from './whole-command.ts';
+import { checkSkips } from './skipped-environments.ts';
+import { joinSteps, resultOfSubStep, type SubStep } from './sub-steps.ts';
+import { ASKS_FOR_UPDATE, readWhole, runWhole, testOfCommand } from './whole-command.ts';
 
 /** tox or nox. */
 export interface EnvironmentTool {
   readonly name: string;
   /** What it calls an environment. */
   readonly term: string;
-  /** A command that prints the environments. */
-  readonly list: string;
+  /** Prints the environments. */
+  readonly list: readonly string[];
   /** In the order in which they run. Those of one unit need the files of each other. */
   readList(lines: readonly string[]): readonly { readonly name: string; readonly unit?: string }[];
-  /** A step of `runWhole`. */
-  run(name: string): Step;
+  /** Runs the environments that these flags select. */
+  run(...selecting: string[]): readonly string[];
+  /** A script that follows each environment and decides the exit code of its step. */
+  readonly after?: string;
   /** Why the tool has skipped the environment, if this line of its output says so. */
   skipReason(line: string, name: string, exitCode: number | null): string | undefined;
   readonly conclude?: NonNullable<Framework['conclude']>;
 }
 
 /** Each environment is one test, so it is created once, and all its commands run as the tool runs them. */
-export function environmentsFramework({ command, folder }: FrameworkRequest, tool: EnvironmentTool): Framework {
-  const { name, term, list, conclude } = tool;
+export function environmentsFramework(request: FrameworkRequest, tool: EnvironmentTool): Framework {
+  const { name, term, list, after = '', conclude } = tool;
   // The output of several environments would be interleaved.
   let isSingle = false;
+  // The results of a batch are read repeatedly.
+  const checks = new Map<string, ReturnType<typeof checkSkips>>();
+  const runOne = ({ id }: Test, key: number): SubStep => {
+    const step = runWhole({ id, script: shellWords(tool.run('-e', id)) }, 'python');
+    return { key, step: { ...step, script: `(${step.script})\n${after}` } };
+  };
   const readOne = async (test: Test, key: number, batch: StepResult): Promise<BatchResults> => {
     const result = await resultOfSubStep(batch, key);
     if (result === null) return { results: new Map() };
@@ -41,16 +50,17 @@ export function environmentsFramework({ command, folder }: FrameworkRequest, too
       one.suite === test.suite ? { ...one, selector: ['-e', test.id] } : { ...one, suite: `[${test.id}] ${one.suite}` },
     );
     const skipped = { suite: test.suite, name: test.id, status: 'skipped', ms, message: message ?? '' } as const;
+    const check = () => checkSkips({ ...result, exitCode: 0 }, { ...request, command: tool.run() });
     return {
-      ...(await skippedOnlyByWorker(result, folder)),
+      ...(await (message === undefined ? checkSkips(result) : checks.getOrInsertComputed(test.id, check))),
       results: new Map([[test.id, { ms, cases: message === undefined || cases.length > 1 ? own : [skipped] }]]),
     };
   };
   return {
     name,
     startupMs: 20,
-    ...(ASKS_FOR_UPDATE.test(command.join(' ')) && { updatesFiles: true }),
-    list: { script: `${list} >"$QUORATE_TEST_OUT/list"` },
+    ...(ASKS_FOR_UPDATE.test(request.command.join(' ')) && { updatesFiles: true }),
+    list: { script: `${shellWords(list)} >"$QUORATE_TEST_OUT/list"` },
     async readList(result) {
       // Older versions cannot list. If the configuration is wrong instead, the command itself reports that.
       const listed = result.exitCode === 0 ? tool.readList(await listedLines(result)) : [];
@@ -62,10 +72,7 @@ export function environmentsFramework({ command, folder }: FrameworkRequest, too
       }));
     },
     notices: [`each ${term} of ${name} runs whole on one worker; to divide its tests, pass the command that it runs`],
-    run: (tests) => ({
-      ...joinSteps(tests.map(({ id }, key) => ({ key, step: tool.run(id) }))),
-      ...(isSingle && { showsOutput: true }),
-    }),
+    run: (tests) => ({ ...joinSteps(tests.map(runOne)), ...(isSingle && { showsOutput: true }) }),
     readResults: async (tests, result) =>
       joinResults(await Promise.all(tests.map((test, key) => readOne(test, key, result)))),
     ...(conclude && { conclude }),

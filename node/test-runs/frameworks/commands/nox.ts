@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
-import { findProgram, shellWords } from '../common/invocation.ts';
+import { findProgram } from '../common/invocation.ts';
 import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
-import { runWhole, textOfFiles } from './whole-command.ts';
+import { textOfFiles } from './whole-command.ts';
 
 const FLAGS = {
   selecting: flagsOf('(-[septk]|--(sessions?|pythons?|tags))( V)+', '--keywords[ =]V', '--(sessions?|pythons?|tags)=V'),
@@ -27,8 +27,7 @@ export function detectNox(request: FrameworkRequest): Framework | null {
   if (/\.notify\(|\brequires\s*=/.test(noxfile)) throw new NotDivided('its sessions start each other');
   // Each session is a function at the top level.
   const isOneUnit = noxfile.split(/^(?=def )/m).some(sharesCoverage);
-  const nox = (...own: string[]): string =>
-    shellWords([...found.program, '--nocolor', ...args.kept, ...own, ...args.positional]);
+  const nox = (...own: string[]): string[] => [...found.program, '--nocolor', ...args.kept, ...own, ...args.positional];
   return environmentsFramework(request, {
     name: 'nox',
     term: 'session',
@@ -38,7 +37,7 @@ export function detectNox(request: FrameworkRequest): Framework | null {
       const sessions = Sessions.safeParse(parseJsonOrNull(json)).data ?? [];
       return sessions.map(({ session: name }) => ({ name, ...(isOneUnit && { unit: 'noxfile.py' }) }));
     },
-    run: (id) => runWhole({ id, script: nox('--sessions', id) }, 'python'),
+    run: nox,
     skipReason: (line, name, exitCode) =>
       exitCode === 0 && line.startsWith(`nox > Session ${name} skipped`) ? line.replace('nox > ', '') : undefined,
   });

@@ -1,37 +1,47 @@
-import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import type { BatchResults } from '../../../../src/testing/test.ts';
-import type { StepResult } from '../common/framework.ts';
+import { runTool } from '../../../platform/run-tool.ts';
+import type { FrameworkRequest, StepResult } from '../common/framework.ts';
+import { findProgram } from '../common/invocation.ts';
 import { readStepLines } from '../common/step-files.ts';
 
-const PROBE_MS = 10_000;
-/** The name of the environment, and the interpreter if the line says that it is missing. */
-const TOX_SKIP = /^ *([\w.-]+): (?:SKIP\b|skipped because could not find python interpreter.*: (.*))/;
-const NOX_SKIP = /^nox > Session (.+) skipped: Python interpreter (\S+) not found/;
-/** These tools skip versions before 3.8 even where they are installed. */
-const INTERPRETER = /^(pypy)?[a-z-]*3\.?([89]|\d\d)\b/;
+const PROBE_MS = 60_000;
+/** The lines with which tox 4, tox 3 and nox name an environment that they cannot create. */
+const SKIPS = [
+  /^ {2}(\S+): SKIP \(.*seconds\)/,
+  /^SKIPPED: {2}(\S+): (?:InterpreterNotFound|platform mismatch)/,
+  /^nox > Session (.+) skipped: Python interpreter .* not found/,
+];
+
+type Call = Pick<FrameworkRequest, 'command' | 'folder' | 'env'>;
 
 /** tox and nox pass without an environment that a worker cannot create, although it may fail on the user's machine. */
-export async function skippedOnlyByWorker(result: StepResult, folder: string): Promise<Pick<BatchResults, 'error'>> {
-  if (result.exitCode === null) return {};
+export async function checkSkips(result: StepResult, call?: Call): Promise<Pick<BatchResults, 'error'>> {
+  if (result.exitCode !== 0) return {};
   for await (const line of readStepLines(result, 'command.log')) {
-    const text = stripVTControlCharacters(line);
-    const [, name, interpreter = ''] = TOX_SKIP.exec(text) ?? NOX_SKIP.exec(text) ?? [];
-    if (name !== undefined && (hasCreated(name, folder) || isInstalled(interpreter, folder)))
-      return { error: `a worker skipped ${name}, which this machine runs; install its Python there, or deselect it` };
+    const name = skippedIn(line);
+    if (name === undefined || (call && (await isSkippedHere(name, call)))) continue;
+    const next = call ? 'install its Python on the workers' : 'call tox or nox without a script';
+    return { error: `a worker skipped ${name}, which this machine may run; deselect it, or ${next}` };
   }
   return {};
 }
 
-function hasCreated(name: string, folder: string): boolean {
-  const environments = [join('.tox', name), join('.nox', name.replaceAll(/\W+/g, '-'))];
-  return environments.some((path) => existsSync(join(folder, path, 'bin/python')));
+function skippedIn(line: string): string | undefined {
+  return SKIPS.map((pattern) => pattern.exec(stripVTControlCharacters(line))?.[1]).find(Boolean);
 }
 
-/** It has to start, because pyenv also has a program on the PATH for each version that is not active. */
-function isInstalled(interpreter: string, cwd: string): boolean {
-  const [, program = 'python', minor] = INTERPRETER.exec(interpreter) ?? [];
-  return minor !== undefined && spawnSync(`${program}3.${minor}`, ['-V'], { cwd, timeout: PROBE_MS }).status === 0;
+/** Only the user's tool knows where it looks for interpreters, so it tries to create the environment. */
+async function isSkippedHere(name: string, { command, folder: cwd, env }: Call): Promise<boolean> {
+  const found = findProgram(command, /^[tn]ox$/);
+  if (found === null) return false;
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'quorate-environment-'));
+  const flags = findProgram(command, /^tox$/) ? ['--notest', '--workdir'] : ['--install-only', '--envdir'];
+  const end = [...command, '--'].indexOf('--', found.program.length);
+  const probe = command.toSpliced(end, 0, '-e', name, ...flags, temporary.path);
+  const { stdout, stderr } = await runTool(probe, { cwd, env, timeoutMs: PROBE_MS });
+  return `${stdout.toString()}\n${stderr}`.split('\n').map(skippedIn).includes(name);
 }

@@ -1,8 +1,7 @@
-import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
-import { findProgram, shellWords } from '../common/invocation.ts';
+import type { Framework, FrameworkRequest } from '../common/framework.ts';
+import { findProgram } from '../common/invocation.ts';
 import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
-import { runWhole } from './whole-command.ts';
 import { matchesName } from './shell-chain.ts';
 
 const FLAGS = {
@@ -30,18 +29,16 @@ export function detectTox(request: FrameworkRequest): Framework | null {
   const found = findProgram(request.command, /^tox$/);
   if (found === null) return null;
   const args = sortArguments(found.args.slice(/^(r|run|p|run-parallel)$/.test(found.args[0] ?? '') ? 1 : 0), FLAGS);
-  const tox = (mode: string, selecting: readonly string[]): string =>
-    shellWords([...found.program, mode, '--colored', 'no', ...args.kept, ...selecting, ...args.positional]);
+  const tox = (mode: string, selecting: readonly string[]): readonly string[] =>
+    found.program.concat(mode, '--colored', 'no', args.kept, selecting, args.positional);
   const keys = ['-k', 'depends', 'commands_pre', 'commands', 'commands_post'];
   return environmentsFramework(request, {
     name: 'tox',
     term: 'environment',
     list: tox('config', [...args.selecting, ...keys]),
     readList: (lines) => inUnits(environmentsIn(lines)),
-    run(id): Step {
-      const step = runWhole({ id, script: tox('run', ['-e', id]) }, 'python');
-      return { ...step, script: `(${step.script})\nquorate_code=$?\n${NOTE_SKIP}\nexit $quorate_code` };
-    },
+    run: (...selecting) => tox('run', selecting),
+    after: `quorate_code=$?\n${NOTE_SKIP}\nexit $quorate_code`,
     skipReason: (line, name) =>
       new RegExp(`^ +${RegExp.escape(name)}${SKIPPED}`).test(line)
         ? 'tox skipped it: its interpreter is missing, or it is for another platform'

@@ -14,7 +14,7 @@ import { observeJavaScript } from '../javascript/node-plugin.ts';
 import { readCargoText } from '../rust/libtest-output.ts';
 import { observePython } from '../python.ts';
 import { literalWords, textOf } from './shell-chain.ts';
-import { skippedOnlyByWorker } from './skipped-environments.ts';
+import { checkSkips } from './skipped-environments.ts';
 
 export const ASKS_FOR_UPDATE =
   /\s(--snapshot-update|--update-?[sS]napshots?|--test-update-snapshots)\b|\b(jest|vitest|ava)\b.*\s(-u|--update)\b/;
@@ -32,8 +32,8 @@ export interface WholeCommand {
   readonly folder: string;
 }
 
-/** A command that runs unchanged as one test. */
-export function wholeCommand(command: WholeCommand, reason: string): Framework {
+/** A command that runs unchanged as one test. @param request absent for a script */
+export function wholeCommand(command: WholeCommand, reason: string, request?: FrameworkRequest): Framework {
   const test = testOfCommand(command.id);
   return {
     name: 'command',
@@ -49,17 +49,15 @@ export function wholeCommand(command: WholeCommand, reason: string): Framework {
       const { script, files } = observeJavaScript(command.id);
       return { ...step, script: `${script}\n${step.script}`, files: { ...step.files, ...files } };
     },
-    readResults: async (_, result) => ({
-      ...(await skippedOnlyByWorker(result, command.folder)),
-      ...(await readWhole(test, result)),
-    }),
+    readResults: async (_, result) => ({ ...(await checkSkips(result, request)), ...(await readWhole(test, result)) }),
   };
 }
 
 /** The command of a framework that cannot divide it. */
-export function undivided({ command, folder }: FrameworkRequest, { message, observer }: NotDivided): Framework {
+export function undivided(request: FrameworkRequest, { message, observer }: NotDivided): Framework {
+  const { command, folder } = request;
   const id = textOf(literalWords(command));
-  const whole = wholeCommand({ id, script: shellWords(command), source: id, folder }, message);
+  const whole = wholeCommand({ id, script: shellWords(command), source: id, folder }, message, request);
   if (observer === undefined) return whole;
   const { script, files = {} } = observer.step(command, id);
   return {
@@ -92,8 +90,10 @@ function orWholeAfterListing(divided: Framework, request: FrameworkRequest): Fra
         chosen = undivided(request, error);
         return chosen.readList(result);
       }),
-    configured: () =>
-      chosen === divided ? (divided.configured?.() ?? {}) : { isOneTest: true, notices: chosen.notices ?? [] },
+    configured: () => ({
+      ...divided.configured?.(),
+      ...(chosen !== divided && { isOneTest: true, notices: chosen.notices ?? [] }),
+    }),
     run: (...args) => chosen.run(...args),
     readResults: (...args) => chosen.readResults(...args),
     ...(divided.conclude && { conclude: (parts) => chosen.conclude?.(parts) ?? null }),

@@ -99,6 +99,8 @@ export interface Configured extends Partial<Pick<Framework, 'notices' | 'sharesP
   readonly wholeParts?: readonly string[];
   /** The command passes if there are no tests. */
   readonly allowsEmpty?: true;
+  /** The command fails on flaky tests. */
+  readonly forbidsRetries?: true;
 }
 
 export interface FrameworkRequest {

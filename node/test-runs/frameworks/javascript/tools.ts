@@ -46,7 +46,7 @@ function cachedTimings({ folder, env = {} }: FrameworkRequest): readonly Record<
   return globSync('perf-cache-*', { cwd }).flatMap((name) => {
     const cache = JestCache.safeParse(parseJsonOrNull(readTextOrEmpty(join(cwd, name)))).data ?? {};
     const own = Object.entries(cache).filter(([path]) => path.startsWith(join(folder, '/')));
-    return own.length > 0 ? Object.fromEntries(own.map(([path, [, ms]]) => [relative(folder, path), ms])) : [];
+    return own.length > 0 ? [Object.fromEntries(own.map(([path, [, ms]]) => [relative(folder, path), ms]))] : [];
   });
 }
 

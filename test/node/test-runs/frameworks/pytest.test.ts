@@ -116,8 +116,9 @@ def shared():
     expect(cases[0]?.name).not.toBe(tests[0]?.name);
   });
 
-  test('gives each worker a name, and a quarantine all tests despite -x and a broken file', async () => {
-    const source = 'import os\ndef test_a(): assert 0\ndef test_b(): assert os.environ["PYTEST_XDIST_WORKER"] == "gw0"';
+  test('names no worker without -n, and gives a quarantine all tests despite -x and a broken file', async () => {
+    const source =
+      'import os\ndef test_a(): assert 0\ndef test_b(): assert "PYTEST_XDIST" not in str(list(os.environ))';
     const files = { 'test_a.py': source, 'test_b.py': 'import missing' };
     const { summary } = await (await suiteOf(files, [...PYTEST, '-x'], { needsList: true })).run();
     expect(summary).toEqual(['failed test_b', 'failed test_a#test_a', 'passed test_a#test_b']);
@@ -161,8 +162,8 @@ def shared():
       { 'pytest.ini': '[pytest]\naddopts = -pbudget', 'budget.py': 'def pytest_unconfigure(): 0' },
     ],
     [
-      'test_b.py may skip',
-      { 'test_b.py': 'import os, pytest\ndef test_b(): os.getenv("PYTEST_XDIST_WORKER") and pytest.skip()' },
+      'its tests ask for the name of a worker',
+      { 'conftest.py': 'import helper', 'helper.py': 'import os\nDATABASE = os.getenv("PYTEST_XDIST_WORKER")' },
     ],
     ['pytest 6.2.5 is not tested', { 'lib/sitecustomize.py': 'import pytest\npytest.__version__ = "6.2.5"' }],
   ])('runs whole because %s', async (reason, files) => {

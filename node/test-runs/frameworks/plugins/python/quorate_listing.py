@@ -6,6 +6,7 @@ import re
 import sys
 from argparse import Namespace
 from collections import Counter
+from inspect import getattr_static
 from pathlib import Path
 from typing import Iterator
 
@@ -62,6 +63,8 @@ def reasons_for_one_process(session: pytest.Session, mode: str | None) -> Iterat
     has_folders = ((folder / "__snapshots__").exists() for folder in {path.parent for path in paths})
     if config.getoption("warn_unused_snapshots", None) is False and (any(has_snapshots) or any(has_folders)):
         yield "syrupy fails a session with unused snapshots; --snapshot-warn-unused allows dividing it"
+    if mode is None and reads_worker_name(session):
+        yield "its tests ask for the name of a worker of xdist; -n divides it"
     if SPLIT == "file":
         return
     for name in SESSION_HOOKS:
@@ -69,11 +72,14 @@ def reasons_for_one_process(session: pytest.Session, mode: str | None) -> Iterat
             module = getattr(hook.function, "__module__", None) or hook.plugin_name
             if not KNOWN_PLUGINS.match(module) or module.endswith("conftest"):
                 yield "pytest_%s of %s may judge the whole session; --split file divides it" % (name, module)
-    conftests = {Path(name) for name, _ in config.pluginmanager.list_name_plugin() if name.endswith("conftest.py")}
-    for path in sorted(filter(Path.is_file, paths | conftests)):
-        source = path.read_bytes()
-        if mode is None and b"PYTEST_XDIST_" in source and re.search(b"skip|xfail", source):
-            yield "%s may skip tests in a worker of xdist; --split file divides it" % path.name
+
+
+def reads_worker_name(session: pytest.Session) -> bool:
+    """Without -n, workers have no names, so such tests would share the databases and ports that they name with them."""
+    files = {str(getattr_static(module, "__file__", "")) for module in list(sys.modules.values())}
+    own = (Path(file) for file in files if file.startswith(str(session.config.rootpath)) and "-packages/" not in file)
+    has_fixture = any("worker_id" in getattr(item, "fixturenames", ()) for item in session.items)
+    return has_fixture or any(b"xdist_worker" in path.read_bytes().lower() for path in own if path.is_file())
 
 
 def xdist_mode(options: Namespace) -> str | None:

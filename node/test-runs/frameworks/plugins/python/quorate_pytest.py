@@ -21,7 +21,7 @@ TESTED_VERSIONS = ("7.", "8.", "9.")
 COLLECTION_THRESHOLD = 500_000
 WORKERS = os.environ.get("QUORATE_TEST_WORKERS", "1")
 # Other code takes `workerinput` as the sign that a controller does the rest, so only these fixtures see it.
-WORKER_FIXTURES = ("worker_id", "testrun_uid", "django_db_modify_db_settings_xdist_suffix")
+WORKER_FIXTURES = ("testrun_uid", "django_db_modify_db_settings_xdist_suffix")
 
 hide_plugins()
 if STEP == "list" and not pytest.__version__.startswith(TESTED_VERSIONS):
@@ -35,8 +35,10 @@ def override(options: Namespace) -> None:
     if xdist_mode(options) or NEEDS_LIST:
         # What runs after a failure is a matter of chance then, and a unit must not be cut in two.
         values.update(maxfail=0)
-    # Plugins that see these variables leave their checks to the controller of xdist.
-    if not IS_ONE_UNIT:
+    # Tests that see these variables may skip themselves, and plugins leave their checks to the controller of xdist.
+    if xdist_mode(options) and not IS_ONE_UNIT:
+        for name in sys.modules.keys() & {"xdist", "xdist.plugin"}:
+            sys.modules[name].get_xdist_worker_id = lambda request_or_session: WORKER
         os.environ.update(
             PYTEST_XDIST_WORKER=WORKER, PYTEST_XDIST_WORKER_COUNT=WORKERS, PYTEST_XDIST_TESTRUNUID=REQUEST["run"]
         )
@@ -53,8 +55,6 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> HookWrapper:
         # pytest-cov starts here, with an earlier copy of the options.
         override(early_config.known_args_namespace)
         os.environ["COVERAGE_FILE"] = os.path.join(IN, ".coverage")
-        for name in sys.modules.keys() & {"xdist", "xdist.plugin"}:
-            sys.modules[name].get_xdist_worker_id = lambda request_or_session: WORKER
     yield
 
 
@@ -67,7 +67,7 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
         return
     mode = xdist_mode(config.option)
     override(config.option)
-    register(Worker(config))
+    register(Worker(config, mode))
     selector = Selector(mode)
     for plugin in [Conclusion()] if STEP == "conclude" else [CoveragePart(), selector]:
         register(plugin)
@@ -82,8 +82,8 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
 class Worker:
     """Gives this process the identity of a worker of xdist, while it keeps the duties of a whole run."""
 
-    def __init__(self, config: pytest.Config) -> None:
-        self.config = config
+    def __init__(self, config: pytest.Config, mode: str | None) -> None:
+        self.config, self.mode = config, mode
         if config.option.basetemp or "xdist" in sys.modules:
             # Workers of xdist share files in the parent of their temporary folder, which must not outlive the run.
             parent = tempfile.mkdtemp(prefix="pytest-")
@@ -103,7 +103,7 @@ class Worker:
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_fixture_setup(self, fixturedef: Any) -> HookWrapper:
-        is_shown = fixturedef.argname in WORKER_FIXTURES
+        is_shown = fixturedef.argname in WORKER_FIXTURES or (self.mode and fixturedef.argname == "worker_id")
         if is_shown:
             self.config.workerinput = dict(workerid=WORKER, workercount=int(WORKERS), testrunuid=REQUEST["run"])
         yield

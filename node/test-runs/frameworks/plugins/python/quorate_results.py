@@ -96,16 +96,20 @@ class Observer(unittest.TestResult):
         else:
             self.outcome = outcome
 
-    def note_error(self, test: Any, error: Any, output: str) -> None:
+    def addError(self, test: Any, err: Any) -> None:
+        super().addError(test, err)
+        output = self.errors[-1][1]
         if is_placeholder(test):
             reason = output.strip().rpartition("\n")[2]
         elif hasattr(test, "_dt_test"):
             reason = " ".join(output.rpartition("Failed example:")[2].split())
         else:
-            reason = traceback.format_exception_only(error[0], error[1])[-1]
+            reason = traceback.format_exception_only(err[0], err[1])[-1]
         if getattr(self.result, "buffer", False):
             output += "".join(stream.getvalue() for stream in (sys.stdout, sys.stderr) if hasattr(stream, "getvalue"))
         self.note(test, status="failed", message=reason, output="%s\n%s" % (test, output))
+
+    addFailure = addError
 
     def startTest(self, test: Any) -> None:
         if self.current is None:
@@ -116,19 +120,9 @@ class Observer(unittest.TestResult):
             self.current = None
             self.report(test, self.outcome)
 
-    def addError(self, test: Any, err: Any) -> None:
-        super().addError(test, err)
-        self.note_error(test, err, self.errors[-1][1])
-
-    def addFailure(self, test: Any, err: Any) -> None:
-        super().addFailure(test, err)
-        self.note_error(test, err, self.failures[-1][1])
-
     def addSubTest(self, test: Any, subtest: Any, err: Any) -> None:
-        super().addSubTest(test, subtest, err)
         if err is not None:
-            added = self.failures if issubclass(err[0], test.failureException) else self.errors
-            self.note_error(subtest, err, added[-1][1])
+            self.addError(subtest, err)
 
     def addUnexpectedSuccess(self, test: Any) -> None:
         self.note(test, status="failed", message="unexpected success", output="it is marked as an expected failure")

@@ -100,7 +100,7 @@ class Selection:
         stable = set(selected.values()) - {unit for test, unit in selected.items() if test not in self.listed}
         selected.update({test: unit for test, unit in self.listed.items() if unit in stable})
         emit("selected", tests=[dict(id=test, unit=unit) for test, unit in selected.items()])
-        self.units, self.claimed = len(numbers), 0
+        self.claimed = 0
         # How many calls of `add` each test still needs: it may be a file, or occur twice.
         self.remaining: Counter[str] = Counter()
         self.results: dict[str, Fields] = defaultdict(lambda: dict(ms=0, cases=[]))
