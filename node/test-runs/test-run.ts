@@ -81,6 +81,7 @@ export async function openTestRun(dependencies: TestRunDependencies, settings: T
     name,
     list,
     split,
+    exclude: settings.exclude,
     needsList: settings.filter !== undefined || quarantineFile !== undefined,
     env: { ...env, ...settings.workers.env },
   });

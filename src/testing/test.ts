@@ -31,6 +31,8 @@ export interface CaseResult {
   readonly file?: string;
   /** The part of a Java build that has run it: `module@execution` or `:task`. */
   readonly execution?: string;
+  /** Its build has stopped early, so later executions of its test may not have run. */
+  readonly isPartial?: true;
   /** A short reason why it failed or was skipped. */
   readonly message?: string;
   /** The stack trace, and what it printed. */

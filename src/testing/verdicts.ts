@@ -68,10 +68,13 @@ function attemptIn(
   test: Test,
   { batch, cases }: Run,
   found: CaseResult | undefined,
-  { outside, execution }: CaseResult,
+  { outside, execution, isSummary }: CaseResult,
 ): CaseReport['attempts'] {
   if (found === undefined) {
-    const comparable = cases.filter((one) => execution === undefined || one.execution === execution);
+    // A crash or a hang may lie in any execution.
+    const comparable = cases.filter((one) =>
+      execution === undefined ? isSummary || !one.isPartial : one.execution === execution,
+    );
     // A test with a random parameter has another name in each run, and so has not been repeated.
     const hasReached = outside && comparable.some(({ name }) => name.includes(test.name ?? ''));
     return hasReached && !cases.some((one) => one.outside) ? [{ status: 'passed', ms: 0, batch }] : [];

@@ -78,12 +78,15 @@ export const MAVEN_DEFAULT_GOAL: PlantedSuite = {
   ends: 'failed',
 };
 
-/** The class fails in both executions. Its second one must run although the first is quarantined. */
-export const MAVEN_TWO_EXECUTIONS = {
+/** The class fails in all executions. Its second one must run although the first is quarantined. */
+export const MAVEN_EXECUTIONS = {
   files: {
     'pom.xml': POM.replace(
       '</plugin>',
-      '<executions><execution><id>again</id><goals><goal>test</goal></goals></execution></executions></plugin>',
+      `<executions>
+        <execution><id>again</id><goals><goal>test</goal></goals></execution>
+        <execution><id>crash</id><goals><goal>test</goal></goals><configuration><argLine>-wrong</argLine></configuration></execution>
+      </executions></plugin>`,
     ),
     quarantine: 'p.ATest (a@default-test)',
     ...classOf('p', 'ATest', '@Test void fails() { throw new Error("wrong"); }'),

@@ -9,6 +9,7 @@ export interface Settings {
   readonly filter?: (tests: readonly Test[]) => readonly Test[];
   /** Whether `--exclude` names it. Only that leaves out a part of the command that runs whole. */
   readonly isExcluded?: (test: Test) => boolean;
+  readonly exclude?: readonly string[];
   /** Whether files and classes stay whole. Absent: the framework decides. */
   readonly split?: 'file' | 'test';
   /** Labels of runners or devices. Each combination of their values is a pool. */

@@ -97,6 +97,7 @@ async function overrideMarathonfile({ env }: CommandContext, options: TestOption
     strategies: { ...read.strategies, ...strategiesOf(options) },
     ...(filter.length + exclude.length > 0 && {
       split: 'test',
+      exclude,
       isExcluded,
       filter: (tests) =>
         (read.filter?.(tests) ?? tests).filter(

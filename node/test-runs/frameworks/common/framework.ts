@@ -118,6 +118,8 @@ export interface FrameworkRequest {
   readonly split: 'file' | 'test' | null;
   /** The user may filter or quarantine tests, which a command that runs whole does not allow. */
   readonly needsList?: boolean;
+  /** The expressions of `--exclude`, for ids that are known only while the tests run. */
+  readonly exclude?: readonly string[] | undefined;
 }
 
 /** Returns null if the command is not one of this framework. @throws NotDivided; UsageError if it would never end */

@@ -24,8 +24,9 @@ const FLAGS = [
   `-Dorg.gradle.daemon.idletimeout=${DAEMON_IDLE_MS}`,
 ].join(' ');
 
-const FLAG_WITH_VALUE = /^(?:-[xpgIPD]|--(?:exclude-task|project-dir|console|warning-mode|max-workers))$/;
+const FLAG_WITH_VALUE = /^(?:-[xpgIPD]|--(?:tests|exclude-task|project-dir|console|warning-mode|max-workers))$/;
 const TEST_TASK = /(?:^|:)(?:clean|test|\w+Test)$/;
+const BUILD_TASK = /(?:^|:)(?:check|build)$/;
 const UNDIVIDED_SETTING = /\b(?:useTestNG|maxRetries|ignoreFailures(?= *=? *true))/;
 const CRASH = /Gradle Test Executor \d+' finished with non-zero exit value|Test process encountered an unexpected/;
 
@@ -59,14 +60,15 @@ const GRADLE: JavaTool = {
 };
 
 export async function detectGradle(request: FrameworkRequest): Promise<Framework | null> {
-  const { command, name } = request;
+  const { command, name, needsList } = request;
   const args = findProgram(command, /^gradlew?$/)?.args ?? (name === 'gradle' ? command.slice(1) : null);
   if (args === null) return null;
   if (args.includes('-t') || args.includes('--continuous'))
     throw new UsageError('a continuous build never ends', 'remove --continuous');
-  if (args.some((word) => word.startsWith('--tests'))) throw new NotDivided('it uses --tests', observerOf(GRADLE));
+  if (!needsList && args.some((word) => word.startsWith('--tests')))
+    throw new NotDivided('it uses --tests', observerOf(GRADLE));
   const tasks = args.filter((word, at) => !word.startsWith('-') && !FLAG_WITH_VALUE.test(args[at - 1] ?? ''));
-  if (tasks.length === 0 || !tasks.every((task) => TEST_TASK.test(task)))
+  if (tasks.length === 0 || !tasks.every((task) => TEST_TASK.test(task) || (needsList && BUILD_TASK.test(task))))
     throw new NotDivided('only test tasks are divided', observerOf(GRADLE));
   return { ...javaSuite(GRADLE, request), conclude: checkRequiredTasks };
 }
@@ -98,7 +100,7 @@ export async function readGradleEvents(result: StepResult): Promise<Observed> {
   const hasCrashed = CRASH.test(result.output);
   // Gradle also reports the end of a class whose JVM has crashed.
   const running = all.filter(({ name, isRunning }) => name !== '' && (isRunning || hasCrashed)).map(({ name }) => name);
-  // Equally named cases are told apart by their order, and tasks may run in parallel.
+  // Only their order distinguishes equally named cases, and tasks may run in parallel.
   const sorted = [...classes.keys()].toSorted().flatMap((key) => classes.get(key) ?? []);
   return { classes: sorted, running, hasCrashed, ...(isDamaged && { damage: 'the Gradle event file is damaged' }) };
 }

@@ -10,10 +10,13 @@ import { listedLines, logged, readStepLines } from '../common/step-files.ts';
  * all classes that are not listed.
  *
  * The plugin of a batch gets the file `classes`, with the line `only` or `except` and then one outer class per line.
+ * The file `excluded` has a line `CLASS (EXECUTION)` for each class that one execution must leave out.
  * If it also gets the file `continue`, failed tests do not end the build, so that a quarantined one hides nothing.
  */
 const OTHER_CLASSES = 'other classes';
 const TEST_SOURCE = /^\/src\/\w{0,99}[tT]est\/(?:java|kotlin|groovy)\/(?<path>[\w/]+)\.(?:java|kt|groovy)$/;
+/** In a regular expression: `\(module@execution\)` or `\(:task\)`. */
+const NAMED_EXECUTION = /(?<=\\\()[\w.\\-]*[@:][\w.:\\-]+(?=\\\))/g;
 /** It includes compiling. */
 const STARTUP_MS = 15_000;
 
@@ -30,7 +33,7 @@ export interface ClassRun {
 
 export interface Observed {
   readonly classes: readonly ClassRun[];
-  /** The classes that have started and not ended, in that order. */
+  /** The classes with an execution that has started and not ended, in that order. */
   readonly running: readonly string[];
   readonly hasCrashed: boolean;
   /** The log reports a failure of the tests, whatever the exit code. */
@@ -54,7 +57,8 @@ export interface JavaTool {
 }
 
 /** What Maven and Gradle have in common. */
-export function javaSuite(tool: JavaTool, { command, needsList }: FrameworkRequest): Framework {
+export function javaSuite(tool: JavaTool, { command, needsList = false, exclude = [] }: FrameworkRequest): Framework {
+  const patterns = exclude.map((source) => new RegExp(source));
   let hasRun = false;
   let listed: readonly Test[] = [];
   const { script, files } = tool.step(command);
@@ -79,9 +83,10 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
     run(tests) {
       hasRun = true;
       const selection = { classes: formatSelection(tests, listed), ...(needsList && { continue: '' }) };
-      return { script: logged(script, 'command'), files: { ...files, ...selection } };
+      const excluded = patterns.flatMap((pattern) => namedExecutions(pattern, tests)).join('\n');
+      return { script: logged(script, 'command'), files: { ...files, ...selection, excluded } };
     },
-    readResults: (tests, result) => readBatch(tool, tests, { listed, continues: needsList === true }, result),
+    readResults: (tests, result) => readBatch(tool, tests, { listed, patterns, continues: needsList }, result),
   };
 }
 
@@ -108,24 +113,41 @@ function formatSelection(batch: readonly Test[], listed: readonly Test[]): strin
   return (own.has(OTHER_CLASSES) ? ['except', ...suitesOf(listed).difference(own)] : ['only', ...own]).join('\n');
 }
 
+/** The ids that an expression matches in the executions that it names in full. */
+function namedExecutions(pattern: RegExp, tests: readonly Test[]): readonly string[] {
+  const executions = pattern.source.match(NAMED_EXECUTION)?.map((name) => name.replaceAll('\\', '')) ?? [];
+  return executions.flatMap((name) => tests.map(({ id }) => `${id} (${name})`)).filter((id) => pattern.test(id));
+}
+
+/** Only a class with several executions has them in its ids. Otherwise `test` would match all in `a@default-test`. */
+function withoutExcluded(classes: readonly ClassRun[], patterns: readonly RegExp[]): readonly ClassRun[] {
+  return classes.filter(
+    ({ name, execution }) =>
+      !patterns.some((pattern) => pattern.test(`${outerClass(name)} (${execution})`)) ||
+      !classes.some((other) => outerClass(other.name) === outerClass(name) && other.execution !== execution),
+  );
+}
+
 async function readBatch(
   tool: JavaTool,
   batch: readonly Test[],
-  { listed, continues }: { readonly listed: readonly Test[]; readonly continues: boolean },
+  { listed, patterns, continues }: { listed: readonly Test[]; patterns: readonly RegExp[]; continues: boolean },
   step: StepResult,
 ): Promise<BatchResults> {
   const { classes, running, hasCrashed, hasFailed, damage } = await tool.observe(step);
+  const hasStopped = step.exitCode !== 0 || (continues && hasCrashed);
   const known = suitesOf(listed);
   const testOf = (name: string): string => (known.has(outerClass(name)) ? outerClass(name) : OTHER_CLASSES);
   // Helpers and excluded classes have no cases, nor have those of the modules after a failure.
   const results = new Map(batch.map(({ id }) => [id, { ms: 0, cases: [] as CaseResult[] }]));
-  for (const { name, execution, scope, ms, cases } of classes) {
+  for (const { name, execution, scope, ms, cases } of withoutExcluded(classes, patterns)) {
     // The members of a suite class may be reported under their own names.
     const result =
       results.get(testOf(name)) ?? (scope === 'selected' ? results.get(batch.at(-1)?.id ?? '') : undefined);
     if (result === undefined) continue;
     result.ms += ms;
-    for (const one of cases) result.cases.push({ ...completeCase(tool, one), execution });
+    const origin = { execution, ...(hasStopped && { isPartial: true as const }) };
+    for (const one of cases) result.cases.push({ ...completeCase(tool, one), ...origin });
   }
   const open = running.map(testOf).filter((id) => results.has(id));
   const last = open.at(-1);
@@ -134,20 +156,19 @@ async function readBatch(
     // A class may still get further cases from its nested classes, or from a later execution.
     return { results, mayHideError: true, ...(last !== undefined && { unfinished: { test: last } }) };
   }
-  const isIgnored = step.exitCode === 0 && continues && (hasCrashed || hasFailed);
-  if (hasCrashed && (isIgnored || step.exitCode !== 0) && last !== undefined)
-    results
-      .get(last)
-      ?.cases.push({ ...outsideCase(last, last, 'the JVM ended during this class'), output: step.output });
-  const failed = [...results].filter(([, result]) => hasFailure(result));
-  if (step.exitCode === 0) {
-    const error = isIgnored && failed.length === 0 ? `the tests failed outside of a class\n${step.output}` : damage;
-    return { results, mayHideError: failed.length > 0, ...(error !== undefined && { error }) };
+  const outside = `the tests failed outside of a class\n${step.output}`;
+  if (!hasStopped) {
+    const error = continues && hasFailed && !classes.some(hasFailure) ? outside : damage;
+    return { results, mayHideError: results.values().some(hasFailure), ...(error !== undefined && { error }) };
   }
+  // A crash has no execution, so only a build that reaches its end shows that it was flaky.
+  if (hasCrashed && last !== undefined)
+    results.get(last)?.cases.push({ ...outsideCase(last, 'the JVM ended during this class'), output: step.output });
   // The other classes run again if these failures are excused, but these may also have further executions.
   const message = 'the build has stopped at a failure in this class, so its later parts have not run';
-  for (const [id, { cases }] of failed) cases.push({ ...outsideCase(id, 'the build', message), isSummary: true });
-  return { results, mayHideError: true };
+  for (const [id, { cases }] of results.entries().filter(([, result]) => hasFailure(result)))
+    cases.push({ ...outsideCase(id, message), name: 'the build', isSummary: true });
+  return { results, mayHideError: true, ...(hasCrashed && last === undefined && { error: outside }) };
 }
 
 /** Adds the selector, and marks the cases that stand for `@BeforeAll` or `@AfterAll`. */
@@ -160,8 +181,8 @@ function completeCase(tool: JavaTool, one: CaseResult): CaseResult {
   return { ...named, selector: tool.selectorOf(suite, /^([\w$]+)(?:$|[([])/.exec(name)?.[1] ?? null) };
 }
 
-function outsideCase(suite: string, name: string, message: string): CaseResult {
-  return { suite, name, status: 'failed', ms: 0, message, outside: true };
+function outsideCase(suite: string, message: string): CaseResult {
+  return { suite, name: suite, status: 'failed', ms: 0, message, outside: true };
 }
 
 function suitesOf(tests: readonly Test[]): ReadonlySet<string> {

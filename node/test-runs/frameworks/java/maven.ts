@@ -120,19 +120,19 @@ export async function readSurefireReports(result: StepResult): Promise<Observed>
 }
 
 async function readLog(result: StepResult): Promise<Omit<Observed, 'classes'> & { times: Map<string, number> }> {
-  const [times, running] = [new Map<string, number>(), new Set<string>()];
+  const [times, running] = [new Map<string, number>(), new Array<string>()];
   let [hasCrashed, hasFailed, last] = [false, false, ''];
   for await (const raw of readStepLines(result, 'command.log')) {
     const line = stripVTControlCharacters(raw);
     hasCrashed ||= FORK_FAILURE.test(line);
     hasFailed ||= ANY_FAILURE.test(line);
     const started = CLASS_START.exec(line)?.groups?.['name'];
-    if (started !== undefined) running.add((last = started));
+    if (started !== undefined) running.push((last = started));
     const end = CLASS_END.exec(line)?.groups;
     if (end === undefined) continue;
     const { name = last, seconds } = end;
-    running.delete(name);
+    if (running.includes(name)) running.splice(running.lastIndexOf(name), 1);
     times.set(name, Math.round(Number(seconds) * 1000) || 0);
   }
-  return { times, running: [...running], hasCrashed, hasFailed };
+  return { times, running, hasCrashed, hasFailed };
 }

@@ -52,7 +52,7 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
         observed.put(event.getProject(), event);
         oldReports.putAll(reportsOf(mojo));
       }
-    } catch (IOException error) {
+    } catch (IOException | IllegalAccessException error) {
       throw new MojoExecutionException("Quorate cannot observe the tests: " + error, error);
     }
   }
@@ -70,11 +70,11 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
 
   /** Only exclusions are added, so Surefire still decides which classes are tests. */
   @SuppressWarnings("unchecked")
-  void select(MojoExecutionEvent event) throws IOException {
+  void select(MojoExecutionEvent event) throws IOException, IllegalAccessException {
     Mojo mojo = event.getMojo();
     set(mojo, "reportsDirectory", newFolder("selected", event).toFile());
     if (Files.exists(selection.resolveSibling("continue"))) set(mojo, "testFailureIgnore", true);
-    String others = classesOfOtherBatches(((File) get(mojo, "testClassesDirectory")).toPath());
+    String others = unselectedClasses(((File) get(mojo, "testClassesDirectory")).toPath(), nameOf(event));
     if (others.isEmpty()) return;
     List<String> excludes = new ArrayList<>();
     if (isSet(mojo, "excludes")) excludes.addAll((List<String>) get(mojo, "excludes"));
@@ -86,22 +86,24 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
   }
 
   /** Returns a regular expression, because a plain name would also match classes in other packages. */
-  String classesOfOtherBatches(Path folder) throws IOException {
+  String unselectedClasses(Path folder, String execution) throws IOException {
     if (!Files.isDirectory(folder)) return "";
     List<String> lines = Files.readAllLines(selection);
     Set<String> named = new HashSet<>(lines.subList(1, lines.size()));
+    Set<String> excluded = new HashSet<>(Files.readAllLines(selection.resolveSibling("excluded")));
     try (Stream<Path> files = Files.walk(folder)) {
       return files.map(file -> folder.relativize(file).toString())
           .filter(path -> path.matches("[\\p{L}\\d_/]+([$].*)?[.]class"))
           .map(path -> path.replaceFirst("[$.].*", ""))
-          .filter(path -> named.contains(path.replace('/', '.')) == lines.get(0).equals("except"))
+          .filter(path -> named.contains(path.replace('/', '.')) == lines.get(0).equals("except")
+              || excluded.contains(path.replace('/', '.') + " (" + execution + ")"))
           .distinct().collect(Collectors.joining("|"));
     }
   }
 
   /** Each worker has one fork, which Surefire would give the number 1. */
   @SuppressWarnings("unchecked")
-  static void numberFork(MojoExecutionEvent event) {
+  static void numberFork(MojoExecutionEvent event) throws IllegalAccessException {
     String worker = System.getenv().getOrDefault("QUORATE_TEST_WORKER", "1");
     UnaryOperator<String> numbered = text -> text.replaceAll("[$][{]surefire[.](fork|thread)Number[}]", worker);
     Mojo mojo = event.getMojo();
@@ -131,11 +133,17 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     }
   }
 
-  /** Equally named cases are told apart by their order, so that must not depend on the timing of a parallel build. */
+  /** Only their order distinguishes equally named cases, so it must not depend on the timing of a parallel build. */
   Path newFolder(String scope, MojoExecutionEvent event) {
     int module = event.getSession().getProjects().indexOf(event.getProject());
-    String name = event.getProject().getArtifactId() + "@" + event.getExecution().getExecutionId().replaceAll("[ /@]", "_");
-    return out.resolve(String.format(Locale.ROOT, "%s-%05d%05d-%s", scope, module, ++executions, name));
+    return out.resolve(String.format(Locale.ROOT, "%s-%05d%05d-%s", scope, module, ++executions, nameOf(event)));
+  }
+
+  static String nameOf(MojoExecutionEvent event) {
+    String module = event.getProject().getArtifactId();
+    long namesakes = event.getSession().getProjects().stream().filter(one -> one.getArtifactId().equals(module)).count();
+    String group = namesakes > 1 ? event.getProject().getGroupId() + "." : "";
+    return group + module + "@" + event.getExecution().getExecutionId().replaceAll("[ /@]", "_");
   }
 
   static Map<Path, FileTime> reportsOf(Mojo mojo) throws IOException {
@@ -168,12 +176,8 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     }
   }
 
-  static void set(Mojo mojo, String parameter, Object value) {
-    try {
-      fieldOf(mojo, parameter).set(mojo, value);
-    } catch (IllegalAccessException error) {
-      throw new IllegalStateException(error);
-    }
+  static void set(Mojo mojo, String parameter, Object value) throws IllegalAccessException {
+    fieldOf(mojo, parameter).set(mojo, value);
   }
 
   /** Maven injects each parameter into the field with its name. */

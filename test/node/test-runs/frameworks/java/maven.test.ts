@@ -10,8 +10,8 @@ const LOG = `[INFO] Running p.A
 const PASSED = '<testsuite><testcase classname="p.A$In" name="m" time="0.1"/></testsuite>';
 const FAILED_HOOK = '<testsuite><testcase classname="p.A" name=""><error message="hook"/></testcase></testsuite>';
 
-async function open(build = '', needsList = false) {
-  const maven = (await detectMaven({ ...requestFor('./mvnw -P verify clean test'), needsList }))!;
+async function open(build = '', needsList = false, exclude: readonly string[] = []) {
+  const maven = (await detectMaven({ ...requestFor('./mvnw -P verify clean test'), needsList, exclude }))!;
   return { maven, tests: await maven.readList(await recorded(0, { list, build })) };
 }
 
@@ -91,6 +91,32 @@ test.each(['The forked VM terminated', 'See reports for the individual test resu
     expect(await maven.readResults(tests, await recorded(0, { 'command.log': log }))).toHaveProperty('error');
   },
 );
+
+test.each([
+  [1, 'failed'],
+  [0, 'flaky'],
+])('after a retry that ends with %d, a crash in the second execution is %s', async (exitCode, verdict) => {
+  const { tests } = await open();
+  const first = { 'selected-1-a@first/TEST-p.A.xml': PASSED };
+  const crashed = await read(1, { ...first, 'command.log': `${LOG}Running p.A\nThe forked VM terminated` });
+  const runs = [crashed, await read(exitCode, first)].map(({ results }, batch) => ({ ...results.get('p.A')!, batch }));
+  expect(judge(tests[0]!, '', runs, { passes: 'any', isQuarantined: () => false })[1]).toMatchObject({ verdict });
+});
+
+test('reports a crash although another execution of the class has ended', async () => {
+  const { maven, tests } = await open('', true);
+  const files = { 'selected-2/TEST-p.A.xml': PASSED, 'command.log': `Running p.A\nThe forked VM terminated\n${LOG}` };
+  expect(casesOf(await maven.readResults(tests, await recorded(0, files)))).toContain('p.A#p.A failed');
+});
+
+test('excludes one of several executions of a class', async () => {
+  const { maven, tests } = await open('', true, ['A \\(a@third\\)', 'second']);
+  expect(maven.run(tests).files?.['excluded']).toBe('p.A (a@third)');
+  const only = { 'selected-2-a@second/TEST-p.A.xml': FAILED_HOOK };
+  const both = { ...only, 'selected-1-a@first/TEST-p.A.xml': PASSED };
+  expect(casesOf(await maven.readResults(tests, await recorded(0, only)))).toEqual(['p.A#p.A failed']);
+  expect(casesOf(await maven.readResults(tests, await recorded(0, both)))).toEqual(['p.A$In#m passed']);
+});
 
 test('passes without cases only if the build has run', async () => {
   const { maven, tests } = await open();
