@@ -7,7 +7,7 @@ import { ApiError, isClientError } from '../../../src/client/http/client-error.t
 import { checkJobSpec } from '../../../src/jobs/check-spec.ts';
 import { holderOf, untilRunning } from '../../client/held-job.ts';
 import { describeEnd } from '../../client/job-exit.ts';
-import { isTemporary, nullOn } from '../../client/retry-request.ts';
+import { nullOn } from '../../client/retry-request.ts';
 import { awaitedHere } from '../../client/waiting-job.ts';
 import { awaitedGroup, watchWaits } from '../../client/watch-waits.ts';
 import { inheritedFrom } from '../project/enclosing-job.ts';
@@ -27,7 +27,7 @@ import {
 import { workerVariables } from './run-step.ts';
 import type { SiteRequest } from './site-request.ts';
 import { submitWithCache, toolCache } from './tool-caches.ts';
-import { lossOfAccess, type Site, type Slot, WorkerLost } from './workspace.ts';
+import { type Site, type Slot, throwAsLoss, WorkerLost } from './workspace.ts';
 
 const QUEUE_TIMEOUT = '30m';
 /** The outputs of these jobs are large, and useless after their run. */
@@ -50,7 +50,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       ? layOutUnlisted(platforms[0] ?? null, request)
       : layOut([...runners, ...addableMachines(platforms)], request);
   const versions = new ToolVersions(request);
-  const [compared, reported] = [new Set<string>(), new Set<string>()];
+  const compared = new Set<string>();
   const sources = await uploadProject(client, request);
   const { id: group } = await client.groups.create({ name: `test ${suite}`, project });
   const opened = { begun: 0, attached: 0 };
@@ -78,10 +78,8 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
     const inspect: Inspect = async (runner, device, shell) => {
       if (!compared.has(runner)) {
         compared.add(runner);
-        for (const text of await versions.differences((await shell.run(`${versions.script}; :`)).toString())) {
-          if (!reported.has(text)) onEvent({ kind: 'notice', text });
-          reported.add(text);
-        }
+        const printed = await shell.run(`${versions.script}; :`);
+        for (const text of await versions.differences(printed.toString())) onEvent({ kind: 'notice', text });
       }
       const machine = machineName(runners ?? [], runner);
       return { machine, pool: pool ?? poolOf({ ...(await runnerOf(runner))?.labels, ...device }, poolBy) };
@@ -91,7 +89,8 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       pool,
       async open(stop, onPlaced) {
         opened.begun += 1;
-        const job = await startWorker(client, { ...worker, env: envOf(first + at) }, stop, onPlaced).catch(throwAsLoss);
+        const started = startWorker(client, { ...worker, env: envOf(first + at) }, stop, onPlaced);
+        const job = await started.catch((error: unknown) => throwAsLoss(error, 'giveUp'));
         const workspace = await jobWorkspace(client, job, request, inspect, stop);
         opened.attached += 1;
         return workspace;
@@ -161,12 +160,6 @@ async function startWorker(
   const job = await untilRunning(client, id, signal, onPlaced);
   if (!isFinalView(job)) return job;
   throw new WorkerLost(`the job ${id} ended as ${describeEnd(job)}`, job.state === 'lost' ? 'replace' : 'giveUp');
-}
-
-function throwAsLoss(error: unknown): never {
-  if (!isClientError(error)) throw error;
-  if (isTemporary(error)) throw new WorkerLost(error.message);
-  throw lossOfAccess(error) ?? new WorkerLost(error.message, 'giveUp', { cause: error });
 }
 
 /** Attached workers end with their shells. If this fails, the others end later, because their client is gone. */

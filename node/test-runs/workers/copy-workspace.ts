@@ -58,6 +58,7 @@ type Unpacking = NonNullable<Parameters<typeof unpackTar>[1]>;
 export class CopyWorkspace implements Workspace {
   readonly machine: string;
   readonly pool: string;
+  readonly mask: Workspace['mask'];
   readonly #host: WorkerHost;
   readonly #control: ControlShell;
   readonly #root: string;
@@ -74,6 +75,7 @@ export class CopyWorkspace implements Workspace {
   private constructor(host: WorkerHost, files: ProjectFiles) {
     this.machine = host.machine;
     this.pool = host.pool;
+    this.mask = host.mask;
     this.#host = host;
     this.#control = host.control ?? new ControlShell((input, sink) => host.start(input, sink));
     this.#root = posix.join(host.work, PROJECT, files.cwd);
@@ -91,10 +93,6 @@ export class CopyWorkspace implements Workspace {
       workspace.#control.close();
       throw error;
     }
-  }
-
-  mask(text: string): string {
-    return this.#host.mask(text);
   }
 
   async run(step: Step, folder: string, control: StepControl): Promise<FinishedStep> {

@@ -1,7 +1,6 @@
 import type { JobView } from '../../../src/api/views/views.ts';
 import { quote } from '../../../src/base/text.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
-import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { ExecSession } from '../../../src/client/streams/exec-in-job.ts';
 import { HOLD } from '../../client/held-job.ts';
 import { exitCodeOfSignal } from '../../client/job-exit.ts';
@@ -10,7 +9,7 @@ import { CopyWorkspace, type WorkerHost } from './copy-workspace.ts';
 import { fillFromInputs, scriptInJob } from './job-layout.ts';
 import type { Input, Shell, Sink } from './run-step.ts';
 import type { SiteRequest } from './site-request.ts';
-import { lossOfAccess, WorkerLost, type Workspace } from './workspace.ts';
+import { throwAsLoss, WorkerLost, type Workspace } from './workspace.ts';
 
 /** Finds out where a worker is. @param device the labels of the device of its job */
 export type Inspect = (
@@ -28,8 +27,11 @@ export async function jobWorkspace(
   signal: AbortSignal,
 ): Promise<Workspace> {
   const names = ['QUORATE_DEVICE_LABELS', 'QUORATE_TOKEN', ...(job.spec.secrets ?? [])];
-  const start: WorkerHost['start'] = (script, sink) => startIn(client, job.id, script, sink);
-  const control = new ControlShell((input, sink) => start(holding(input), sink));
+  const openShell = (): Promise<ExecSession> => client.jobs.exec(job.id, { command: ['sh', '-s'] });
+  const control = new ControlShell((input, sink) => startIn(openShell(), holding(input), sink));
+  // The shell of the first step starts while the project is copied. If no step uses it, it ends with the job.
+  const unused = [openShell()];
+  void Promise.allSettled(unused);
   try {
     const fields = ['printf %s "$(pwd -P)"', ...names.map((name) => `printenv ${quote(name)}`)];
     const [work = '', device, ...values] = (await control.run(fields.join("; printf '\\0'; "))).toString().split('\0');
@@ -42,7 +44,7 @@ export async function jobWorkspace(
       mask: (text) => secrets.mask(text),
       scriptOf: (step, number) =>
         scriptInJob(step, number, job.spec, { ...files, exports: `${files.unlisted.exports}\n${files.exports}` }),
-      start,
+      start: (script, sink) => startIn(unused.pop() ?? openShell(), script, sink),
       control,
     };
     const fill = fillFromInputs(job.spec.inputs?.writable ? 'writable' : 'shared');
@@ -50,7 +52,7 @@ export async function jobWorkspace(
   } catch (error) {
     control.close();
     await client.jobs.cancel(job.id).catch(() => undefined);
-    throw asLoss(error);
+    return throwAsLoss(error);
   }
 }
 
@@ -66,10 +68,8 @@ async function send(input: Input, session: ExecSession): Promise<void> {
   session.endInput();
 }
 
-async function startIn({ jobs }: QuorateClient, job: string, input: Input, sink: Sink): Promise<Shell> {
-  const session = await jobs.exec(job, { command: ['sh', '-s'] }).catch((error: unknown) => {
-    throw asLoss(error);
-  });
+async function startIn(opened: Promise<ExecSession>, input: Input, sink: Sink): Promise<Shell> {
+  const session = await opened.catch(throwAsLoss);
   void send(input, session);
   let isStopped = false;
   async function* output(): Shell['output'] {
@@ -83,7 +83,7 @@ async function startIn({ jobs }: QuorateClient, job: string, input: Input, sink:
       return next.value.exitCode ?? exitCodeOfSignal(next.value.signal);
     } catch (error) {
       if (isStopped) return null;
-      throw asLoss(error);
+      return throwAsLoss(error);
     } finally {
       session.close();
     }
@@ -95,8 +95,4 @@ async function startIn({ jobs }: QuorateClient, job: string, input: Input, sink:
       session.close();
     },
   };
-}
-
-function asLoss(error: unknown): unknown {
-  return isClientError(error) ? (lossOfAccess(error) ?? new WorkerLost(error.message)) : error;
 }

@@ -1,4 +1,5 @@
-import { ApiError } from '../../../src/client/http/client-error.ts';
+import { ApiError, isClientError } from '../../../src/client/http/client-error.ts';
+import { isTemporary } from '../../client/retry-request.ts';
 import type { Step, StepResult } from '../frameworks/common/framework.ts';
 import type { Listing } from './listing.ts';
 
@@ -21,7 +22,7 @@ export interface Workspace extends AsyncDisposable {
   readonly machine: string;
   readonly pool: string;
   /** Replaces the values of secrets. */
-  mask(text: string): string;
+  readonly mask: (text: string) => string;
   /** @param folder an empty one of this machine, for the files of the step @throws WorkerLost */
   run(step: Step, folder: string, control: StepControl): Promise<FinishedStep>;
   /** Appends to the files in a folder of this machine what the running step has added to its own. @throws WorkerLost */
@@ -78,10 +79,12 @@ export class WorkerLost extends Error {
   }
 }
 
-/** Null unless the cluster has refused the token, which all workers of a run share. */
-export function lossOfAccess(error: unknown): WorkerLost | null {
+/** A refused token ends the run, because all workers share it. @param afterRefusal for any other lasting error */
+export function throwAsLoss(error: unknown, afterRefusal: WorkerLost['next'] = 'replace'): never {
+  if (!isClientError(error)) throw error;
   const isDenied = error instanceof ApiError && (error.status === 401 || error.status === 403);
-  return isDenied ? new WorkerLost(error.message, 'endRun', { cause: error }) : null;
+  const next = isTemporary(error) ? 'replace' : isDenied ? 'endRun' : afterRefusal;
+  throw new WorkerLost(error.message, next, next === 'replace' ? {} : { cause: error });
 }
 
 /** Preparing, compiling or listing has failed because of the project. */

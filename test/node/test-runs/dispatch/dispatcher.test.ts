@@ -6,9 +6,9 @@ import type { Framework } from '../../../../node/test-runs/frameworks/common/fra
 import { RunSecrets } from '../../../../node/test-runs/project/run-secrets.ts';
 import {
   type FinishedStep,
-  lossOfAccess,
   type Slot,
   type StepControl,
+  throwAsLoss,
   WorkerLost,
 } from '../../../../node/test-runs/workers/workspace.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
@@ -95,7 +95,7 @@ describe('a refusal of the token', () => {
   const refusal = (status: number) => new ApiError({ code: 'forbidden', status, detail: 'no access' } as never, '');
 
   it.each([401, 403])('ends the run with one message (%d)', async (status) => {
-    const denied = () => Promise.reject(lossOfAccess(refusal(status))!);
+    const denied = () => Promise.reject(refusal(status)).catch(throwAsLoss);
     const kinds: string[] = [];
     const options = { length: 4, onEvent: ({ kind }: { readonly kind: string }) => void kinds.push(kind) };
     const unopened = { pool: '', open: denied };
@@ -105,8 +105,12 @@ describe('a refusal of the token', () => {
     expect([conclusion, kinds]).toEqual(['incomplete', ['workerLost']]);
   });
 
-  it('is not assumed for other errors', () => {
-    expect(lossOfAccess(refusal(409))).toBeNull();
+  it.each([
+    [409, undefined, 'replace'],
+    [409, 'giveUp', 'giveUp'],
+    [503, 'giveUp', 'replace'],
+  ] as const)('is not assumed for other errors (%d, %s)', (status, afterRefusal, next) => {
+    expect(() => throwAsLoss(refusal(status), afterRefusal)).toThrow(expect.objectContaining({ next }));
   });
 });
 
