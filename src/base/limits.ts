@@ -226,7 +226,7 @@ export const LIMITS = {
   testCachedProjects: 16,
   /** A Marathonfile, or a file with names of tests. */
   testFileBytes: 8 * 1024 * 1024,
-  /** The code of tests that is searched for the names of variables that workers lack. */
+  /** The code of a project that is searched for the variables and paths that workers lack. */
   testScannedBytes: 16 * 1024 * 1024,
   /** Test runs that the cluster remembers. Above it, the project with most loses its oldest one. */
   recordedTestRuns: 10_000,

@@ -22,6 +22,7 @@ const CONFIGURATION =
   /(?:^|\/)(?:[^/]*\.config\.[cm]?[jt]s|[^/]*settings[^/]*\.py|noxfile\.py|Makefile|tox\.ini|pom\.xml|[^/]*\.gradle(?:\.kts)?)$/;
 /** The tests in these folders are those of other projects, or copies. */
 const FOREIGN = /(?:^|\/)(?:\.[^/]+|node_modules|lib\/python[^/]*|pkg\/mod|vendor|target|build|_deps)\//;
+const OWN_FILE = /^(?!.*(?:node_modules|site-packages|\.git)\/).*(?<!ignore|\.md)$/;
 const REPORT_FLAG = /^--(?:junit-?xml|html|report-log|json-report|outputFile|cov-report=(?:xml|html|json|lcov))\b/;
 const VARIABLE =
   /(?:\benv\.|\benv:|\$[{(]?|(?:env|environ|Env|Variable|var|var_os|env!)(?:\.get)?\s*[([]\s*(?:named\s*=\s*)?["'`])(\w+)|["'](\w+)["'] (?:not )?in (?:os\.)?environ|\{([\w\s,]{1,200})\}\s*=\s*process\.env/g;
@@ -51,18 +52,26 @@ export function expectAllTests(request: ProjectRequest, files: ProjectFiles): vo
 
 /** Why these cases do not show that the command passes. Any code can decide to skip, so each skipped test counts. */
 export function doubtsAbout(cases: readonly CaseReport[], request: ProjectRequest, files: ProjectFiles): string[] {
-  const paths = [...undecided(request, files, 'secret'), ...undecided(request, files, 'large')];
-  const doubts = [
+  const hasSkips = cases.some((one) => one.verdict === 'skipped' && isSelected(one, request));
+  // A command that reports no cases does not report its skips either.
+  if (!hasSkips && !cases.some(({ test, suite, name }) => suite === test && test.endsWith(name))) return [];
+  const skipping = readCode(files, TEST_CODE).filter((text) => SKIPS.test(text));
+  if (!hasSkips && skipping.length === 0) return [];
+  const withheld = [...undecided(request, files, 'secret'), ...undecided(request, files, 'large')];
+  const code = withheld.length > 0 ? readCode(files, OWN_FILE) : [];
+  // Tools load `.env` without being told to.
+  const paths = withheld.filter((path) => path.includes('.env') || code.some((text) => text.includes(basename(path))));
+  return [
+    ...about(
+      request.site === 'local' ? [] : missingAmong(skipping.flatMap(variablesIn), request, files),
+      (list) => `${list} from your shell; add --env NAME or --secret NAME, or unset it`,
+    ),
     ...about(paths, (list) => `${list}, which workers do not get; ${choicesFor(paths)}`),
     ...about(
       request.framework.unknownSteps ?? [],
       (list) => `a service that ${list} starts; move that to --setup, or to --prepare if it only writes files`,
     ),
   ].map((text) => `the run does not pass, because tests may have been skipped for lack of ${text}`);
-  if (doubts.length === 0 || cases.some((one) => one.verdict === 'skipped' && isSelected(one, request))) return doubts;
-  // A command that reports no cases does not report its skips either.
-  const hidesSkips = cases.some(({ test, suite, name }) => suite === test && test.endsWith(name));
-  return hidesSkips && readCode(files, TEST_CODE).some((text) => SKIPS.test(text)) ? doubts : [];
 }
 
 /** jest and vitest report the cases that `-t` leaves out as skipped. It may not apply to a labelled part of a script. */
@@ -173,13 +182,19 @@ function commandNotices(command: readonly string[]): readonly string[] {
   ];
 }
 
+function variablesIn(code: string): readonly string[] {
+  return [...code.matchAll(VARIABLE).flatMap(([, a, b, c]) => (a ?? b ?? c ?? '').split(/\W+/))];
+}
+
+/** Those of the variables that the user's shell has and workers lack. */
+function missingAmong(names: readonly string[], { env, workers }: ProjectRequest, files: ProjectFiles): string[] {
+  const present = [...Object.keys(files.env), ...files.unlisted.names, ...(workers.secrets ?? []), 'VIRTUAL_ENV'];
+  return missingNames(env, present).filter((name) => names.includes(name));
+}
+
 function environmentNotices(request: ProjectRequest, files: ProjectFiles, code: string): readonly string[] {
   const { env, command, framework, workers } = request;
-  const read = new Set(code.matchAll(VARIABLE).flatMap(([, a, b, c]) => (a ?? b ?? c ?? '').split(/\W+/)));
-  const present = [...Object.keys(files.env), ...files.unlisted.names, ...(workers.secrets ?? []), 'VIRTUAL_ENV'];
-  const isJava = uses(framework, 'java');
-  const matters = (name: string): boolean =>
-    read.has(name) || (files.withheld.includes(name) && isJava === /JAVA|MAVEN|GRADLE/.test(name));
+  const settings = files.withheld.filter((name) => uses(framework, 'java') === /JAVA|MAVEN|GRADLE/.test(name));
   const { places, environments } = files.corrections;
   const imported = [
     ...environments.flatMap(({ source }) => editableReferences(source).match(/^\/.*|(?<=': ')\/[^']*/gm) ?? []),
@@ -197,7 +212,7 @@ function environmentNotices(request: ProjectRequest, files: ProjectFiles, code: 
     !/venv|virtualenv|activate|--(?:user|target|prefix)| -t /.test(script);
   return [
     ...about(
-      missingNames(env, present).filter(matters),
+      missingAmong([...variablesIn(code), ...settings], request, files),
       (list) =>
         `workers do not get ${list} from your shell, which may change the result; add --env NAME or --secret NAME`,
     ),

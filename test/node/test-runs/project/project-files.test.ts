@@ -307,6 +307,21 @@ describe('a worker on a cluster', () => {
       expect(await doubts(skipped, workers)).toBe('');
   });
 
+  it('doubts a skip only for the variables and paths that the project uses', async () => {
+    const files = { '.gitignore': 'id_*', id_rsa: '', id_ed25519: '', 'app.py': 'open("id_rsa")' };
+    const { open } = await machineWith({ ...files, 'test_a.py': 'skipif(not os.getenv("SLOW"))' });
+    const skipped = { test: 'a', pool: '', suite: 'a', name: 'one', verdict: 'skipped', attempts: [] } as const;
+    const doubts = (workers: WorkerSettings) =>
+      open('', { workers, env: { SLOW: '1', OTHER: '1' } }).then((run) =>
+        doubtsAbout([skipped], run.request, run.files),
+      );
+    expect(await doubts({})).toEqual([
+      expect.stringContaining('of SLOW from'),
+      expect.stringContaining('of id_rsa, which'),
+    ]);
+    expect(await doubts({ env: { SLOW: '1' }, include: ['id_rsa'] })).toEqual([]);
+  });
+
   it('gives an edited file another time, even if it has a fixed one here', async () => {
     const { top, open } = await machineWith({ a: '' });
     const timeWith = async (text: string) => {
