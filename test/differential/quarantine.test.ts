@@ -36,7 +36,7 @@ describe('a quarantined case hides no other failure of its process', { timeout: 
       'a.test.js': CASES,
       'own.mjs': 'export default class { onTestRunEnd() { process.exitCode = 1; } }',
     };
-    expect(await run('vitest run --globals', files, '*known*')).toMatch(EXCUSED);
+    expect(await run('vitest run --globals -t a', files, '*known*')).toMatch(EXCUSED);
     expect(await run('vitest run --globals --reporter=./own.mjs', files, '*known*')).toMatch(FAILED_OUTSIDE);
   });
 

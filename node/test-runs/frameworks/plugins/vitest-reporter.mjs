@@ -140,8 +140,10 @@ class Reporter {
   select(files) {
     for (const one of this.configs) Object.assign(one, { bail: 0, minWorkers: 1, maxWorkers: 1 });
     if (batch.isRecheck) delete this.vitest.coverageProvider?.resolveOptions().thresholds;
+    const isGlobal = batch.omitted && this.vitest.config.testNamePattern;
     for (const one of batch.omitted ? new Set(this.configs) : [])
       one.testNamePattern = new RegExp(batch.withoutOmitted(one.testNamePattern?.source), one.testNamePattern?.flags);
+    if (isGlobal) this.vitest.setGlobalTestNamePattern(this.vitest.config.testNamePattern);
     numberWorkers();
     runByUnits(this.vitest, () => (this.since = performance.now()));
     return files
