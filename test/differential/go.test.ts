@@ -46,7 +46,8 @@ const MODULE = { 'go.mod': 'module m\ngo 1.20\n', 'files/a_test.go': FILES };
 
 function read(_folder: string, output: string): readonly string[] {
   const statuses: Readonly<Record<string, string>> = { PASS: 'passed', FAIL: 'failed', SKIP: 'skipped' };
-  return Array.from(output.matchAll(/--- (\w+): (\S+)/g), ([, status = '', name]) => `${name} ${statuses[status]}`);
+  const lines = output.replaceAll(/^FAIL\s(\S+) \[build failed\]/gm, '--- FAIL: $1');
+  return Array.from(lines.matchAll(/--- (\w+): (\S+)/g), ([, status = '', name]) => `${name} ${statuses[status]}`);
 }
 
 describe('with Go', needs('go'), () => {
