@@ -65,6 +65,8 @@ export const FEATURES = {
   'spec.avoidRunners': 3,
   /** A cache stays on its machine between jobs. */
   'spec.caches.resident': 4,
+  /** A service is root on its machine, which tokens, pools and connections to GitLab can allow. */
+  'spec.services.privileged': 4,
 
   // Queues, projects and scheduling
 

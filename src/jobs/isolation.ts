@@ -47,6 +47,12 @@ const serviceSchema = z.strictObject({
   command: commandWords.optional(),
   env: environment.optional(),
   credentials: imageSchema.shape.credentials,
+  privileged: z
+    .literal(true)
+    .optional()
+    .describe(
+      'Makes the service root on its machine, as `docker:dind` needs. The token and the machine must allow it.',
+    ),
 });
 
 /** The fields of the job spec that separate a job from others. */
@@ -90,6 +96,11 @@ export function isolationOf({ isolation, image }: Pick<Isolated, 'isolation' | '
   return image === undefined ? (isolation ?? null) : 'image';
 }
 
+/** Whether a job is root on its machine through a service. A malformed spec in the log may have anything there. */
+export function isPrivileged({ services }: Pick<Isolated, 'services'>): boolean {
+  return Array.isArray(services) && services.some((service) => service?.privileged !== undefined);
+}
+
 /** The host names that the spec gives to a service. */
 export function aliasesOf({ alias, aliases = [] }: Pick<ServiceSpec, 'alias' | 'aliases'>): readonly string[] {
   return alias === undefined ? aliases : [alias, ...aliases];
@@ -98,15 +109,15 @@ export function aliasesOf({ alias, aliases = [] }: Pick<ServiceSpec, 'alias' | '
 /** The label by which a pool's machine says why a declared isolation does not work. */
 export const ISOLATION_PROBLEM_LABEL = 'isolation.problem';
 
-/** The label by which a runner says that it offers an isolation. */
-export function isolationLabel(isolation: Isolation): string {
+/** The label by which a runner says that it offers an isolation, or privileged services. */
+export function isolationLabel(isolation: Isolation | 'privileged'): string {
   return `isolation.${isolation}`;
 }
 
 export const OFFERED = 'yes';
 
 /** Met by the runners that offer the isolation. */
-export function isolationConstraint(isolation: Isolation): Constraint {
+export function isolationConstraint(isolation: Isolation | 'privileged'): Constraint {
   return { label: isolationLabel(isolation), operator: 'in', values: [OFFERED] };
 }
 

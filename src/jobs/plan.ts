@@ -6,7 +6,7 @@ import { Memo } from '../base/memo.ts';
 import { type Constraint, parseConstraint } from '../resources/constraint.ts';
 import type { Resources } from '../resources/resources.ts';
 import { parseDuration } from '../base/units.ts';
-import { isolationConstraint, isolationOf } from './isolation.ts';
+import { isolationConstraint, isolationOf, isPrivileged } from './isolation.ts';
 import type { JobSpec } from './spec.ts';
 
 /** The values of a spec that the state machine and the scheduler need, parsed once at submission. */
@@ -142,7 +142,12 @@ function constraintsOf(spec: JobSpec): readonly Constraint[] {
   const isolation = isolationOf(spec);
   if (spec.constraints === undefined && isolation === null) return NO_CONSTRAINTS;
   const written = (spec.constraints ?? []).map(parseConstraint);
-  return isolation === null ? written : [...written, isolationConstraint(isolation)];
+  if (isolation === null) return written;
+  return [
+    ...written,
+    ...(isPrivileged(spec) ? [isolationConstraint('privileged')] : []),
+    isolationConstraint(isolation),
+  ];
 }
 
 function dependenciesOf(written: JobSpec['dependsOn']): readonly Dependency[] {

@@ -1,4 +1,5 @@
 import { type Feature, FEATURES, type UsedFeatures } from '../base/features.ts';
+import { isPrivileged } from './isolation.ts';
 import type { JobSpec } from './spec.ts';
 
 /** The features that are named `spec.FIELD`, by their field. */
@@ -13,6 +14,7 @@ export function featuresOfSpec(spec: JobSpec): UsedFeatures {
   const used: (Feature | false)[] = [
     spec.inputs?.writable !== undefined && 'spec.inputs.writable',
     spec.services?.some(({ aliases }) => aliases !== undefined) === true && 'spec.services.aliases',
+    isPrivileged(spec) && 'spec.services.privileged',
     Array.isArray(spec.caches) && spec.caches.some((cache) => cache?.mode === 'resident') && 'spec.caches.resident',
   ];
   for (const field in spec) used.push(FIELD_FEATURES.get(field) ?? false);
