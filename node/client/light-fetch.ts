@@ -1,5 +1,6 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { createRequire } from 'node:module';
+import type * as Ws from 'ws';
 import { errorCode } from '../../src/base/errors.ts';
 import type { BodyReader, FetchedResponse } from '../../src/client/http/read-body.ts';
 import type { Fetch, OpenSocket } from '../../src/client/http/transport.ts';
@@ -56,8 +57,8 @@ export function createLightSockets(env: Environment): OpenSocket {
       : new (loadLightSockets().WebSocket)(url, protocols);
 }
 
-export function loadLightSockets(): typeof import('ws') {
-  return createRequire(import.meta.url)('ws') as typeof import('ws');
+export function loadLightSockets(): typeof Ws {
+  return createRequire(import.meta.url)('ws') as typeof Ws;
 }
 
 function hasProxy(env: Environment): boolean {
