@@ -126,6 +126,8 @@ export const FEATURES = {
   runnerExec: 2,
   /** It lets attempts wait for others. */
   runnerSuccessors: 3,
+  /** It lets an attempt reach its own Android devices, and no others. */
+  runnerAdbRelay: 4,
 
   // Workers and pools
 

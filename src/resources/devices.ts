@@ -28,6 +28,11 @@ export function deviceId({ env }: Device): string {
   return JSON.stringify(Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
+/** Whether jobs reach it through adb, whatever its kind is called. */
+export function isAndroid({ env }: Device): boolean {
+  return env['ANDROID_SERIAL'] !== undefined;
+}
+
 /** Fractions are rounded up, because a device is never shared. */
 export function deviceRequests(demand: Resources['custom'], devices: readonly Device[]): readonly DeviceRequest[] {
   const byKind = Map.groupBy(devices, ({ kind }) => kind);

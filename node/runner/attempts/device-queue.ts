@@ -1,4 +1,10 @@
-import { type Device, deviceId, type DeviceRequest, deviceVariables } from '../../../src/resources/devices.ts';
+import {
+  type Device,
+  deviceId,
+  type DeviceRequest,
+  deviceVariables,
+  isAndroid,
+} from '../../../src/resources/devices.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import type { Attempts } from './attempts.ts';
 import type { EndCause } from './job-process.ts';
@@ -77,8 +83,14 @@ export class DeviceQueue {
 function withDevices(assignment: Assignment, devices: readonly Device[]): Assignment {
   const { spec, isolation } = assignment;
   const gpus = devices.flatMap(({ cdi }) => cdi ?? []);
+  const android = devices.filter(isAndroid);
   const variables = deviceVariables(devices.filter(({ cdi }) => isolation !== 'image' || cdi === undefined));
-  return { ...assignment, spec: { ...spec, env: { ...spec.env, ...variables } }, ...(gpus.length > 0 && { gpus }) };
+  return {
+    ...assignment,
+    spec: { ...spec, env: { ...spec.env, ...variables } },
+    ...(gpus.length > 0 && { gpus }),
+    ...(android.length > 0 && { android }),
+  };
 }
 
 function chooseFree({ kind, count, among }: DeviceRequest, held: readonly Device[]): readonly Device[] | null {

@@ -5,6 +5,7 @@ import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { signalOfExitCode } from '../../../src/jobs/signal-codes.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
+import { type AdbRelay, openAdbRelay } from '../adb/adb-relay.ts';
 import type { Entrance } from '../exec/exec-processes.ts';
 import { prepareFolder } from '../folders/attempt-folder.ts';
 import type { Enclosures, Preparation } from '../launch/enclosure.ts';
@@ -86,8 +87,17 @@ export function startAttempt(
   listener: AttemptListener,
 ): Started | Refused {
   const startedAt = performance.now();
-  const acquired = acquire(dependencies, options, assignment, layout);
-  if (acquired.kind === 'refused') return acquired;
+  let relay: AdbRelay | null;
+  try {
+    relay = openAdbRelay(dependencies, assignment);
+  } catch (error) {
+    return refused(machineUnable('this machine could not open a port for its Android devices', error));
+  }
+  const acquired = acquire(dependencies, options, relay?.assignment ?? assignment, layout);
+  if (acquired.kind === 'refused') {
+    relay?.close();
+    return acquired;
+  }
   const { isolation, processes, output } = acquired;
   const { start = (launch) => launch() } = isolation;
   const { graceMs, openOutputMs, signalOrder } = options;
@@ -102,6 +112,7 @@ export function startAttempt(
     { timeoutMs: assignment.timeoutMs, graceMs, openOutputMs, signalOrder },
     (ended) => {
       const result = release(dependencies, acquired, ended);
+      relay?.close();
       if (isolation.settle === undefined || ended.kind !== 'exited') listener.ended(result);
       else isolation.settle(() => listener.ended(result));
     },

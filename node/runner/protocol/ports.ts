@@ -6,7 +6,7 @@ import type { AttemptLimits } from '../../../src/jobs/attempt-limits.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import type { DeviceRequest } from '../../../src/resources/devices.ts';
+import type { Device, DeviceRequest } from '../../../src/resources/devices.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { ExecRequest } from './exec-messages.ts';
 
@@ -51,6 +51,10 @@ export interface Assignment {
   readonly devices?: readonly DeviceRequest[];
   /** `Device.cdi` of the GPUs among them, once the runner process has chosen. Absent: a container gets any GPUs. */
   readonly gpus?: readonly (string | number)[];
+  /** The Android devices among the chosen ones. Absent: there are none. */
+  readonly android?: readonly Device[];
+  /** The port of the machine's loopback interface that leads to them, once the runner process has opened it. */
+  readonly adbPort?: number;
 }
 
 /** The ways to run jobs on a machine. One that is in neither field is still being tried. */

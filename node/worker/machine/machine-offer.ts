@@ -3,7 +3,7 @@ import { levelHas } from '../../../src/base/features.ts';
 import { demandFromSpec } from '../../../src/jobs/demand.ts';
 import { type Isolation, ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { type Device, deviceRequests } from '../../../src/resources/devices.ts';
+import { type Device, deviceRequests, isAndroid } from '../../../src/resources/devices.ts';
 import { fits, type Resources, ZERO } from '../../../src/resources/resources.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
@@ -99,7 +99,9 @@ export function resourceObstacle(
   const { custom } = demandFromSpec(resources);
   if (!fits({ ...ZERO, custom }, total))
     return { kind: 'missing', reason: 'this machine no longer has the custom resources that the job requests' };
+  const requests = deviceRequests(custom, devices);
+  const needed = requests.some(({ among }) => among.some(isAndroid)) ? 'runnerAdbRelay' : 'runnerDevices';
   // While the connection is broken, the level is 0. Jobs are begun again when it is back.
-  if (levelHas(level, 'runnerDevices') || deviceRequests(custom, devices).length === 0) return null;
+  if (levelHas(level, needed) || requests.length === 0) return null;
   return { kind: 'outdated', reason: 'the runner process of an earlier version cannot give devices to jobs' };
 }

@@ -1,6 +1,7 @@
 import { closeSync, readlinkSync, writeSync } from 'node:fs';
 import type { Logger } from 'pino';
 import { errorCode } from '../../../../src/base/errors.ts';
+import { DEFAULT_ADB_PORT } from '../../adb/adb-variables.ts';
 import type { Assignment } from '../../protocol/ports.ts';
 import type { InputPipe } from '../../system/make-pipe.ts';
 import { NSENTER } from '../users/job-account.ts';
@@ -25,13 +26,15 @@ export interface WantedNetwork {
   readonly reach: Reach;
   /** The address of the job API as the job gets it; null for a job that gets none. */
   readonly api: string | null;
+  /** As in `Assignment`. The default port of adb leads there, so no other attempt gets this network. */
+  readonly adbPort?: number | undefined;
 }
 
 /** The variable with the address of the job API. */
 const API = 'QUORATE_URL';
 
-export function wantedNetwork({ spec, env }: Pick<Assignment, 'spec' | 'env'>): WantedNetwork {
-  return { reach: spec.network ?? 'outgoing', api: env[API] ?? null };
+export function wantedNetwork({ spec, env, adbPort }: Pick<Assignment, 'spec' | 'env' | 'adbPort'>): WantedNetwork {
+  return { reach: spec.network ?? 'outgoing', api: env[API] ?? null, adbPort };
 }
 
 /** The assignment with the address at which its job reaches the job API. */
@@ -124,15 +127,17 @@ export class JobNetworks {
   }
 
   /** @throws Fault or a system error */
-  take({ reach, api }: WantedNetwork): JobNetwork {
+  take(wanted: WantedNetwork): JobNetwork {
+    const { reach, api, adbPort } = wanted;
+    const isReusable = adbPort === undefined;
     const target = api === null ? null : targetOf(api);
     const kind = `${reach} ${target?.url ?? ''}`;
-    const namespace = this.#reuse(kind) ?? this.#make(kind, reach, target);
+    const namespace = (isReusable ? this.#reuse(kind) : null) ?? this.#make(kind, wanted, target);
     const options = this.#enterOptions;
     const common = {
       api: target?.inside ?? null,
       problem: () => namespace.problem,
-      release: () => this.#release(namespace),
+      release: () => (isReusable ? this.#release(namespace) : namespace.end()),
       end: () => namespace.end(),
     };
     const { pid } = namespace;
@@ -210,7 +215,7 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
     this.#unused = this.#unused.filter((other) => other !== unused);
   }
 
-  #make(kind: string, reach: Reach, target: ApiTarget | null): Namespace {
+  #make(kind: string, { reach, adbPort }: WantedNetwork, target: ApiTarget | null): Namespace {
     const { logger } = this.#dependencies;
     const ready = (pid: number | null): void => {
       namespace.pid = pid;
@@ -218,7 +223,9 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
       namespace.waiting.clear();
     };
     const command = async () => {
-      const options = this.#pastaOptions(reach, await this.#portOf(target));
+      const ports = target === null ? [] : [await this.#portOf(target)];
+      if (adbPort !== undefined) ports.push(`${DEFAULT_ADB_PORT}:${adbPort}`);
+      const options = this.#pastaOptions(reach, ports.join(',') || 'none');
       return [...this.#options.within, this.#options.pasta, ...options, '--', SHELL, '-c', HOLD];
     };
     const ended = (problem: string): void => {
@@ -274,14 +281,12 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
   }
 
   /** As pasta names it: the port inside, and that of the machine. */
-  async #portOf(target: ApiTarget | null): Promise<string> {
-    if (target === null) return 'none';
-    const { host, port } = target;
+  async #portOf({ host, port }: ApiTarget): Promise<string> {
     return host === null ? String(port) : `${port}:${await this.#dependencies.openApiPort(host, port)}`;
   }
 
-  #pastaOptions(reach: Reach, port: string): readonly string[] {
-    const ports = ['-t', 'none', '-u', 'none', '-T', port, '-U', 'none'];
+  #pastaOptions(reach: Reach, forwarded: string): readonly string[] {
+    const ports = ['-t', 'none', '-u', 'none', '-T', forwarded, '-U', 'none'];
     const user = this.#options.isRoot ? ['--runas', '0:0'] : [];
     // Otherwise the network would belong to yet another namespace, and a container could not mount /sys.
     if (this.#options.within.length > 0) user.push('--netns-only');

@@ -1,0 +1,200 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { pipeline } from 'node:stream/promises';
+import { unreachable } from '../../../src/base/errors.ts';
+import { AdbConnection, AdbFailure, adbMessage } from '../../platform/net/adb-connection.ts';
+import { type AdbRequest, classifyRequest, type NetworkOwner, type Selector } from './adb-requests.ts';
+import { connectOptions } from './adb-variables.ts';
+
+export interface AndroidDevice {
+  readonly serial: string;
+  /** A result of `adbServerOf`. */
+  readonly server: string;
+}
+
+export interface AdbAccess {
+  /** At least one. */
+  readonly devices: readonly AndroidDevice[];
+  readonly network: NetworkOwner;
+  /** Called before a device gets a way to a port of the machine. */
+  readonly onReverse: (device: AndroidDevice) => void;
+}
+
+const REFUSAL = 'Quorate refuses this request, because it could reach more than the devices of this job';
+/** Clients would use these instead of the requests that the relay knows. */
+const HIDDEN_FEATURES = new Set(['devicetracker_proto_format', 'server_status', 'track_mdns']);
+const TRANSPORT_ID_BYTES = 8;
+/** The serial numbers of emulators and of devices in the network. */
+const NOT_USB = /^emulator-|:|\._tcp/;
+
+/** @param signal closes the connection @throws AdbFailure or a system error */
+export async function requestFrom(server: string, request: string, signal: AbortSignal): Promise<AdbConnection> {
+  let connection: AdbConnection;
+  try {
+    signal.throwIfAborted();
+    connection = new AdbConnection(connect({ ...connectOptions(server), signal }));
+    await once(connection.socket, 'connect');
+  } catch (error) {
+    throw new AdbFailure(`cannot connect to daemon at ${server}: ${String(error)}`);
+  }
+  await connection.request(request);
+  return connection;
+}
+
+/** Serves one connection of a job like an adb server that has only the job's devices. */
+export class AdbSession {
+  readonly #client: AdbConnection;
+  readonly #access: AdbAccess;
+  readonly #ended = new AbortController();
+  #input: Promise<void> | null = null;
+
+  constructor(client: AdbConnection, access: AdbAccess) {
+    this.#client = client;
+    this.#access = access;
+    client.socket.once('close', () => this.#ended.abort());
+  }
+
+  async serve(): Promise<void> {
+    try {
+      const request = await this.#readRequest();
+      await (request.kind === 'switch' ? this.#switch(request) : this.#answer(request, this.#access.devices));
+    } catch (error) {
+      const reason = error instanceof AdbFailure ? error.message : 'closed';
+      this.#client.socket.write(`FAIL${adbMessage(reason)}`, 'latin1');
+    }
+    this.#ended.abort();
+    // Closing a socket with unread input would discard the end of the answer.
+    this.#client.socket.end();
+    await (this.#input ?? this.#copyInput(null));
+  }
+
+  /** Reads all that the job still sends, also if the server no longer accepts it. */
+  async #copyInput(server: AdbConnection | null): Promise<void> {
+    try {
+      for await (const bytes of this.#client.bytes.rest()) await server?.write(bytes).catch(() => {});
+      server?.socket.end();
+    } catch {
+      this.#client.socket.destroy();
+    }
+  }
+
+  async #readRequest(): Promise<AdbRequest> {
+    return classifyRequest(await this.#client.readMessage(), this.#access.network);
+  }
+
+  async #switch({ command, selector }: Extract<AdbRequest, { kind: 'switch' }>): Promise<void> {
+    const device = onlyOne(await this.#select(selector, this.#access.devices), selector);
+    const server = await this.#request(device.server, `host:${command}:${device.serial}`);
+    await this.#client.write(`OKAY${command === 'transport' ? '' : await server.read(TRANSPORT_ID_BYTES)}`);
+    // The server still accepts every request here, so the job's bytes pass unread only once a service has started.
+    const request = await this.#readRequest();
+    if (request.kind !== 'service') return await this.#answer(request, [device]);
+    if (request.command.startsWith('reverse:forward:')) this.#access.onReverse(device);
+    await server.request(request.command);
+    this.#input = this.#copyInput(server);
+    await this.#passOn(server);
+  }
+
+  /** Answers a request after which the job has nothing more to send. */
+  async #answer(request: AdbRequest, devices: readonly AndroidDevice[]): Promise<void> {
+    const mayWaitForEver = request.kind !== 'refused' && /^(?:track|wait-for)-/.test(request.command);
+    if (mayWaitForEver) this.#input = this.#copyInput(null).then(() => this.#ended.abort());
+    switch (request.kind) {
+      case 'aboutServer': {
+        const server = await this.#request(devices[0]?.server ?? '', `host:${request.command}`);
+        const shown = (await server.readMessage()).split(',').filter((word) => !HIDDEN_FEATURES.has(word));
+        return await this.#client.write(`OKAY${adbMessage(shown.join(','))}`);
+      }
+      case 'list':
+        return await this.#client.write(`OKAY${adbMessage((await this.#list(request.command, devices)).join(''))}`);
+      case 'track':
+        return await this.#track(request.command, devices);
+      case 'aboutDevice':
+        return await this.#askAbout(request, devices);
+      case 'switch':
+      case 'service':
+      case 'refused':
+        throw new AdbFailure(REFUSAL);
+      default:
+        unreachable(request);
+    }
+  }
+
+  async #askAbout(
+    { command, selector }: Extract<AdbRequest, { kind: 'aboutDevice' }>,
+    devices: readonly AndroidDevice[],
+  ): Promise<void> {
+    const selected = await this.#select(selector, devices);
+    // `adb root` waits for the end of a transport, and the device may be back with a new id by then.
+    const awaitsEnd = selector.by === 'id' && command === 'wait-for-any-disconnect';
+    if (awaitsEnd && selected.length === 0) return await this.#client.write('OKAYOKAY');
+    const { server, serial } = onlyOne(selected, selector);
+    const target = awaitsEnd ? `transport-id:${selector.id}` : `serial:${serial}`;
+    await this.#passOn(await this.#request(server, `host-${target}:${command}`));
+  }
+
+  async #select(selector: Selector, devices: readonly AndroidDevice[]): Promise<readonly AndroidDevice[]> {
+    if (selector.by === 'serial') return devices.filter(({ serial }) => serial === selector.serial);
+    if (selector.by === 'type')
+      return devices.filter(({ serial }) => ['any', NOT_USB.test(serial) ? 'local' : 'usb'].includes(selector.type));
+    const lines = await this.#list('devices-l', devices);
+    return devices.filter((_, index) => lines[index]?.endsWith(` transport_id:${selector.id}\n`));
+  }
+
+  /** The lines about each device. Devices may have different servers. */
+  async #list(command: string, devices: readonly AndroidDevice[]): Promise<readonly string[]> {
+    const lists = new Map<string, string>();
+    for (const server of serversOf(devices)) {
+      lists.set(server, await (await this.#request(server, `host:${command}`)).readMessage());
+    }
+    return linesAbout(devices, lists);
+  }
+
+  /** Sends the list again whenever it changes, until the job or a server closes its connection. */
+  async #track(command: string, devices: readonly AndroidDevice[]): Promise<void> {
+    const trackers = new Map<string, AdbConnection>();
+    for (const server of serversOf(devices)) trackers.set(server, await this.#request(server, `host:${command}`));
+    await this.#client.write('OKAY');
+    const lists = new Map<string, string>();
+    let sent: string | null = null;
+    const following = trackers.entries().map(async ([server, tracker]) => {
+      for (;;) {
+        lists.set(server, await tracker.readMessage());
+        const list = linesAbout(devices, lists).join('');
+        if (list === sent || lists.size < trackers.size) continue;
+        sent = list;
+        await this.#client.write(adbMessage(list));
+      }
+    });
+    await Promise.all(following).catch(() => {});
+  }
+
+  /** A failure only closes the connection, because the job would read its description as data. */
+  async #passOn(server: AdbConnection): Promise<void> {
+    await this.#client.write('OKAY');
+    await pipeline(server.bytes.rest(), this.#client.socket, { end: false }).catch(() => {});
+  }
+
+  #request(server: string, request: string): Promise<AdbConnection> {
+    return requestFrom(server, request, this.#ended.signal);
+  }
+}
+
+/** @throws AdbFailure in the words of the server, which tools recognise */
+function onlyOne([device, another]: readonly AndroidDevice[], selector: Selector): AndroidDevice {
+  if (another !== undefined) throw new AdbFailure('more than one device/emulator');
+  if (device !== undefined) return device;
+  throw new AdbFailure(selector.by === 'serial' ? `device '${selector.serial}' not found` : 'no devices found');
+}
+
+function serversOf(devices: readonly AndroidDevice[]): ReadonlySet<string> {
+  return new Set(devices.map(({ server }) => server));
+}
+
+/** @param lists the answer of each server, whose lines begin with a serial number */
+function linesAbout(devices: readonly AndroidDevice[], lists: ReadonlyMap<string, string>): readonly string[] {
+  return devices.map(({ server, serial }) => {
+    const lines = lists.get(server)?.split(/(?<=\n)/) ?? [];
+    return lines.filter((line) => line.startsWith(`${serial}\t`) || line.startsWith(`${serial} `)).join('');
+  });
+}
