@@ -9,6 +9,7 @@ import { Variables } from '../../src/gitlab/job/variables.ts';
 import { retryRequest } from '../client/retry-request.ts';
 import { sendMissing } from '../client/upload-folder.ts';
 import { formatProblem, InvalidConfig, type Problem } from './config/problem.ts';
+import { isDaemonWarning } from './plan/daemon-warnings.ts';
 import { type Lookup, lookupIn } from './plan/job-checkout.ts';
 import type { Plan, PlanRequest } from './plan/plan.ts';
 import { buildJobTrees, type JobTrees } from './project/job-trees.ts';
@@ -201,7 +202,7 @@ async function* variablesOfJobs(
     try {
       const sources = { ...request, known: [], readArtifact: async () => null };
       const child = await planChild({ job, path, given, dotenv: [] }, sources);
-      warnings.push(...child.warnings);
+      warnings.push(...child.warnings.filter((warning) => !isDaemonWarning(warning)));
       yield* variablesOfJobs(request, child, path, warnings);
     } catch (error) {
       if (!(error instanceof Rejection || error instanceof InvalidConfig)) throw error;

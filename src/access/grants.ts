@@ -35,6 +35,8 @@ export interface Grant extends JobLimits {
   /** Names of projects; `team-a/*` stands for all that begin with `team-a/`. */
   readonly projects: readonly string[];
   readonly scopes: readonly ProjectScope[];
+  /** Its jobs may have privileged services. It is not among the `JobLimits`, because jobs pass those on. */
+  readonly privileged?: true;
 }
 
 /**
@@ -145,6 +147,12 @@ export function submissionGrants(rights: Rights, project: string): readonly Gran
   return (rights.grants ?? []).filter((grant) => hasScope(grant, 'jobs:write') && isAmong(grant.projects, project));
 }
 
+/** As `submissionGrants`, for jobs with privileged services. No scope but `admin` includes that right. */
+export function privilegedGrants({ scopes, grants = [] }: Rights, project: string): readonly Grant[] | null {
+  if (allows(scopes, 'admin')) return null;
+  return submissionGrants({ scopes: [], grants: grants.filter(({ privileged }) => privileged) }, project);
+}
+
 /** The same rights with fewer grants: those that differ only in their projects become one. */
 export function joinGrants(grants: readonly Grant[]): readonly Grant[] {
   const alike = Map.groupBy(grants, ({ projects: _, ...rest }) => JSON.stringify(rest));
@@ -158,7 +166,8 @@ export function joinGrants(grants: readonly Grant[]): readonly Grant[] {
 }
 
 /** The scope for which a token with the rights `held` may not create one with the grant `given`; null: it may. */
-export function scopeNotHeld({ scopes, grants = [] }: Rights, given: Grant): ProjectScope | null {
+export function scopeNotHeld({ scopes, grants = [] }: Rights, given: Grant): Scope | null {
+  if (given.privileged && !allows(scopes, 'admin')) return 'admin';
   const isHeld = (scope: ProjectScope): boolean =>
     allows(scopes, scope) || grants.some((grant) => hasScope(grant, scope) && covers(grant, given));
   return given.scopes.find((scope) => !isHeld(scope)) ?? null;
@@ -177,7 +186,7 @@ export function areWithin(held: JobLimits, given: JobLimits): boolean {
 
 /** The limits of the jobs that are submitted with a grant. */
 export function grantedJobLimits(grant: Grant): JobLimits {
-  const { projects: _projects, scopes: _scopes, ...limits } = grant;
+  const { projects: _projects, scopes: _scopes, privileged: _privileged, ...limits } = grant;
   return limits;
 }
 

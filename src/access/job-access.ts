@@ -5,7 +5,11 @@ import type { Identity, JobAccess } from './auth.ts';
 import type { Grant, ProjectScope } from './grants.ts';
 
 export function featuresOfGrants(grants: readonly Grant[]): UsedFeatures {
-  return ['grants', grants.some(({ access }) => access !== undefined) && 'spec.access'];
+  return [
+    'grants',
+    grants.some(({ access }) => access !== undefined) && 'spec.access',
+    grants.some(({ privileged }) => privileged) && 'spec.services.privileged',
+  ];
 }
 
 /** What a token needs in a project to submit jobs with access to it. Clients in such jobs rely on all of them. */

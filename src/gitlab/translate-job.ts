@@ -3,7 +3,9 @@ import { LIMITS } from '../base/limits.ts';
 import type { JobSpec } from '../jobs/spec.ts';
 import { planCaches } from './job/caches.ts';
 import { type CiJob, FOLDERS } from './job/ci-job.ts';
+import { isJobToken } from './job/cluster-registry.ts';
 import { containersOf } from './job/containers.ts';
+import { withPrivilegedDaemons } from './job/docker-service.ts';
 import { withRunnerVariables } from './job/runner-variables.ts';
 import { jobScript } from './job/script/job-script.ts';
 import { SHELL } from './job/script/shell.ts';
@@ -41,7 +43,7 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
     ...containers.warnings,
     ...(isProtected ? ['CACHE_FALLBACK_KEY is ignored: it must not end with -protected'] : []),
   ];
-  const secrets = [...variables].filter((one) => one.private).map((one) => placeOf(one).secret);
+  const secrets = [...variables].filter((one) => one.private && !isJobToken(one)).map((one) => placeOf(one).secret);
   const graceMs = Math.min(settings.afterScriptTimeoutMs + ARCHIVE_MS, LIMITS.cancelGraceMaxMs);
   const spec: JobSpec = {
     ...template,
@@ -49,12 +51,12 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
     command: ['sh', '-c', SHELL],
     stdin: jobScript(job, { variables, names, settings, caches, warnings }),
     secrets: [...new Set([...(template.secrets ?? []), ...secrets])],
-    outputs: [FOLDERS.artifacts, FOLDERS.reports],
+    outputs: [FOLDERS.artifacts, FOLDERS.reports, ...(template.outputs ?? [])],
     caches: [...(template.caches ?? []), ...caches.map((cache) => cache.spec)],
     constraints: [...(template.constraints ?? []), ...containers.constraints],
     timeout: `${job.timeoutMs}ms`,
     ...(job.afterScript.length > 0 &&
       levelHas(level, 'spec.cancelGracePeriod') && { cancelGracePeriod: `${graceMs}ms` }),
   };
-  return { spec, settings, names };
+  return { spec: withPrivilegedDaemons(spec), settings, names };
 }

@@ -101,6 +101,12 @@ export function isPrivileged({ services }: Pick<Isolated, 'services'>): boolean 
   return Array.isArray(services) && services.some((service) => service?.privileged !== undefined);
 }
 
+/** The names of the images of a job and its services. */
+export function imagesOf({ image, services }: Isolated): readonly string[] {
+  const all = [image, ...(Array.isArray(services) ? services.map((service) => service?.image) : [])];
+  return all.map((one) => (typeof one === 'object' ? one?.name : one)).filter((name) => typeof name === 'string');
+}
+
 /** The host names that the spec gives to a service. */
 export function aliasesOf({ alias, aliases = [] }: Pick<ServiceSpec, 'alias' | 'aliases'>): readonly string[] {
   return alias === undefined ? aliases : [alias, ...aliases];
@@ -115,6 +121,8 @@ export function isolationLabel(isolation: Isolation | 'privileged'): string {
 }
 
 export const OFFERED = 'yes';
+
+export const HOW_TO_OFFER_PRIVILEGED = 'start a worker as root with --privileged, or set machine.privileged of a pool';
 
 /** Met by the runners that offer the isolation. */
 export function isolationConstraint(isolation: Isolation | 'privileged'): Constraint {

@@ -1,4 +1,4 @@
-import { ISOLATIONS, isolationLabel } from '../jobs/isolation.ts';
+import { HOW_TO_OFFER_PRIVILEGED, ISOLATIONS, isolationLabel } from '../jobs/isolation.ts';
 import type { Pool } from '../pools/pool.ts';
 import { formatConstraint, matches } from '../resources/constraint.ts';
 import { resourceBounds, type Capacity, couldHold, demandsByResource, isOpenTo } from './feasibility.ts';
@@ -55,6 +55,10 @@ export function whyInfeasible(
   const none = noneOf(runners.length - pools.length, pools.length) + whose;
   for (const [i, constraint] of wanted.constraints.entries()) {
     if (runners.some(({ labels }) => matches(constraint, labels))) continue;
+    if (constraint.label === isolationLabel('privileged')) {
+      const message = `${none} allows privileged services such as docker:dind: ${HOW_TO_OFFER_PRIVILEGED}`;
+      return { message, field: 'services' };
+    }
     const isolation = ISOLATIONS.find((offered) => isolationLabel(offered) === constraint.label);
     if (isolation !== undefined) {
       const field = isolation === 'image' ? 'image' : 'isolation';

@@ -72,12 +72,13 @@ export interface MachineSettings {
   readonly total: Resources;
   /** Including those that a worker sets itself: `os`, `arch`, and those of its isolations and devices. */
   readonly labels: Readonly<Record<string, string>>;
-  /** As the user wrote them, for the worker's flags `--label`, `--resource`, `--device` and `--isolation`. */
+  /** As the user wrote them, for the worker's flags `--label`, `--resource`, `--device` and so on. */
   readonly declared?: {
     readonly labels?: Readonly<Record<string, string>>;
     readonly resources?: Readonly<Record<string, number>>;
     readonly devices?: readonly string[];
     readonly isolation?: readonly Isolation[];
+    readonly privileged?: true;
   };
 }
 

@@ -81,6 +81,14 @@ const machineSchema = z
       .describe(
         'What works on its machines; the first is the default for jobs. Without it, only `process` is relied on.',
       ),
+    privileged: z
+      .boolean()
+      .optional()
+      .describe('Allows privileged services, which are root on the machine. Its worker must run as root.'),
+  })
+  .refine(({ privileged, isolation }) => !privileged || isolation?.includes('image'), {
+    path: ['privileged'],
+    message: 'needs "image" in machine.isolation',
   })
   .superRefine(({ devices: given = [], custom = {} }, context) => {
     const { data = [], error } = devices.safeParse(given);
@@ -222,7 +230,7 @@ export function toPoolFile(settings: PoolSettings): PoolFile {
   const { driver, machine, urls, ca, projects, min, max, maxStarting, spare, lifetimeMs, jobsPerMachine, cost } =
     settings;
   const { cpuMilli, memoryBytes, gpu, diskBytes } = machine.total;
-  const { labels, resources, devices: own, isolation } = machine.declared ?? {};
+  const { labels, resources, devices: own, isolation, privileged } = machine.declared ?? {};
   return {
     driver: { kind: driver.kind, engine: driver.engine, ...driver.options } as PoolFile['driver'],
     machine: {
@@ -234,6 +242,7 @@ export function toPoolFile(settings: PoolSettings): PoolFile {
       ...(labels && { labels }),
       ...(own && { devices: [...own] }),
       ...(isolation && { isolation: [...isolation] }),
+      ...(privileged && { privileged }),
     },
     ...(urls && { url: [...urls] }),
     ...(ca !== undefined && { ca }),
@@ -259,7 +268,7 @@ export function toPoolFile(settings: PoolSettings): PoolFile {
 }
 
 function toMachineSettings(given: PoolFile['machine']): MachineSettings {
-  const { cpu, memory, gpu = 0, disk = 0, custom, labels, devices: texts, isolation } = given;
+  const { cpu, memory, gpu = 0, disk = 0, custom, labels, devices: texts, isolation, privileged } = given;
   const own = devices.parse(texts ?? []);
   const offered = (isolation ?? ['process']).map((one) => [isolationLabel(one), OFFERED] as const);
   return {
@@ -270,12 +279,18 @@ function toMachineSettings(given: PoolFile['machine']): MachineSettings {
       diskBytes: bytesOf(disk),
       custom: { ...mapAmounts(custom ?? {}, toMilli), ...deviceAmounts(own) },
     },
-    labels: { ...labels, ...deviceLabels(own), ...Object.fromEntries(offered) },
+    labels: {
+      ...labels,
+      ...deviceLabels(own),
+      ...Object.fromEntries(offered),
+      ...(privileged && { [isolationLabel('privileged')]: OFFERED }),
+    },
     declared: {
       ...(labels && { labels }),
       ...(custom && { resources: custom }),
       ...(texts && { devices: texts }),
       ...(isolation && { isolation }),
+      ...(privileged && { privileged }),
     },
   };
 }

@@ -4,6 +4,7 @@ import { loadConfig } from '../config/load-config.ts';
 import type { Problem } from '../config/problem.ts';
 import { CacheKeys } from './cache-keys.ts';
 import { checkKeywords } from './check-keywords.ts';
+import { daemonWarnings } from './daemon-warnings.ts';
 import { isEdgeStage, readDefinitions } from './definitions.ts';
 import { Findings } from './findings.ts';
 import { jobVariables } from './job-variables.ts';
@@ -45,8 +46,8 @@ export async function planPipeline(request: PlanRequest): Promise<Planned> {
     return { plan: null, reason, excluded, warnings: [] };
   }
   const used = new Set(jobs.flatMap(({ definition }) => context.jobs.get(definition) ?? []));
-  const users = request.images === 'ignore' ? [] : imageUsersOf(jobs, request.variables).values();
-  const warnings = [...warningsOf(context, used), ...imageWarnings(context, users)];
+  const users = request.images === 'ignore' ? [] : imageUsersOf(jobs, request.variables).values().toArray();
+  const warnings = [...warningsOf(context, used), ...imageWarnings(context, users), ...daemonWarnings(context, users)];
   return { plan: planOf(context, workflow.rule, jobs), reason: workflow.reason, excluded, warnings };
 }
 
@@ -55,13 +56,17 @@ export async function checkPipeline(request: PlanRequest): Promise<Checked> {
   const defined = await loadDefinitions(request);
   const triggers = [...defined.jobs.values()].filter(({ kind }) => kind === 'trigger');
   const context = { given: request.variables, inherited: variablesOf(defined.globals.variables), pipelineName: null };
-  const users = defined.instances.values().map((instance) => ({
+  const users = Array.from(defined.instances.values(), (instance) => ({
     definition: instance.definition.name,
     variables: Variables.ofJob(request.variables, jobVariables(context, instance, {})),
     known: 'some' as const,
   }));
   return {
-    warnings: [...warningsOf(defined, defined.jobs.values()), ...imageWarnings(defined, users)],
+    warnings: [
+      ...warningsOf(defined, defined.jobs.values()),
+      ...imageWarnings(defined, users),
+      ...daemonWarnings(defined, users),
+    ],
     jobs: defined.instances.size,
     children: triggers.map((definition) => triggerFieldsOf(defined.config, definition).target),
   };

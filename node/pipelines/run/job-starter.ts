@@ -4,6 +4,8 @@ import { assert, Rejection } from '../../../src/base/errors.ts';
 import { FEATURES, levelHas } from '../../../src/base/features.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
+import { clusterImage } from '../../../src/content/images/image-name.ts';
+import { nameOfImage } from '../../../src/content/images/repository.ts';
 import { FOLDERS } from '../../../src/gitlab/job/ci-job.ts';
 import { Variables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { StoredFolder } from '../../client/stored-folder.ts';
@@ -11,9 +13,10 @@ import type { Repository } from '../config/config.ts';
 import { InvalidConfig } from '../config/problem.ts';
 import { lookupIn, rootFor } from '../plan/job-checkout.ts';
 import type { PlannedJob, ScriptJob, TriggerJob } from '../plan/plan.ts';
+import { withRegistry } from '../variables/registry-variables.ts';
 import { planChild } from './child-pipeline.ts';
-import { outputFolder, readDotenv } from './job-outputs.ts';
-import { failureSpec, type Placement, scriptSpec, type Start, triggerSpec } from './job-spec.ts';
+import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
+import { failureSpec, type Placement, registryImagesOf, scriptSpec, type Start, triggerSpec } from './job-spec.ts';
 import { allPipelines, type JobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
@@ -50,7 +53,9 @@ export class JobStarter {
     { planned: job, path, generation, playedWith }: JobState,
     manual: readonly Variable[] = playedWith ?? [],
   ): Promise<void> {
-    const given = { ...pipeline.variables, pipeline: [...pipeline.variables.pipeline, ...manual] };
+    // The plan may have been made before the cluster chose the project.
+    const stored = withRegistry(pipeline.variables, this.#run.group.project);
+    const given = { ...stored, pipeline: [...stored.pipeline, ...manual] };
     const common = { run: this.#run.record, job, path, generation, given };
     try {
       const named = new Map(pipeline.jobs.map((one) => [one.planned.name, one]));
@@ -58,6 +63,7 @@ export class JobStarter {
       const inputs = await this.#inputsFrom([...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign]);
       const start = { ...common, ...inputs, now: Date.now() };
       if (job.kind === 'trigger') return await this.#startChild({ ...start, job }, named);
+      for (const image of registryImagesOf({ ...start, job })) await this.#expectPushed(image);
       await this.#startScript({
         ...start,
         job,
@@ -80,7 +86,7 @@ export class JobStarter {
     try {
       await this.#run.submit(start, { ...scriptSpec(start, { ...placement, access }), ...this.#extra });
     } catch (error) {
-      if (access !== undefined && forbidsAccess(error)) {
+      if (access !== undefined && forbids(error, 'access')) {
         this.#access = undefined;
         return await this.#startScript(start, placement);
       }
@@ -88,6 +94,18 @@ export class JobStarter {
         return await this.#startScript(start, { ...placement, level: FEATURES.pipelines - 1 });
       if (!isInfeasible(error) || start.job.tags.length === 0 || placement.tags === 'ignore') throw error;
       await this.#startScript(start, { ...placement, tags: 'ignore' });
+    }
+  }
+
+  /** A runner would look for a repository that the cluster lacks on Docker Hub. @throws Rejection `notFound` */
+  async #expectPushed(image: string): Promise<void> {
+    const wanted = clusterImage(image);
+    if (wanted === null) return;
+    try {
+      await this.#run.client.names.find(nameOfImage(wanted.repository, wanted.reference));
+    } catch (error) {
+      if (!(error instanceof ApiError) || (error.code !== 'notFound' && error.code !== 'forbidden')) throw error;
+      throw new Rejection('notFound', `the registry of this cluster has no image ${image} that the pipeline may read`);
     }
   }
 
@@ -99,10 +117,7 @@ export class JobStarter {
       known: this.#local.variables,
       onUnknownValue: this.#local.onUnknownValue,
       changes: async (ref) => (ref === null ? record.changes : this.#local.changesSince(ref)),
-      async readArtifact(job, path) {
-        const artifacts = await outputFolder(client, jobs.get(job)?.view ?? null, FOLDERS.artifacts);
-        return artifacts?.read(path, 'pipelineFileBytes') ?? null;
-      },
+      readArtifact: (job, path) => readGeneratedConfig(client, jobs.get(job)?.view ?? null, path),
     });
     await this.#run.submit(start, triggerSpec(start, await storeRecord(client, group.project, { plan, variables })));
   }
@@ -157,8 +172,8 @@ function needsUpgrade(error: unknown): error is Error {
   return error instanceof ApiError && (error.code === 'needsUpgrade' || error.code === 'unknownField');
 }
 
-function forbidsAccess(error: unknown): boolean {
-  return error instanceof ApiError && error.code === 'forbidden' && error.problem.field === 'access';
+function forbids(error: unknown, field: keyof JobSpec): error is ApiError {
+  return error instanceof ApiError && error.code === 'forbidden' && error.problem.field === field;
 }
 
 function isInfeasible(error: unknown): error is ApiError {
@@ -178,8 +193,7 @@ function reasonOf(error: unknown, { secrets }: RunRecord): string {
   if (error instanceof Rejection || error instanceof InvalidConfig) return error.message;
   if (needsUpgrade(error)) return error.message;
   // The job that started the pipeline lacks a stored variable. Limits of tokens name the field `secrets[N]`.
-  if (error instanceof ApiError && error.code === 'forbidden' && error.problem.field === 'secrets')
-    return error.message;
+  if (forbids(error, 'secrets') || forbids(error, 'services')) return error.message;
   if (error instanceof ApiError && [400, 404, 410, 413, 422].includes(error.status)) return error.message;
   throw error;
 }

@@ -9,6 +9,7 @@ export function runnerOf(settings: Settings): RunnerConfig {
   const { resources = {}, devices = [] } = settings;
   const twice = devices.find(({ kind }) => Object.hasOwn(resources, kind));
   if (twice !== undefined) refuse('--resource', `${twice.kind} is declared by both --resource and --device`);
+  if (settings.privileged) checkPrivileged(settings);
   return {
     cpu: settings.cpu ?? null,
     gpu: settings.gpu ?? 0,
@@ -17,7 +18,8 @@ export function runnerOf(settings: Settings): RunnerConfig {
     devices,
     labels: settings.labels ?? {},
     isolations: settings.isolation ?? ISOLATIONS,
-    namedIsolations: settings.isolation ?? [],
+    namedIsolations: settings.isolation ?? (settings.privileged ? ['image'] : []),
+    ...(settings.privileged && { privileged: true }),
     sandboxPaths: settings.sandboxPath ?? [],
     jobUser: settings.jobUser === undefined ? null : checkJobUser(settings.jobUser),
   };
@@ -30,6 +32,12 @@ function checkJobUser(user: string): string {
   }
   findJobAccount(user);
   return user;
+}
+
+/** @throws Rejection `invalidRequest` */
+function checkPrivileged({ isolation }: Settings): void {
+  if (isolation?.includes('image') === false) refuse('--privileged', '--privileged needs --isolation image');
+  if (process.getuid?.() !== 0) refuse('--privileged', '--privileged needs a node or worker that runs as root');
 }
 
 export function refuse(field: string, message: string): never {

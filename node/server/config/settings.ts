@@ -140,6 +140,7 @@ export const settingsSchema = z
       ),
     sandboxPath: z.array(sandboxPath).max(64),
     jobUser: z.string().min(1).max(LIMITS.nameLength),
+    privileged: flag,
     /** Whether clients may start commands in running jobs. */
     exec: flag,
     advertise: z.array(advertised).max(16),
@@ -195,6 +196,7 @@ export const FLAG_OF: Readonly<Record<SettingName, string>> = {
   isolation: '--isolation',
   sandboxPath: '--sandbox-path',
   jobUser: '--job-user',
+  privileged: '--privileged',
   exec: '--no-exec',
   advertise: '--advertise',
   advertiseUrl: '--advertise-url',

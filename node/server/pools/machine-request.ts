@@ -33,6 +33,7 @@ export function machineRequest(settings: PoolSettings, { name, token, urls }: Id
   const workerArguments = Object.entries(flags).flatMap(([flag, values]) =>
     values.flatMap((value) => (value === false || value === undefined ? [] : [`--${flag}`, String(value)])),
   );
+  if (declared.privileged) workerArguments.push('--privileged');
   return { name, token, workerArguments, ...(ca !== undefined && { ca }) };
 }
 

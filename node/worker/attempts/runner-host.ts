@@ -18,6 +18,8 @@ import {
   isolationLabels,
   isProbing,
   levelObstacle,
+  privilegedLabel,
+  privilegeObstacle,
   type Obstacle,
   type RunnerAbilities,
   type WantedIsolation,
@@ -259,7 +261,10 @@ export class RunnerHost {
   /** How a job runs on this machine, or why it cannot. */
   #chooseIsolation(spec: JobSpec): Isolation | Obstacle {
     const { obstacle, level } = this;
-    const jobObstacle = resourceObstacle(spec, this.#options, level) ?? levelObstacle(spec, level);
+    const jobObstacle =
+      privilegeObstacle(spec, this.#options) ??
+      resourceObstacle(spec, this.#options, level) ??
+      levelObstacle(spec, level);
     if (jobObstacle !== null) return jobObstacle;
     // While the machine is being probed, the runner process holds the job until the result is known.
     const isKnown = obstacle !== null && obstacle.kind !== 'probing';
@@ -349,6 +354,7 @@ export class RunnerHost {
     const labels = {
       ...this.#options.labels,
       ...isolationLabels(this.#session?.abilities.isolations ?? []),
+      ...privilegedLabel(this.#options),
       ...this.#problemLabel(),
     };
     const sentAt = performance.now();

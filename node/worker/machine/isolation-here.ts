@@ -1,5 +1,5 @@
 import { FEATURES, levelHas, levelNeededFor } from '../../../src/base/features.ts';
-import { type Isolation, isolationLabel, isolationOf, OFFERED } from '../../../src/jobs/isolation.ts';
+import { type Isolation, isolationLabel, isolationOf, isPrivileged, OFFERED } from '../../../src/jobs/isolation.ts';
 import { featuresOfSpec } from '../../../src/jobs/spec-level.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
@@ -13,6 +13,7 @@ export interface WantedIsolation {
   readonly jobUser: string | null;
   /** As in `RunnerConfig`. */
   readonly sandboxPaths?: readonly string[];
+  readonly privileged?: true;
 }
 
 /** What the connected runner process can do. */
@@ -28,6 +29,16 @@ export function isolationsHere(allowed: readonly Isolation[], supported: readonl
 
 export function isolationLabels(here: readonly Isolation[]): Readonly<Record<string, string>> {
   return Object.fromEntries(here.map((isolation) => [isolationLabel(isolation), OFFERED]));
+}
+
+export function privilegedLabel({ privileged }: WantedIsolation): Readonly<Record<string, string>> {
+  return privileged ? { [isolationLabel('privileged')]: OFFERED } : {};
+}
+
+/** The label is not enough: `--label` can set it, and a job may have been assigned before a restart. */
+export function privilegeObstacle(spec: JobSpec, { privileged }: WantedIsolation): Obstacle | null {
+  if (privileged || !isPrivileged(spec)) return null;
+  return { kind: 'missing', reason: 'this machine was started without --privileged, which a service of the job needs' };
 }
 
 /**

@@ -32,6 +32,8 @@ export interface RunnerConfig {
   readonly sandboxPaths: readonly string[];
   /** A name or number. Null: jobs run as the user of the node. */
   readonly jobUser: string | null;
+  /** Jobs may have privileged services. */
+  readonly privileged?: true;
 }
 
 /** How a worker uses its disk. */

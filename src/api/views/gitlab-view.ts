@@ -30,6 +30,9 @@ const common = {
   ca: z
     .exactOptional(text.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'))
     .describe('CA certificates that verify the server, in PEM format.'),
+  privileged: z
+    .exactOptional(z.literal(true))
+    .describe('Its jobs may use `docker:dind`, which makes them root on their machines.'),
 };
 
 function isServer(given: string): boolean {
@@ -70,7 +73,17 @@ export const gitlabConnectionView = z
 export type GitlabConnectionView = Wire<typeof gitlabConnectionView>;
 
 export function toGitlabConnectionView(connection: GitlabConnection, jobs: number): GitlabConnectionView {
-  const { name, url, ca, maxJobs, template: job, problem, closing } = connection;
+  const { name, url, ca, maxJobs, template: job, privileged, problem, closing } = connection;
   const state = closing === true ? 'closing' : problem === null ? 'connected' : 'failing';
-  return { name, url, ...(ca !== undefined && { ca }), maxJobs, job, jobs, state, problem };
+  return {
+    name,
+    url,
+    ...(ca !== undefined && { ca }),
+    ...(privileged && { privileged }),
+    maxJobs,
+    job,
+    jobs,
+    state,
+    problem,
+  };
 }

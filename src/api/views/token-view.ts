@@ -64,6 +64,9 @@ const limits = {
 export const grant = z.strictObject({
   projects: names.describe('Names of projects; `team-a/*` stands for all that begin with `team-a/`.'),
   scopes: z.array(z.enum(PROJECT_SCOPES)).min(1),
+  privileged: z
+    .exactOptional(z.literal(true))
+    .describe('Its jobs may have privileged services, which are root on their machines. Only `admin` can grant this.'),
   ...z.strictObject(limits).exactPartial().shape,
 });
 

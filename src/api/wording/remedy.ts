@@ -1,3 +1,4 @@
+import { HOW_TO_OFFER_PRIVILEGED } from '../../jobs/isolation.ts';
 import type { ExplanationView } from '../views/views.ts';
 import { resourceUnit } from './describe-explanation.ts';
 import { formatCommand } from './format.ts';
@@ -111,6 +112,7 @@ function forRunners(queued: Queued): Remedy {
   if (unmatched !== undefined) {
     // This constraint follows from the job's isolation, which its token may require.
     const isolation = /^isolation\.(\w+) /.exec(unmatched.constraint)?.[1];
+    if (isolation === 'privileged') return { text: HOW_TO_OFFER_PRIVILEGED, ...RUNNERS };
     if (isolation !== undefined) {
       return {
         text: `set up the isolation "${isolation}" on a machine (docs/operations/isolation-setup.md), or add a machine that offers it`,

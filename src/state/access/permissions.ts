@@ -168,6 +168,7 @@ export function permitDelegation(
   for (const grant of grants) {
     const scope = scopeNotHeld(caller, grant);
     if (scope === null) continue;
+    if (scope === 'admin') return refuse('forbidden', 'only an administrator can allow privileged services', 'grants');
     const where = `in the project ${grant.projects.join(', ')}`;
     return refuse('forbidden', `this needs the scope ${scope} ${where}, with the same limits or wider ones`, 'grants');
   }

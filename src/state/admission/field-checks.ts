@@ -93,6 +93,7 @@ export const isGrant = shape({
   ...LIMIT_FIELDS,
   projects: isNames,
   scopes: listOf(PROJECT_SCOPES.length, oneOf(...PROJECT_SCOPES)),
+  privileged: optional(oneOf(true)),
 } satisfies ChecksOf<Grant>);
 
 export const OUTCOMES: readonly Outcome[] = ['succeeded', 'failed', 'timedOut', 'cancelled', 'lost'];

@@ -5,6 +5,7 @@ import {
   isAmong,
   type JobLimits,
   grantedJobLimits,
+  privilegedGrants,
   ROLES,
   scopeNotHeld,
   SEPARATED,
@@ -16,7 +17,7 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import { clusterImage, fullName } from '../../content/images/image-name.ts';
 import { isOfProtectedRef } from '../../jobs/caches.ts';
 import type { Author } from '../../jobs/group.ts';
-import { isolationOf } from '../../jobs/isolation.ts';
+import { imagesOf, isolationOf, isPrivileged } from '../../jobs/isolation.ts';
 import type { Job } from '../../jobs/job.ts';
 import { confinePriority, DEFAULT_NAME, DEFAULT_PRIORITY, type JobPlan } from '../../jobs/plan.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
@@ -27,6 +28,7 @@ import { refusePrivateSecrets, secretsOf } from '../tables/secrets.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { isolateChild } from './child-jobs.ts';
 import { planOrRefuse } from './planning.ts';
+import { refusePrivileged } from './privileged-jobs.ts';
 
 export interface LimitedJob {
   readonly spec: JobSpec;
@@ -39,6 +41,8 @@ export interface LimitedJob {
  * in a sandbox if it leaves that open: as a plain process it could reach what belongs to other projects.
  */
 export function limitJob(caller: Caller, spec: JobSpec): LimitedJob | Refusal {
+  const unprivileged = refusePrivileged(caller, spec);
+  if (unprivileged !== null) return unprivileged;
   if (caller.kind === 'job') return limitChild(caller, spec);
   if (caller.kind !== 'token') return { spec };
   const { project = DEFAULT_NAME } = spec;
@@ -46,7 +50,7 @@ export function limitJob(caller: Caller, spec: JobSpec): LimitedJob | Refusal {
   if (lacking !== undefined) {
     return refuse('forbidden', `access: "project" needs the scope ${lacking} in the project of the job`, 'access');
   }
-  const grants = submissionGrants(caller, project);
+  const grants = isPrivileged(spec) ? privilegedGrants(caller, project) : submissionGrants(caller, project);
   if (grants === null) return { spec };
   const malformed = refuseMalformed(spec);
   if (malformed !== null) return malformed;
@@ -245,11 +249,6 @@ function refuseImages(
     return refuse('forbidden', `image: ${image} may be of the project ${repository.project}: ${next}`, 'image');
   }
   return null;
-}
-
-function imagesOf({ image, services }: JobSpec): readonly string[] {
-  const all = [image, ...(Array.isArray(services) ? services.map((service) => service?.image) : [])];
-  return all.map((one) => (typeof one === 'object' ? one?.name : one)).filter((name) => typeof name === 'string');
 }
 
 /**

@@ -18,6 +18,7 @@ import {
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
 import { type GitlabConnection, type GitlabJob, gitlabJobKey } from '../../gitlab/connection.ts';
+import { isPrivileged } from '../../jobs/isolation.ts';
 import { DEFAULT_NAME, DEFAULT_PRIORITY } from '../../jobs/plan.ts';
 import { featuresOfSpec } from '../../jobs/spec-level.ts';
 import { toPrincipal } from '../access/delegation.ts';
@@ -25,6 +26,7 @@ import { identify, permit } from '../access/permissions.ts';
 import { refuseLogin } from '../access/tokens.ts';
 import { isSpec } from '../admission/field-checks.ts';
 import { limitJob } from '../admission/limited-jobs.ts';
+import { forbidPrivileged } from '../admission/privileged-jobs.ts';
 import { cancelWithChildren } from '../jobs/follow-ups.ts';
 import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
@@ -42,13 +44,17 @@ export const setGitlabConnection = defineLogCommand({
     sealed: textOf(2 * LIMITS.gitlabTokenLength),
     maxJobs: positiveUpTo(LIMITS.gitlabJobs),
     template: isTemplate,
+    privileged: optional(oneOf(true)),
   },
   feature: 'gitlabConnections',
-  featuresOfFields: ({ template }) => [template.access !== undefined && 'spec.access'],
+  featuresOfFields: ({ template, privileged }) => [
+    template.access !== undefined && 'spec.access',
+    privileged !== undefined && 'spec.services.privileged',
+  ],
   scope: 'admin',
   system: 'mayNot',
   audit: ({ name }) => ({ action: 'setGitlabConnection', kind: 'gitlabConnection', objects: [name] }),
-  apply(changes, { name, url, ca, sealed, maxJobs, template }, caller) {
+  apply(changes, { name, url, ca, sealed, maxJobs, template, privileged }, caller) {
     const { state } = changes;
     const { gitlab } = state;
     const refusal = refuseLogin(state, caller);
@@ -63,7 +69,12 @@ export const setGitlabConnection = defineLogCommand({
       return refuse('wrongState', `jobs of ${known.url} are running: choose another name, or disconnect it first`);
     }
     const settings = { name, url, ...(ca !== undefined && { ca }), sealed, maxJobs, template };
-    changes.put(gitlab, name, { ...settings, owner: toPrincipal(caller), problem: null });
+    changes.put(gitlab, name, {
+      ...settings,
+      ...(privileged && { privileged }),
+      owner: toPrincipal(caller),
+      problem: null,
+    });
     return known === undefined ? DONE : { ok: true, existed: true };
   },
 });
@@ -150,6 +161,10 @@ export const submitGitlabJob = defineLogCommand({
     const submission = { kind: 'submit', id: job, spec: command.spec, placement: null, idempotency: null } as const;
     const forbidden = permit(state, caller, submit, submission, 'founded');
     if (forbidden !== null) return forbidden;
+    if (isPrivileged(command.spec) && !connection.privileged)
+      return forbidPrivileged(
+        'for this GitLab server; an administrator can add --privileged to quorate gitlab connect',
+      );
     const limited = limitJob(caller, command.spec);
     if ('code' in limited) return limited;
     if (state.jobs.has(job)) return refuse('conflict', 'the id is already in use');

@@ -9,6 +9,7 @@ import {
 } from '../../access/audit/entry.ts';
 import { isLaterLine } from '../../base/ids.ts';
 import type { Moment } from '../../base/time.ts';
+import { isPrivileged } from '../../jobs/isolation.ts';
 import type { LiveJob } from '../../jobs/job.ts';
 import { holderOfAction, type ReservedEntry } from './audit-reserve.ts';
 import { clusterHas } from './cluster-level.ts';
@@ -67,6 +68,13 @@ export class AuditTrail {
     const objects = [...new Set(names)];
     const what = { action: 'useSecrets', kind: 'secret', objects, through: null, count: objects.length, project };
     this.note('secrets', { principal: `job:${id}`, token: null, address: null, ...what, refused: null });
+  }
+
+  /** Records who becomes root on which machine, for each attempt. */
+  notePrivileged({ id, plan: { project }, spec, submittedBy, current }: LiveJob): void {
+    if (!isPrivileged(spec)) return;
+    const what = { action: 'runPrivileged', kind: 'job', objects: [id, current.runner], through: null, count: 1 };
+    this.note('access', { principal: submittedBy, token: null, address: null, ...what, project, refused: null });
   }
 
   write(changes: TableChanges, now: Moment): void {

@@ -114,6 +114,7 @@ export class ChangeSet extends TableChanges {
       this.state.use.charge(after.plan);
       this.state.turns.change(after.plan);
       this.audit.noteSecrets(after);
+      this.audit.notePrivileged(after);
     }
     if (before !== null) this.state.use.close(job.plan);
     return after;

@@ -27,6 +27,10 @@ const TOKEN_CREATE_FLAGS = defineFlags({
     repeatable: true,
   },
   '--access <MODE>': { help: 'with --project: "own" forbids jobs with --access project', choices: ['own', 'project'] },
+  '--privileged': {
+    help: 'with --project: allow services such as docker:dind, which make jobs root on their machines',
+    conflicts: ['join', 'worker', 'gitlabRunner'],
+  },
   '--ttl <DURATION>': 'how long the token is valid (default: no expiry; 1h for a join token)',
   '--join': {
     help: 'create a join token for new nodes',

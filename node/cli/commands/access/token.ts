@@ -102,7 +102,9 @@ function readPermissions({ project, role, scope = [], ...options }: CreateOption
   if (options.tag !== undefined || options.maxJobs !== undefined || options.wait !== undefined)
     throw new UsageError('--tag, --max-jobs and --wait apply only to runner tokens', 'add --gitlab-runner');
   const limits = limitsIn(options);
+  const { privileged } = options;
   if (project === undefined) {
+    if (privileged) throw new UsageError('--privileged is granted for projects', 'add --project');
     if (Object.keys(limits).length > 0)
       throw new UsageError('job limits apply only to tokens that are limited to projects', 'add --project');
     return { scopes: scopesWithRole(role, scope, CLUSTER_ROLES) };
@@ -111,7 +113,11 @@ function readPermissions({ project, role, scope = [], ...options }: CreateOption
   const outside = scopes.find((one) => !isProjectScope(one));
   if (outside !== undefined)
     throw new UsageError(`${outside} applies to the whole cluster`, 'omit either --project or that scope');
-  return { grants: [{ projects: [...project], scopes: scopes.filter(isProjectScope), ...limits }] };
+  return {
+    grants: [
+      { projects: [...project], scopes: scopes.filter(isProjectScope), ...limits, ...(privileged && { privileged }) },
+    ],
+  };
 }
 
 function limitsIn({ queue, maxPriority, isolation, image, secret, pool, access }: CreateOptions): JobLimits {

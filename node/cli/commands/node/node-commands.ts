@@ -21,6 +21,7 @@ const JOB_FLAGS = defineFlags({
   },
   '--sandbox-path <DIR>': { help: 'let sandboxes read this folder, e.g. with tools in /opt', repeatable: true },
   '--job-user <USER>': "user that jobs run as, if the node runs as root (default: the node's user)",
+  '--privileged': 'allow services such as docker:dind, which make jobs root on this machine',
   '--no-exec': 'disable exec and shell for the jobs on this machine',
 });
 

@@ -44,6 +44,7 @@ const SHARED = [
   'isolation',
   'sandboxPath',
   'jobUser',
+  'privileged',
   'exec',
   'blobSpace',
   'logLevel',

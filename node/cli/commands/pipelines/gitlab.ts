@@ -22,7 +22,7 @@ export const gitlab: Action<typeof GITLAB> = {
     const job = omitUndefined({ project, queue, isolation: isolation as 'sandbox' | undefined, access, resources });
     const connection = await connect(context, omitUndefined({ json })).call('PUT /v1/gitlab-connections/:name', {
       params: { name: options.name ?? host },
-      body: { url, token, job, ...omitUndefined({ maxJobs, ca }) },
+      body: { url, token, job, ...omitUndefined({ maxJobs, ca, privileged: options.privileged || undefined }) },
     });
     return { value: connection, text: `${connection.name} connected; see: quorate gitlab list` };
   },
@@ -36,6 +36,22 @@ export const gitlab: Action<typeof GITLAB> = {
   },
 };
 
-function connectionRow({ name, url, job, jobs, maxJobs, state, problem }: GitlabConnectionView): readonly string[] {
-  return [name, url, job.project ?? 'default', `${jobs}/${maxJobs}`, state, problem ?? ''];
+function connectionRow({
+  name,
+  url,
+  job,
+  jobs,
+  maxJobs,
+  state,
+  privileged,
+  problem,
+}: GitlabConnectionView): readonly string[] {
+  return [
+    name,
+    url,
+    job.project ?? 'default',
+    `${jobs}/${maxJobs}`,
+    privileged ? `${state}, privileged` : state,
+    problem ?? '',
+  ];
 }

@@ -166,6 +166,7 @@ export const GITLAB = defineCommand({
           help: '"project" lets jobs distribute work, and use all secrets, caches and images of the project (default: own)',
           choices: ['own', 'project'],
         },
+        '--privileged': 'allow the service docker:dind, which makes jobs root on their machines',
         '--ca <FILE>': 'CA certificates in PEM to verify the server with',
         ...JSON_FLAG,
       },

@@ -31,6 +31,7 @@ import { resolveGroupId, resolveJobId } from '../../flags/resolve-id.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
+import { checkDaemons } from './check-daemons.ts';
 import { canStartJobs, eventPrinter, follow, ignoringHangups, NEEDS_LEVEL } from './follow.ts';
 import type { PIPELINE } from './pipeline-commands.ts';
 import {
@@ -74,7 +75,7 @@ export const pipeline: Action<typeof PIPELINE> = {
     const settings = await tryStoredSettings(context, options);
     await using project = await openProject(await readProjectSettings(context, options, settings.stored), context.env);
     const { jobs, errors, ...found } = await checkProject(project);
-    const warnings = [...found.warnings, ...settings.warnings];
+    const warnings = [...(await checkDaemons(context, options, found.warnings)), ...settings.warnings];
     const valid = errors.length === 0;
     await context.print({ note: formatProblems(errors, warnings) });
     return {
@@ -152,7 +153,8 @@ async function runPlanned(
   if (settings.failure !== undefined) throw settings.failure;
   const { plan, played } = planned;
   const forecast = options.dryRun ? await forecastRun(project.request, planned) : null;
-  const warnings = [...distinctProblems([...planned.warnings, ...(forecast?.warnings ?? [])]), ...settings.warnings];
+  const found = distinctProblems([...planned.warnings, ...(forecast?.warnings ?? [])]);
+  const warnings = [...(await checkDaemons(context, options, found)), ...settings.warnings];
   await context.print({ note: formatProblems([], warnings) });
   if (project.withheld.length > 0) {
     const message = `this ref does not get the protected variables ${[...new Set(project.withheld)].join(', ')}`;

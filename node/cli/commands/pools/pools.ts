@@ -101,6 +101,7 @@ function describePool(view: PoolView): string {
     ['machine', sizeOf(view)],
     ['labels', machine.labels === undefined ? null : formatLabels(machine.labels)],
     ['isolation', machine.isolation?.join(', ') ?? 'process'],
+    ['privileged', machine.privileged ? 'allowed' : null],
     ['projects', settings.projects?.join(', ') ?? 'all'],
     [
       'size',

@@ -2,11 +2,12 @@ import { type Identity, jobPrincipalId } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { FEATURES } from '../../../../src/base/features.ts';
 import { ACCESS_SCOPES } from '../../../../src/access/job-access.ts';
-import { allowsIn, areWithin, submissionGrants } from '../../../../src/access/grants.ts';
+import { allowsIn, areWithin, privilegedGrants, submissionGrants } from '../../../../src/access/grants.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
 import { refuseBelow } from '../../../../src/state/tables/cluster-level.ts';
 import { isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
+import { isPrivileged } from '../../../../src/jobs/isolation.ts';
 import type { ExecRole, Terminal } from '../../../runner/protocol/exec-messages.ts';
 import { EXEC, type ExecHere } from '../../../worker/exec/exec-here.ts';
 import { type ProcessChannel, processChannel } from '../../../worker/exec/process-channel.ts';
@@ -95,7 +96,9 @@ export class ExecService {
 function expectWithinLimits(identity: Identity, { limits, plan, spec }: Job): void {
   const hasScopes =
     spec.access !== 'project' || ACCESS_SCOPES.every((scope) => allowsIn(identity, scope, plan.project));
-  const grants = submissionGrants(identity, plan.project);
+  const grants = isPrivileged(spec)
+    ? privilegedGrants(identity, plan.project)
+    : submissionGrants(identity, plan.project);
   const isWithin = grants === null || (limits !== undefined && grants.some((grant) => areWithin(grant, limits)));
   if (hasScopes && isWithin) return;
   throw new Rejection(
