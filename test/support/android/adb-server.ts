@@ -1,6 +1,7 @@
 import { EventEmitter, once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { type DeviceShell, startDeviceShell } from './device-shell.ts';
+import { serveFileSync } from './file-sync.ts';
 import { type DeviceOptions, MockDevice } from './mock-device.ts';
 import { readText, serveSocket } from './socket-reader.ts';
 
@@ -27,7 +28,7 @@ export async function startAdbServer(): Promise<AdbServer> {
   return new AdbServer(server, await startDeviceShell());
 }
 
-/** An adb server as SERVICES.TXT and `handle_host_request` in AOSP's adb describe it. It has no `sync:`. */
+/** An adb server as SERVICES.TXT and `handle_host_request` in AOSP's adb describe it. */
 export class AdbServer {
   readonly port: number;
   readonly address: string;
@@ -111,6 +112,7 @@ export class AdbServer {
 
   async #serveDevice(socket: Socket, request: string, transport: Transport | undefined): Promise<void> {
     if (transport === undefined) return void socket.end(fail('device offline (no transport)'));
+    if (request === 'sync:') return serveFileSync(socket, transport.device.files);
     const [, options = '', command] = /^(?:exec|shell(,[^:]*)?):(.*)$/s.exec(request) ?? [];
     if (command === undefined) return void socket.end(fail('closed'));
     socket.write('OKAY');

@@ -50,6 +50,8 @@ export class MockDevice {
   /** The name and arguments of each program that was started. */
   readonly calls: string[][] = [];
   readonly installs: Installation[] = [];
+  /** What `adb push` writes and `adb pull` reads, by path. */
+  readonly files = new Map<string, Buffer>();
   /** The lines that `logcat` prints. */
   readonly log: string[] = [];
   /** What `pm list instrumentation` prints, as in `a.test/a.Runner (target=a)`. */
