@@ -74,6 +74,7 @@ export const REQUIREMENTS = {
     also: 'root',
   },
 
+  adb: program('adb', 'apt', 'adb'),
   bazel: { probe: `[ -n "$TEST_BAZEL" ] || ${has('bazel')}`, packages: { apt: 'bazel-bootstrap bazel-rules-java' } },
   busybox: program('busybox', 'apt', 'busybox-static'),
   chromium: {
