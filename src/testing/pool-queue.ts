@@ -83,6 +83,10 @@ export class PoolQueue {
     );
   }
 
+  get hasQueued(): boolean {
+    return this.#parts.length > 0 || this.#tasks.some(({ queued }) => queued > 0);
+  }
+
   expectedMs({ members }: Task): number {
     return members.reduce((sum, member) => sum + this.estimates.expectedMs(member), 0);
   }

@@ -106,6 +106,11 @@ export class Scheduler {
       : this.#queueOf(pool).open;
   }
 
+  /** Whether tests of this pool wait for a worker. */
+  hasQueued(pool: string): boolean {
+    return this.#queueOf(pool).hasQueued;
+  }
+
   join(worker: Worker): void {
     this.#workers.add(worker);
   }

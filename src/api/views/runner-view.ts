@@ -89,6 +89,12 @@ export const platformView = z.object({
   arch: z.string(),
   runners: z.int().describe('The ready runners that could run it.'),
   jobs: z.int().describe('How many such jobs they and the machines in `pools` hold together when they are idle.'),
+  devices: z
+    .exactOptional(z.array(runnerView.shape.labels))
+    .describe('For a job with custom resources: the labels of each such device of these runners.'),
+  contended: z
+    .exactOptional(z.boolean())
+    .describe('For such a job: whether a job outside its group, with at least its priority, waits for them.'),
   pools: z
     .exactOptional(
       z.array(

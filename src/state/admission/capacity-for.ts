@@ -1,15 +1,19 @@
+import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
+import type { JobPlan } from '../../jobs/plan.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import { accepts, demandsByResource, attemptLimit, takesJobs } from '../../matching/feasibility.ts';
+import { accepts, couldHold, demandsByResource, attemptLimit, takesJobs } from '../../matching/feasibility.ts';
 import { whyInfeasible } from '../../matching/infeasible.ts';
 import { declaredBy, jobsOnMachine, poolsFor, type WantedOfPool } from '../../matching/pool-fit.ts';
 import { hasTimeFor } from '../../matching/worker.ts';
 import type { Pool } from '../../pools/pool.ts';
+import { type Device, devicesOf } from '../../resources/devices.ts';
+import { amountOf } from '../../resources/resources.ts';
 import { type Caller, permit } from '../access/permissions.ts';
 import { projectOfSpec } from '../access/projects.ts';
-import type { ClusterState } from '../tables/state.ts';
+import { type ClusterState, settingsOf } from '../tables/state.ts';
 import { isolateChild } from './child-jobs.ts';
 import { limitJob } from './limited-jobs.ts';
 import { demandOverLimit, isolateForQueue, planOrRefuse } from './planning.ts';
@@ -22,6 +26,10 @@ export interface PlatformCapacity {
   readonly jobs: number;
   /** Absent: no pool can add a machine. */
   readonly pools?: readonly PoolRoom[];
+  /** The labels of their devices of the requested kinds. Absent: the job requests no custom resource. */
+  readonly devices?: readonly Device['labels'][];
+  /** Whether a job of another group waits for these resources. */
+  readonly contended?: boolean;
 }
 
 const RULE = {
@@ -55,23 +63,43 @@ export function capacityFor(
   if (infeasible !== null) return refuse('infeasible', infeasible.message, infeasible.field ?? undefined);
   const demands = demandsByResource(plan).filter(({ wanted }) => wanted > 0);
   const platforms = new Map<string, PlatformCapacity>();
+  const kinds = Object.keys(plan.demand.custom);
+  const rivals = kinds.length === 0 ? [] : rivalsOf(state, plan, kinds);
   for (const runner of state.runners.values()) {
     if (runner.hosted !== undefined || !accepts(runner, plan) || !hasTimeFor(runner, plan, now)) continue;
     const fitting = demands.map(({ of, wanted }) => Math.floor(of(runner.total) / wanted));
     const held = Math.min(attemptLimit(runner), ...fitting);
     const { os = '', arch = '' } = runner.labels;
-    const { runners = 0, jobs = 0 } = platforms.get(`${os} ${arch}`) ?? {};
-    if (held > 0) platforms.set(`${os} ${arch}`, { os, arch, runners: runners + 1, jobs: jobs + held });
+    if (held <= 0) continue;
+    const { runners = 0, jobs = 0, devices = [], contended = false } = platforms.get(`${os} ${arch}`) ?? {};
+    const shared = kinds.length > 0 && {
+      devices: devices.concat(kinds.flatMap((kind) => devicesOf(runner.labels, kind))),
+      contended: contended || rivals.some((rival) => couldHold(runner, rival)),
+    };
+    platforms.set(`${os} ${arch}`, { os, arch, runners: runners + 1, jobs: jobs + held, ...shared });
   }
   const rooms = roomInPools(state, plan);
   const growing = rooms.filter(({ pool }) => mayGrow(pool, now));
   // A pool that cannot grow at present must not draw a caller away from a platform that works.
   for (const room of growing.length > 0 || platforms.size > 0 ? growing : rooms) {
     const { os = '', arch = '' } = declaredBy(room.pool).labels;
-    const { runners = 0, jobs = 0, pools = [] } = platforms.get(`${os} ${arch}`) ?? {};
-    platforms.set(`${os} ${arch}`, { os, arch, runners, jobs: jobs + room.jobs, pools: [...pools, room] });
+    const { runners = 0, jobs = 0, pools = [], ...shared } = platforms.get(`${os} ${arch}`) ?? {};
+    platforms.set(`${os} ${arch}`, { ...shared, os, arch, runners, jobs: jobs + room.jobs, pools: [...pools, room] });
   }
   return [...platforms.values()].sort((a, b) => b.jobs - a.jobs);
+}
+
+/** One of each class of queued jobs that need these resources too, are in another group, and have no lower priority. */
+function rivalsOf(state: ClusterState, { group, priority }: JobPlan, kinds: readonly string[]): readonly JobPlan[] {
+  return [...state.queue.queues.values()]
+    .filter(({ name }) => settingsOf(state, name).state !== 'paused')
+    .flatMap(({ lanes }) => [...lanes.values().flatMap(({ classes }) => classes.values())])
+    .filter(({ demand }) => kinds.some((kind) => amountOf(demand.custom, kind) > 0))
+    .flatMap(
+      ({ jobs }) =>
+        jobs.head(LIMITS.testWorkers + 1).find(({ plan }) => group === null || plan.group !== group)?.plan ?? [],
+    )
+    .filter((plan) => plan.priority >= priority);
 }
 
 /** What a pool can add to the ready runners. */

@@ -66,7 +66,7 @@ const SEPARATE = [
   'startedPipelines', 'pipelineDepth', 'pipelineProblemLength', 'pipelineVariables', 'pipelinePrivateVariables',
   'pipelineSettingsLength',
   'pipelineRoomWaitMs', 'pipelineSettingsWaitMs',
-  'pipelineRecordBytes', 'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testSilenceMs', 'testOutputLength', 'testResultBytes', 'testFinalCheckBytes',
+  'pipelineRecordBytes', 'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testDeviceTurnMs', 'testSilenceMs', 'testOutputLength', 'testResultBytes', 'testFinalCheckBytes',
   'testScannedBytes', 'testRunTtlMs', 'testRunSilenceMs', 'testRunTextLength', 'testRunReports', 'testRunChunkBytes',
   'testRunCaseEntries', 'testJunitBytes', 'testJunitCases',
   'testReturnedFiles', 'testReturnedBytes', 'testMaskedFileBytes', 'testIgnoredBytes', 'testIgnoredFiles',
