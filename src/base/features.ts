@@ -197,6 +197,8 @@ export const FEATURES = {
   pipelines: 3,
   /** The cluster records test runs. */
   testRuns: 3,
+  /** The name of an image can begin with the escaped name of its project. */
+  escapedImageProjects: 4,
 
   // The cluster
 

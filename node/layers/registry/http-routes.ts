@@ -73,7 +73,8 @@ function methodRoute(method: Verb, context: RegistryContext): Route {
   });
   return handle(served, async (request) => {
     const path = parsePath(request.params['*']);
-    const isMirrored = isRegistry(path.repository.project);
+    const { name, project } = path.repository;
+    const isMirrored = isRegistry(project) && name.startsWith(`${project}/`);
     return await (isMirrored ? serveMirrored : serve)(context, method, path, request);
   });
 }

@@ -1,5 +1,5 @@
 import { posix, relative, resolve } from 'node:path';
-import type { Variable } from '../../../src/gitlab/job/variables.ts';
+import type { GivenVariables, Variable } from '../../../src/gitlab/job/variables.ts';
 import { folderRepository } from '../../client/folder-repository.ts';
 import type { Remote } from '../../client/git.ts';
 import { UsageError } from '../../client/usage-error.ts';
@@ -7,6 +7,7 @@ import type { OtherSources, Repository } from '../config/config.ts';
 import type { PlanRequest } from '../plan/plan.ts';
 import { variableOfSecret } from '../variables/private-variables.ts';
 import type { ProjectVariable, VariablesFile } from '../variables/project-variables.ts';
+import { withRegistry } from '../variables/registry-variables.ts';
 import { Checkout, CONFIG_FILE, findProject } from './checkout.ts';
 import { asksToSkip, changesOf, eventVariables, EVENT_VARIABLE, type Values } from './event-variables.ts';
 import { openOtherSources } from './other-sources.ts';
@@ -21,6 +22,8 @@ export interface SourceSettings {
 }
 
 export interface ProjectSettings extends SourceSettings {
+  /** The project of the cluster, as far as it is known. */
+  readonly project?: string | undefined;
   /** The variables that the cluster stores for the project. Those of files override them. */
   readonly storedVariables?: readonly ProjectVariable[];
   /** The folder with the configuration, or any folder of a repository whose root has it. */
@@ -74,17 +77,18 @@ export async function openProject(settings: ProjectSettings, env: NodeJS.Process
   const secrets = (settings.secrets ?? []).map(variableOfSecret);
   const changed = settings.changed?.map((one) => posix.normalize(one));
   let changes: Promise<readonly string[] | null> | undefined;
+  const variables: GivenVariables = {
+    predefined: Object.entries(event).map(([key, value]) => ({ key, value, raw: true })),
+    project: [...files, ...secrets],
+    pipeline: given.filter((one) => !describesEvent(one)),
+  };
   const request: PlanRequest = {
     root: { kind: 'file', path },
     inputs,
     images: settings.images,
     repository,
     others: cleanup.use(otherSourcesOf(remote, settings, env)),
-    variables: {
-      predefined: Object.entries(event).map(([key, value]) => ({ key, value, raw: true })),
-      project: [...files, ...secrets],
-      pipeline: given.filter((one) => !describesEvent(one)),
-    },
+    variables: withRegistry(variables, settings.project),
     changes: async (ref) =>
       ref === null ? (changes ??= changesOf(checkout, event, changed)) : (changed ?? checkout.changesSince(ref)),
   };

@@ -4,6 +4,7 @@ import type { ConfigRoot } from '../config/config.ts';
 import { planPipeline } from '../plan/plan-pipeline.ts';
 import type { Plan, Planned, PlanRequest, TriggerJob } from '../plan/plan.ts';
 import { revealPrivate } from '../variables/private-variables.ts';
+import { withCredentials } from '../variables/registry-variables.ts';
 import { Variables, type GivenVariables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { numberOf, type Start } from './job-spec.ts';
 
@@ -36,7 +37,7 @@ export async function planChild(
 }
 
 function variablesOfChild({ job, given, dotenv }: Trigger): GivenVariables {
-  const own = Variables.ofJob(given, job, dotenv);
+  const own = withCredentials(Variables.ofJob(given, job, dotenv));
   const { yamlVariables, pipelineVariables } = job.forward;
   const forwarded = [
     ...(yamlVariables ? job.variables : []),

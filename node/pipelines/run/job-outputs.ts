@@ -8,6 +8,7 @@ import { parseName } from '../../../src/content/cas/digest.ts';
 import { StoredFolder } from '../../client/stored-folder.ts';
 import type { Variable } from '../../../src/gitlab/job/variables.ts';
 import { FOLDERS } from '../../../src/gitlab/job/ci-job.ts';
+import { REGISTRY_ADDRESS_FILE, REGISTRY_PLACEHOLDER } from '../../../src/gitlab/job/cluster-registry.ts';
 
 /** A folder that the last attempt of a job has left; null: it has none. */
 export async function outputFolder(
@@ -19,6 +20,24 @@ export async function outputFolder(
   return root === undefined ? null : StoredFolder.open(client, parseName(root), path);
 }
 
+/** A configuration in the artifacts of a job; null: there is no such file. */
+export async function readGeneratedConfig(
+  client: QuorateClient,
+  job: JobView | null,
+  path: string,
+): Promise<Uint8Array | null> {
+  const bytes = await (await outputFolder(client, job, FOLDERS.artifacts))?.read(path, 'pipelineFileBytes');
+  return bytes ? Buffer.from(await forAnyMachine(client, job, decodeText(bytes, path))) : null;
+}
+
+/** Replaces the address of the registry in a text that the job has written, since other machines have another one. */
+async function forAnyMachine(client: QuorateClient, job: JobView | null, text: string): Promise<string> {
+  const recorded = await (await outputFolder(client, job, '.'))?.read(REGISTRY_ADDRESS_FILE, 'imageNameLength');
+  if (!recorded?.length) return text;
+  const address = RegExp.escape(Buffer.from(recorded).toString());
+  return text.replaceAll(new RegExp(`(?<![\\w.])${address}(?!\\d)`, 'g'), REGISTRY_PLACEHOLDER);
+}
+
 /** The variables in the dotenv reports of a job. @throws Rejection for a report that GitLab refuses */
 export async function readDotenv(client: QuorateClient, job: JobView): Promise<readonly Variable[]> {
   const folder = await outputFolder(client, job, posix.join(FOLDERS.reports, 'dotenv'));
@@ -27,7 +46,8 @@ export async function readDotenv(client: QuorateClient, job: JobView): Promise<r
   for (const path of await folder.paths()) {
     const what = `the dotenv report ${path} of ${job.spec.name}`;
     const bytes = await folder.read(path, 'pipelineDotenvBytes');
-    if (bytes !== null) variables.push(...parseDotenvReport(decodeText(bytes, what), what));
+    if (bytes === null) continue;
+    variables.push(...parseDotenvReport(await forAnyMachine(client, job, decodeText(bytes, what)), what));
     if (variables.length > LIMITS.envVariables) {
       throw new Rejection('tooLarge', `${what} has more than ${LIMITS.envVariables} variables (envVariables)`);
     }

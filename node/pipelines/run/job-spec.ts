@@ -8,9 +8,11 @@ import { identifier } from '../../../src/base/fields.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { shorten } from '../../../src/base/text.ts';
 import { type CiJob, FOLDERS, SCRIPT_TIMED_OUT } from '../../../src/gitlab/job/ci-job.ts';
+import { REGISTRY_ADDRESS_FILE } from '../../../src/gitlab/job/cluster-registry.ts';
 import { type GivenVariables, slugOf, type Variable, Variables } from '../../../src/gitlab/job/variables.ts';
 import { translateJob } from '../../../src/gitlab/translate-job.ts';
 import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
+import { nameInCluster, withCredentials } from '../variables/registry-variables.ts';
 import { fullName } from './pipeline-state.ts';
 import { LABELS, RETENTION, type RunRecord } from './record.ts';
 
@@ -51,10 +53,10 @@ export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSp
   const offered = levelHas(placement.level, 'spec.access') ? placement.access : undefined;
   const { resources, constraints = [], access = offered } = run.settings.template;
   const required = [...constraints, ...(isIgnored ? [] : tags.map(constraintOf))];
-  const { spec, settings } = translateJob({ ...ciJob, warnings }, { constraints: required }, placement.level);
+  const template = { constraints: required, outputs: ciJob.artifacts.size > 0 ? [REGISTRY_ADDRESS_FILE] : [] };
+  const { spec, settings } = translateJob({ ...ciJob, warnings }, template, placement.level);
   const outputsOf = artifactsFrom.map((id, at) => ({ job: id, at: `${FOLDERS.dependencies}/${at}` }));
   const common = commonFields(start);
-  const isProtected = hasProtectedRef(start);
   return {
     ...common,
     ...waitingFields(start),
@@ -62,11 +64,18 @@ export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSp
     resources,
     commandLine: true,
     ...(access === 'project' && { access }),
-    ...(access === 'project' && isProtected && { labels: { ...common.labels, [PROTECTED_LABEL]: 'true' } }),
+    ...(hasProtectedRef(start) && { labels: { ...common.labels, [PROTECTED_LABEL]: 'true' } }),
     dependsOn: artifactsFrom.map((id) => ({ job: id, on: 'finished' })),
     inputs: { ...(settings.needsSources && { rootDigest: run.sources }), outputsOf, writable: true },
     retry: retryOf(job, settings.scriptTimeoutMs === null ? [] : [SCRIPT_TIMED_OUT]),
   };
+}
+
+/** The images below `$CI_REGISTRY` that the job and its services run in, as its spec names them. */
+export function registryImagesOf(start: Start<ScriptJob>): readonly string[] {
+  const { image, services, variables } = ciJobOf(start);
+  const names = new Variables(variables, 'runner');
+  return image === null ? [] : [image, ...services].flatMap(({ name }) => nameInCluster(names.expand(name)) ?? []);
 }
 
 /** What a server would send to a runner for the job. */
@@ -100,7 +109,7 @@ function ciJobOf(start: Start<ScriptJob>): CiJob {
     caches: job.caches,
     cacheName: (key, { unprotect }) => cacheName(key, !unprotect && hasProtectedRef(start), start.given),
     ...(images === 'ignore' ? { image: null, services: [] } : { image, services: job.services }),
-    findImage: (name) => ({ name }),
+    findImage: (name) => ({ name: nameInCluster(name) ?? name }),
     machine: template.isolation === 'sandbox' ? 'isolated' : 'shared',
     timeoutMs: job.timeoutMs ?? DEFAULT_TIMEOUT_MS,
     warnings: [],
@@ -164,7 +173,7 @@ function variablesOf({ given, job, dotenv }: Start<ScriptJob>): Variables {
     ...(job.environment?.url && { CI_ENVIRONMENT_URL: job.environment.url }),
   };
   const predefined = [...job.predefined, ...Object.entries(own).map(([key, value]) => ({ key, value }))];
-  return Variables.ofJob(given, { ...job, predefined }, dotenv);
+  return withCredentials(Variables.ofJob(given, { ...job, predefined }, dotenv));
 }
 
 /** The label that `quorate token create --tag` gives to runners. */

@@ -19,7 +19,7 @@ import {
   imagesIn,
   isRunnableType,
 } from '../../../src/content/images/platform.ts';
-import { isDigest } from '../../../src/content/images/repository.ts';
+import { isDigest, projectPart } from '../../../src/content/images/repository.ts';
 import type { ImageMirror, ImageNames } from '../control/control.ts';
 import { fullName, readImageMetadata } from './image-engine.ts';
 import { type LayoutBlobs, type LayoutImage, type RunnableImage, writeImageLayout } from './image-layout.ts';
@@ -73,7 +73,8 @@ export class ClusterImages {
     const { repository, reference } = wanted;
     const { manifest, hasRepository } = await this.#dependencies.names.find(repository, reference);
     if (manifest !== null) {
-      return { storedAs: `${STORED_UNDER}/${repository.project}/${repository.path}:${manifest.hash}`, manifest };
+      const name = `${projectPart(repository.project)}/${repository.path}`;
+      return { storedAs: `${STORED_UNDER}/${name}:${manifest.hash}`, manifest };
     }
     // An image with this digest is the same everywhere.
     if (isDigest(reference) || !hasRepository) return null;

@@ -1,3 +1,4 @@
+import { identifier } from '../../base/fields.ts';
 import { IMAGE_SPACE, type NameReference } from '../content-name.ts';
 
 /**
@@ -7,18 +8,38 @@ import { IMAGE_SPACE, type NameReference } from '../content-name.ts';
 export interface Repository {
   /** As clients write it. */
   readonly name: string;
-  /** Its first part; `default` for a name of one part. */
+  /** From its first part; `default` for a name of one part. */
   readonly project: string;
   readonly path: string;
 }
 
 const DEFAULT_PROJECT = 'default';
+/** What clients accept as a part of a name, without dots, which would make it the address of a registry. */
+const PLAIN_PART = /^[a-z0-9]+(?:(?:__?|-+)[a-z0-9]+)*$/;
+const ESCAPED_START = 'project_2f';
 
 /** `app` is the same repository as `default/app`. */
 export function repositoryOf(name: string): Repository {
   const end = name.indexOf('/');
   if (end === -1) return { name, project: DEFAULT_PROJECT, path: name };
-  return { name, project: name.slice(0, end), path: name.slice(end + 1) };
+  return { name, project: projectOfPart(name.slice(0, end)), path: name.slice(end + 1) };
+}
+
+/** The first part of the names of a project's images. It is escaped where necessary: `project_2fa_2fb` for `a/b`. */
+export function projectPart(project: string): string {
+  if (PLAIN_PART.test(project) && !hasEscapedProject(project)) return project;
+  return ESCAPED_START + project.replaceAll(/[^a-z0-9]/g, (other) => `_${other.charCodeAt(0).toString(16)}`);
+}
+
+export function hasEscapedProject(name: string): boolean {
+  return name.startsWith(ESCAPED_START);
+}
+
+function projectOfPart(part: string): string {
+  if (!hasEscapedProject(part)) return part;
+  const escaped = part.slice(ESCAPED_START.length);
+  const project = escaped.replaceAll(/_([0-9a-f]{2})/g, (_, code: string) => String.fromCharCode(parseInt(code, 16)));
+  return identifier.safeParse(project).success && projectPart(project) === part ? project : part;
 }
 
 /** Whether a reference to an image is a digest, as `sha256:…`, and not a tag. */

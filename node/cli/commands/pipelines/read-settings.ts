@@ -27,11 +27,23 @@ export async function readProjectSettings(
   options: CheckOptions,
   stored: Stored,
 ): Promise<ProjectSettings> {
-  const { directory = '.', file, ref, mergeRequest, changed, secret: secrets } = options;
+  const { directory = '.', file, ref, mergeRequest, changed, secret: secrets, project = stored?.project } = options;
   const [variables, inputs] = [parseVariables(options.variable), parsePairs('--input', options.input)];
   const sources = await readSourceSettings(context, options, stored);
   const storedVariables = stored === null ? [] : variablesOfSettings(stored);
-  return { ...sources, storedVariables, directory, file, ref, mergeRequest, changed, secrets, variables, inputs };
+  return {
+    ...sources,
+    project,
+    storedVariables,
+    directory,
+    file,
+    ref,
+    mergeRequest,
+    changed,
+    secrets,
+    variables,
+    inputs,
+  };
 }
 
 /** @throws UsageError */

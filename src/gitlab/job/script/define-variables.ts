@@ -1,6 +1,7 @@
 import { Rejection } from '../../../base/errors.ts';
 import { quote } from '../../../base/text.ts';
 import { quoted } from '../../../base/units.ts';
+import { quoteWithRegistry } from '../cluster-registry.ts';
 import { variablesOfScript } from '../runner-variables.ts';
 import { placeOf, UNMASKED_LINE } from '../stored-values.ts';
 import type { Part, Variable, Variables } from '../variables.ts';
@@ -87,5 +88,5 @@ function assign({ key, file }: Variable, word: string): string {
 }
 
 function wordOf(parts: readonly Part[]): string {
-  return parts.map((part) => (typeof part === 'string' ? quote(part) : `"$${part.key}"`)).join('') || "''";
+  return parts.map((part) => (typeof part === 'string' ? quoteWithRegistry(part) : `"$${part.key}"`)).join('') || "''";
 }

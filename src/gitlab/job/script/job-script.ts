@@ -1,6 +1,7 @@
 import { quote } from '../../../base/text.ts';
 import type { PlannedCache } from '../caches.ts';
 import { type CiJob, FOLDERS, type KeptFiles, SCRIPT_TIMED_OUT } from '../ci-job.ts';
+import { FIND_REGISTRY, quoteWithRegistry, RECORD_REGISTRY } from '../cluster-registry.ts';
 import type { Settings } from '../settings.ts';
 import { MASKED_VARIABLES } from '../stored-values.ts';
 import type { Variables } from '../variables.ts';
@@ -80,6 +81,8 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
   return wholeScript([
     'exec 2>&1',
     setUp(settings),
+    FIND_REGISTRY,
+    ...(job.artifacts.size > 0 ? [RECORD_REGISTRY] : []),
     RUN_STEP,
     FILE_FUNCTIONS,
     TIMER_FUNCTIONS,
@@ -184,7 +187,7 @@ fi`,
 
 function runStep(commands: readonly string[], settings: Settings): string {
   const lines = [...(settings.traces ? ['set -x'] : []), ...shownCommands(commands, settings)];
-  return `_run "$_project" ${quote(lines.join('\n'))}`;
+  return `_run "$_project" ${quoteWithRegistry(lines.join('\n'))}`;
 }
 
 function startTimer(ms: number): string {

@@ -38,6 +38,7 @@ async function submissions(
   });
   const sent: string[] = [];
   const run = {
+    group: { project: 'default' },
     record: {
       settings: { template, images: 'use', defaultImage: null },
       sources: `sha256:${'0'.repeat(64)}`,
@@ -69,7 +70,8 @@ it.each([
 
 it('marks the jobs of a protected ref by the event, whatever their configuration says', async () => {
   const specs: JobSpec[] = [];
-  for (const value of ['true', 'false']) await submissions({}, null, specs, { CI_COMMIT_REF_PROTECTED: value });
+  for (const value of ['true', 'false'])
+    await submissions({ access: 'own' }, null, specs, { CI_COMMIT_REF_PROTECTED: value });
   expect(specs.map(({ labels }) => labels?.['ref.protected'])).toEqual(['true', 'true', undefined, undefined]);
 });
 

@@ -110,7 +110,7 @@ export function toJobSpec(job: ReceivedJob, { id, connection, dependencies, leve
       labels: {
         gitlab: name,
         [GITLAB_JOB_LABEL]: String(job.id),
-        ...(client && hasProtectedRef(job) && { [PROTECTED_LABEL]: 'true' }),
+        ...(hasProtectedRef(job) && { [PROTECTED_LABEL]: 'true' }),
       },
       ...(dependencies !== null && { inputs: { rootDigest: dependencies, writable: true } }),
       infeasible: 'refuse',

@@ -180,8 +180,8 @@ describe('a rule with a secret of the cluster', () => {
 
 describe('a variable that is not set', () => {
   it.each([
-    ['image: $CI_REGISTRY_IMAGE/builder:1', 'CI_REGISTRY_IMAGE', 'failed'],
-    ['image: {name: $OWN}, variables: {OWN: "${CI_REGISTRY}/a"}', 'CI_REGISTRY', 'failed'],
+    ['image: $CI_REGISTRY_IMAGE/builder:1', null, 'success'],
+    ['image: {name: $OWN}, variables: {OWN: "${CI_PAGES_DOMAIN}/a"}', 'CI_PAGES_DOMAIN', 'failed'],
     ['image: a, services: ["db:$VERSION"]', 'VERSION', 'failed'],
     ['image: $IMAGE', 'IMAGE', 'success'],
     ['image: "a:$CI_PROJECT_ID$CI_JOB_NAME"', 'CI_PROJECT_ID', 'success'],
@@ -201,9 +201,11 @@ describe('a variable that is not set', () => {
   });
 
   it('is named by a check also in an excluded job, and does not matter without images', async () => {
-    const { path } = await projectFolder({ '.gitlab-ci.yml': 'a: {script: x, image: $CI_REGISTRY/a, only: [tags]}' });
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': 'a: {script: x, image: $CI_PAGES_DOMAIN/a, only: [tags]}',
+    });
     expect((await startHere(['pipeline', 'check', '--no-settings', '-C', path]).ended).stderr).toContain(
-      'CI_REGISTRY is not set',
+      'CI_PAGES_DOMAIN is not set',
     );
     expect((await planOf('-C', path, '--no-images', '--variable', 'CI_COMMIT_TAG=v1')).ends).toBe('success');
   });
