@@ -158,7 +158,7 @@ function prepareLaunch(
   { path }: StartOptions,
   assignment: Assignment,
   layout: AttemptLayout,
-  { groups }: JobProcesses,
+  { groups, delegateGroup }: JobProcesses,
 ): Preparation {
   const isolation = assignment.isolation ?? 'process';
   const enclose = enclosures.get(isolation);
@@ -171,7 +171,7 @@ function prepareLaunch(
     return refused(machineFailed('this machine could not fill its folder', error));
   }
   const env = jobEnvironment(assignment, layout, { path: path ?? DEFAULT_PATH });
-  return enclose(assignment, layout, { command: assignment.spec.command, env, groups, ...folder });
+  return enclose(assignment, layout, { command: assignment.spec.command, env, groups, delegateGroup, ...folder });
 }
 
 function refused(end: AttemptEnd): Refused {
@@ -181,6 +181,8 @@ function refused(end: AttemptEnd): Refused {
 /** Frees what `acquire` has created, and collects what each part knows about the end. */
 function release(dependencies: StartDependencies, acquired: Acquired, ended: ProcessResult): AttemptResult {
   const { assignment, isolation, processes, output } = acquired;
+  const diagnostics = hasFailed(ended) && tryCleanUp(dependencies, assignment, isolation.diagnostics);
+  if (diagnostics) output.join().write('stderr', Buffer.from(diagnostics));
   const lostOutput = output.end();
   const together = processes.close();
   const failure = tryCleanUp(dependencies, assignment, isolation.failure) ?? null;
@@ -194,6 +196,11 @@ function release(dependencies: StartDependencies, acquired: Acquired, ended: Pro
     hasWritten: output.hasWritten,
     notes: isolation.notes ?? [],
   };
+}
+
+function hasFailed(result: ProcessResult): boolean {
+  if (result.kind !== 'exited') return false;
+  return result.cause === null ? result.exit.exitCode !== 0 : ['failed', 'timedOut'].includes(result.cause.outcome);
 }
 
 /** An exception at the end of an attempt would end this process, and with it all other jobs. */

@@ -1,8 +1,10 @@
 import { errorCode } from '../../../src/base/errors.ts';
 import { type AttemptLimits, type LimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
+import type { DelegatedGroup } from '../launch/job-processes.ts';
 import { signalProcess } from '../processes/process-group.ts';
 import { type GroupFiles, moveProcess } from './group-files.ts';
 import type { Controller, Counters, GroupVersion, Setting } from './group-version.ts';
+import { enableControllers } from './unified-place.ts';
 
 /** Where groups are created. */
 export interface GroupPlace {
@@ -11,6 +13,8 @@ export interface GroupPlace {
   readonly main: Hierarchy;
   /** Those of the available controllers. In version 2 all are the main one. */
   readonly controllers: ReadonlyMap<Controller, Hierarchy>;
+  /** The remaining hierarchies of version 1, which only delegated groups need. Default: none. */
+  readonly others?: readonly Hierarchy[];
 }
 
 export interface Hierarchy {
@@ -63,6 +67,8 @@ export class ControlGroup {
   readonly #created: Hierarchy[] = [];
   #folders: ReadonlyMap<string, string> | null = null;
   #cpuShare = 0;
+  /** Where its own processes are, below its folder. Version 2 allows none beside a delegated group. */
+  #leaf: '' | '/job' = '';
   /** Whether this process has entered the group and has not left it again. */
   #isInside = false;
 
@@ -90,7 +96,7 @@ export class ControlGroup {
    */
   enter(): void {
     this.#isInside = true;
-    for (const hierarchy of this.#entered) this.#enter(this.#in(hierarchy));
+    for (const hierarchy of this.#entered) this.#enter(this.#in(hierarchy) + this.#leaf);
   }
 
   /** Moves this process back to its own group if it has entered this one. @throws a system error; then call it again */
@@ -123,6 +129,28 @@ export class ControlGroup {
     return 'some';
   }
 
+  /**
+   * Creates an inner group in every hierarchy, so that all groups that a container creates count for the limits of this
+   * one, and are removed with it. This one must have no processes yet.
+   * @throws a system error
+   */
+  delegate(name: string): DelegatedGroup {
+    const { main, version, others = [] } = this.#place;
+    if (version.version === 2 && this.#leaf === '') {
+      this.#leaf = '/job';
+      this.#files.create(this.#in(main) + this.#leaf);
+      enableControllers(this.#files, this.#in(main));
+    }
+    const enter = [...this.#entered, ...this.#later, ...others].map((hierarchy) => {
+      if (!this.#created.includes(hierarchy)) this.#create(hierarchy);
+      const [outer, inner] = [this.#in(hierarchy), `${this.#in(hierarchy)}/${name}`];
+      this.#files.create(inner);
+      if (version.version === 1) for (const folder of [outer, inner]) copyCpuSet(this.#files, hierarchy.own, folder);
+      return `${inner}/cgroup.procs`;
+    });
+    return { enter, leave: this.#procsFile(main) };
+  }
+
   /** Sets all limits that the system accepts, and returns the others. */
   limit(limits: AttemptLimits): readonly RefusedLimit[] {
     const errors = new Map<Controller, NodeJS.ErrnoException>();
@@ -141,13 +169,14 @@ export class ControlGroup {
 
   /** Sets its share and limits again, after its controllers were off. @throws a system error */
   restore(limits: AttemptLimits): void {
-    const { version } = this.#place;
+    const { main, version } = this.#place;
+    if (this.#leaf !== '') enableControllers(this.#files, this.#in(main));
     for (const setting of [...version.limits(limits), version.cpuShare(limits.cpuShareMilli)]) this.#apply(setting);
   }
 
   /** Writing `0` to all of them moves the process that does it into the group. */
   get procsFiles(): readonly string[] {
-    return this.#created.map((hierarchy) => `${this.#in(hierarchy)}/cgroup.procs`);
+    return this.#created.map((hierarchy) => this.#procsFile(hierarchy));
   }
 
   /** By the paths where programs look for their limits. In version 1 the one for processors is created later. */
@@ -164,7 +193,7 @@ export class ControlGroup {
 
   /** The folder of a group of version 2, in which the system can create a process; null for version 1. */
   get unifiedFolder(): string | null {
-    return this.#place.version.version === 2 ? this.#in(this.#place.main) : null;
+    return this.#place.version.version === 2 ? this.#in(this.#place.main) + this.#leaf : null;
   }
 
   /** When the node's service stops, systemd removes the groups in it that have no processes. */
@@ -222,6 +251,10 @@ export class ControlGroup {
     return `${prefix}${this.#name}`;
   }
 
+  #procsFile(hierarchy: Hierarchy): string {
+    return `${this.#in(hierarchy)}${this.#leaf}/cgroup.procs`;
+  }
+
   #create(hierarchy: Hierarchy): void {
     this.#files.create(this.#in(hierarchy));
     this.#created.push(hierarchy);
@@ -240,6 +273,13 @@ export class ControlGroup {
     } catch (error) {
       if (optional !== true) throw error;
     }
+  }
+}
+
+/** In version 1, a new group of the controller `cpuset` accepts no processes until it has processors and memory. */
+function copyCpuSet(files: GroupFiles, from: string, to: string): void {
+  for (const file of ['cpuset.cpus', 'cpuset.mems']) {
+    if (files.exists(`${from}/${file}`)) files.write(`${to}/${file}`, files.read(`${from}/${file}`));
   }
 }
 
@@ -289,6 +329,8 @@ export function removeGroup(files: GroupFiles, folder: string): boolean {
     files.remove(folder);
     return true;
   } catch (error) {
+    // In version 1, the killed processes of a paused container end only once they are thawed.
+    if (errorCode(error) === 'EBUSY') tryWrite(files, `${folder}/freezer.state`, 'THAWED');
     return errorCode(error) === 'ENOENT';
   }
 }

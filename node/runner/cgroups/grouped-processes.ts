@@ -1,7 +1,13 @@
 import type { Logger } from 'pino';
 import { type AttemptLimits, type LimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
 import { withVariables } from '../isolation/users/job-account.ts';
-import type { JobProcesses, OutOfMemory, ProcessesReport, CombinedUsage } from '../launch/job-processes.ts';
+import type {
+  DelegatedGroup,
+  JobProcesses,
+  OutOfMemory,
+  ProcessesReport,
+  CombinedUsage,
+} from '../launch/job-processes.ts';
 import type { EnteringRequest, Launcher } from '../launch/launcher.ts';
 import { signalProcess } from '../processes/process-group.ts';
 import type { ControlGroup } from './control-group.ts';
@@ -65,6 +71,8 @@ export class GroupedProcesses implements JobProcesses {
   get groups(): ReadonlyMap<string, string> {
     return this.#dependencies.group.folders;
   }
+
+  readonly delegateGroup = (name: string): DelegatedGroup => this.#dependencies.group.delegate(name);
 
   start<Result>(launch: () => Result): Result {
     this.#started += 1;

@@ -41,7 +41,8 @@ export function openJobGroups(
   const files = GROUP_FILES;
   try {
     const place = findPlace(files, findGroups('self'));
-    const prefixes = [...new Set([place.main, ...place.controllers.values()])].map(({ prefix }) => prefix);
+    const hierarchies = new Set([place.main, ...place.controllers.values(), ...(place.others ?? [])]);
+    const prefixes = [...hierarchies].map(({ prefix }) => prefix);
     recordGroups(runnerFolder, prefixes);
     removeAbandonedGroups(prefixes.map(dirname));
     const starter = tryGroup({ files, launcher }, place);
@@ -95,7 +96,10 @@ function placeIn(byController: ProcessGroups['byController'], name: string): Gro
     controllers.set(controller, hierarchy);
   }
   const main = controllers.get('pids') ?? controllers.values().next().value;
-  return main === undefined ? null : { version: VERSION_1, main, controllers };
+  const others = [...new Set(byController.values())]
+    .filter((own) => !hierarchies.has(own) && GROUP_FILES.exists(own))
+    .map((own) => ({ prefix: `${own}/${name}`, own }));
+  return main === undefined ? null : { version: VERSION_1, main, controllers, others };
 }
 
 /**

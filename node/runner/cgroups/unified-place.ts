@@ -81,7 +81,7 @@ function moveAll(files: GroupFiles, from: string, to: string): void {
 }
 
 /** @returns those that the groups inside have now */
-function enableControllers(files: GroupFiles, group: string): readonly Controller[] {
+export function enableControllers(files: GroupFiles, group: string): readonly Controller[] {
   const control = join(group, 'cgroup.subtree_control');
   const available = wordsIn(files, join(group, 'cgroup.controllers'));
   for (const controller of WANTED) {

@@ -16,6 +16,7 @@ export interface WantedProcess {
   readonly stdin: string;
   /** As in `JobProcesses`. */
   readonly groups: ReadonlyMap<string, string>;
+  readonly delegateGroup?: JobProcesses['delegateGroup'];
 }
 
 /** A further process in an attempt that runs already, for `quorate exec`. */
@@ -60,6 +61,8 @@ export type Preparation =
        * that of the attempt, because its machine could not isolate it.
        */
       readonly failure?: () => string | AttemptEnd | null;
+      /** What is added to the standard error of a job that has failed or timed out. @throws a system error */
+      readonly diagnostics?: () => string;
       /**
        * Prepares what the launcher starts for a further process that sees what the job sees. Default: not supported.
        * @param first the pid of the process that the launcher started for the attempt

@@ -7,6 +7,11 @@ import type { Assignment } from '../protocol/ports.ts';
 export interface JobProcesses {
   /** Their control group, which says how much they may use: its folders by the paths where programs look for them. */
   readonly groups: ReadonlyMap<string, string>;
+  /**
+   * Creates a control group inside theirs, which a container may manage. Called before `start`; absent without groups.
+   * @throws a system error
+   */
+  readonly delegateGroup?: (name: string) => DelegatedGroup;
   /** Calls `launch`, and the first process, which it starts, belongs to the attempt from the beginning. */
   start<Result>(launch: () => Result): Result;
   /** Changes what the launcher starts for a further process, so that it belongs to the attempt as well. */
@@ -19,6 +24,14 @@ export interface JobProcesses {
   hasSurvivors(first: number): boolean;
   /** Called once the attempt has ended. Returns what is known of all its processes together. */
   close(): ProcessesReport;
+}
+
+/** Paths of `cgroup.procs` files. */
+export interface DelegatedGroup {
+  /** Those of the group, one for each hierarchy. */
+  readonly enter: readonly string[];
+  /** That of the other processes of the attempt. */
+  readonly leave: string;
 }
 
 export interface ProcessesReport {

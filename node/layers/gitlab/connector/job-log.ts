@@ -148,10 +148,13 @@ export class JobLog {
     this.#log = log;
   }
 
+  /** The script writes only to standard output. What its services and its entrypoint wrote to the other follows it. */
   async *#readLog(attempt: number): AsyncGenerator<Uint8Array, void> {
-    const query = { stream: 'stdout', follow: true, tail: null, attempt } as const;
-    for await (const { data } of await this.#context.core.logs.read(this.#job.job, query, this.#options.signal))
-      yield data;
+    for (const stream of ['stdout', 'stderr'] as const) {
+      const query = { stream, follow: true, tail: null, attempt } as const;
+      for await (const { data } of await this.#context.core.logs.read(this.#job.job, query, this.#options.signal))
+        yield data;
+    }
   }
 }
 

@@ -1,7 +1,8 @@
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, readdirSync, type Stats, statSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { errorCode, Rejection } from '../../../../src/base/errors.ts';
 import { DEFAULT_PATH, withCommandLine } from '../../launch/job-environment.ts';
+import type { DelegatedGroup } from '../../launch/job-processes.ts';
 import type { ContainerImage } from '../../protocol/ports.ts';
 import { findUser } from '../users/container-user.ts';
 import { pathInside, type SystemFiles } from '../users/path-inside.ts';
@@ -10,6 +11,7 @@ import type { ContainerSeccomp } from './container-seccomp.ts';
 import type { GpuDevice } from './gpu-devices.ts';
 import { configWithGpus, type DeviceFiles, processWithGpus } from './gpu-edits.ts';
 import { MEMORY, mountPoint } from './mount-namespace.ts';
+import { withPrivileges } from './privileged-container.ts';
 
 /** The settings of a container from the spec. */
 export interface WantedContainer {
@@ -31,6 +33,8 @@ export interface WantedContainer {
   readonly commandLine?: string;
   /** Default: none. */
   readonly gpus?: readonly GpuDevice[];
+  /** Present if it is root on the machine. */
+  readonly privileged?: { readonly group: DelegatedGroup };
 }
 
 /** Linux accepts no more than this as the arguments and the environment of a process. */
@@ -49,6 +53,11 @@ export interface Bundle {
   readonly volumes: readonly string[];
 }
 
+interface Volume extends SharedPath {
+  /** Whether it has the owner of a folder in the image. */
+  readonly hasOwner: boolean;
+}
+
 export interface BundleOptions {
   /** That of the container. Its image is or will be mounted in it. */
   readonly folder: string;
@@ -65,17 +74,20 @@ export function bundleFolder({ name }: Pick<WantedContainer, 'name'>): string {
 
 /** @throws Rejection `invalidRequest` or a system error */
 export function makeBundle(wanted: WantedContainer, { folder, system, seccomp, deviceFiles }: BundleOptions): Bundle {
-  const { image, hostname, gpus = [] } = wanted;
+  const { name, hostname, gpus = [], privileged } = wanted;
   const process = processWithGpus(processIn(system, wanted), gpus);
-  const volumes = makeVolumes(image, system, folder);
+  const volumes = makeVolumes(wanted, system, folder);
   writeFileSync(`${folder}/hostname`, `${hostname}\n`);
   const shared = [...volumes, { source: `${folder}/hostname`, destination: '/etc/hostname' }, ...wanted.shared];
   const plain = containerConfig(process, { rootfs: mountPoint(folder), hostname, shared, seccomp });
-  const config = JSON.stringify(configWithGpus(plain, gpus, { user: process.user, deviceFiles }));
+  const { user } = process;
+  const config = JSON.stringify(
+    privileged ? withPrivileges(plain, name, user) : configWithGpus(plain, gpus, { user, deviceFiles }),
+  );
   if (Buffer.byteLength(config) > CONFIG_BYTES_MAX) {
     throw new Rejection('invalidRequest', 'its command and environment, with those of the image, are too long');
   }
-  return { process, config, volumes: volumes.map(({ source }) => source) };
+  return { process, config, volumes: volumes.filter(({ hasOwner }) => !hasOwner).map(({ source }) => source) };
 }
 
 function processIn(
@@ -98,23 +110,40 @@ function processIn(
 /**
  * Makes an empty folder for each volume that an image declares but does not contain. The others need nothing: as an
  * anonymous volume does, they start with the files of the image, are writable, and are removed with the container.
+ * A privileged container also gets one for each empty volume, because dockerd cannot keep its overlays on an overlay.
  * @param folder that of the container
  * @throws Rejection `invalidRequest` or a system error
  */
-function makeVolumes({ volumes = [] }: ContainerImage, system: SystemFiles, folder: string): SharedPath[] {
+function makeVolumes(
+  { image: { volumes = [] }, privileged }: WantedContainer,
+  system: SystemFiles,
+  folder: string,
+): Volume[] {
   if (volumes.length > VOLUMES_MAX) {
     throw new Rejection('invalidRequest', `the image has more than ${VOLUMES_MAX} Volumes`, { field: 'image' });
   }
   const paths = new Set(volumes.map((path) => posix.resolve('/', path)));
-  const missing = [...paths].filter((path) => !PROVIDED.test(path) && isMissing(system, path));
+  const own = [...paths].filter((path) => !PROVIDED.test(path));
   // A volume is mounted before those inside it.
-  return missing.toSorted().map((destination, index) => {
+  return own.toSorted().flatMap((destination, index) => {
+    const replaced = privileged ? findEmptyFolder(system, destination) : null;
+    if (replaced === null && !isMissing(system, destination)) return [];
     const source = `${folder}/volumes/${index}`;
     mkdirSync(source, { recursive: true });
+    if (replaced !== null) chownSync(source, replaced.uid, replaced.gid);
     // Whatever the umask of the node: an entrypoint may switch to another user.
-    chmodSync(source, 0o755);
-    return { source, destination };
+    chmodSync(source, replaced?.mode ?? 0o755);
+    return { source, destination, hasOwner: replaced !== null };
   });
+}
+
+function findEmptyFolder(system: SystemFiles, path: string): Stats | null {
+  try {
+    const found = pathInside(system, path);
+    return readdirSync(found).length === 0 ? statSync(found) : null;
+  } catch {
+    return null;
+  }
 }
 
 function isMissing(system: SystemFiles, path: string): boolean {

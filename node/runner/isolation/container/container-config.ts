@@ -39,6 +39,8 @@ const MASKED_PATHS = [
 ];
 const READ_ONLY_PATHS = ['/proc/asound', '/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sysrq-trigger'];
 
+export const NAMESPACES = ['pid', 'ipc', 'uts', 'mount', 'cgroup'].map((type) => ({ type }));
+
 const SYSTEM_MOUNTS = [
   mount('proc', '/proc', ['nosuid', 'noexec', 'nodev']),
   mount('tmpfs', '/dev', ['nosuid', 'strictatime', 'mode=755', 'size=65536k']),
@@ -110,7 +112,7 @@ export function containerConfig(
       })),
     ],
     linux: {
-      namespaces: ['pid', 'ipc', 'uts', 'mount', 'cgroup'].map((type) => ({ type })),
+      namespaces: NAMESPACES,
       maskedPaths: MASKED_PATHS,
       readonlyPaths: READ_ONLY_PATHS,
       seccomp: seccomp.profile,
@@ -125,8 +127,6 @@ export function processConfig(
   terminal: 'none' | 'ofRuntime',
 ): ProcessConfig {
   const { uid, gid, additionalGids } = user;
-  // Only root has capabilities from the beginning; others can gain them through programs such as sudo.
-  const held = uid === 0 ? CAPABILITIES : [];
   return {
     terminal: terminal === 'ofRuntime',
     // With its primary group among these, a setgid program cannot take the user out of that group.
@@ -134,9 +134,15 @@ export function processConfig(
     args: command,
     env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
     cwd,
-    capabilities: { bounding: CAPABILITIES, permitted: held, effective: held },
+    capabilities: capabilitySets(CAPABILITIES, user),
     noNewPrivileges: false,
   };
+}
+
+/** Only root has capabilities from the beginning; others can gain them through programs such as sudo. */
+export function capabilitySets(bounding: readonly string[], { uid }: ContainerUser): object {
+  const held = uid === 0 ? bounding : [];
+  return { bounding, permitted: held, effective: held };
 }
 
 function mount(type: string, destination: string, options: readonly string[]): MountConfig {

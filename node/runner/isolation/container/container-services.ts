@@ -1,8 +1,10 @@
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { quote } from '../../../../src/base/text.ts';
 import { aliasesOf } from '../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { ContainerImage } from '../../protocol/ports.ts';
 import { bundleFolder, type WantedContainer } from './container-bundle.ts';
+import { ENTER_GROUP } from './privileged-container.ts';
 
 type ServiceSpec = NonNullable<JobSpec['services']>[number];
 
@@ -13,6 +15,7 @@ const HOST_NAME_LENGTH = 64;
 export interface Service {
   readonly container: Omit<WantedContainer, 'shared'>;
   readonly hostNames: readonly string[];
+  readonly isPrivileged: boolean;
 }
 
 /** @param images of the services, in the order of the spec */
@@ -27,8 +30,8 @@ export function servicesOf(specs: readonly ServiceSpec[], images: readonly Conta
     const { entrypoint, command = [] } = spec;
     const hostname = (hostNames[0] ?? name).slice(0, HOST_NAME_LENGTH);
     const env = { HOSTNAME: hostname, ...spec.env };
-    const container = { name, image, hostname, entrypoint, command, env, user: undefined };
-    return [{ container: { ...container, cwd: null }, hostNames: [...new Set([hostname, ...hostNames])] }];
+    const container = { name, image, hostname, entrypoint, command, env, user: undefined, cwd: null };
+    return [{ container, hostNames: [...new Set([hostname, ...hostNames])], isPrivileged: spec.privileged === true }];
   });
 }
 
@@ -52,13 +55,43 @@ export function hostsFileOf(names: readonly string[]): string {
 
 /** How long a job waits for a service that does not open its port, in tenths of a second. */
 const TRIES = 300;
+/** An image may declare whole ranges of ports. */
+const PORTS_MAX = 20;
+/** How much of the output of each service is shown. */
 const LOG_LINES = 50;
+const LOG_BYTES = 32 * 1024;
+
+/** The last output of the services, for the log of their job. @throws a system error */
+export function lastOutputOf(services: readonly Service[], folder: string): string {
+  const texts = services.map(({ container: { name, hostname } }) => {
+    const lines = readLastLines(`${folder}/${name}.log`);
+    return lines === '' ? '' : `quorate: the service ${hostname} wrote this last output:\n${lines}\n`;
+  });
+  return texts.join('');
+}
+
+function readLastLines(path: string): string {
+  const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  if (size === 0) return '';
+  const [fd, bytes] = [openSync(path, 'r'), Buffer.alloc(Math.min(size, LOG_BYTES))];
+  try {
+    const text = bytes.toString('utf8', 0, readSync(fd, bytes, { position: size - bytes.length }));
+    // A line that was cut may begin with the end of a secret, which would not be masked.
+    const whole = text
+      .replace(/\n$/, '')
+      .split('\n')
+      .slice(size > LOG_BYTES ? 1 : 0);
+    return whole.slice(-LOG_LINES).join('\n');
+  } finally {
+    closeSync(fd);
+  }
+}
 
 /**
- * Starts the services, waits until each listens on the lowest port that its image declares, and becomes the job. The
+ * Starts the services, waits until each listens on one of the ports that its image declares, and becomes the job. The
  * services have sessions of their own, so that a signal for the job does not end them before it.
  *
- * Arguments: the folder of their logs, `NAME:PORT:HOST` for each service in one text, and the call of the runtime.
+ * Arguments: the folder of their logs, `NAME:PORT|PORT…:HOST` for each service in one text, and the call of the runtime.
  */
 const SCRIPT = `
 folder=$1 services=$2
@@ -67,25 +100,25 @@ for service in $services; do
   name=\${service%%:*}
   # In a subshell, because crun waits for all children that it finds when it becomes the job.
   (
-    setsid "$@" run --pid-file "$folder/$name.pid" --bundle "${bundleFolder({ name: '$name' })}" "$name" \\
-      </dev/null >"$folder/$name.log" 2>&1 &
+    {
+      ${ENTER_GROUP}
+      exec setsid "$@" run --pid-file "$folder/$name.pid" --bundle "${bundleFolder({ name: '$name' })}" "$name"
+    } </dev/null >"$folder/$name.log" 2>&1 &
     echo $! >"$folder/$name.runtime"
   )
 done
 for service in $services; do
-  name=\${service%%:*} port=\${service#*:} host=\${service##*:} tries=0
-  port=\${port%%:*}
+  name=\${service%%:*} ports=\${service#*:} host=\${service##*:} tries=0
+  ports=\${ports%%:*}
   read -r runtime <"$folder/$name.runtime"
-  while [ "$port" != none ] && ! grep -q ":$port [0-9A-F]*:0000 0A " /proc/net/tcp /proc/net/tcp6; do
-    problem=
-    kill -0 "$runtime" 2>/dev/null || problem='ended before it listened on its port'
-    [ $tries -lt ${TRIES} ] || problem='does not listen on its port yet'
-    if [ -n "$problem" ]; then
-      echo "quorate: the service $host $problem. Its last output:" >&2
-      tail -n ${LOG_LINES} "$folder/$name.log" >&2
-      [ $tries -lt ${TRIES} ] || break
-      echo "the service $host $problem" >"$folder/failure"
+  while [ -n "$ports" ] && ! grep -Eqs ":($ports) [0-9A-F]*:0000 0A " /proc/net/tcp /proc/net/tcp6; do
+    if ! kill -0 "$runtime" 2>/dev/null; then
+      echo "the service $host ended before it listened on its port" | tee "$folder/failure" | sed 's/^/quorate: /' >&2
       exit 1
+    elif [ $tries -ge ${TRIES} ]; then
+      echo "quorate: the service $host does not listen on its port yet. Its last output:" >&2
+      tail -n ${LOG_LINES} "$folder/$name.log" >&2
+      break
     fi
     sleep 0.1
     tries=$((tries + 1))
@@ -102,10 +135,10 @@ export function startWithServices(
   job.push('--bundle', bundleFolder({ name: 'job' }), 'job');
   if (services.length === 0) return [...runtime, ...job];
   const texts = services.map(({ container: { name, image, hostname } }) => {
-    const port = image.ports.toSorted((a, b) => a - b)[0];
-    // As /proc/net/tcp has it.
-    const inHex = port?.toString(16).toUpperCase().padStart(4, '0') ?? 'none';
-    return `${name}:${inHex}:${hostname}`;
+    const ports = image.ports.toSorted((a, b) => a - b).slice(0, PORTS_MAX);
+    // As /proc/net/tcp has them.
+    const inHex = ports.map((port) => port.toString(16).toUpperCase().padStart(4, '0'));
+    return `${name}:${inHex.join('|')}:${hostname}`;
   });
   return ['/bin/sh', '-c', SCRIPT + job.map(quote).join(' '), 'sh', folder, texts.join(' '), ...runtime];
 }

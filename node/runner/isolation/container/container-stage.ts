@@ -6,6 +6,7 @@ import type { ContainerProcess } from './container-config.ts';
 import type { ContainerRuntime } from './container-programs.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
 import { type MountNamespace, type MountPrivately, mountPoint } from './mount-namespace.ts';
+import { groupFiles } from './privileged-container.ts';
 
 export interface StagedContainers {
   readonly job: WantedContainer;
@@ -59,7 +60,8 @@ export function createRootStages(
       folder: folderIn(layout, container),
       name: mountName,
     }));
-    const mounts = mountPrivately({ overlays, readOnly: '/sys/fs/cgroup', hidden });
+    const bound = services.flatMap(({ name, privileged }) => (privileged ? groupFiles(name, privileged.group) : []));
+    const mounts = mountPrivately({ bound, overlays, readOnly: '/sys/fs/cgroup', hidden });
     const write = (container: WantedContainer): Bundle => {
       const folder = folderIn(layout, container);
       const system = { layers: [mountPoint(folder)] };

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, statfsSync } from 'node:fs';
+import { existsSync, mkdirSync, statfsSync } from 'node:fs';
 import type { Logger } from 'pino';
 import type { Remover } from '../../folders/remover.ts';
 import type { Enclose, TryEnclosure } from '../../launch/enclosure.ts';
@@ -15,11 +15,10 @@ import { createRootStages, type MakeStage } from './container-stage.ts';
 import { type ContainerDependencies, createContainers } from './container.ts';
 import { GpuAllocator } from './gpu-devices.ts';
 import { createMountPrivately, MEMORY } from './mount-namespace.ts';
+import { ownCapabilities } from './privileged-container.ts';
 import { sealProgram } from './sealed-program.ts';
 import { createUserNamespaceStages } from './user-namespace-stage.ts';
 
-/** The bit of the capability to mount. */
-const CAP_SYS_ADMIN = 21n;
 /** As `statfs` reports it. */
 const OVERLAY_FILE_SYSTEM = 0x794c7630;
 /** The image of a trial is empty, and gets its programs from these folders of the machine. */
@@ -46,7 +45,8 @@ export async function detectContainers(
 ): Promise<Enclose | string> {
   const path = `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}`;
   if (process.platform !== 'linux') return 'they need Linux';
-  if (root === null && !canMount()) return 'root needs the capability to mount file systems';
+  if (root === null && !ownCapabilities().includes('CAP_SYS_ADMIN'))
+    return 'root needs the capability to mount file systems';
   const runtime = findRuntime(path);
   if (runtime === null) return 'install crun or runc, and util-linux';
   if (typeof networks === 'string') return networks;
@@ -101,11 +101,6 @@ function emptyImage(folder: string): ContainerImages {
   mkdirSync(layer);
   const job = { id: 'trial', layers: [layer], env: [], entrypoint: [], command: [], user: '', workdir: '', ports: [] };
   return { job, services: [] };
-}
-
-function canMount(): boolean {
-  const effective = /^CapEff:\s*([0-9a-f]+)$/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1] ?? '0';
-  return ((BigInt(`0x${effective}`) >> CAP_SYS_ADMIN) & 1n) === 1n;
 }
 
 /** The attribute of a folder that hides the same one in lower layers, as a user without root sets it. */

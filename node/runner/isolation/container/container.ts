@@ -1,8 +1,9 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { AssertionError, Rejection } from '../../../../src/base/errors.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import { demandFromSpec } from '../../../../src/jobs/demand.ts';
+import { isPrivileged } from '../../../../src/jobs/isolation.ts';
 import type { AttemptEnd } from '../../../../src/jobs/job.ts';
 import {
   attemptName,
@@ -16,13 +17,13 @@ import { DEFAULT_PATH, ownVariables } from '../../launch/job-environment.ts';
 import { failed, machineFailed, machineUnable } from '../../launch/launch-failure.ts';
 import { jobInContainer, killContainer, mountName, type StopSignal } from '../../processes/container-processes.ts';
 import type { Assignment, ContainerImage, ContainerImages } from '../../protocol/ports.ts';
-import { type JobNetwork, type JobNetworks, wantedNetwork, withApi } from '../network/job-networks.ts';
+import { type JobNetwork, type JobNetworks, usedOnce, wantedNetwork, withApi } from '../network/job-networks.ts';
 import { readResolver, resolverInside } from '../network/resolver.ts';
 import { giveInputs } from '../users/job-folders.ts';
 import type { WantedContainer } from './container-bundle.ts';
 import { commandVariables, type ContainerProcess, processConfig, type SharedPath } from './container-config.ts';
 import type { ContainerRuntime } from './container-programs.ts';
-import { hostsFileOf, type Service, servicesOf, startWithServices } from './container-services.ts';
+import { hostsFileOf, lastOutputOf, type Service, servicesOf, startWithServices } from './container-services.ts';
 import { type ContainerStage, folderIn, type MakeStage } from './container-stage.ts';
 import { type GpuDevice, type GpuAllocator } from './gpu-devices.ts';
 import { MEMORY } from './mount-namespace.ts';
@@ -32,6 +33,8 @@ import type { SealedProgram } from './sealed-program.ts';
 const WORK = '/quorate/work';
 const OUTPUTS = '/quorate/outputs';
 const COMMAND_LINE = '/quorate/command-line';
+/** Where the images of Docker exchange the certificates of the client. */
+const CERTIFICATES = '/certs/client';
 const JOB = 'job';
 const NO_GPUS = 'this machine does not have enough GPUs for containers: /etc/cdi or /var/run/cdi must describe them';
 /** The descriptor of the first of `LaunchRequest.files`. */
@@ -71,13 +74,18 @@ export function createContainers(dependencies: ContainerDependencies): Enclose {
   return (assignment, layout, wanted) => {
     const { images } = assignment;
     if (images === undefined) return { kind: 'refused', end: machineFailed('its image was not prepared') };
+    if (isPrivileged(assignment.spec) && (process.getuid?.() !== 0 || wanted.delegateGroup === undefined)) {
+      return { kind: 'refused', end: machineUnable('privileged services need a node with root and control groups') };
+    }
+    // A privileged service leaves its interfaces, routes and packet filters behind.
+    const networks = isPrivileged(assignment.spec) ? usedOnce(dependencies.networks) : dependencies.networks;
     const count = demandFromSpec(assignment.spec.resources).gpu;
     const gpus = dependencies.gpus.take(count, assignment.gpus);
     const problems = count === 0 ? [] : dependencies.gpus.problems.map(shorten);
     if (gpus === null) return { kind: 'refused', end: machineFailed([NO_GPUS, ...problems].join('; ')) };
     let network: JobNetwork | null = null;
     try {
-      network = dependencies.networks.take(wantedNetwork(assignment));
+      network = networks.take(wantedNetwork(assignment));
       const all = { assignment: withApi(assignment, network), layout, wanted, images, network, gpus };
       return { ...prepare(dependencies, all), notes: [...problems, ...ignoredFields(assignment, images)] };
     } catch (error) {
@@ -153,6 +161,7 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): Extract<Prep
       }
     },
     failure: () => failureIn(folder, network),
+    diagnostics: () => lastOutputOf(services, folder),
     release() {
       stage.close();
       for (const name of names) killContainer(`${folder}/${name}.pid`, attemptName(assignment));
@@ -191,13 +200,27 @@ function makeStage(
   // Images are not removed while an attempt names them.
   writeFileSync(`${folder}/images`, containers.map(({ image }) => image.id).join('\n'));
   const network = networkFiles(folder, [job.hostname, ...services.flatMap(({ hostNames }) => hostNames)]);
+  const certificates = isPrivileged(assignment.spec) ? [makeCertificateFolder(folder)] : [];
+  // The daemon resolves the paths of `docker run --volume`.
+  const ofDaemon = [{ source: layout.work, destination: WORK }, ...network, ...certificates];
   return dependencies.makeStage({
-    job: { ...job, gpus, shared: [...job.shared, ...network] },
-    services: services.map(({ container }) => ({ ...container, shared: network })),
+    job: { ...job, gpus, shared: [...job.shared, ...network, ...certificates] },
+    services: services.map(({ container, isPrivileged }) => {
+      const group = isPrivileged ? wanted.delegateGroup?.(container.name) : undefined;
+      return group ? { ...container, shared: ofDaemon, privileged: { group } } : { ...container, shared: network };
+    }),
     layout,
     cwd: wanted.cwd,
     mountName: mountName(attemptName(assignment)),
   });
+}
+
+function makeCertificateFolder(folder: string): SharedPath {
+  const source = `${folder}/certificates`;
+  mkdirSync(source);
+  // As in those images, whose daemon and client may have any user.
+  chmodSync(source, 0o1777);
+  return { source, destination: CERTIFICATES };
 }
 
 function wantedJob(

@@ -74,7 +74,8 @@ function mountOfDevice({ path, hostPath }: DeviceNode): MountConfig {
   return { type: 'bind', source: hostPath || path, destination: path, options: ['bind', 'nosuid', 'noexec'] };
 }
 
-function deviceOf(node: DeviceNode, user: Pick<ContainerUser, 'uid' | 'gid'>): object {
+/** An entry of `linux.devices`. @param user its owner, unless the node names one @throws a system error */
+export function deviceOf(node: DeviceNode, user: Pick<ContainerUser, 'uid' | 'gid'>): object {
   const { path, hostPath, type, major, minor, fileMode } = node;
   const isComplete = type === 'p' || Boolean(type && major);
   const found = isComplete ? { type, major: major ?? 0, minor: minor ?? 0, mode: 0o666 } : inspect(hostPath || path);

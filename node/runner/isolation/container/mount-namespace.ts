@@ -1,4 +1,4 @@
-import { closeSync, constants, mkdirSync, openSync, symlinkSync } from 'node:fs';
+import { closeSync, constants, mkdirSync, openSync, symlinkSync, writeFileSync } from 'node:fs';
 import { getSystemErrorName } from 'node:util';
 import { assert } from '../../../../src/base/errors.ts';
 import { createAllocator, createArena, loadLibrary } from '../../system/libc.ts';
@@ -6,6 +6,7 @@ import { createAllocator, createArena, loadLibrary } from '../../system/libc.ts'
 const CLONE_FS = 0x200;
 const CLONE_NEWNS = 0x20000;
 const MS_NODEV = 4;
+const MS_BIND = 0x1000;
 const MS_REC = 0x4000;
 const MS_SLAVE = 0x80000;
 /** The same number on all processors. */
@@ -39,7 +40,14 @@ export function mountPoint(folder: string): string {
   return `${folder}/rootfs`;
 }
 
+/** A file that is also seen at a path in `MEMORY`, where `readOnly` does not apply. */
+export interface BoundFile {
+  readonly source: string;
+  readonly at: string;
+}
+
 export interface PrivateMounts {
+  readonly bound: readonly BoundFile[];
   readonly overlays: readonly Overlay[];
   /** What nothing inside may change, with everything below it. */
   readonly readOnly: string;
@@ -80,7 +88,7 @@ export async function createMountPrivately(): Promise<MountPrivately | string> {
     return 'root may not enter its own mount namespace, as in a user namespace that shares that of the host';
   }
 
-  return ({ overlays, readOnly, hidden }) => {
+  return ({ bound, overlays, readOnly, hidden }) => {
     calls.expect('unshare', calls.unshare(CLONE_NEWNS));
     let namespace: number;
     let isOpen = true;
@@ -88,6 +96,10 @@ export async function createMountPrivately(): Promise<MountPrivately | string> {
       // A disk that is unmounted outside disappears here, too; otherwise it would stay in use.
       calls.expect('mount', calls.mount({ source: 'none', at: '/', type: '', flags: MS_REC | MS_SLAVE, data: '' }));
       calls.expect('mount', calls.mount({ source: 'none', at: MEMORY, type: 'tmpfs', flags: 0, data: MEMORY_OPTIONS }));
+      for (const file of bound) {
+        writeFileSync(file.at, '');
+        calls.expect('mount', calls.mount({ ...file, type: '', flags: MS_BIND, data: '' }));
+      }
       for (const at of hidden) {
         calls.expect('mount', calls.mount({ source: 'none', at, type: 'tmpfs', flags: 0, data: '' }));
       }
