@@ -228,6 +228,8 @@ export const LIMITS = {
   testCachedProjects: 16,
   /** A Marathonfile, or a file with names of tests. */
   testFileBytes: 8 * 1024 * 1024,
+  /** The manifest or one dex file of an APK. */
+  testApkEntryBytes: 256 * 1024 * 1024,
   /** The code of a project that is searched for the variables and paths that workers lack. */
   testScannedBytes: 16 * 1024 * 1024,
   /** Test runs that the cluster remembers. Above it, the project with most loses its oldest one. */

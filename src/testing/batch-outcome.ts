@@ -70,6 +70,8 @@ function blame(
     0,
   );
   const message = problem ?? (end === 'timedOut' ? 'it did not end in time' : 'the command reported no result for it');
-  const name = (unfinished?.test === test.id ? unfinished.name : undefined) ?? test.name ?? test.id;
-  return { ms, cases: [{ suite: test.suite, name, status: 'failed', ms, message, output, outside: true }] };
+  const own = unfinished?.test === test.id ? unfinished : undefined;
+  const name = own?.name ?? test.name ?? test.id;
+  const files = own?.attachments && { attachments: own.attachments };
+  return { ms, cases: [{ suite: test.suite, name, status: 'failed', ms, message, output, ...files, outside: true }] };
 }

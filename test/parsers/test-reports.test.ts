@@ -1,5 +1,8 @@
 import { CoverageMerger } from '../../node/test-runs/coverage/coverage-merger.ts';
 import { detectFramework } from '../../node/test-runs/detect-framework.ts';
+import { parseManifest } from '../../node/test-runs/frameworks/android/apk.ts';
+import { parseDex } from '../../node/test-runs/frameworks/android/dex.ts';
+import { parseInstrumentation } from '../../node/test-runs/frameworks/android/instrumentation-output.ts';
 import type { Framework, StepResult } from '../../node/test-runs/frameworks/common/framework.ts';
 import * as plugin from '../../node/test-runs/frameworks/common/plugin-events.ts';
 import { linesIn } from '../../node/test-runs/frameworks/common/step-files.ts';
@@ -17,6 +20,8 @@ import { readLibtestOutput } from '../../node/test-runs/frameworks/rust/libtest-
 import { readMarathonfile } from '../../node/test-runs/marathon/read-marathonfile.ts';
 import { readJunit } from '../../node/test-runs/results/read-junit.ts';
 import { readQuarantine } from '../../node/test-runs/settings/quarantine.ts';
+import { buildDex, buildManifest } from '../support/android/apk.ts';
+import { status } from '../support/android/instrumentation.ts';
 import { describeParsers, type Parser, text } from './describe-parsers.ts';
 import { inFiles } from './in-files.ts';
 
@@ -44,6 +49,25 @@ const coverage = ofStep('coverage', async (step) => {
 const jsonLines = (...values: object[]): string => values.map((value) => `${JSON.stringify(value)}\n`).join('');
 
 describeParsers([
+  {
+    name: 'Android manifests',
+    samples: [buildManifest({ package: 'a.test', instruments: 'a' })],
+    parse: parseManifest,
+    refusal: RangeError,
+  },
+  {
+    name: 'Android dex files',
+    samples: [buildDex({ 'a.B': { annotations: ['a.C'], methods: { d: ['a.É'] } } })],
+    parse: parseDex,
+    refusal: RangeError,
+  },
+  {
+    name: 'Android instrumentations',
+    samples: [
+      `${status({ class: 'a.B', test: 'c', stack: 'd\ne' }, -2)}INSTRUMENTATION_RESULT: stream=\nINSTRUMENTATION_CODE: -1`,
+    ],
+    parse: text((output) => parseInstrumentation(output.split('\n'))),
+  },
   {
     name: 'JUnit XML',
     samples: [

@@ -9,7 +9,7 @@ import type { Test } from '../../../src/testing/test.ts';
 import type { TestRunListener } from '../results/run-report.ts';
 import { type Site, type Slot, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import type { RunningStep } from './running-step.ts';
-import type { BatchRequest, Steps } from './steps.ts';
+import { type BatchRequest, DeviceLost, type Steps } from './steps.ts';
 
 /** A slot is abandoned after this many consecutive workers that finished no batch. */
 const MAX_TRIES = 5;
@@ -257,7 +257,9 @@ export class Dispatcher {
     };
     const outcome = await steps.batch(workspace, request, this.#end.signal).catch(async (error: unknown) => {
       await request.kept();
-      scheduler.finish(batch, { end: 'lost', results: new Map() }, now());
+      const results = error instanceof DeviceLost ? error.failures : new Map();
+      const failures = scheduler.finish(batch, { end: 'lost', results }, now());
+      if (failures.length > 0) onEvent({ kind: 'batchEnded', batch, failures, open: scheduler.open() });
       throw error;
     });
     const missing = (await request.kept()).length - outcome.results.size;

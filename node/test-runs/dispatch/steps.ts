@@ -8,7 +8,7 @@ import type { BatchResults, CaseResult, Test } from '../../../src/testing/test.t
 import { hasFailure } from '../../../src/testing/verdicts.ts';
 import type { CoverageMerger } from '../coverage/coverage-merger.ts';
 import type { ReturnedFiles } from '../files/returned-files.ts';
-import type { Framework, Step } from '../frameworks/common/framework.ts';
+import { DEVICE_LOST, type Framework, type Step } from '../frameworks/common/framework.ts';
 import { listedUnits, unexplainedExit } from '../frameworks/common/plugin-events.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
 import { nameSome, withRelativePaths } from '../results/describe-case.ts';
@@ -17,6 +17,8 @@ import { type EndedStep, RunningStep, type StepLimits } from './running-step.ts'
 
 /** The exit codes of a shell that cannot start a program. */
 const NOT_STARTED: readonly (number | null)[] = [126, 127];
+/** A device that needs longer to show its state is frozen. */
+const INSPECTION_MS = 60_000;
 
 export interface StepsOptions extends StepLimits {
   readonly secrets: Pick<RunSecrets, 'streamMask'>;
@@ -25,7 +27,7 @@ export interface StepsOptions extends StepLimits {
   /** The kind of device that each worker has. */
   readonly device: string | undefined;
   /** Absent: what batches write is dropped. */
-  readonly files?: Pick<ReturnedFiles, 'collect'>;
+  readonly files?: Pick<ReturnedFiles, 'collect' | 'collectAll'>;
 }
 
 export interface BatchRequest extends Pick<Batch, 'tests' | 'isRetry'> {
@@ -37,6 +39,17 @@ export interface BatchRequest extends Pick<Batch, 'tests' | 'isRetry'> {
   readonly onResults: (results: BatchResults['results']) => void;
   /** Only for `Step.showsOutput`. */
   readonly onOutput: (text: string) => void;
+}
+
+/** Its batch runs again on another device, without using up a retry. */
+export class DeviceLost extends WorkerLost {
+  /** The tests that had failed before, which the loss does not excuse. */
+  readonly failures: BatchResults['results'];
+
+  constructor(reason: string, results: BatchResults['results']) {
+    super(`its device is gone: ${reason}`);
+    this.failures = new Map(results.entries().filter(([, result]) => hasFailure(result)));
+  }
 }
 
 /** Runs the steps of a framework on workers, and reads what they report. All methods throw WorkerLost. */
@@ -57,12 +70,16 @@ export class Steps {
   }
 
   async setUp(workspace: Workspace, signal: AbortSignal): Promise<void> {
-    const { setup: script } = this.#options;
-    if (script === undefined) return;
-    await using running = this.#start(workspace, { script }, signal);
-    const { exitCode, output, timeout, files } = await running.ended;
+    const [{ setup: script }, { device }] = [this.#options, this.#framework];
+    if (script !== undefined) await this.#runSetup('--setup', workspace, { script }, signal);
+    if (device !== undefined) await this.#runSetup('the installation', workspace, device.install, signal);
+  }
+
+  async #runSetup(what: string, workspace: Workspace, step: Step, signal: AbortSignal): Promise<void> {
+    await using running = this.#start(workspace, step, signal);
+    const { exitCode, output, timeout, files } = this.#expectDevice(await running.ended);
     if (exitCode === 0) return await files?.keep(signal);
-    throw new WorkerLost(`--setup ${timeout ?? `failed with exit code ${exitCode}`}: ${lastLine(output)}`, 'giveUp');
+    throw new WorkerLost(`${what} ${timeout ?? `failed with exit code ${exitCode}`}: ${lastLine(output)}`, 'giveUp');
   }
 
   /** Whether each worker should list, because that process goes on to run tests. */
@@ -76,7 +93,7 @@ export class Steps {
 
   /** Reads the tests of the run. @throws StepFailed */
   async list(listing: RunningStep, signal: AbortSignal): Promise<readonly Test[]> {
-    const ran = await untilListed(listing, signal);
+    const ran = this.#expectDevice(await untilListed(listing, signal));
     if (ran.timeout !== null) throw new StepFailed(`listing the tests ${ran.timeout}`, ran.output);
     const listed = await this.#framework.readList(ran).catch((error: unknown) => {
       throw error instanceof Rejection ? new StepFailed(listing.workspace.mask(error.message), ran.output) : error;
@@ -116,10 +133,28 @@ export class Steps {
   /** All tests fail once a device is gone. So if the last one has not passed, the setup shows whether it still works. */
   async batch(workspace: Workspace, request: BatchRequest, signal: AbortSignal): Promise<BatchOutcome> {
     const outcome = await this.#runTests(workspace, request, signal);
+    const { device } = this.#framework;
+    if (device !== undefined)
+      return outcome.end === 'timedOut' ? await this.#inspect(workspace, device.inspect, outcome, signal) : outcome;
     const tests = await request.kept();
     const isSuspect = outcome.results.size < tests.length || [...outcome.results.values()].slice(-1).some(hasFailure);
     if (isSuspect && this.#options.device !== undefined && !signal.aborted) await this.setUp(workspace, signal);
     return outcome;
+  }
+
+  async #inspect(workspace: Workspace, step: Step, outcome: BatchOutcome, signal: AbortSignal): Promise<BatchOutcome> {
+    await using running = new RunningStep(workspace, step, { signal, batchTimeoutMs: INSPECTION_MS });
+    const ran = await running.ended;
+    if (ran.timeout !== null) throw new DeviceLost('it does not answer', outcome.results);
+    this.#expectDevice(ran, outcome.results);
+    const attachments = await this.#options.files?.collectAll(ran, workspace.mask);
+    const { unfinished } = outcome;
+    return unfinished && attachments ? { ...outcome, unfinished: { ...unfinished, attachments } } : outcome;
+  }
+
+  #expectDevice(ran: EndedStep, results: BatchResults['results'] = new Map()): EndedStep {
+    if (this.#framework.device === undefined || ran.exitCode !== DEVICE_LOST) return ran;
+    throw new DeviceLost(lastLine(ran.output), results);
   }
 
   /** Whether the batches so far have left anything for `conclude`. */
@@ -175,6 +210,7 @@ export class Steps {
     );
     const outcome = await this.#read(await kept(), ran, workspace);
     const returned = await this.#options.files?.collect(ran, outcome.results, (text) => workspace.mask(text));
+    this.#expectDevice(ran, (returned ?? outcome).results);
     if (outcome.end !== 'stopped') {
       await this.#coverage.add(ran);
       if (this.#framework.conclude !== undefined) await this.#addFinalPart(ran.folder);

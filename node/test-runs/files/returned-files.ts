@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { copyFile, chmod, lstat, mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
+import { copyFile, chmod, lstat, mkdir, mkdtempDisposable, readdir, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, posix } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -72,6 +72,15 @@ export class ReturnedFiles {
       results: new Map(results.entries().map(([id, one]) => [id, { ...one, cases: one.cases.map(relocated) }])),
       ...(attachments.length > 0 && { attachments }),
     };
+  }
+
+  /** The same for all files that a step has left directly in `$QUORATE_TEST_OUT`. */
+  async collectAll(ran: FinishedStep, mask: Mask): Promise<readonly Attachment[]> {
+    const { files } = ran;
+    if (files === undefined) return [];
+    const named = new Set((await readdir(ran.folder)).map((name) => posix.join(files.out, name)));
+    const stored = await this.#store(ran, files, named, [], mask);
+    return Array.from(stored.values(), (path) => ({ name: posix.basename(path), path }));
   }
 
   /** Writes the updates to the working copy. @returns notices */

@@ -53,7 +53,7 @@ function selectTests(names: readonly string[], classes: string | undefined): rea
   return names.filter((name) => [name, name.split('#')[0]].some((entry) => `,${classes},`.includes(`,${entry},`)));
 }
 
-function status(fields: Readonly<Record<string, string | number>>, code: number): string {
+export function status(fields: Readonly<Record<string, string | number>>, code: number): string {
   const lines = Object.entries(fields).map(([key, value]) => `INSTRUMENTATION_STATUS: ${key}=${value}\n`);
   return `${lines.join('')}INSTRUMENTATION_STATUS_CODE: ${code}\n`;
 }

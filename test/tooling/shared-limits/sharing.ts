@@ -72,7 +72,7 @@ const SEPARATE = [
   'testReturnedFiles', 'testReturnedBytes', 'testMaskedFileBytes', 'testIgnoredBytes', 'testIgnoredFiles',
   'testAllIgnoredBytes', 'testGitBytes', 'testGitContentBytes',
   'testDependenciesTtlMs', 'testCachedProjects',
-  'testFileBytes', 'testHistoryBytes', 'testHistorySamples', 'testHistoryBranches', 'testHistoryTtlMs',
+  'testFileBytes', 'testApkEntryBytes', 'testHistoryBytes', 'testHistorySamples', 'testHistoryBranches', 'testHistoryTtlMs',
   'secretNameLength', 'secretBytes', 'jobSecrets', 'contentNameLength', 'namesAtOnce', 'contentParts',
   'residentCacheBytes', 'residentCacheTtlMs',
   'nameTtlMaxMs', 'nameFallbacks', 'cacheBytes', 'manifestBytes', 'jobCaches', 'mirroredTagTtlMs',

@@ -35,6 +35,9 @@ export interface StepResult {
   readonly root: string;
 }
 
+/** The exit code of a step whose device is gone: EX_TEMPFAIL. It has this meaning only with `Framework.device`. */
+export const DEVICE_LOST = 75;
+
 /** How to list and run the tests that one command stands for. */
 export interface Framework {
   readonly name: string;
@@ -64,6 +67,13 @@ export interface Framework {
   readonly build?: Step;
   /** The commands of `build` that may start a service, which workers would lack. */
   readonly unknownSteps?: readonly string[];
+  /** It runs its tests on the device of each worker. */
+  readonly device?: {
+    /** Runs once on each worker, after `--setup`. If it fails, its last line says why, and the worker ends. */
+    readonly install: Step;
+    /** Runs after a timeout, and fails unless the device still works. Its files are attached to the unfinished test. */
+    readonly inspect: Step;
+  };
   readonly list: Step;
   /**
    * @returns no tests for an empty suite

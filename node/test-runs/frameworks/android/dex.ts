@@ -1,0 +1,86 @@
+/** Where the header points to each table, and the size of its rows: https://source.android.com/docs/core/runtime/dex-format */
+const TABLES = { strings: [60, 4], types: [68, 4], methods: [92, 8], classes: [100, 32] } as const;
+const CLASS_COUNT_AT = 96;
+const ACC_ABSTRACT = 0x400;
+const NO_INDEX = 0xffff_ffff;
+
+/** The qualified names of annotations, by the name of the method. */
+type AnnotatedMethods = ReadonlyMap<string, readonly string[]>;
+
+export interface DexClass {
+  readonly name: string;
+  readonly parent: string | null;
+  readonly isAbstract: boolean;
+  readonly annotations: readonly string[];
+  readonly methods: AnnotatedMethods;
+}
+
+/** Reads what a device does not list. @throws RangeError if it is damaged */
+export function parseDex(dex: Buffer): readonly DexClass[] {
+  const word = (at: number): number => dex.readUInt32LE(at);
+  const row = (table: keyof typeof TABLES, index: number): number => word(TABLES[table][0]) + index * TABLES[table][1];
+  const text = (index: number): string => {
+    const { end } = readLeb128(dex, word(row('strings', index)));
+    return fromModifiedUtf8(dex.subarray(end, dex.indexOf(0, end)));
+  };
+  const type = (index: number): string =>
+    text(word(row('types', index)))
+      .slice(1, -1)
+      .replaceAll('/', '.');
+  const list = <Item>(countAt: number, read: (index: number) => Item): Item[] => {
+    if (word(countAt) > dex.length) throw new RangeError('a list is longer than its dex file');
+    return Array.from({ length: word(countAt) }, (_, index) => read(index));
+  };
+  const annotationsAt = (set: number): readonly string[] =>
+    set === 0 ? [] : list(set, (index) => type(readLeb128(dex, word(set + 4 + 4 * index) + 1).value));
+  return list(CLASS_COUNT_AT, (index) => {
+    const at = row('classes', index);
+    const directory = word(at + 20);
+    const methods = new Map<string, readonly string[]>();
+    const entries = directory === 0 ? [] : list(directory + 8, (n) => directory + 16 + 8 * (word(directory + 4) + n));
+    for (const entry of entries) {
+      const name = text(word(row('methods', word(entry)) + 4));
+      methods.set(name, [...(methods.get(name) ?? []), ...annotationsAt(word(entry + 4))]);
+    }
+    return {
+      name: type(word(at)),
+      parent: word(at + 8) === NO_INDEX ? null : type(word(at + 8)),
+      isAbstract: (word(at + 4) & ACC_ABSTRACT) !== 0,
+      annotations: directory === 0 ? [] : annotationsAt(word(directory)),
+      methods,
+    };
+  });
+}
+
+/** With inherited methods and the annotations of classes, by the rules of Marathon's dex-test-parser. */
+export function annotatedMethods(classes: ReadonlyMap<string, DexClass>, name: string): AnnotatedMethods {
+  const lineage = new Set<DexClass>();
+  for (let one = classes.get(name); one && !lineage.has(one); one = classes.get(one.parent ?? '')) lineage.add(one);
+  const isInherited = (annotation: string): boolean =>
+    classes.get(annotation)?.annotations.includes('java.lang.annotation.Inherited') === true;
+  const all = new Map<string, readonly string[]>();
+  for (const { methods, annotations } of [...lineage].toReversed()) {
+    for (const [method, own] of methods) {
+      const earlier = all.get(method) ?? [];
+      all.set(method, [...(own.includes('org.junit.Test') ? earlier.filter(isInherited) : earlier), ...own]);
+    }
+    for (const [method, found] of all) all.set(method, [...new Set([...found, ...annotations])]);
+  }
+  return all;
+}
+
+function readLeb128(bytes: Buffer, at: number): { readonly value: number; readonly end: number } {
+  for (let value = 0, index = 0; ; index += 1) {
+    const byte = bytes.readUInt8(at + index);
+    value += (byte & 0x7f) * 0x80 ** index;
+    if (byte < 0x80) return { value, end: at + index + 1 };
+  }
+}
+
+/** It encodes each half of a surrogate pair by itself. */
+function fromModifiedUtf8(bytes: Buffer): string {
+  return bytes.toString('latin1').replaceAll(/[\xc0-\xef][\x80-\xbf]+/g, (unit) => {
+    const [first = 0, ...rest] = Buffer.from(unit, 'latin1');
+    return String.fromCharCode(rest.reduce((code, byte) => (code << 6) | (byte & 0x3f), first & 0x1f));
+  });
+}
