@@ -18,7 +18,7 @@ export function runnerOf(settings: Settings): RunnerConfig {
     devices,
     labels: settings.labels ?? {},
     isolations: settings.isolation ?? ISOLATIONS,
-    namedIsolations: settings.isolation ?? (settings.privileged ? ['image'] : []),
+    namedIsolations: settings.isolation ?? [],
     ...(settings.privileged && { privileged: true }),
     sandboxPaths: settings.sandboxPath ?? [],
     jobUser: settings.jobUser === undefined ? null : checkJobUser(settings.jobUser),

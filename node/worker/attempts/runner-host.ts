@@ -354,7 +354,7 @@ export class RunnerHost {
     const labels = {
       ...this.#options.labels,
       ...isolationLabels(this.#session?.abilities.isolations ?? []),
-      ...privilegedLabel(this.#options),
+      ...privilegedLabel(session.abilities),
       ...this.#problemLabel(),
     };
     const sentAt = performance.now();

@@ -20,6 +20,8 @@ export interface WantedIsolation {
 export interface RunnerAbilities extends OfferedIsolations {
   /** The highest level of a cluster whose jobs it can run. */
   readonly level: number;
+  /** Privileged services are allowed and can run. */
+  readonly privileged?: true;
 }
 
 /** What this machine supports and its configuration allows, in the order of the configuration. */
@@ -31,8 +33,8 @@ export function isolationLabels(here: readonly Isolation[]): Readonly<Record<str
   return Object.fromEntries(here.map((isolation) => [isolationLabel(isolation), OFFERED]));
 }
 
-export function privilegedLabel({ privileged }: WantedIsolation): Readonly<Record<string, string>> {
-  return privileged ? { [isolationLabel('privileged')]: OFFERED } : {};
+export function privilegedLabel(abilities: RunnerAbilities): Readonly<Record<string, string>> {
+  return abilities.privileged ? { [isolationLabel('privileged')]: OFFERED } : {};
 }
 
 /** The label is not enough: `--label` can set it, and a job may have been assigned before a restart. */

@@ -21,7 +21,7 @@ export interface MachineOfferDependencies {
   readonly logger: Pick<Logger, 'info'>;
 }
 
-export type MachineOfferOptions = Pick<RunnerConfig, 'isolations' | 'namedIsolations'>;
+export type MachineOfferOptions = Pick<RunnerConfig, 'isolations' | 'namedIsolations' | 'privileged'>;
 
 export interface DeclaredResources {
   readonly total: Resources;
@@ -62,7 +62,20 @@ export class MachineOffer {
     }
     warnings.set('limitsNotEnforced', offered.unenforced ?? null);
     warnings.set('runnerOutdated', level < LATEST_LEVEL ? OUTDATED : null);
-    return { level, isolations: isolationsHere(allowed, isolations), missing };
+    return {
+      level,
+      isolations: isolationsHere(allowed, isolations),
+      missing,
+      ...this.#offerPrivileged(missing.image ?? offered.unenforced, level),
+    };
+  }
+
+  /** @param problem why images or control groups do not work here */
+  #offerPrivileged(problem: string | undefined, level: number): Pick<RunnerAbilities, 'privileged'> {
+    if (!this.#options.privileged) return {};
+    const warning = problem === undefined ? null : `--privileged is not offered: ${problem}`;
+    this.#dependencies.warnings.set('isolationMissing', warning, 'privileged');
+    return warning === null && levelHas(level, 'spec.services.privileged') ? { privileged: true } : {};
   }
 
   /** Images need both: the runner process starts containers, and the node stores their layers. */

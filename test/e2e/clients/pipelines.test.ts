@@ -81,6 +81,21 @@ describe('the example', () => {
 });
 
 describe('a pipeline', () => {
+  it('says at once why it cannot use docker:dind', async () => {
+    const { path, args } = await project(
+      'build: {image: docker, services: [docker:$TAG], variables: {TAG: dind}, script: [docker info]}',
+    );
+    expect((await pipeline('check', '-C', path, '--no-settings').ended).stderr).toContain('docker:dind needs a token');
+    expect((await pipeline('check', '-C', path).ended).stderr).toContain('start a worker as root with --privileged');
+    const { token } = await client.tokens.create({
+      name: 'plain',
+      scopes: ['jobs:read', 'jobs:write', 'blobs:read', 'blobs:write', 'secrets:read'],
+    });
+    const refusal = expect.stringContaining('is not allowed with this token');
+    const { ended } = startHere(['pipeline', ...args], { ...env, QUORATE_TOKEN: token });
+    expect(await ended).toMatchObject({ code: 1, stdout: refusal, stderr: refusal });
+  });
+
   it('runs on the working copy with its history, or on a ref', async () => {
     const script = 'echo $(cat text) $(ls) $(git describe --tags --dirty) tag=$CI_COMMIT_TAG; echo more >> text';
     const { run, commit, git, write } = await project(`show: {script: '${script}'}`, {

@@ -22,6 +22,12 @@ describe('the arguments of a worker', () => {
     );
   });
 
+  it('allow privileged services if a pool with images does', () => {
+    const machine = { ...POOL_FILE.machine, privileged: true };
+    expect(argumentsOf({ machine: { ...machine, isolation: ['sandbox', 'image'] } })).toContain('--privileged');
+    expect(() => argumentsOf({ machine })).toThrow('needs "image" in machine.isolation');
+  });
+
   it('do not replace the platform of its machine', () => {
     const machine = { ...POOL_FILE.machine, labels: { os: 'linux', arch: 'arm64', archive: 'yes' } };
     expect(argumentsOf({ machine }).match(/--label \S+/g)).toEqual(['--label archive=yes']);

@@ -64,3 +64,16 @@ it('warns about what the current runner process cannot do', () => {
   offer.review({ ...ALL, unenforced: 'no control groups' }, LATEST_LEVEL);
   expect(warnings.list()).toEqual([{ code: 'limitsNotEnforced', detail: 'no control groups' }]);
 });
+
+it('offers privileged services only where they are allowed and can run', () => {
+  const options = { isolations: ISOLATIONS, namedIsolations: [] };
+  const { offer, warnings } = setUp({ ...options, privileged: true });
+  expect(setUp(options).offer.review(ALL, LATEST_LEVEL).privileged).toBeUndefined();
+  expect(offer.review(ALL, LATEST_LEVEL).privileged).toBe(true);
+  expect(offer.review(ALL, 3).privileged).toBeUndefined();
+  expect(offer.review({ ...ALL, unenforced: 'no groups' }, LATEST_LEVEL).privileged).toBeUndefined();
+  expect(warnings.list()).toContainEqual({
+    code: 'isolationMissing',
+    detail: '--privileged is not offered: no groups',
+  });
+});

@@ -90,6 +90,14 @@ describe('a command in a running job', () => {
     expect(logged()).toMatchObject([{ by: 'token:ann', job: ID }]);
   });
 
+  it('needs the right to privileged services if the job has one', async () => {
+    const { exec } = setUp({ ...RUNNING, limits: {}, spec: { services: [{ image: 'docker', privileged: true }] } });
+    const grant = { projects: ['default'], scopes: ['jobs:write'] } as const;
+    await expect(exec()).rejects.toMatchObject({ code: 'forbidden' });
+    await expect(exec({ scopes: [], grants: [grant] })).rejects.toMatchObject({ code: 'forbidden' });
+    expect(await exec({ scopes: [], grants: [{ ...grant, privileged: true }] })).toEqual([EXITED]);
+  });
+
   it('is refused before the job runs and after it', async () => {
     await expect(setUp({ ...JOB, state: 'queued' }).exec()).rejects.toMatchObject({ code: 'wrongState' });
     await expect(setUp({ ...JOB, state: 'failed', finalAt: 3 }).exec()).rejects.toEqual(
