@@ -23,6 +23,8 @@ export interface AdbAccess {
 const REFUSAL = 'Quorate refuses this request, because it could reach more than the devices of this job';
 /** Clients would use these instead of the requests that the relay knows. */
 const HIDDEN_FEATURES = new Set(['devicetracker_proto_format', 'server_status', 'track_mdns']);
+/** The largest packet of devices before Android 7, which lack the feature `shell_v2`. */
+const OLD_PACKET_BYTES = 4096;
 const TRANSPORT_ID_BYTES = 8;
 /** The serial numbers of emulators and of devices in the network. */
 const NOT_USB = /^emulator-|:|\._tcp/;
@@ -90,9 +92,16 @@ export class AdbSession {
     const request = await this.#readRequest();
     if (request.kind !== 'service') return await this.#answer(request, [device]);
     if (request.command.startsWith('reverse:forward:')) this.#access.onReverse(device);
+    if (request.command.length >= OLD_PACKET_BYTES) await this.#requireLargePackets(device);
     await server.request(request.command);
     this.#input = this.#copyInput(server);
     await this.#passOn(server);
+  }
+
+  /** The server, which other jobs use too, aborts if a request does not fit into one packet. */
+  async #requireLargePackets({ server, serial }: AndroidDevice): Promise<void> {
+    const features = await (await this.#request(server, `host-serial:${serial}:features`)).readMessage();
+    if (!features.split(',').includes('shell_v2')) throw new AdbFailure('the command is too long for this device');
   }
 
   /** Answers a request after which the job has nothing more to send. */

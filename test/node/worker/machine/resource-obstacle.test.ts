@@ -3,13 +3,18 @@ import { resourceObstacle } from '../../../../node/worker/machine/machine-offer.
 import { ZERO } from '../../../../src/resources/resources.ts';
 
 const declared = {
-  total: { ...ZERO, custom: { phone: 1000, license: 1000 } },
-  devices: [{ kind: 'phone', labels: {}, env: { SERIAL: 'a' } }],
+  total: { ...ZERO, custom: { phone: 1000, pixel: 1000, license: 1000 } },
+  devices: [
+    { kind: 'phone', labels: {}, env: { SERIAL: 'a' } },
+    { kind: 'pixel', labels: {}, env: { ANDROID_SERIAL: 'b' } },
+  ],
 };
 
 it.each([
   ['phone', 2, undefined],
   ['phone', 1, 'outdated'],
+  ['pixel', 3, 'outdated'],
+  ['pixel', 4, undefined],
   ['license', 1, undefined],
   ['tablet', 2, 'missing'],
 ])('a %s at a runner process of level %i has the obstacle %s', (name, level, kind) => {

@@ -1,0 +1,175 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { buffer } from 'node:stream/consumers';
+import { expect, it, onTestFinished } from 'vitest';
+import { AdbConnection, adbMessage } from '../../../../node/platform/net/adb-connection.ts';
+import { openAdbRelay } from '../../../../node/runner/adb/adb-relay.ts';
+import { adbServerOf, connectOptions } from '../../../../node/runner/adb/adb-variables.ts';
+import type { Isolation } from '../../../../src/jobs/isolation.ts';
+import { type AdbServer, startAdbServer } from '../../../support/android/adb-server.ts';
+import { randomJob, runs, silent } from '../support.ts';
+
+/** The transport ids are 1, 2 and so on. */
+async function serverWith(...serials: readonly string[]): Promise<AdbServer> {
+  const adb = await startAdbServer();
+  onTestFinished(() => adb.close());
+  for (const serial of serials) adb.plug(serial);
+  return adb;
+}
+
+function relayTo(held: Readonly<Record<string, Pick<AdbServer, 'env'>>>, isolation: Isolation = 'sandbox') {
+  const android = Object.entries(held).map(([serial, { env }]) => ({
+    kind: 'android',
+    labels: {},
+    env: { ...env, ANDROID_SERIAL: serial },
+  }));
+  const job = { job: randomJob(), attempt: 1, spec: { command: [] }, timeoutMs: null, idleTimeoutMs: null, env: {} };
+  const relay = openAdbRelay({ logger: silent }, { ...job, isolation, android })!;
+  const close = () => relay.close();
+  onTestFinished(close);
+  const dial = () => connect(relay.assignment.adbPort!, '127.0.0.1');
+  return {
+    close,
+    dial,
+    /** Sends all requests in one packet, and returns all answers. */
+    async ask(...requests: readonly string[]): Promise<string> {
+      const socket = dial();
+      socket.write(requests.map(adbMessage).join(''));
+      return String(await buffer(socket));
+    },
+    async open(...requests: readonly string[]): Promise<AdbConnection> {
+      const connection = new AdbConnection(dial());
+      for (const request of requests) await connection.request(request);
+      return connection;
+    },
+  };
+}
+
+const okay = (text: string): string => `OKAY${adbMessage(text)}`;
+
+it.each(['mine', '192.0.2.1:5555'])('leads every way to select a device to %s', async (serial) => {
+  const relay = relayTo({ [serial]: await serverWith(`${serial}2`, serial) });
+  const type = serial === 'mine' ? 'usb' : 'local';
+  for (const prefix of ['host', `host-${type}`, `host-serial:${serial}`, 'host-transport-id:2']) {
+    expect(await relay.ask(`${prefix}:get-serialno`)).toBe(okay(serial));
+  }
+  for (const way of ['-any', `-${type}`, `:${serial}`, '-id:2']) {
+    expect(await relay.ask(`host:transport${way}`, 'host:get-serialno')).toBe(`OKAY${okay(serial)}`);
+  }
+  expect(await relay.ask('host:tport:any', 'shell:echo a')).toBe('OKAY\x02\0\0\0\0\0\0\0OKAYa\n');
+  expect(await relay.ask('host:devices')).toBe(okay(`${serial}\tdevice\n`));
+});
+
+it.each([
+  'host:kill',
+  'host-serial:mine:kill',
+  'host:connect:phone.invalid',
+  'host:disconnect:',
+  'host:pair:1:phone.invalid',
+  'host:emulator:5555',
+  'host:reconnect-offline',
+  'host:track-devices-proto-text',
+  'host:transport:other',
+  'host:transport-id:1',
+  'host:transport-id:0',
+  'host:tport:serial:usb:1-1',
+  'host:tport:serial:model:Pixel_8',
+  'host-serial:mine:transport:other',
+  'host-serial:mine:transport:other:features',
+  'host-serial:other:reconnect',
+  'host-transport-id:1:features',
+  'host:forward:tcp:1;tcp:2',
+  'host:killforward:tcp:1',
+  'host:killforward-all',
+  'reverse:forward:tcp:1;tcp:2',
+  'reverse:unknown',
+  'tcpip:5555',
+  'host:version\n',
+  '',
+])('refuses %j, also after the switch to a device', async (request) => {
+  const adb = await serverWith('other', 'mine');
+  const relay = relayTo({ mine: adb });
+  expect(await relay.ask(request)).toMatch(/^FAIL/);
+  expect(await relay.ask('host:transport:mine', request)).toMatch(/^OKAYFAIL/);
+  expect(adb.requests.filter((sent) => sent !== 'host:devices-l')).toEqual(['host:transport:mine']);
+});
+
+it('follows transport ids through a restart of the server', async () => {
+  const adb = await serverWith('other', 'mine');
+  const relay = relayTo({ mine: adb });
+  expect(await relay.ask('host-transport-id:2:get-serialno')).toBe(okay('mine'));
+  adb.restart();
+  expect(await relay.ask('host-transport-id:2:get-serialno')).toMatch(/^FAIL/);
+  expect(await relay.ask('host-transport-id:2:wait-for-any-disconnect')).toBe('OKAYOKAY');
+});
+
+it('lists, tracks and awaits the devices of several servers', async () => {
+  const [first, second] = [await serverWith('a', 'b'), await serverWith('c')];
+  const relay = relayTo({ a: first, b: second });
+  const tracker = await relay.open('host:track-devices');
+  expect(await tracker.readMessage()).toBe('a\tdevice\n');
+  const waiting = await relay.open('host-serial:b:wait-for-any-device');
+  second.unplug('c');
+  second.plug('b');
+  expect([await tracker.readMessage(), await waiting.read(4)]).toEqual(['a\tdevice\nb\tdevice\n', 'OKAY']);
+  expect(await relay.ask('host:transport-any')).toContain('more than one device');
+});
+
+it('lets a plain process use ports, but no files, and removes its reverses at the end', async () => {
+  const adb = await serverWith('mine');
+  const relay = relayTo({ mine: adb }, 'process');
+  expect(await relay.ask('host:transport-any', 'host:forward:tcp:1;localabstract:a')).toBe('OKAYOKAYOKAY');
+  expect(await relay.ask('host:forward:localfilesystem:a;tcp:1')).toContain('refuses');
+  expect(await relay.ask('host:transport-any', 'reverse:forward:tcp:1;localfilesystem:a')).toContain('refuses');
+  await relay.ask('host:transport-any', 'reverse:forward:tcp:1;tcp:2');
+  relay.close();
+  await expect
+    .poll(() => adb.requests.filter((sent) => sent.startsWith('reverse:')))
+    .toEqual(['reverse:forward:tcp:1;tcp:2', 'reverse:killforward-all']);
+});
+
+it.each(['the job', 'the relay'])('ends a command on the device when %s closes', async (who) => {
+  const adb = await serverWith('mine');
+  const relay = relayTo({ mine: adb });
+  const shell = await relay.open('host:transport-any', 'shell:printf "%10d" $$; exec sleep 600');
+  const pid = Number(await shell.read(10));
+  if (who === 'the job') shell.socket.destroy();
+  else relay.close();
+  await expect.poll(() => runs(pid)).toBe(false);
+});
+
+it('sends a long command only to a device that accepts it', async () => {
+  const adb = await serverWith('new');
+  adb.plug('old', { features: [] });
+  const relay = relayTo({ new: adb, old: adb });
+  const command = 'shell:echo a'.padEnd(4096);
+  expect(await relay.ask('host:transport:new', command)).toBe('OKAYOKAYa\n');
+  expect(await relay.ask('host:transport:old', command)).toContain('too long');
+});
+
+it('limits the connections of a job', async () => {
+  const relay = relayTo({ mine: await serverWith('mine') });
+  await Promise.all(Array.from({ length: 64 }, () => relay.open('host:track-devices')));
+  await once(relay.dial().resume(), 'close');
+});
+
+it('says which server it cannot reach', async () => {
+  const relay = relayTo({ mine: { env: { ADB_SERVER_SOCKET: 'nonsense' } } });
+  expect(await relay.ask('host:version')).toMatch(/^FAIL....cannot connect to daemon at nonsense/);
+});
+
+it.each([
+  [{}, { host: '127.0.0.1', port: 5037 }],
+  [
+    { ANDROID_ADB_SERVER_ADDRESS: 'lab', ANDROID_ADB_SERVER_PORT: '1' },
+    { host: 'lab', port: 1 },
+  ],
+  [
+    { ADB_SERVER_SOCKET: 'tcp:2', ANDROID_ADB_SERVER_PORT: '1' },
+    { host: '127.0.0.1', port: 2 },
+  ],
+  [{ ADB_SERVER_SOCKET: 'tcp:[::1]:2' }, { host: '::1', port: 2 }],
+  [{ ADB_SERVER_SOCKET: 'localfilesystem:/run/adb' }, { path: '/run/adb' }],
+])('finds the server of a device with %j', (env, options) => {
+  expect(connectOptions(adbServerOf(env))).toEqual(options);
+});
