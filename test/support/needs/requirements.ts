@@ -75,6 +75,8 @@ export const REQUIREMENTS = {
   },
 
   adb: program('adb', 'apt', 'adb'),
+  buildah: { probe: `${IS_ROOT} && ${has('buildah')}`, packages: { apt: 'buildah' }, also: 'root' },
+
   bazel: { probe: `[ -n "$TEST_BAZEL" ] || ${has('bazel')}`, packages: { apt: 'bazel-bootstrap bazel-rules-java' } },
   busybox: program('busybox', 'apt', 'busybox-static'),
   chromium: {
@@ -123,7 +125,6 @@ export const REQUIREMENTS = {
   nox: python('nox', 'nox==2026.12.24'),
 
   // Only tests of the tier `extra` may need these.
-  buildah: { probe: `${IS_ROOT} && ${has('buildah')}`, also: 'root, buildah and an image registry' },
   docker: { probe: `${IS_ROOT} && ${has('docker dockerd')}`, also: 'root and a Docker engine' },
   gradle: { probe: has('gradle'), also: 'Gradle' },
   netem: { probe: IN_NETWORK('tc qdisc add dev lo root netem delay 1ms'), also: 'root, and a kernel with netem' },
