@@ -2,7 +2,6 @@ import type { JobSpec } from '../../src/api/fields/job-spec.ts';
 import { isFinalView, type JobView } from '../../src/api/views/views.ts';
 import { sleep } from '../../src/async/sleep.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
-import { loadLightSockets } from './light-fetch.ts';
 
 /** A job that only holds a place on a machine for the commands of a client, and ends when that client is gone. */
 
@@ -41,8 +40,8 @@ export async function untilRunning(
   signal: AbortSignal,
   onPlaced: () => void = () => undefined,
 ): Promise<JobView> {
-  // This takes about as long as the job needs to start anyway.
-  loadLightSockets();
+  // Node loads its WebSocket client at the first use. That takes 70 ms, which the job needs to start anyway.
+  void globalThis.WebSocket;
   for (let pauseMs = POLL_MS.first; ; pauseMs = Math.min(pauseMs * 1.2, POLL_MS.last)) {
     const job = await client.jobs.get(id, { signal });
     if (job.attempts.length > 0) onPlaced();

@@ -1,9 +1,7 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import { createRequire } from 'node:module';
-import type * as Ws from 'ws';
 import { errorCode } from '../../src/base/errors.ts';
 import type { BodyReader, FetchedResponse } from '../../src/client/http/read-body.ts';
-import type { Fetch, OpenSocket } from '../../src/client/http/transport.ts';
+import type { Fetch } from '../../src/client/http/transport.ts';
 
 /** An `import` would also load Node's client for `fetch`. */
 const http = process.getBuiltinModule('node:http');
@@ -17,8 +15,6 @@ const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 /** Those of `fetch`. */
 const TIMEOUTS: Timeouts = { connectMs: 10_000, stallMs: 300_000 };
 
-type Environment = Readonly<Record<string, string | undefined>>;
-
 export interface Timeouts {
   readonly connectMs: number;
   /** How long a reader may wait for the next bytes of a body. */
@@ -29,11 +25,12 @@ export interface Timeouts {
  * `fetch` is slow to load: with it, `quorate run -- true` takes 1.8 times as long. So small requests and batches of blobs
  * without TLS and proxy use `node:http`. They fail with the codes of `fetch`, and refuse redirects.
  */
-export function createLightFetch(env: Environment, timeouts = TIMEOUTS): Fetch {
+export function createLightFetch(env: Readonly<Record<string, string | undefined>>, timeouts = TIMEOUTS): Fetch {
+  const hasProxy = Boolean(env['http_proxy']) || Boolean(env['HTTP_PROXY']);
   return async (url, init) => {
     const { method, headers, signal, body = '' } = init;
     const isHeld = typeof body === 'string' || body instanceof Uint8Array;
-    if (hasProxy(env) || !isHeld || !url.startsWith('http:')) return await fetch(url, init);
+    if (hasProxy || !isHeld || !url.startsWith('http:')) return await fetch(url, init);
     const isSmall = Buffer.byteLength(body) <= BODY_BYTES_MAX;
     if (!isSmall && !REPEATABLE.test(url)) return await fetch(url, init);
     signal.throwIfAborted();
@@ -47,22 +44,6 @@ export function createLightFetch(env: Environment, timeouts = TIMEOUTS): Fetch {
     if (message === null) return await fetch(url, init);
     return responseOf(url, message, readerOf(message, signal, timeouts.stallMs));
   };
-}
-
-/** Node's own WebSocket loads `fetch` and compiles its parser, so connections without TLS and proxy use `ws`. */
-export function createLightSockets(env: Environment): OpenSocket {
-  return (url, protocols) =>
-    hasProxy(env) || !url.startsWith('ws:')
-      ? new WebSocket(url, protocols)
-      : new (loadLightSockets().WebSocket)(url, protocols);
-}
-
-export function loadLightSockets(): typeof Ws {
-  return createRequire(import.meta.url)('ws') as typeof Ws;
-}
-
-function hasProxy(env: Environment): boolean {
-  return Boolean(env['http_proxy']) || Boolean(env['HTTP_PROXY']);
 }
 
 function limitConnecting(request: ClientRequest, connectMs: number): void {

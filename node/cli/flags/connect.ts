@@ -4,7 +4,7 @@ import { plainValue } from '../../../src/base/plain-value.ts';
 import { formatTraceparent, parseTraceparent } from '../../../src/jobs/traceparent.ts';
 import { type Fetch, shownAddress } from '../../../src/client/http/transport.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
-import { createLightFetch, createLightSockets } from '../../client/light-fetch.ts';
+import { createLightFetch } from '../../client/light-fetch.ts';
 import { findLogin } from './logins.ts';
 import type { ConnectionOptions } from './options.ts';
 import { UsageError } from '../../client/usage-error.ts';
@@ -40,7 +40,6 @@ export function connect(
       onWarning,
       onQuorumWait: () => onWarning('no reachable member has a quorum; waiting until one has'),
       fetch: inTrace(createLightFetch(env), env['TRACEPARENT']),
-      openSocket: createLightSockets(env),
     });
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;

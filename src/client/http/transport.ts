@@ -18,8 +18,6 @@ import type { FetchedResponse } from './read-body.ts';
 /** What the client uses of `fetch`. */
 export type Fetch = (url: string, init: FetchInit) => Promise<FetchedResponse>;
 
-export type OpenSocket = (url: string, protocols: string[]) => object;
-
 export interface FetchInit {
   readonly method: string;
   readonly headers: Record<string, string>;
@@ -35,8 +33,6 @@ export interface TransportOptions {
   readonly token?: string | null;
   /** For tests and for other runtimes. */
   readonly fetch?: Fetch;
-  /** Returns a `WebSocket`, or an object with its interface. */
-  readonly openSocket?: OpenSocket;
   /** How long a node may take until its answer begins, in addition to what the request asks it to wait. */
   readonly answerTimeoutMs?: number;
   /** How long a request is repeated while nodes answer that they cannot serve it now. */
@@ -85,7 +81,6 @@ const PROBLEM_MAX_CHARACTERS = 64 * 1024;
 
 /** Sends requests to the node that answered last, and to the next one while that is unreachable. */
 export class Transport {
-  readonly openSocket: OpenSocket;
   readonly #urls: readonly string[];
   readonly #token: string | null;
   readonly #fetch: Fetch;
@@ -100,7 +95,6 @@ export class Transport {
     this.#urls = options.urls.map(baseUrl);
     this.#token = options.token ?? null;
     this.#fetch = options.fetch ?? globalThis.fetch.bind(globalThis);
-    this.openSocket = options.openSocket ?? ((url, protocols) => new WebSocket(url, protocols));
     this.#onQuorumWait = options.onQuorumWait;
     this.#options = {
       answerTimeoutMs: options.answerTimeoutMs ?? DEFAULTS.answerTimeoutMs,

@@ -43,7 +43,7 @@ export class ExecSocket {
     for (;;) {
       const { url, token } = transport.address;
       const protocols = token === null ? [PROTOCOL] : [PROTOCOL, TOKEN_PREFIX + token];
-      const socket = transport.openSocket(`${url.replace(/^http/, 'ws')}${path}`, protocols) as WebSocket;
+      const socket = new WebSocket(`${url.replace(/^http/, 'ws')}${path}`, protocols);
       socket.binaryType = 'arraybuffer';
       const settled = new Promise((resolve) => {
         for (const event of ['open', 'close', 'error']) socket.addEventListener(event, resolve);

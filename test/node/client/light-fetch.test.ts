@@ -3,7 +3,7 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { createLightFetch, createLightSockets } from '../../../node/client/light-fetch.ts';
+import { createLightFetch } from '../../../node/client/light-fetch.ts';
 import { failureOf } from '../../../src/client/http/network-failure.ts';
 import type { Fetch, FetchInit } from '../../../src/client/http/transport.ts';
 import { freeAddress } from '../../support/free-address.ts';
@@ -123,17 +123,4 @@ it('only a large batch of blobs is sent again when its connection is cut', async
   expect((await send('/v1/blobs')).status).toBe(200);
   await expect(send('/v1/jobs')).rejects.toThrow('fetch failed');
   expect(requests).toBe(3);
-});
-
-describe('the light sockets', () => {
-  it("leave TLS and proxies to Node's own WebSocket", async () => {
-    const url = await serve((_request, response) => response.end());
-    const isOwn = (scheme: string, env = {}): boolean => {
-      const socket = createLightSockets(env)(url.replace('http', scheme), []) as WebSocket;
-      socket.addEventListener('error', () => undefined);
-      socket.close();
-      return socket instanceof WebSocket;
-    };
-    expect([isOwn('ws'), isOwn('wss'), isOwn('ws', { http_proxy: url })]).toEqual([false, true, true]);
-  });
 });
