@@ -21,6 +21,8 @@ export const ASKS_FOR_UPDATE =
 /** Such a default would not apply once the observer has set the variable. */
 const DEFAULT_PYTHONPATH = /PYTHONPATH\s*\?=|\{PYTHONPATH:?[-=][^}]/;
 const DEFAULT_OPTIONS = /NODE_OPTIONS\s*\?=|\{NODE_OPTIONS:?[-=][^}]/;
+const FAILS_ON_FLAKY = /--fail-on-flaky-tests|failOnFlakyTests(?!:\s*false)/;
+const PLAYWRIGHT_FILES = ['ts', 'js', 'mts', 'mjs', 'cts', 'cjs'].map((ending) => `playwright.config.${ending}`);
 
 export interface WholeCommand {
   /** The id of its test. */
@@ -43,6 +45,10 @@ export function wholeCommand(command: WholeCommand, reason: string, request?: Fr
     ...(ASKS_FOR_UPDATE.test(command.source) && { updatesFiles: true }),
     list: { script: ':' },
     readList: async () => [test],
+    configured() {
+      const files = [...PLAYWRIGHT_FILES, ...(command.source.match(/[\w./-]+\.[cm]?[jt]s\b/g) ?? [])];
+      return FAILS_ON_FLAKY.test(command.source + textOfFiles(command.folder, files)) ? { forbidsRetries: true } : {};
+    },
     run() {
       const step = runWhole(command, DEFAULT_PYTHONPATH.test(command.source) ? 'output' : 'python');
       if (!existsSync(join(command.folder, 'package.json')) || DEFAULT_OPTIONS.test(command.source)) return step;
@@ -92,7 +98,7 @@ function orWholeAfterListing(divided: Framework, request: FrameworkRequest): Fra
       }),
     configured: () => ({
       ...divided.configured?.(),
-      ...(chosen !== divided && { isOneTest: true, notices: chosen.notices ?? [] }),
+      ...(chosen !== divided && { ...chosen.configured?.(), isOneTest: true, notices: chosen.notices ?? [] }),
     }),
     run: (...args) => chosen.run(...args),
     readResults: (...args) => chosen.readResults(...args),

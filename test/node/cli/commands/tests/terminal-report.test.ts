@@ -155,3 +155,14 @@ it('has the notices in its JSON, also if the run ends without a report', async (
   expect(JSON.parse((await run()).stdout)).toMatchObject({ notices: [notice], warnings: [{ detail: notice }] });
   expect(JSON.parse((await run('--prepare', 'false')).stderr)).toMatchObject({ detail: notice });
 });
+
+it('does not retry a whole command whose configuration fails on flaky tests', async () => {
+  const run = async (configuration: string) => {
+    const { path } = await projectFolder({ 'playwright.config.ts': configuration });
+    const flaky = ['sh', '-c', `mkdir ${(await projectFolder({})).path}/ran && exit 1; exit 0`];
+    return startHere(['test', '-C', path, '--local', '--no-history', '--', ...flaky], { PATH: process.env['PATH']! })
+      .ended;
+  };
+  expect((await run('{ failOnFlakyTests: false }')).code).toBe(0);
+  expect((await run('{ failOnFlakyTests: true }')).code).toBe(1);
+});
