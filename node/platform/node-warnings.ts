@@ -7,6 +7,7 @@ export const NODE_WARNING_CODES = [
   'sandboxPathMissing',
   'keyInSandbox',
   'jobUserBlocked',
+  'devicesUnusable',
   'runnerOutdated',
   'commandLineMissing',
   'credentialsLeft',

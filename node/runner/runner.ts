@@ -89,6 +89,7 @@ export class Runner {
     this.#devices = new DeviceQueue({
       attempts: this.#attempts,
       discard: (folder) => dependencies.remover.remove(folder),
+      onHeldAndroidChange: () => this.#sendWelcome(),
     });
     this.#successors = new Successors(
       {
@@ -150,6 +151,8 @@ export class Runner {
       this.#onStart?.();
       return send({ kind: 'event', event });
     }
+    // The node must withdraw an unplugged device before it gives the capacity of this attempt to the next job.
+    this.#devices.releaseEnded();
     send({ kind: 'event', event }, this.#successors.reserveAfter(event));
     // This runs before the next message, so `withdraw` does not reach an attempt whose predecessor was reported.
     Promise.resolve()
@@ -228,11 +231,13 @@ export class Runner {
   #sendWelcome(more: { readonly terminated?: true } = {}): void {
     const { incarnation } = this.#options;
     const { held } = this.#attempts;
+    const { heldAndroid } = this.#devices;
     const { enclosures, missing, unenforced } = this.#dependencies;
     const offered = {
       isolations: [...enclosures.keys()],
       missing: Object.fromEntries(missing),
       ...(unenforced !== null && { unenforced }),
+      ...(heldAndroid.length > 0 && { heldAndroid }),
     };
     this.#dependencies.send({
       kind: 'welcome',

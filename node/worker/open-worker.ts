@@ -16,6 +16,7 @@ import { imagesFolder } from './images/image-engine.ts';
 import { JobImages } from './images/images.ts';
 import { openImageEngine, tryImageEngine } from './images/open-image-engine.ts';
 import { removeFolder } from './images/own-user-namespace.ts';
+import { AdbWatch } from './machine/adb-watch.ts';
 import { sharedGpus } from './machine/allocated-gpus.ts';
 import { checkSettings } from './machine/check-settings.ts';
 import { MachineOffer } from './machine/machine-offer.ts';
@@ -88,7 +89,10 @@ export async function openWorker(
   const runner = { ...disk?.runner, memoryBytes: total.memoryBytes || null };
   const supervisor = createRunnerSupervisor({ logger, registry }, { dataDir, runner });
   const commandLine = new JobCommandLine({ install: installCommandLine, warnings }, options);
-  const offer = new MachineOffer({ engine: engineCheck, warnings, logger }, options);
+  const adb = options.adbServer && new AdbWatch(warnings, { server: options.adbServer, declared: options.devices });
+  shutdown.defer(() => adb?.stop());
+  await adb?.start();
+  const offer = new MachineOffer({ engine: engineCheck, adb, warnings, logger }, options);
   for (const [label, own] of Object.entries(correctedLabels(options.labels)))
     logger.warn(`--label ${label}=${options.labels[label]} is ignored, because this machine has ${label}=${own}`);
   const host = new RunnerHost(

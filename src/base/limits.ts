@@ -86,6 +86,10 @@ export const LIMITS = {
   devices: 64,
   /** One `--device` of a node, with its labels and variables. */
   deviceLength: 1024,
+  /** The serial number of a device of `--adb-server`. */
+  androidSerialLength: 64,
+  /** Each other label of such a device. A longer one is cut. */
+  androidLabelLength: 28,
   /** A name, a queue, a project, or the value of a label. */
   nameLength: 256,
   /** An idempotency key. */

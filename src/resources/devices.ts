@@ -12,20 +12,35 @@ export interface Device {
   readonly env: Readonly<Record<string, string>>;
   /** How a container gets a GPU, instead of by `env`: by its name in the machine's CDI files, or by its position. */
   readonly cdi?: string | number;
+  /** Identifies a device of `--adb-server` instead of `env`, because a phone may be connected in several ways. */
+  readonly hardware?: string;
 }
 
 /** The kind of the devices behind the resource `gpu`. No custom resource has this name. */
 export const GPU_KIND = '';
+/** The kind of the devices of `--adb-server`. */
+export const ANDROID_KIND = 'android';
 
 /** What an attempt needs of the devices of one kind. */
 export interface DeviceRequest {
   readonly kind: string;
   readonly count: number;
   readonly among: readonly Device[];
+  /** These devices come and go, so `among` is only valid now. Runner processes know it from `runnerAdbRelay` on. */
+  readonly transient?: true;
 }
 
 export function deviceId({ env }: Device): string {
   return JSON.stringify(Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+export function hardwareOf(device: Device): string {
+  return device.hardware ?? device.env['ANDROID_SERIAL'] ?? deviceId(device);
+}
+
+export function isSameDevice(one: Device, other: Device): boolean {
+  if ((one.hardware ?? other.hardware) === undefined) return deviceId(one) === deviceId(other);
+  return hardwareOf(one) === hardwareOf(other) || one.env['ANDROID_SERIAL'] === other.env['ANDROID_SERIAL'];
 }
 
 /** Whether jobs reach it through adb, whatever its kind is called. */
@@ -34,10 +49,13 @@ export function isAndroid({ env }: Device): boolean {
 }
 
 /** Fractions are rounded up, because a device is never shared. */
+export function deviceCount(demand: Resources['custom'], kind: string): number {
+  return Math.ceil(amountOf(demand, kind) / toMilli(1));
+}
+
 export function deviceRequests(demand: Resources['custom'], devices: readonly Device[]): readonly DeviceRequest[] {
   const byKind = Map.groupBy(devices, ({ kind }) => kind);
-  const countOf = (kind: string): number => Math.ceil(amountOf(demand, kind) / toMilli(1));
-  return Array.from(byKind, ([kind, among]) => ({ kind, count: countOf(kind), among })).filter(
+  return Array.from(byKind, ([kind, among]) => ({ kind, count: deviceCount(demand, kind), among })).filter(
     ({ count }) => count > 0,
   );
 }

@@ -60,6 +60,7 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   sandboxPathMissing: ['problem', ASK_ITS_DOCTOR],
   keyInSandbox: ['problem', ASK_ITS_DOCTOR],
   jobUserBlocked: ['problem', ASK_ITS_DOCTOR],
+  devicesUnusable: ['problem', repair('check the server and its devices on that machine', 'adb devices')],
   runnerOutdated: ['warning', repair('let its jobs end', 'quorate drain --wait ID', 'quorate undrain ID')],
   commandLineMissing: ['warning', repair('check the disk of its machine', DOCTOR_THERE)],
   credentialsLeft: ['warning', repair(`remove the cause, and ${RESTART}`, START)],

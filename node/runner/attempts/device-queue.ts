@@ -1,9 +1,12 @@
 import {
+  ANDROID_KIND,
   type Device,
   deviceId,
   type DeviceRequest,
   deviceVariables,
+  hardwareOf,
   isAndroid,
+  isSameDevice,
 } from '../../../src/resources/devices.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import type { Attempts } from './attempts.ts';
@@ -14,7 +17,15 @@ export interface DeviceQueueDependencies {
   readonly attempts: Pick<Attempts, 'start' | 'stop' | 'stateOf'>;
   /** Removes the prepared inputs of an attempt that will not start. */
   readonly discard: (folder: string) => void;
+  readonly onHeldAndroidChange: () => void;
 }
+
+/** The job is queued again without using up a retry. */
+const NO_DEVICE: EndCause = {
+  outcome: 'lost',
+  reason: 'this machine no longer had a free device for it',
+  causedBy: 'preparation',
+};
 
 interface Holder {
   readonly key: AttemptKey;
@@ -24,6 +35,7 @@ interface Holder {
 /**
  * Starts each attempt once the devices that it requests are free, which is usually at once. The cluster only counts
  * devices, and counts those of a lost attempt as free while its processes are still being killed.
+ * No attempt waits for transient devices, which may never return.
  */
 export class DeviceQueue {
   readonly #dependencies: DeviceQueueDependencies;
@@ -32,6 +44,11 @@ export class DeviceQueue {
 
   constructor(dependencies: DeviceQueueDependencies) {
     this.#dependencies = dependencies;
+  }
+
+  /** As in `OfferedIsolations`. */
+  get heldAndroid(): readonly string[] {
+    return this.#holders.flatMap(({ devices }) => devices.filter(({ kind }) => kind === ANDROID_KIND)).map(hardwareOf);
   }
 
   start(assignment: Assignment): void {
@@ -46,9 +63,10 @@ export class DeviceQueue {
     for (const [name, assignment] of this.#waiting) {
       const { job, attempt, devices: requests = [] } = assignment;
       const devices = this.#choose(requests);
+      if (devices === null && requests.some(({ transient }) => transient)) this.stop({ job, attempt }, NO_DEVICE);
       if (devices === null) continue;
       this.#waiting.delete(name);
-      this.#holders = [...this.#holders, { key: { job, attempt }, devices }];
+      this.#setHolders([...this.#holders, { key: { job, attempt }, devices }]);
       this.#dependencies.attempts.start(withDevices(assignment, devices));
     }
   }
@@ -69,10 +87,21 @@ export class DeviceQueue {
     this.#waiting.clear();
   }
 
+  releaseEnded(): void {
+    const { attempts } = this.#dependencies;
+    if (this.#holders.length === 0) return;
+    this.#setHolders(this.#holders.filter(({ key }) => ['starting', 'running'].includes(attempts.stateOf(key))));
+  }
+
+  #setHolders(holders: readonly Holder[]): void {
+    const before = this.heldAndroid.length;
+    this.#holders = holders;
+    if (this.heldAndroid.length !== before) this.#dependencies.onHeldAndroidChange();
+  }
+
   /** All requested devices or none, so that two attempts never wait for each other. */
   #choose(requests: readonly DeviceRequest[]): readonly Device[] | null {
-    const { attempts } = this.#dependencies;
-    this.#holders = this.#holders.filter(({ key }) => ['starting', 'running'].includes(attempts.stateOf(key)));
+    this.releaseEnded();
     const held = this.#holders.flatMap(({ devices }) => devices);
     const chosen = requests.map((request) => chooseFree(request, held));
     return chosen.every((devices) => devices !== null) ? chosen.flat() : null;
@@ -93,11 +122,14 @@ function withDevices(assignment: Assignment, devices: readonly Device[]): Assign
   };
 }
 
-function chooseFree({ kind, count, among }: DeviceRequest, held: readonly Device[]): readonly Device[] | null {
+function chooseFree(
+  { kind, count, among, transient }: DeviceRequest,
+  held: readonly Device[],
+): readonly Device[] | null {
   const declared = new Set(among.map(deviceId));
+  const isKnown = (device: Device): boolean => (transient ? isAndroid(device) : declared.has(deviceId(device)));
   // A device of an earlier configuration may be any of the declared ones, with other variables.
-  if (held.some((device) => device.kind === kind && !declared.has(deviceId(device)))) return null;
-  const taken = new Set(held.map(deviceId));
-  const free = among.filter((device) => !taken.has(deviceId(device)));
+  if (held.some((device) => device.kind === kind && !isKnown(device))) return null;
+  const free = among.filter((device) => !held.some((taken) => isSameDevice(taken, device)));
   return free.length < count ? null : free.slice(0, count);
 }

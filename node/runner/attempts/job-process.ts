@@ -11,7 +11,7 @@ import { systemCode } from '../launch/launch-failure.ts';
 export interface EndCause {
   readonly outcome: Extract<Outcome, 'timedOut' | 'cancelled' | 'lost' | 'failed'>;
   readonly reason: string | null;
-  readonly causedBy?: 'stoppedRunner' | 'machine';
+  readonly causedBy?: 'stoppedRunner' | 'machine' | 'preparation';
 }
 
 /** The runner process ends as planned, which does not count against its jobs. */

@@ -37,6 +37,8 @@ export type FromRunner =
       readonly missing?: Readonly<Partial<Record<Isolation, string>>>;
       /** As in `OfferedIsolations`. Absent also before version 0.3. */
       readonly unenforced?: string;
+      /** As in `OfferedIsolations`. Absent also before level 4. */
+      readonly heldAndroid?: readonly string[];
       /** It has received TERM and is ending its jobs. Earlier versions would fail on a new kind of message. */
       readonly terminated?: true;
     }

@@ -64,6 +64,8 @@ export interface OfferedIsolations {
   readonly missing: Readonly<Partial<Record<Isolation, string>>>;
   /** Which limits of jobs do not hold in any of them, and why. Absent: all hold. */
   readonly unenforced?: string;
+  /** `hardwareOf` the devices of the kind `android` that attempts hold. Each change is reported. Absent: none. */
+  readonly heldAndroid?: readonly string[];
 }
 
 /** A start is reported before its end. It is omitted when the end follows soon, since that contains the start time. */

@@ -1,14 +1,20 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
+import { ANDROID_KIND } from '../../../src/resources/devices.ts';
 import { findJobAccount } from '../../runner/isolation/users/job-account.ts';
 import type { RunnerConfig } from '../../worker/machine/machine.ts';
 import type { Settings } from './settings.ts';
 
 /** The settings that concern jobs, which nodes and workers share. @throws Rejection `invalidRequest` */
 export function runnerOf(settings: Settings): RunnerConfig {
-  const { resources = {}, devices = [] } = settings;
+  const { resources = {}, devices = [], adbServer } = settings;
   const twice = devices.find(({ kind }) => Object.hasOwn(resources, kind));
   if (twice !== undefined) refuse('--resource', `${twice.kind} is declared by both --resource and --device`);
+  if (adbServer !== undefined && (ANDROID_KIND in resources || devices.some(({ kind }) => kind === ANDROID_KIND)))
+    refuse(
+      '--adb-server',
+      `--adb-server provides the resource ${ANDROID_KIND}, so --resource and --device need another name`,
+    );
   if (settings.privileged) checkPrivileged(settings);
   return {
     cpu: settings.cpu ?? null,
@@ -16,6 +22,7 @@ export function runnerOf(settings: Settings): RunnerConfig {
     memoryBytes: settings.memory ?? null,
     resources,
     devices,
+    ...(adbServer && { adbServer }),
     labels: settings.labels ?? {},
     isolations: settings.isolation ?? ISOLATIONS,
     namedIsolations: settings.isolation ?? [],

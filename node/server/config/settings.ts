@@ -131,6 +131,7 @@ export const settingsSchema = z
     memory: size,
     resources,
     devices,
+    adbServer: address.refine(({ port }) => port > 0, 'must have the port of the server, such as 127.0.0.1:5037'),
     labels,
     isolation: z
       .array(z.enum(ISOLATIONS, `must be one of ${ISOLATIONS.join(', ')}`))
@@ -192,6 +193,7 @@ export const FLAG_OF: Readonly<Record<SettingName, string>> = {
   memory: '--memory',
   resources: '--resource',
   devices: '--device',
+  adbServer: '--adb-server',
   labels: '--label',
   isolation: '--isolation',
   sandboxPath: '--sandbox-path',

@@ -3,7 +3,14 @@ import { attemptLimits } from '../../../src/jobs/attempt-limits.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { type DeviceRequest, deviceRequests, GPU_KIND } from '../../../src/resources/devices.ts';
+import {
+  ANDROID_KIND,
+  type Device,
+  deviceCount,
+  type DeviceRequest,
+  deviceRequests,
+  GPU_KIND,
+} from '../../../src/resources/devices.ts';
 import type { Assignment } from '../../runner/protocol/ports.ts';
 import type { Assignments, Secrets } from '../control/control.ts';
 import { enclosureOf, type WantedIsolation } from '../machine/isolation-here.ts';
@@ -15,7 +22,10 @@ interface AssignmentSources {
 }
 
 export type MachineSettings = Pick<WantedIsolation, 'jobUser' | 'sandboxPaths'> &
-  Pick<RunnerConfig, 'devices' | 'gpus' | 'gpuVariables' | 'variables'>;
+  Pick<RunnerConfig, 'devices' | 'gpus' | 'gpuVariables' | 'variables'> & {
+    /** What the adb server has now; undefined if the machine follows none. */
+    readonly androidDevices?: () => readonly Device[] | undefined;
+  };
 
 /** What the runner process needs to run an attempt, except for secrets and prepared files. It has the whole spec. */
 export function createAssignment(
@@ -42,10 +52,16 @@ export function createAssignment(
   };
 }
 
-function requestDevices({ devices, gpus }: MachineSettings, { plan: { demand } }: LiveJob): readonly DeviceRequest[] {
-  const requests = deviceRequests(demand.custom, devices);
-  if (gpus === undefined || demand.gpu === 0) return requests;
-  return [...requests, { kind: GPU_KIND, count: demand.gpu, among: gpus }];
+function requestDevices(
+  { devices, gpus, androidDevices }: MachineSettings,
+  { plan: { demand } }: LiveJob,
+): readonly DeviceRequest[] {
+  const requests = [...deviceRequests(demand.custom, devices)];
+  const count = deviceCount(demand.custom, ANDROID_KIND);
+  const among = androidDevices?.();
+  if (among !== undefined && count > 0) requests.push({ kind: ANDROID_KIND, count, among, transient: true });
+  if (gpus !== undefined && demand.gpu > 0) requests.push({ kind: GPU_KIND, count: demand.gpu, among: gpus });
+  return requests;
 }
 
 /** Adds the variables of this machine, which do not describe the files of an image. */

@@ -5,6 +5,7 @@ import type { Incarnation } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type Isolation, ISOLATION_PROBLEM_LABEL } from '../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
+import { deviceLabels } from '../../../src/resources/devices.ts';
 import { ZERO } from '../../../src/resources/resources.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
@@ -21,11 +22,15 @@ import {
   privilegedLabel,
   privilegeObstacle,
   type Obstacle,
-  type RunnerAbilities,
   type WantedIsolation,
 } from '../machine/isolation-here.ts';
 import { MachineCheck } from '../machine/machine-check.ts';
-import { type DeclaredResources, type MachineOffer, resourceObstacle } from '../machine/machine-offer.ts';
+import {
+  type CurrentOffer,
+  type DeclaredResources,
+  type MachineOffer,
+  resourceObstacle,
+} from '../machine/machine-offer.ts';
 import { AttemptLifecycle, type LifecycleDependencies, type RunnerStatus } from './attempt-lifecycle.ts';
 import { LeaseRenewal } from './lease-renewal.ts';
 
@@ -33,7 +38,9 @@ import { LeaseRenewal } from './lease-renewal.ts';
 interface Session {
   readonly incarnation: Incarnation;
   readonly pid: number;
-  abilities: RunnerAbilities;
+  abilities: CurrentOffer;
+  /** The runner process is ending its jobs, and a registration would bring it new ones. */
+  isTerminated?: true;
   /** Stays `no` while the machine cannot run jobs with the default isolation. */
   registered: 'no' | 'pending' | 'yes';
   /** The level of the cluster when the last registration was sent. */
@@ -90,7 +97,8 @@ export class RunnerHost {
       caughtUp: () => this.#caughtUp,
     };
     const isolation = (spec: JobSpec) => this.#chooseIsolation(spec);
-    this.#attempts = new AttemptLifecycle({ ...dependencies, runner }, { ...options, isolation });
+    const androidDevices = () => options.adbServer && (this.#session?.abilities.android?.devices ?? []);
+    this.#attempts = new AttemptLifecycle({ ...dependencies, runner }, { ...options, isolation, androidDevices });
     this.#renewal = new LeaseRenewal(dependencies, {
       leaseMs: options.leaseMs,
       renewed: (forMs) => this.#grantLease(forMs),
@@ -163,6 +171,7 @@ export class RunnerHost {
       case 'offers':
         return void this.#offer(this.#reviewOffer(event));
       case 'terminated':
+        if (this.#session?.incarnation === event.incarnation) this.#session.isTerminated = true;
         return this.#attempts.plannedEnd.terminated(event.incarnation);
       case 'gone':
         return void this.#replaceRunner();
@@ -288,15 +297,15 @@ export class RunnerHost {
     else logger.info({ reason }, 'this machine gets no jobs yet');
   }
 
-  #reviewOffer(offered: OfferedIsolations): RunnerAbilities {
+  #reviewOffer(offered: OfferedIsolations): CurrentOffer {
     return this.#dependencies.offer.review(offered, this.level);
   }
 
   /** Publishes what has become known after the connection was made. */
-  async #offer(abilities: RunnerAbilities): Promise<void> {
+  async #offer(abilities: CurrentOffer): Promise<void> {
     const session = this.#session;
     if (session === null) return;
-    const offer = () => `${this.obstacle?.kind} ${session.abilities.isolations.join()}`;
+    const offer = () => JSON.stringify([this.obstacle?.kind, session.abilities.isolations, session.abilities.android]);
     const before = offer();
     session.abilities = abilities;
     this.#attempts.abilitiesChanged();
@@ -305,9 +314,9 @@ export class RunnerHost {
     if (before === now) return;
     this.#logObstacle();
     // A registration in progress may have read the earlier value.
-    const isCurrent = () => !this.#stopped && session === this.#session && offer() === now;
+    const isCurrent = () => !this.#stopped && session === this.#session && !session.isTerminated && offer() === now;
     while (isCurrent() && (session.registered !== 'yes' || !(await this.#tryToRegister(session.incarnation)))) {
-      await sleep(OFFER_PAUSE_MS);
+      await sleep(session.registered === 'yes' ? RETRY_PAUSE_MS : OFFER_PAUSE_MS);
     }
   }
 
@@ -349,10 +358,13 @@ export class RunnerHost {
     const session = this.#session;
     if (session === null || this.#stopped) return false;
     session.level = assignments.level();
+    const { android } = session.abilities;
+    const custom = { ...this.#options.total.custom, ...android?.custom };
     // Other machines can run the jobs meanwhile. Attempts that run here are not affected.
-    const total = this.obstacle === null ? this.#options.total : ZERO;
+    const total = this.obstacle === null ? { ...this.#options.total, custom } : ZERO;
     const labels = {
       ...this.#options.labels,
+      ...deviceLabels(android?.devices ?? []),
       ...isolationLabels(this.#session?.abilities.isolations ?? []),
       ...privilegedLabel(session.abilities),
       ...this.#problemLabel(),

@@ -3,12 +3,13 @@ import { levelHas } from '../../../src/base/features.ts';
 import { demandFromSpec } from '../../../src/jobs/demand.ts';
 import { type Isolation, ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { type Device, deviceRequests, isAndroid } from '../../../src/resources/devices.ts';
-import { fits, type Resources, ZERO } from '../../../src/resources/resources.ts';
+import { ANDROID_KIND, type Device, deviceRequests, hardwareOf, isAndroid } from '../../../src/resources/devices.ts';
+import { fits, type Resources, toMilli, ZERO } from '../../../src/resources/resources.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
 import type { EngineCheck } from '../images/engine-check.ts';
+import type { AdbWatch } from './adb-watch.ts';
 import { isolationsHere, type Obstacle, type RunnerAbilities } from './isolation-here.ts';
 import type { RunnerConfig } from './machine.ts';
 
@@ -17,13 +18,19 @@ const OUTDATED =
 
 export interface MachineOfferDependencies {
   readonly engine: Pick<EngineCheck, 'state' | 'start' | 'stop' | 'onResult'>;
+  readonly adb?: Pick<AdbWatch, 'devices' | 'onChange'> | undefined;
   readonly warnings: Pick<NodeWarnings, 'set'>;
   readonly logger: Pick<Logger, 'info'>;
 }
 
 export type MachineOfferOptions = Pick<RunnerConfig, 'isolations' | 'namedIsolations' | 'privileged'>;
 
-export interface DeclaredResources {
+export interface CurrentOffer extends RunnerAbilities {
+  /** What the adb server has, and the custom resource for it. */
+  readonly android?: { readonly devices: readonly Device[]; readonly custom: Resources['custom'] };
+}
+
+export interface DeclaredResources extends Pick<RunnerConfig, 'adbServer'> {
   readonly total: Resources;
   readonly devices: readonly Device[];
 }
@@ -44,14 +51,16 @@ export class MachineOffer {
   }
 
   /** Called when the abilities may have changed although the runner process has reported nothing. */
-  onChange(listener: (abilities: RunnerAbilities) => void): void {
-    this.#dependencies.engine.onResult(() => {
+  onChange(listener: (abilities: CurrentOffer) => void): void {
+    const report = (): void => {
       if (this.#last !== null) listener(this.review(this.#last.offered, this.#last.level));
-    });
+    };
+    this.#dependencies.engine.onResult(report);
+    this.#dependencies.adb?.onChange(report);
   }
 
   /** @param level that of the runner process */
-  review(offered: OfferedIsolations, level: number): RunnerAbilities {
+  review(offered: OfferedIsolations, level: number): CurrentOffer {
     const { warnings } = this.#dependencies;
     const { isolations: allowed, namedIsolations } = this.#options;
     this.#last = { offered, level };
@@ -66,6 +75,7 @@ export class MachineOffer {
       level,
       isolations: isolationsHere(allowed, isolations),
       missing,
+      ...this.#offerAndroid(offered),
       ...this.#offerPrivileged(missing.image ?? offered.unenforced, level),
     };
   }
@@ -76,6 +86,14 @@ export class MachineOffer {
     const warning = problem === undefined ? null : `--privileged is not offered: ${problem}`;
     this.#dependencies.warnings.set('isolationMissing', warning, 'privileged');
     return warning === null && levelHas(level, 'spec.services.privileged') ? { privileged: true } : {};
+  }
+
+  /** An unplugged device counts while it is held, or the cluster would charge its job for one of the others. */
+  #offerAndroid({ heldAndroid = [] }: OfferedIsolations): Pick<CurrentOffer, 'android'> {
+    const devices = this.#dependencies.adb?.devices;
+    if (devices === undefined) return {};
+    const { size } = new Set([...devices.map(hardwareOf), ...heldAndroid]);
+    return { android: { devices, custom: size === 0 ? {} : { [ANDROID_KIND]: toMilli(size) } } };
   }
 
   /** Images need both: the runner process starts containers, and the node stores their layers. */
@@ -103,18 +121,22 @@ function describe(isolation: Isolation, reason: string): string {
 /** Why a job cannot get its GPUs or custom resources after a restart of the node. @param level that of the runner process */
 export function resourceObstacle(
   { resources }: JobSpec,
-  { total, devices }: DeclaredResources,
+  { total, devices, adbServer }: DeclaredResources,
   level: number,
 ): Obstacle | null {
   if ((resources?.gpu ?? 0) > total.gpu)
     return { kind: 'missing', reason: 'this machine no longer has the GPUs that the job requests' };
   if (resources?.custom === undefined) return null;
   const { custom } = demandFromSpec(resources);
-  if (!fits({ ...ZERO, custom }, total))
+  // That a device was unplugged is no fault of the machine: the runner process returns the job to the queue.
+  const usesAdbServer = adbServer !== undefined && Object.hasOwn(custom, ANDROID_KIND);
+  if (!fits({ ...ZERO, custom: usesAdbServer ? { ...custom, [ANDROID_KIND]: 0 } : custom }, total))
     return { kind: 'missing', reason: 'this machine no longer has the custom resources that the job requests' };
   const requests = deviceRequests(custom, devices);
-  const needed = requests.some(({ among }) => among.some(isAndroid)) ? 'runnerAdbRelay' : 'runnerDevices';
+  if (requests.length === 0 && !usesAdbServer) return null;
+  const needed =
+    usesAdbServer || requests.some(({ among }) => among.some(isAndroid)) ? 'runnerAdbRelay' : 'runnerDevices';
   // While the connection is broken, the level is 0. Jobs are begun again when it is back.
-  if (levelHas(level, needed) || requests.length === 0) return null;
+  if (levelHas(level, needed)) return null;
   return { kind: 'outdated', reason: 'the runner process of an earlier version cannot give devices to jobs' };
 }

@@ -6,6 +6,7 @@ import { type Device, deviceAmounts, deviceLabels } from '../../../src/resources
 import { mapAmounts, type Resources, toMilli } from '../../../src/resources/resources.ts';
 import { divideDisk } from '../../../src/resources/worker-reserve.ts';
 import { AMPLE } from '../../platform/fs/disk-room.ts';
+import type { Address } from '../../platform/net/address.ts';
 import { readProcessLimits } from '../../runner/cgroups/process-limits.ts';
 import { DEFAULT_RUNNER_OPTIONS, type RunnerOptions } from '../../runner/runner-options.ts';
 
@@ -17,6 +18,8 @@ export interface RunnerConfig {
   /** Amounts of custom resources that are no devices. */
   readonly resources: Readonly<Record<string, number>>;
   readonly devices: readonly Device[];
+  /** Its devices are offered too. Absent: no adb server is asked. */
+  readonly adbServer?: Address;
   /** The GPUs behind `gpu`. Absent: they are only counted. */
   readonly gpus?: readonly Device[];
   /** They keep a plain process from GPUs that it has not requested, so its own variables can only narrow them. */

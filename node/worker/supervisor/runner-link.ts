@@ -134,6 +134,11 @@ export function openLink(path: string, { timeoutMs }: { readonly timeoutMs: numb
   return promise;
 }
 
-export function offeredBy({ isolations = ['process'], missing = {}, unenforced }: Welcome): OfferedIsolations {
-  return { isolations, missing, ...(unenforced !== undefined && { unenforced }) };
+export function offeredBy({
+  isolations = ['process'],
+  missing = {},
+  unenforced,
+  heldAndroid,
+}: Welcome): OfferedIsolations {
+  return { isolations, missing, ...(unenforced !== undefined && { unenforced }), ...(heldAndroid && { heldAndroid }) };
 }

@@ -7,6 +7,7 @@ const OF_JOBS: Readonly<Record<string, number>> = {
   '--memory': 1,
   '--resource': 1,
   '--device': 1,
+  '--adb-server': 1,
   '--label': 1,
   '--isolation': 1,
   '--sandbox-path': 1,

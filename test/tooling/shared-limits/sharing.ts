@@ -57,7 +57,7 @@ const SEPARATE = [
   'blobBytes', 'blobNames', 'batchedBlobBytes', 'blobUploadIdleMs', 'blobCopies', 'treeEntries', 'treeDepth',
   'treeNameBytes', 'treePathBytes', 'treeTargetBytes', 'commandArguments', 'envVariables', 'sandboxTmpBytes', 'countedCpuMilli', 'countedMemoryBytes', 'sandboxSettingsEntries', 'sandboxSettingsFileBytes',
   'workdirBytes', 'workdirPartBytes', 'jobProcessesMax', 'memoryLimitMinBytes', 'outputPatterns',
-  'patternAlternatives', 'labels', 'constraints', 'customResources', 'devices', 'deviceLength', 'nameLength',
+  'patternAlternatives', 'labels', 'constraints', 'customResources', 'devices', 'deviceLength', 'androidSerialLength', 'androidLabelLength', 'nameLength',
   'idempotencyKeyLength', 'idempotencyTtlMs', 'dependencies', 'childDepth', 'liveChildren', 'groupTtlMs',
   'idleGroupTtlMs', 'retentionMs', 'retentionMaxMs', 'groupRunningMax', 'cronLength', 'catchUpMaxMs',
   'invocationTtlMs', 'invocationBytes', 'gitlabTokenLength', 'gitlabJobs', 'gitlabJobBytes', 'gitlabVariablesBytes',

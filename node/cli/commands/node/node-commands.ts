@@ -14,6 +14,7 @@ const JOB_FLAGS = defineFlags({
     help: 'device that one job uses at a time, e.g. android,abi=x86_64,env.ANDROID_SERIAL=emulator-5554',
     repeatable: true,
   },
+  '--adb-server <HOST:PORT>': 'offer the Android devices of this adb server, e.g. 127.0.0.1:5037',
   '--label <K=V>': { help: 'label of this machine, for job constraints', repeatable: true },
   '--isolation <MODE>': {
     help: 'allow only these isolation modes: process, sandbox or image; the first is the default for jobs',

@@ -40,6 +40,7 @@ const SHARED = [
   'memory',
   'resources',
   'devices',
+  'adbServer',
   'labels',
   'isolation',
   'sandboxPath',

@@ -28,7 +28,11 @@ function setUp() {
       log.push(`${job} has ${spec.env?.['SERIAL']}${gpus ? ` and GPU ${gpus.join()}` : ''}`);
     },
   };
-  const queue = new DeviceQueue({ attempts, discard: (folder) => log.push(`discard ${folder}`) });
+  const queue = new DeviceQueue({
+    attempts,
+    discard: (folder) => log.push(`discard ${folder}`),
+    onHeldAndroidChange() {},
+  });
   const usual = {
     attempt: 1,
     spec: { command: ['true'], env: { SERIAL: 'own' } },

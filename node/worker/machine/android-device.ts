@@ -1,0 +1,45 @@
+import { LIMITS } from '../../../src/base/limits.ts';
+import { ANDROID_KIND, type Device } from '../../../src/resources/devices.ts';
+import { type Address, formatAddress, isLoopback, parseAddress } from '../../platform/net/address.ts';
+
+/** The names are those of Marathon's pooling strategies. */
+const PROPERTY_OF_LABEL = {
+  abi: 'ro.product.cpu.abi',
+  manufacturer: 'ro.product.manufacturer',
+  'device-model': 'ro.product.model',
+  'os-version': 'ro.build.version.sdk',
+};
+
+/** A device chooses its own serial number, and the server reads most texts with a colon as a pattern or a command. */
+const SERIAL = /^(?!(?:usb|product|model|device|tcp|udp):)(?:\w[\w.-]*|\[[\da-f:]+\])(?::\d+)?$/;
+
+export function isUsableSerial(serial: string): boolean {
+  return serial.length <= LIMITS.androidSerialLength && SERIAL.test(serial);
+}
+
+/** @param properties the output of `getprop` @returns null while the device is booting */
+export function describeAndroidDevice(server: Address, serial: string, properties: string): Device | null {
+  const values = new Map(properties.matchAll(/^\[([\w.]+)\]: \[(.*)\]$/gm).map(([, name, value]) => [name, value]));
+  if (values.get('sys.boot_completed') !== '1') return null;
+  const labels = Object.entries(PROPERTY_OF_LABEL).map(([label, name]) => [label, toLabel(values.get(name))] as const);
+  return {
+    kind: ANDROID_KIND,
+    labels: { ...Object.fromEntries(labels), serial },
+    env: { ANDROID_SERIAL: serial, ADB_SERVER_SOCKET: `tcp:${formatAddress(server)}` },
+    hardware: identifyHardware(serial, values.get('ro.serialno') ?? ''),
+  };
+}
+
+/** Makes what a device says about itself safe for lists of labels, terminals and file names. */
+export function toLabel(text = ''): string {
+  return text.slice(0, LIMITS.androidLabelLength).replaceAll(/^\W|[^\w .()+-]/g, '_') || 'unknown';
+}
+
+/** The serial number that a device on the network has when it is also connected directly. */
+function identifyHardware(serial: string, builtIn: string): string {
+  const address = parseAddress(serial);
+  if (address === null && !serial.includes('._adb')) return serial;
+  // All emulators of one version have the same number built in.
+  if (isUsableSerial(builtIn) && !/^(?:EMULATOR|unknown$)/.test(builtIn)) return builtIn;
+  return address !== null && isLoopback(address.host) ? `emulator-${address.port - 1}` : serial;
+}
