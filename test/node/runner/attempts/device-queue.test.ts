@@ -16,6 +16,14 @@ const needs = (count: number, serials = ['a', 'b']) => ({
   devices: deviceRequests({ phone: count * 1000 }, serials.map(phone)),
 });
 
+const android = (serial: string, hardware = serial): Device => ({
+  kind: 'android',
+  labels: {},
+  env: { SERIAL: serial, ANDROID_SERIAL: serial },
+  hardware,
+});
+const oneOf = (...among: Device[]) => ({ devices: [{ kind: 'android', count: 1, among, transient: true as const }] });
+
 function setUp() {
   const states = new Map<string, 'running' | 'ended'>();
   const log: string[] = [];
@@ -72,6 +80,29 @@ it('waits while a device of an earlier configuration is in use', () => {
   start('y', needs(1, ['renamed']));
   end('x');
   expect(log).toEqual(['x has a', 'x ends', 'y has renamed']);
+});
+
+it('gives out the other devices while a held one is unplugged, and not that one when it returns by Wi-Fi', () => {
+  const { queue, log, start } = setUp();
+  start('x', oneOf(android('a')));
+  start('y', oneOf(android('b')));
+  start('z', oneOf(android('wifi:1', 'a'), android('b'), android('c')));
+  expect(log).toEqual(['x has a', 'y has b', 'z has c']);
+  expect(queue.heldAndroid).toEqual(['a', 'b', 'c']);
+});
+
+it('recognizes a device that was declared before the node followed its server', () => {
+  const { log, start } = setUp();
+  const declared = { ...phone('a'), env: { SERIAL: 'declared', ANDROID_SERIAL: 'a' } };
+  start('x', { devices: deviceRequests({ phone: 1000 }, [declared]) });
+  start('y', oneOf(android('a'), android('b')));
+  expect(log).toEqual(['x has declared', 'y has b']);
+});
+
+it('returns a job to the queue if its device has vanished', async () => {
+  const node = await connectNode(tempDataDir());
+  const ended = await node.run({ command: ['true'] }, oneOf());
+  expect(ended).toMatchObject({ startedAt: null, end: { outcome: 'lost', causedBy: 'preparation' } });
 });
 
 it('does not start attempts that were stopped or dropped while they waited', () => {

@@ -21,3 +21,9 @@ it.each([
   const spec = { command: ['true'], resources: { custom: { [name]: 1 } } };
   expect(resourceObstacle(spec, declared, level)?.kind).toBe(kind);
 });
+
+it('leaves the devices of an adb server to a runner process that knows them', () => {
+  const spec = { command: ['true'], resources: { custom: { android: 1 } } };
+  const following = { ...declared, adbServer: { host: 'adb.example', port: 1 } };
+  expect([3, 4].map((level) => resourceObstacle(spec, following, level)?.kind)).toEqual(['outdated', undefined]);
+});
