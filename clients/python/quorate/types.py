@@ -33,6 +33,8 @@ class Service(_Service, total=False):
     env: dict[str, str]
     credentials: str
     """The name of a secret of its project with `USER:PASSWORD` for the registry."""
+    privileged: Literal[True]
+    """Makes the service root on its machine, as `docker:dind` needs. The token and the machine must allow it."""
 
 
 class _OutputsOf(TypedDict):

@@ -1,5 +1,5 @@
 import { Rejection } from '../../../src/base/errors.ts';
-import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
+import { isolationLabel, ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { ANDROID_KIND } from '../../../src/resources/devices.ts';
 import { findJobAccount } from '../../runner/isolation/users/job-account.ts';
 import type { RunnerConfig } from '../../worker/machine/machine.ts';
@@ -15,6 +15,8 @@ export function runnerOf(settings: Settings): RunnerConfig {
       '--adb-server',
       `--adb-server provides the resource ${ANDROID_KIND}, so --resource and --device need another name`,
     );
+  if (settings.labels?.[isolationLabel('privileged')] !== undefined)
+    refuse('--label', 'only --privileged sets the label isolation.privileged');
   if (settings.privileged) checkPrivileged(settings);
   return {
     cpu: settings.cpu ?? null,

@@ -37,7 +37,7 @@ export function privilegedLabel(abilities: RunnerAbilities): Readonly<Record<str
   return abilities.privileged ? { [isolationLabel('privileged')]: OFFERED } : {};
 }
 
-/** The label is not enough: `--label` can set it, and a job may have been assigned before a restart. */
+/** The label is not enough, because a job may have been assigned before a restart. */
 export function privilegeObstacle(spec: JobSpec, { privileged }: WantedIsolation): Obstacle | null {
   if (privileged || !isPrivileged(spec)) return null;
   return { kind: 'missing', reason: 'this machine was started without --privileged, which a service of the job needs' };

@@ -12,6 +12,7 @@ const OF_JOBS: Readonly<Record<string, number>> = {
   '--isolation': 1,
   '--sandbox-path': 1,
   '--job-user': 1,
+  '--privileged': 0,
   '--no-exec': 0,
 };
 

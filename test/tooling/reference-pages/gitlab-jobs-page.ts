@@ -26,7 +26,7 @@ A name that ends with \`*\` stands for all others that begin like it.
 4. \`after_script\` runs in another shell, also after a failure or a cancellation, but not after the timeout of the job. A cancellation that arrives while it runs ends it. After an earlier one it has only five seconds below [level](../operations/upgrading.md#levels) 3 of the cluster.
 5. Caches and artifacts are kept. Their paths are expanded now, with the variables of the job, of its image and of \`GITLAB_ENV\`. Wildcards also match names that begin with a dot. A path that is empty or outside of the project selects nothing, with a warning. Files below a link that is already selected are left out, with a warning. If a file cannot be copied, nothing of that artifact or cache is kept. \`untracked\` needs git in the image. Pipes and sockets are left out; without \`find\` in the image they fail the job.
 
-A process that a job leaves behind delays its end by up to five seconds. The entrypoint of an image does not get the variables of the job. Services need an \`image\` and [share its ports](../guides/isolation.md#services). None is privileged, so Docker in Docker does not work.
+A process that a job leaves behind delays its end by up to five seconds. The entrypoint of an image does not get the variables of the job. Services need an \`image\` and [share its ports](../guides/isolation.md#services). Only a [Docker daemon](../guides/docker.md) can be privileged.
 
 ## Variables that a runner reads
 
