@@ -9,6 +9,8 @@ export interface BatchOutcome extends BatchResults {
   readonly end: BatchEnd;
   /** What the command printed. It is shown for a test that has no result. */
   readonly output?: string;
+  /** Files that are shown for such a test, too. */
+  readonly diagnostics?: readonly Attachment[] | undefined;
   /** Files of the batch that belong to no case. */
   readonly attachments?: readonly Attachment[];
   /**
@@ -62,7 +64,7 @@ function mapEntry(member: Member, result: TestResult | undefined): readonly (rea
 
 function blame(
   test: Test,
-  { end, unfinished, problem, results, output = '' }: BatchOutcome,
+  { end, unfinished, problem, results, output = '', diagnostics }: BatchOutcome,
   batchMs: number,
 ): TestResult {
   const ms = Math.max(
@@ -70,8 +72,7 @@ function blame(
     0,
   );
   const message = problem ?? (end === 'timedOut' ? 'it did not end in time' : 'the command reported no result for it');
-  const own = unfinished?.test === test.id ? unfinished : undefined;
-  const name = own?.name ?? test.name ?? test.id;
-  const files = own?.attachments && { attachments: own.attachments };
+  const name = (unfinished?.test === test.id ? unfinished.name : undefined) ?? test.name ?? test.id;
+  const files = diagnostics && { attachments: diagnostics };
   return { ms, cases: [{ suite: test.suite, name, status: 'failed', ms, message, output, ...files, outside: true }] };
 }

@@ -68,7 +68,7 @@ export interface BatchResults {
   /** By the id of the test. Those that did not run to their end are absent. */
   readonly results: ReadonlyMap<string, TestResult>;
   /** What was running when the command crashed or was stopped, if that is known. */
-  readonly unfinished?: { readonly test: string; readonly name?: string } & Pick<CaseResult, 'attachments'>;
+  readonly unfinished?: { readonly test: string; readonly name?: string };
   /** Why results are missing, such as a truncated file. */
   readonly problem?: string;
   /** A failure that belongs to no test and fails the run, such as an unhandled error. */

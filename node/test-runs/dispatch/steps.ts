@@ -147,9 +147,7 @@ export class Steps {
     const ran = await running.ended;
     if (ran.timeout !== null) throw new DeviceLost('it does not answer', outcome.results);
     this.#expectDevice(ran, outcome.results);
-    const attachments = await this.#options.files?.collectAll(ran, workspace.mask);
-    const { unfinished } = outcome;
-    return unfinished && attachments ? { ...outcome, unfinished: { ...unfinished, attachments } } : outcome;
+    return { ...outcome, diagnostics: await this.#options.files?.collectAll(ran, workspace.mask) };
   }
 
   #expectDevice(ran: EndedStep, results: BatchResults['results'] = new Map()): EndedStep {

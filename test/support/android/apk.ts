@@ -4,6 +4,7 @@ import { ZipFile } from 'yazl';
 export interface ApkClass {
   readonly parent?: string;
   readonly isAbstract?: true;
+  /** `NAME`, or `NAME=CLASS` for one with a class as its value. */
   readonly annotations?: readonly string[];
   /** The annotations of each method. */
   readonly methods?: Readonly<Record<string, readonly string[]>>;
@@ -53,8 +54,12 @@ export function buildDex(classes: Readonly<Record<string, ApkClass>>): Buffer {
   const text = (value: string): number =>
     strings.push(words(append(Buffer.of(...leb128(value.length), ...Buffer.from(value), 0)))) - 1;
   const type = (name: string): number => types.push(words(text(`L${name.replaceAll('.', '/')};`))) - 1;
-  const set = (names: readonly string[] = []): number =>
-    append(words(names.length, ...names.map((name) => append(Buffer.of(1, ...leb128(type(name)), 0)))));
+  const annotation = (written: string): number => {
+    const [name = '', value] = written.split('=');
+    const elements = value === undefined ? [0] : [1, ...leb128(text('value')), 0x78, ...words(type(value))];
+    return append(Buffer.of(1, ...leb128(type(name)), ...elements));
+  };
+  const set = (names: readonly string[] = []): number => append(words(names.length, ...names.map(annotation)));
   const definitions = Object.entries(classes).map(([name, one]) => {
     const rows = Object.entries(one.methods ?? {}).map(([method, names]) => [
       methods.push(words(type(name), text(method))) - 1,

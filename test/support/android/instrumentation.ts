@@ -18,7 +18,11 @@ export function instrumentation(tests: ScriptedTests): Program {
     if (args[0] !== 'instrument') return;
     const extra = (key: string): string | undefined =>
       args.findLast((_, at) => args[at - 2] === '-e' && args[at - 1] === key);
-    const names = selectTests(Object.keys(tests), extra('class'));
+    const inFile = device.files
+      .get(extra('testFile') ?? '')
+      ?.toString()
+      .split('\n');
+    const names = selectTests(Object.keys(tests), inFile ?? extra('class')?.split(','));
     let failures = 0;
     for (const [index, name] of names.entries()) {
       const [className = '', test = ''] = name.split(/#(.*)/s);
@@ -48,9 +52,9 @@ export function instrumentation(tests: ScriptedTests): Program {
 }
 
 /** The runner silently leaves out a method that does not exist. */
-function selectTests(names: readonly string[], classes: string | undefined): readonly string[] {
+function selectTests(names: readonly string[], classes: readonly string[] | undefined): readonly string[] {
   if (classes === undefined) return names;
-  return names.filter((name) => [name, name.split('#')[0]].some((entry) => `,${classes},`.includes(`,${entry},`)));
+  return names.filter((name) => [name, name.split('#')[0]].some((entry) => classes.includes(entry!)));
 }
 
 export function status(fields: Readonly<Record<string, string | number>>, code: number): string {

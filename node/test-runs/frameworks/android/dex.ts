@@ -7,11 +7,18 @@ const NO_INDEX = 0xffff_ffff;
 /** The qualified names of annotations, by the name of the method. */
 type AnnotatedMethods = ReadonlyMap<string, readonly string[]>;
 
+interface Leb128 {
+  readonly value: number;
+  readonly end: number;
+}
+
 export interface DexClass {
   readonly name: string;
   readonly parent: string | null;
   readonly isAbstract: boolean;
   readonly annotations: readonly string[];
+  /** The class in `@RunWith`. */
+  readonly runner: string | null;
   readonly methods: AnnotatedMethods;
 }
 
@@ -31,8 +38,16 @@ export function parseDex(dex: Buffer): readonly DexClass[] {
     if (word(countAt) > dex.length) throw new RangeError('a list is longer than its dex file');
     return Array.from({ length: word(countAt) }, (_, index) => read(index));
   };
-  const annotationsAt = (set: number): readonly string[] =>
-    set === 0 ? [] : list(set, (index) => type(readLeb128(dex, word(set + 4 + 4 * index) + 1).value));
+  const itemsAt = (set: number): readonly Leb128[] =>
+    set === 0 ? [] : list(set, (index) => readLeb128(dex, word(set + 4 + 4 * index) + 1));
+  const annotationsAt = (set: number): readonly string[] => itemsAt(set).map(({ value }) => type(value));
+  const runnerAt = (set: number): string | null => {
+    const item = itemsAt(set).find(({ value }) => type(value) === 'org.junit.runner.RunWith');
+    if (item === undefined) return null;
+    // Its only element follows their count: a name, a byte with the size of the value, and the value.
+    const { end } = readLeb128(dex, item.end + 1);
+    return type(dex.readUIntLE(end + 1, (dex.readUInt8(end) >> 5) + 1));
+  };
   return list(CLASS_COUNT_AT, (index) => {
     const at = row('classes', index);
     const directory = word(at + 20);
@@ -47,19 +62,25 @@ export function parseDex(dex: Buffer): readonly DexClass[] {
       parent: word(at + 8) === NO_INDEX ? null : type(word(at + 8)),
       isAbstract: (word(at + 4) & ACC_ABSTRACT) !== 0,
       annotations: directory === 0 ? [] : annotationsAt(word(directory)),
+      runner: directory === 0 ? null : runnerAt(word(directory)),
       methods,
     };
   });
 }
 
-/** With inherited methods and the annotations of classes, by the rules of Marathon's dex-test-parser. */
-export function annotatedMethods(classes: ReadonlyMap<string, DexClass>, name: string): AnnotatedMethods {
+/** A class and its ancestors, as far as the APK contains them. */
+export function lineageOf(classes: ReadonlyMap<string, DexClass>, name: string): readonly DexClass[] {
   const lineage = new Set<DexClass>();
   for (let one = classes.get(name); one && !lineage.has(one); one = classes.get(one.parent ?? '')) lineage.add(one);
+  return [...lineage];
+}
+
+/** With inherited methods and the annotations of classes, by the rules of Marathon's dex-test-parser. */
+export function annotatedMethods(classes: ReadonlyMap<string, DexClass>, name: string): AnnotatedMethods {
   const isInherited = (annotation: string): boolean =>
     classes.get(annotation)?.annotations.includes('java.lang.annotation.Inherited') === true;
   const all = new Map<string, readonly string[]>();
-  for (const { methods, annotations } of [...lineage].toReversed()) {
+  for (const { methods, annotations } of lineageOf(classes, name).toReversed()) {
     for (const [method, own] of methods) {
       const earlier = all.get(method) ?? [];
       all.set(method, [...(own.includes('org.junit.Test') ? earlier.filter(isInherited) : earlier), ...own]);
@@ -69,7 +90,7 @@ export function annotatedMethods(classes: ReadonlyMap<string, DexClass>, name: s
   return all;
 }
 
-function readLeb128(bytes: Buffer, at: number): { readonly value: number; readonly end: number } {
+function readLeb128(bytes: Buffer, at: number): Leb128 {
   for (let value = 0, index = 0; ; index += 1) {
     const byte = bytes.readUInt8(at + index);
     value += (byte & 0x7f) * 0x80 ** index;

@@ -1,4 +1,4 @@
-import type { CaseResult } from '../../../../src/testing/test.ts';
+import { type CaseResult, qualifiedName } from '../../../../src/testing/test.ts';
 import { appendLine } from '../common/transcript.ts';
 
 const LINE = /^INSTRUMENTATION_(STATUS_CODE|STATUS|RESULT|CODE|FAILED|ABORTED): (.*)$/s;
@@ -42,6 +42,7 @@ export async function parseInstrumentation(
   lines: AsyncIterable<string> | Iterable<string>,
 ): Promise<InstrumentationOutput> {
   const tests: ReportedTest[] = [];
+  const latest = new Map<string, ReportedTest>();
   const [status, result]: [Fields, Fields] = [new Map(), new Map()];
   const [errors, other] = [{ output: '' }, { output: '' }];
   let [value, announced, code] = [other, 0, ''];
@@ -54,7 +55,7 @@ export async function parseInstrumentation(
     } else {
       value = other;
       if (kind === 'CODE') code = rest.trim();
-      const error = kind === 'STATUS_CODE' ? applyStatus(tests, status, rest.trim()) : kind !== 'CODE' && line;
+      const error = kind === 'STATUS_CODE' ? applyStatus(tests, latest, status, rest.trim()) : kind !== 'CODE' && line;
       if (error) appendLine(errors, error);
       announced ||= Number(field(status, 'numtests') ?? 0);
       status.clear();
@@ -65,24 +66,33 @@ export async function parseInstrumentation(
   const reasons = [
     field(result, 'longMsg') ?? field(result, 'shortMsg'),
     errors.output,
-    (hidesFailure || /^(?:Fatal exception when running tests|Test run aborted)/m.test(summary)) && summary,
+    (hidesFailure || /Fatal exception when running tests|^Test run aborted/m.test(summary)) && summary,
     code !== RESULT_OK && `${code === '' ? 'its output is incomplete' : `its result code is ${code}`}\n${other.output}`,
   ];
   const problem = reasons.filter(Boolean).join('\n').trim() || null;
   return { tests, announced, problem, capture: field(status, ADDED_FIELDS.capture) };
 }
 
-/** @returns an error that belongs to no test */
-function applyStatus(tests: ReportedTest[], fields: Fields, code: string): string | undefined {
+/**
+ * @param latest by qualified name, because the events of tests may overlap
+ * @returns an error that belongs to no test
+ */
+function applyStatus(
+  tests: ReportedTest[],
+  latest: Map<string, ReportedTest>,
+  fields: Fields,
+  code: string,
+): string | undefined {
   if (code === IN_PROGRESS) return undefined;
   const [suite, name = WHOLE_CLASS, stack] = ['class', 'test', 'stack'].map((key) => field(fields, key));
   // Tests and listeners may send statuses of their own, such as measurements.
   if (suite === undefined)
     return field(fields, 'Error') ?? (code === '-2' ? stack || 'an unnamed test failed' : undefined);
   const nowMs = 1000 * Number.parseFloat(field(fields, ADDED_FIELDS.time) ?? '');
-  let test = tests.at(-1);
-  if (code === STARTED || test?.status !== 'running' || test.suite !== suite || test.name !== name)
+  let test = latest.get(qualifiedName({ suite, name }));
+  if (code === STARTED || test?.status !== 'running')
     tests.push((test = { suite, name, startMs: nowMs, status: 'running', ms: 0, stack: '' }));
+  latest.set(qualifiedName(test), test);
   if (code === STARTED) return undefined;
   test.status = ENDINGS.get(code) ?? 'failed';
   test.ms = Math.max(Math.round(nowMs - test.startMs), 0) || 0;

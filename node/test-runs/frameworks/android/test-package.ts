@@ -14,7 +14,7 @@ import { readStepLines } from '../common/step-files.ts';
 import { summaryOf } from '../common/transcript.ts';
 import { CAPTURED, type Instrumentation } from './adb-scripts.ts';
 import type { AndroidSettings } from './android-settings.ts';
-import { annotatedMethods, type DexClass } from './dex.ts';
+import { annotatedMethods, type DexClass, lineageOf } from './dex.ts';
 import {
   type InstrumentationOutput,
   parseInstrumentation,
@@ -28,6 +28,8 @@ const BROKEN_CLASS = 'initializationError';
 const DEPENDS_ON_DEVICE = /^android.*\.(?:SdkSuppress|RequiresDevice)$/;
 const FILTER_ARGUMENT = /^(?:annotation|not[A-Z]\w+|size|filter|package|tests_regex|numShards)$/;
 const NEVER_RUNS = /^(?:org\.junit\.Ignore|android.*\.Suppress)$/;
+/** Other runners may add parameters to the names of methods. */
+const PLAIN_RUNNER = /\.(?:Android)?JUnit4(?:ClassRunner)?$/;
 
 type Names = Pick<ReportedTest, 'suite' | 'name'>;
 type Outcome = Pick<ReportedTest, 'status' | 'ms' | 'stack' | 'capture'>;
@@ -48,12 +50,10 @@ export class TestPackage {
 
   /** @throws Rejection */
   async readList(step: StepResult): Promise<readonly Test[]> {
-    const { tests, announced, problem } = await this.#readOutput(step);
+    const output = await this.#readOutput(step);
+    const { tests, problem } = output;
     const failed = tests.find(({ status, name }) => status === 'failed' && name !== BROKEN_CLASS);
-    const reason =
-      problem ??
-      failed?.stack ??
-      (tests.length < announced ? `only ${tests.length} of ${announced} were listed` : null);
+    const reason = problem ?? failed?.stack ?? shortfallOf(output);
     if (reason !== null)
       throw new Rejection('invalidRequest', `listing the tests of ${this.instrumentation.package} failed: ${reason}`);
     this.#listed = new Set(tests.map(qualifiedName));
@@ -70,9 +70,7 @@ export class TestPackage {
     const hasUnknownParameters =
       !this.#listed.has(qualifiedName(test)) &&
       dependsOnDevice(test) &&
-      annotatedMethods(this.#classes, test.suite)
-        .values()
-        .some((tags) => tags.some((tag) => tag.endsWith('Parameters')));
+      lineageOf(this.#classes, test.suite).some(({ runner }) => runner !== null && !PLAIN_RUNNER.test(runner));
     const isGarbled = /[\p{Cc}\uFFFD]/u.test(test.name ?? '');
     return test.name === WHOLE_CLASS || isGarbled || hasUnknownParameters;
   }
@@ -111,7 +109,8 @@ export class TestPackage {
   }
 
   /** A crash fails the last test that had started, or all if none had. Later ones get no outcome, and so run again. */
-  #conclude(tests: readonly Test[], outcomes: Map<Test, Outcome>, { problem, capture }: InstrumentationOutput): void {
+  #conclude(tests: readonly Test[], outcomes: Map<Test, Outcome>, output: InstrumentationOutput): void {
+    const { problem, capture } = output;
     const fail = (test: Test, stack: string): void => {
       if (outcomes.get(test)?.status !== 'failed') outcomes.set(test, { status: 'failed', ms: 0, stack, capture });
     };
@@ -125,6 +124,12 @@ export class TestPackage {
         outcomes.set(test, { status: 'skipped', ms: 0, stack: 'a filter of the runner excludes it' });
       else fail(test, 'the instrumentation ended without running it');
     }
+    // The result of a class stands for all its tests.
+    const isExplained =
+      output.tests.some(({ name }) => name === WHOLE_CLASS) ||
+      outcomes.values().some(({ status }) => status === 'failed');
+    const shortfall = isExplained ? null : shortfallOf(output);
+    if (shortfall !== null) for (const test of tests) fail(test, shortfall);
   }
 
   #mayBeLeftOut(test: Test): boolean {
@@ -156,6 +161,11 @@ export class TestPackage {
   #readOutput(step: StepResult): Promise<InstrumentationOutput> {
     return parseInstrumentation(readStepLines(step, `${this.instrumentation.name}.log`));
   }
+}
+
+function shortfallOf({ tests, announced }: InstrumentationOutput): string | null {
+  const ended = tests.filter(({ status }) => status !== 'running').length;
+  return ended < announced ? `the runner announced ${announced} tests, but reported ${ended}` : null;
 }
 
 function withoutParameters(name: string): string {

@@ -50,6 +50,8 @@ describe('the results of an instrumentation', () => {
     ['a failure without a name', BOTH + status({ stack: 'e' }, -2) + DONE, 'passed failed'],
     ['a test that never appears', ran('b') + DONE, 'failed passed'],
     ['a test that never ends', event('a', 1) + ran('b') + DONE, 'failed passed'],
+    ['overlapping tests', event('a', 1) + ran('b') + event('a', 0) + DONE, 'passed passed'],
+    ['fewer tests than announced', status({ numtests: 3 }, 2) + BOTH + DONE, 'failed failed'],
     ['a repeated name', ran('a', -2) + BOTH + event('b', -2) + DONE, 'failed failed'],
     ['a failure of @AfterClass', BOTH + ran('null', -2) + DONE, 'failed failed'],
     ['an assumption in @BeforeClass', ran('null', -4) + DONE, 'skipped skipped'],
@@ -101,6 +103,16 @@ describe('the tests of an APK', () => {
       'B#c failed',
     ]);
     expect(await cases({ listingArgs: {} })).toEqual([]);
+  });
+
+  it('run with their class if only another device knows their parameters', async () => {
+    const methods = { a: [TEST, 'androidx.test.filters.SdkSuppress'] };
+    const runWith = (runner: string) => ({
+      methods,
+      annotations: [`org.junit.runner.RunWith=org.junit.runners.${runner}`],
+    });
+    const { framework, tests } = await open(DONE, { A: runWith('Parameterized'), B: runWith('JUnit4') });
+    expect(framework.run(tests).script).toContain("'A,B#a'");
   });
 
   it.each<[Partial<AndroidSettings>, string]>([
