@@ -168,6 +168,10 @@ function readStates(list: string): ReadonlyMap<string, string> {
     if (!isUsableSerial(serial)) states.set(serial, 'unsupported serial number');
     else states.set(serial, states.has(serial) ? 'several devices have this serial number' : toLabel(state.trim()));
   }
+  // The server lets HOST select the device HOST:PORT.
+  for (const [, host = ''] of list.matchAll(/^(.*):\d+\t/gm)) {
+    if (states.has(host)) states.set(host, 'this serial number also selects another device');
+  }
   return states;
 }
 
