@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import type { Principal } from '../../../../src/access/auth.ts';
-import { type Grant, PROJECT_SCOPES } from '../../../../src/access/grants.ts';
+import { type Grant, PROJECT_SCOPES, type Scope } from '../../../../src/access/grants.ts';
 import type { TokenId } from '../../../../src/base/ids.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
@@ -42,12 +42,16 @@ beforeEach(() => {
     { kind: 'raiseLevel', level: 4 },
     createToken('admin', ['admin']),
     createToken('cluster', [...PROJECT_SCOPES, 'tokens:write']),
-    { ...createToken('team', []), grants: [PLAIN] },
-    { ...createToken('builder', ['tokens:write']), grants: [PRIVILEGED] },
-    { ...createToken('elsewhere', []), grants: [PLAIN, { ...PRIVILEGED, projects: ['other'] }] },
-    { ...createToken('pooled', ['jobs:write']), grants: [PLAIN, { ...PRIVILEGED, pools: ['docker'] }] },
+    grantToken('team', [], [PLAIN]),
+    grantToken('builder', ['tokens:write'], [PRIVILEGED]),
+    grantToken('elsewhere', [], [PLAIN, { ...PRIVILEGED, projects: ['other'] }]),
+    grantToken('pooled', ['jobs:write'], [PLAIN, { ...PRIVILEGED, pools: ['docker'] }]),
   );
 });
+
+function grantToken(name: string, scopes: Scope[], grants: Grant[]): Command {
+  return { ...createToken(name, scopes), grants } as Command;
+}
 
 /** @returns `ok`, or the code and the field of the refusal */
 function attempt(by: string | Principal, command: Command): string {
@@ -112,7 +116,7 @@ it.each<Command>([
 });
 
 it.each<Command>([
-  { ...createToken('new', []), grants: [PRIVILEGED] },
+  grantToken('new', [], [PRIVILEGED]),
   { kind: 'rotateToken', id: 'builder' as TokenId, newId: 'new' as TokenId, hash: 'new' },
 ])('only an administrator obtains such a token by $kind', (command) => {
   for (const token of ['builder', 'cluster']) expect(attempt(token, command)).toMatch(/^forbidden/);
@@ -143,10 +147,6 @@ it('the audit log names the submitter and the machine', () => {
 it('is refused while members may ignore it', () => {
   const old = TestReplica.founded();
   old.system({ kind: 'raiseLevel', level: 3 });
-  const results = old.local(
-    submit(1, { spec }),
-    { ...createToken('new', []), grants: [PRIVILEGED] },
-    { ...CONNECT, privileged: true },
-  );
+  const results = old.local(submit(1, { spec }), grantToken('new', [], [PRIVILEGED]), { ...CONNECT, privileged: true });
   expect(results).toMatchObject(Array(3).fill({ code: 'needsUpgrade' }));
 });
