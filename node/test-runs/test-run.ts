@@ -14,13 +14,14 @@ import { detectFramework } from './detect-framework.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import { Steps } from './dispatch/steps.ts';
 import { ReturnedFiles } from './files/returned-files.ts';
+import { androidFramework } from './frameworks/android/android.ts';
 import type { Configured, Framework } from './frameworks/common/framework.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
 import { doubtsAbout, expectAllTests, hintsFor, noticesOf } from './project/differences.ts';
 import { findEnclosingJob } from './project/enclosing-job.ts';
 import { locateProject, type ProjectLocation } from './project/locate-project.ts';
-import { findProjectFiles, type ProjectRequest } from './project/project-files.ts';
+import { findNamedFiles, findProjectFiles, type ProjectRequest } from './project/project-files.ts';
 import { RunSecrets } from './project/run-secrets.ts';
 import { maskReport } from './record/mask-results.ts';
 import { asNote } from './record/results-builder.ts';
@@ -75,7 +76,7 @@ export async function openTestRun(dependencies: TestRunDependencies, settings: T
   ]);
   const { command, env } = location;
   const quarantine = quarantineFile === undefined ? {} : { isQuarantined: await readQuarantine(quarantineFile) };
-  const framework = await detectFramework({
+  const request = {
     command,
     folder,
     name,
@@ -84,7 +85,8 @@ export async function openTestRun(dependencies: TestRunDependencies, settings: T
     exclude: settings.exclude,
     needsList: settings.filter !== undefined || quarantineFile !== undefined,
     env: { ...env, ...settings.workers.env },
-  });
+  };
+  const framework = await (settings.android ? androidFramework(settings.android, folder) : detectFramework(request));
   const targets = {
     folder: settings.outputFolder ?? join(directory, '.quorate-test'),
     junit: settings.junitFile ?? null,
@@ -176,7 +178,7 @@ function recorderOf(run: TestRun, onEvent: TestRunListener): RunRecorder | null 
   const { recordsWith: client, secrets, job, suite, branch, settings, framework } = run;
   if (client === null) return null;
   const command = asNote(formatCommand(settings.command.map((word) => secrets.mask(word))));
-  const names = { suite, branch: shorten(branch), command, framework: shorten(framework.name) };
+  const names = { suite, branch: shorten(branch), ...(command && { command }), framework: shorten(framework.name) };
   const attempt = Number(run.dependencies.env['QUORATE_ATTEMPT']) || undefined;
   const origin = { ...names, project: settings.project, ...(job && { job: job.id, attempt }) };
   return new RunRecorder({ client, secrets, onEvent }, origin);
@@ -206,7 +208,7 @@ async function execute(
   const [startedAt, began] = [new Date().toISOString(), performance.now()];
   const now = (): number => Math.round(performance.now() - began);
   const project = projectRequestOf(run, signal);
-  const files = await findProjectFiles(project);
+  const files = settings.android ? findNamedFiles(project) : await findProjectFiles(project);
   expectAllTests(project, files);
   const notify = (texts: readonly string[]): void =>
     texts.forEach((text) => dependencies.onEvent({ kind: 'notice', text }));
@@ -215,7 +217,7 @@ async function execute(
       notify(hintsFor(project, files, error instanceof StepFailed ? error.output : error.message));
     throw error;
   };
-  notify([...(framework.notices ?? []), ...noticesOf(project, files)]);
+  notify([...(settings.notices ?? []), ...(framework.notices ?? []), ...noticesOf(project, files)]);
   const site = await openSite(run, { ...project, files, cleanup }).catch(explain);
   const samplesOf = (await history)?.samplesOf ?? (() => []);
   const returned = new ReturnedFiles({
@@ -278,10 +280,10 @@ function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectRequest {
 function openSite(run: TestRun, given: ProjectRequest & Pick<SiteRequest, 'files' | 'cleanup'>): Promise<Site> {
   const { suite, framework, targets, job, secrets } = run;
   const { client, onEvent } = run.dependencies;
-  const { project, poolBy = [] } = run.settings;
+  const { project, poolBy = [], usesSerial } = run.settings;
   const count = run.settings.workers.count ?? (framework.isOneTest && poolBy.length === 0 ? 1 : undefined);
   const workers = { ...run.settings.workers, count };
-  const request = { ...given, suite, framework, project, poolBy, workers, job, secrets, onEvent };
+  const request = { ...given, suite, framework, project, poolBy, usesSerial, workers, job, secrets, onEvent };
   return client === null ? openLocalSite(request, join(targets.folder, '.prepared')) : openClusterSite(client, request);
 }
 

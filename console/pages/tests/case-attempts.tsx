@@ -6,7 +6,7 @@ import { qualifiedName } from '../../../src/testing/test.ts';
 import { pathTo } from '../../routing/location.ts';
 import { countOf, formatSpan } from '../../ui/format.ts';
 import { State } from '../../ui/state.tsx';
-import { FileLink } from './files.tsx';
+import { Attachment } from './files.tsx';
 import type { RunProps } from './verdicts.tsx';
 
 interface CaseProps extends RunProps {
@@ -76,7 +76,7 @@ function Attempt({ run, attempt, number, startsOpen }: AttemptProps): VNode {
           {output !== '' && <Text text={output} />}
           {message + output === '' && <p class="muted">It recorded no output.</p>}
           {attachments.map(({ name, path }) =>
-            run.state === 'running' ? <span>{name}</span> : <FileLink run={run} path={path} name={name} />,
+            run.state === 'running' ? <span>{name}</span> : <Attachment run={run} path={path} name={name} />,
           )}
         </div>
       )}

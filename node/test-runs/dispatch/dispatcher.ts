@@ -1,13 +1,14 @@
 import { addAbortListener, setMaxListeners } from 'node:events';
 import { sleep } from '../../../src/async/sleep.ts';
-import { Condition } from '../../../src/async/wait.ts';
+import { abortable, Condition } from '../../../src/async/wait.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { assert } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import type { Batch, Scheduler, Worker } from '../../../src/testing/scheduler.ts';
 import { TAKE_OVER_CHECK_MS } from '../../../src/testing/take-over.ts';
 import type { Test } from '../../../src/testing/test.ts';
 import type { TestRunListener } from '../results/run-report.ts';
-import { type Site, type Slot, WorkerLost, type Workspace } from '../workers/workspace.ts';
+import { type Devices, type Site, type Slot, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import type { RunningStep } from './running-step.ts';
 import { type BatchRequest, DeviceLost, type Steps } from './steps.ts';
 
@@ -18,6 +19,8 @@ const RETRY_DELAY_MS = 1000;
 const GRACE_MS = 5000;
 /** After this many batches without any result, splitting them further is pointless. */
 const SILENT_BATCHES = 100;
+/** Each turn on a device begins with an installation, so it lasts at least this many times as long as that. */
+const SETUPS_PER_TURN = 5;
 
 export interface DispatcherDependencies {
   readonly site: Site;
@@ -39,7 +42,7 @@ interface RunningBatch {
 export class Dispatcher {
   readonly #dependencies: DispatcherDependencies;
   readonly #end = new AbortController();
-  readonly #slots: Set<Slot>;
+  readonly #slots = new Set<Slot>();
   /** Slots whose worker has a machine and has not joined the scheduler yet. */
   readonly #starting = new Set<Slot>();
   /** Workers that have found nothing to do since the last change. */
@@ -50,6 +53,8 @@ export class Dispatcher {
   /** Slots whose listing may still fail the run, which does not pass before that. */
   readonly #listing = new Set<Slot>();
   readonly #changed = new Condition();
+  readonly #devicesChecked = new Condition();
+  #lastBatchMs = 0;
   #scheduler: Scheduler | 'unlisted' | 'listing' = 'unlisted';
   /** Null once a batch has reported something. */
   #silentBatches: number | null = 0;
@@ -57,7 +62,6 @@ export class Dispatcher {
 
   constructor(dependencies: DispatcherDependencies) {
     this.#dependencies = dependencies;
-    this.#slots = new Set(dependencies.site.slots);
     setMaxListeners(0, this.#end.signal);
   }
 
@@ -74,9 +78,16 @@ export class Dispatcher {
         cleanup.adopt(setTimeout(overdue.resolve, GRACE_MS), clearTimeout);
       }),
     );
-    const served = [...this.#slots].map((slot, at) =>
-      Promise.race([this.#serve(slot, String(at + 1)), overdue.promise]),
-    );
+    const { slots, devices } = this.#dependencies.site;
+    const served: Promise<void>[] = [];
+    const serve = (slot: Slot): void => {
+      const ended = Promise.race([this.#serve(slot, String(served.length + 1)), overdue.promise]);
+      // A failure is thrown below.
+      ended.catch(() => undefined);
+      served.push(ended);
+    };
+    slots.forEach(serve);
+    if (devices !== undefined) await this.#followDevices(devices, serve);
     for (const end of await Promise.allSettled(served)) if (end.status === 'rejected') throw end.reason;
     if (typeof this.#scheduler !== 'string') {
       if (!signal.aborted && this.#scheduler.lacksOnlyCheck()) this.#concludeWithoutWorkers(this.#scheduler);
@@ -84,7 +95,7 @@ export class Dispatcher {
     }
     signal.throwIfAborted();
     if (this.#lastLoss?.cause instanceof Error) throw this.#lastLoss.cause;
-    throw new WorkerLost(`no worker could list the tests: ${this.#lastLoss?.message}`);
+    throw new WorkerLost(`no worker could list the tests: ${this.#lastLoss?.message ?? 'no suitable device was free'}`);
   }
 
   #concludeWithoutWorkers(scheduler: Scheduler): void {
@@ -94,12 +105,88 @@ export class Dispatcher {
     onEvent({ kind: 'notice', text });
   }
 
+  /** Returns when the run ends. It must not wait for workers in the queue if there is nothing left that they could do. */
+  async #followDevices(devices: Devices, serve: (slot: Slot) => void): Promise<void> {
+    const { signal } = this.#end;
+    const isOver = (pool: string): boolean =>
+      devices.areAllRejected(pool) ||
+      (typeof this.#scheduler !== 'string' && this.#scheduler.open(pool) === 0 && !this.#scheduler.needsCheck());
+    try {
+      do {
+        (await devices.nextCheck(signal)).forEach(serve);
+        this.#devicesChecked.notify();
+        this.#notify();
+      } while (this.#listing.size + this.#running.size > 0 || !this.#dependencies.site.pools.every(isOver));
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    } finally {
+      this.#finish();
+    }
+  }
+
+  /**
+   * After a slot has released its device, others get the time between two checks to take it. All such slots then queue
+   * together, because one alone might get the same useless device each time.
+   * @returns false if the run has not got a useful device for too long
+   */
+  async #standBack(): Promise<boolean> {
+    const { site, now } = this.#dependencies;
+    for (let checks = 0; checks < 2 || !site.pools.some((pool) => this.#needsWorker(pool)); checks += 1)
+      await abortable(this.#devicesChecked.next(), this.#end.signal);
+    return this.#running.size > 0 || now() - this.#lastBatchMs < (site.devices?.patienceMs ?? 0);
+  }
+
+  #needsWorker(pool: string): boolean {
+    if (!this.#dependencies.site.pools.includes(pool)) return false;
+    return typeof this.#scheduler === 'string' || this.#scheduler.hasQueued(pool) || this.#scheduler.needsCheck();
+  }
+
+  /**
+   * A device that is of no use stays reserved until others want it, so that the remaining slots get other devices.
+   * @returns the end of the worker's turn, or null if it should release its device
+   */
+  async #setUp(workspace: Workspace, worker: Worker): Promise<number | null> {
+    const { site, steps, now, onEvent } = this.#dependencies;
+    const { devices } = site;
+    const { signal } = this.#end;
+    if (!site.pools.includes(worker.pool) && devices?.accepts(workspace))
+      onEvent({ kind: 'notice', text: `no tests run in the pool ${worker.pool}, which had no device at the start` });
+    while (devices && !(devices.accepts(workspace) && this.#needsWorker(worker.pool))) {
+      if (devices.areContended || signal.aborted) return null;
+      if (this.#idle.add(worker).size === this.#slots.size) this.#finish();
+      else await this.#changed.next();
+    }
+    const began = now();
+    try {
+      await steps.setUp(workspace, signal);
+      return now() + Math.max(LIMITS.testDeviceTurnMs, SETUPS_PER_TURN * (now() - began));
+    } catch (error) {
+      if (!(error instanceof WorkerLost && error.next === 'giveUp' && devices && workspace.serial)) throw error;
+      // If this slot gave up, the next one would get the same device, until none is left for the devices that work.
+      devices.reject(workspace);
+      this.#noteLoss(error, worker.id, worker.machine);
+      return await this.#setUp(workspace, worker);
+    }
+  }
+
+  #noteLoss(loss: WorkerLost, worker: string, machine: string | null): void {
+    if (this.#lastLoss?.next !== 'endRun') this.#lastLoss = loss;
+    // Before the tests are listed, `run` throws the refusal.
+    const isThrown = loss.next === 'endRun' && typeof this.#scheduler === 'string';
+    if (!this.#end.signal.aborted && !isThrown)
+      this.#dependencies.onEvent({ kind: 'workerLost', worker, machine, reason: loss.message });
+    if (loss.next === 'endRun') this.#finish();
+  }
+
   async #serve(slot: Slot, id: string): Promise<void> {
     const { signal } = this.#end;
+    this.#slots.add(slot);
     try {
       for (let tries = 0; tries < MAX_TRIES; tries += 1) {
         await sleep(Math.max(tries - 1, 0) * RETRY_DELAY_MS, { signal });
-        if ((await this.#runWorker(slot, id, () => (tries = 0))) !== 'replace') break;
+        const next = await this.#runWorker(slot, id, () => (tries = 0));
+        if (next === 'released' && (await this.#standBack())) tries = 0;
+        else if (next !== 'replace') break;
       }
     } catch (error) {
       if (signal.aborted && error instanceof Error && error.name === 'AbortError') return;
@@ -107,20 +194,21 @@ export class Dispatcher {
       throw error;
     } finally {
       this.#slots.delete(slot);
+      if (this.#slots.size === 0) this.#finish();
       this.#notify();
     }
   }
 
-  async #runWorker(slot: Slot, id: string, onBatch: () => void): Promise<WorkerLost['next'] | 'done'> {
-    const { site, steps, now, onEvent } = this.#dependencies;
+  async #runWorker(slot: Slot, id: string, onBatch: () => void): Promise<WorkerLost['next'] | 'done' | 'released'> {
+    const { site, steps, now } = this.#dependencies;
     const { signal } = this.#end;
     let machine: string | null = null;
     try {
       await using workspace = await slot.open(signal, () => this.#starting.add(slot));
-      const { pool } = workspace;
       machine = workspace.machine;
-      if (!site.pools.includes(pool)) throw new WorkerLost(`the run has no pool ${pool}`, 'giveUp');
-      await steps.setUp(workspace, signal);
+      const worker = { id, machine, pool: workspace.pool };
+      const turnEndMs = await this.#setUp(workspace, worker);
+      if (turnEndMs === null) return 'released';
       if (!steps.listsEverywhere()) while (this.#scheduler === 'listing') await this.#changed.next();
       signal.throwIfAborted();
       const began = now();
@@ -129,7 +217,6 @@ export class Dispatcher {
       this.#listing.add(slot);
       if (steps.listsEverywhere()) await listing?.paused();
       const scheduler = await this.#listed(listing);
-      const worker = { id, machine, pool };
       if (listing !== null) scheduler.fail(worker, await steps.checkListing(listing, signal));
       this.#starting.delete(slot);
       scheduler.join(worker);
@@ -145,15 +232,12 @@ export class Dispatcher {
         if (work === 'check') await this.#check(scheduler, workspace, worker);
         else await this.#runBatch(scheduler, workspace, work);
         onBatch();
+        if (site.devices?.areContended && now() >= turnEndMs && scheduler.open() > 0) break;
       }
-      return 'done';
+      return site.devices ? 'released' : 'done';
     } catch (error) {
       if (!(error instanceof WorkerLost)) throw error;
-      if (this.#lastLoss?.next !== 'endRun') this.#lastLoss = error;
-      // Before the tests are listed, `run` throws the refusal.
-      const isThrown = error.next === 'endRun' && typeof this.#scheduler === 'string';
-      if (!signal.aborted && !isThrown) onEvent({ kind: 'workerLost', worker: id, machine, reason: error.message });
-      if (error.next === 'endRun') this.#finish();
+      this.#noteLoss(error, id, machine);
       return error.next;
     } finally {
       this.#starting.delete(slot);
@@ -193,9 +277,7 @@ export class Dispatcher {
         if (this.#isChecking || (this.#listing.size > 0 && scheduler.conclusion() !== 'failed')) await changed;
         else if (scheduler.needsCheck()) yield 'check';
         else this.#finish();
-      }
-      // A device stays reserved, because otherwise a worker that is meant for another pool would get it.
-      else if (slot.pool !== null && this.#isSpare(scheduler, worker)) return;
+      } else if (this.#dependencies.site.devices?.areContended ?? this.#isSpare(scheduler, worker)) return;
       else if (this.#idle.add(worker).size === this.#slots.size) this.#finish();
       // A batch becomes late without any event, so an idle worker also looks at the others from time to time.
       else if (!(await this.#takeOver(scheduler, worker))) await withTimeout(changed, TAKE_OVER_CHECK_MS);
@@ -266,6 +348,7 @@ export class Dispatcher {
     this.#silentBatches = this.#silentBatches === null || outcome.results.size > 0 ? null : this.#silentBatches + 1;
     const givesUp = batch.units === 1 && outcome.end !== 'stopped' && (this.#silentBatches ?? 0) >= SILENT_BATCHES;
     const error = givesUp ? { error: 'giving up, because the command reports no results at all' } : {};
+    this.#lastBatchMs = now();
     const failures = scheduler.finish(batch, { ...outcome, ...error }, now());
     onEvent({ kind: 'testsEnded', batch, results: outcome.results });
     onEvent({ kind: 'batchEnded', batch, failures, open: scheduler.open() });

@@ -16,33 +16,26 @@ interface Problem {
 const VARIABLE = /(\$?)\$\{(\w+)(?::-([^}\n]*))?\}/g;
 const NULL = /^(~|null|)$/i;
 
-const CHOOSE_DEVICES =
-  'declare the devices with quorate up --device, and choose among them with --device and --constraint';
-const NO_TELEMETRY = 'remove it; nothing is sent to Marathon';
+/** Options that cannot affect the verdict, by the reason why they have no effect here. */
+const IGNORED_OPTIONS = {
+  'failed tests get a screenshot': 'screenRecordingPolicy fallbackToScreenshots vendor.screenRecordConfiguration',
+  'no files are pulled from devices':
+    'isCodeCoverageEnabled vendor.allureConfiguration vendor.fileSyncConfiguration.pull',
+  'the cluster keeps the history': 'analyticsConfiguration analyticsTracking bugsnagReporting',
+  'flags choose the output': 'ciConfiguration outputConfiguration debug',
+  'the cluster provides the devices':
+    'vendor.adbServers vendor.androidSdk vendor.serialStrategy vendor.threadingConfiguration vendor.vendor',
+  '--queue-timeout and the timeouts of tests apply':
+    'deviceInitializationTimeoutMillis vendor.adbInitTimeoutMillis vendor.waitForDevicesTimeoutMillis vendor.timeoutConfiguration',
+};
 
-/** Options for phones, for the services of Marathon and of its earlier versions, each with what to do instead. */
+/** Options that can affect it, each with what to do instead. */
 const UNSUPPORTED_OPTIONS: ReadonlyMap<unknown, string> = new Map([
-  ['vendorConfiguration', 'use --device, install the app with --setup, and list the tests with --list'],
-  ['includeSerialRegexes', CHOOSE_DEVICES],
-  ['excludeSerialRegexes', CHOOSE_DEVICES],
-  [
-    'deviceInitializationTimeoutMillis',
-    'wait for the device in --setup; --queue-timeout limits the wait for a free one',
-  ],
-  ['screenRecordingPolicy', 'record the screen in the command that runs a test'],
-  ['fallbackToScreenshots', 'take screenshots in the command that runs a test'],
-  ['isCodeCoverageEnabled', 'enable coverage in the command that runs the tests'],
-  ['analyticsConfiguration', 'remove it; the history needs no database, see --suite and --branch'],
-  ['analyticsTracking', NO_TELEMETRY],
-  ['bugsnagReporting', NO_TELEMETRY],
-  ['ciConfiguration', 'pass the results to your CI with --junit'],
-  ['outputConfiguration', 'choose the results with --results, --junit and --allure'],
-  ['debug', 'remove it; --quiet prints less'],
   ['testClassRegexes', 'use a filter of the type simple-class-name, or --filter'],
 ]);
 
 const UNSUPPORTED_FILTERS: ReadonlyMap<unknown, string> = new Map([
-  ['annotationData', 'use the type annotation, or select the tests in the command of --list'],
+  ['annotationData', 'use the type annotation, or name the tests in a file for the type fully-qualified-test-name'],
   ['allure', 'write the tests of the plan to a file for the type fully-qualified-test-name'],
 ]);
 
@@ -51,7 +44,7 @@ export async function parseMarathonfile<Value>(
   file: string,
   env: NodeJS.ProcessEnv,
   schema: z.ZodType<Value>,
-): Promise<Value> {
+): Promise<{ readonly read: Value; readonly notices: readonly string[] }> {
   const { source, unset } = substitute((await readLines(file)).join('\n'), env);
   const { document, lineCounter } = yamlDocument(source, file);
   const errorOf = (problems: readonly Problem[]): UsageError => {
@@ -63,13 +56,32 @@ export async function parseMarathonfile<Value>(
   // Further errors of syntax are mostly consequences of the first.
   const [error] = document.errors;
   if (error !== undefined) throw errorOf([{ offset: error.pos[0], message: `invalid YAML: ${error.message}` }]);
-  const result = await schema.safeParseAsync(toPlainValue(document, file));
+  const value = toPlainValue(document, file);
+  const notices = removeIgnored(value);
+  const result = await schema.safeParseAsync(value);
   const problems = [
-    ...findUnset(document, unset),
+    ...findUnset(document, new Set(unset.values().filter((reference) => JSON.stringify(value).includes(reference)))),
     ...(result.error?.issues ?? []).flatMap((issue) => toProblems(issue, document)),
   ];
   if (!result.success || problems.length > 0) throw errorOf(problems);
-  return result.data;
+  return { read: result.data, notices };
+}
+
+/** @returns the warnings about those that are not switched off */
+function removeIgnored(file: unknown): readonly string[] {
+  const remove = (section: unknown, [key = '', ...rest]: readonly string[]): readonly string[] => {
+    if (typeof section !== 'object' || section === null || !(key in section)) return [];
+    const value: unknown = Reflect.get(section, key);
+    if (rest.length > 0) return remove(value, rest);
+    Reflect.deleteProperty(section, key);
+    return value === 'false' ? [] : [key];
+  };
+  return Object.entries(IGNORED_OPTIONS).flatMap(([reason, paths]) => {
+    const keys = paths
+      .split(' ')
+      .flatMap((path) => remove(file, path.replace(/^vendor/, 'vendorConfiguration').split('.')));
+    return keys.length === 0 ? [] : `ignoring ${keys.join(', ')} in the Marathonfile: ${reason}`;
+  });
 }
 
 /** Marathon replaces variables before it parses, so one can hold a whole list. */
@@ -83,7 +95,7 @@ function substitute(text: string, env: NodeJS.ProcessEnv): { source: string; uns
   return { source, unset };
 }
 
-/** Variables in comments need no value. */
+/** Variables in comments and ignored options need no value. */
 function findUnset(document: Document, unset: ReadonlySet<string>): readonly Problem[] {
   const problems: Problem[] = [];
   visit(document, {

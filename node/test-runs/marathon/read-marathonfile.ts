@@ -14,9 +14,10 @@ import {
   times,
 } from '../../../src/testing/strategies.ts';
 import type { Settings } from '../settings/settings.ts';
-import { decimal, flag, kind, text, timeLimit, whole } from './fields.ts';
+import { decimal, flag, kind, regex, text, timeLimit, whole } from './fields.ts';
 import { filteringSchema } from './filters.ts';
 import { parseMarathonfile } from './parse-marathonfile.ts';
+import { vendorSchema } from './vendor.ts';
 
 interface ReadOptions {
   readonly env: NodeJS.ProcessEnv;
@@ -27,6 +28,7 @@ interface ReadOptions {
 type Marathonfile = z.output<ReturnType<typeof fileSchema>>;
 
 const MINUTE_MS = 60_000;
+const NO_HOST_ACCESS = 'ignoring testAccessConfiguration in the Marathonfile: the tests have no library that uses it';
 
 const percentile = decimal(0, 100).default(50);
 const runs = whole(1, LIMITS.testRuns);
@@ -34,7 +36,7 @@ const runs = whole(1, LIMITS.testRuns);
 /** What the file leaves out has the default of Marathon. @throws UsageError with all problems of the file */
 export async function readMarathonfile(file: string, { env, now }: ReadOptions): Promise<Settings> {
   const folder = dirname(file);
-  const read = await parseMarathonfile(file, env, fileSchema(folder, now));
+  const { read, notices } = await parseMarathonfile(file, env, fileSchema(folder, now));
   return {
     strategies: strategiesOf(read),
     ...read.filteringConfiguration,
@@ -44,6 +46,23 @@ export async function readMarathonfile(file: string, { env, now }: ReadOptions):
     batchTimeoutMs: read.testBatchTimeoutMillis,
     outputTimeoutMs: read.testOutputTimeoutMillis,
     ignoreFailures: read.ignoreFailures,
+    android: read.vendorConfiguration,
+    usesSerial: serialFilterOf(read),
+    notices: read.vendorConfiguration?.wantsHostAccess ? [...notices, NO_HOST_ACCESS] : notices,
+  };
+}
+
+function serialFilterOf({
+  includeSerialRegexes: include,
+  excludeSerialRegexes: exclude,
+}: Marathonfile): Settings['usesSerial'] {
+  if (include.length + exclude.length === 0) return undefined;
+  return (serial) => {
+    if (serial === undefined) return false;
+    // Marathon may put the address of the adb server before a serial.
+    const matches = (pattern: (name: string) => boolean): boolean =>
+      pattern(serial) || pattern(`127.0.0.1:5037:${serial}`);
+    return (include.length === 0 || include.some(matches)) && !exclude.some(matches);
   };
 }
 
@@ -56,9 +75,12 @@ function fileSchema(folder: string, now: number) {
     flakinessStrategy: flakinessSchema(now).prefault({ type: 'ignore' }),
     retryStrategy: retrySchema.prefault({ type: 'no-retry' }),
     shardingStrategy: shardingSchema.prefault({ type: 'parallel' }),
-    poolingStrategy: poolingSchema.prefault({ type: 'omni' }),
+    poolingStrategy: z.preprocess(listAsCombo, poolingSchema).prefault({ type: 'omni' }),
     executionStrategy: executionSchema.prefault({}),
     filteringConfiguration: filteringSchema(folder).prefault({}),
+    vendorConfiguration: vendorSchema(folder).optional(),
+    includeSerialRegexes: z.array(regex).default([]),
+    excludeSerialRegexes: z.array(regex).default([]),
     strictMode: flag.default(false),
     ignoreFailures: flag.default(false),
     uncompletedTestRetryQuota: whole(0).default(Infinity),
@@ -143,6 +165,11 @@ const executionSchema = z.strictObject({
   mode: z.enum(['ANY_SUCCESS', 'ALL_SUCCESS']).optional(),
   fast: flag.default(true),
 });
+
+/** Earlier versions of Marathon have a list here. */
+function listAsCombo(pooling: unknown): unknown {
+  return Array.isArray(pooling) ? { type: 'combo', list: pooling } : pooling;
+}
 
 /** The labels that form pools. They are named like the types. */
 const poolingSchema: z.ZodType<readonly string[]> = z.discriminatedUnion('type', [

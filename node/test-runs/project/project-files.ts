@@ -2,6 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { basename, delimiter, join, relative, resolve } from 'node:path';
 import type { ScannedEntry } from '../../blobs/trees/scan-folder.ts';
 import { folderRepository } from '../../client/folder-repository.ts';
+import { UsageError } from '../../client/usage-error.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
 import { type Corrections, editableReferences, findCorrections, namedIn } from './corrections.ts';
 import {
@@ -124,6 +125,21 @@ export async function findProjectFiles(request: ProjectRequest): Promise<Project
   const corrections = { ...findCorrections(places, shared), ...(site === 'local' && { environments: [] }) };
   const exports = await exportsFor(request, env, findCopy);
   return { root, cwd, ...contents, dependencies, outside, env, exports, unlisted, corrections, withheld };
+}
+
+/** Only what the framework and `--include` name, for tests that run on a device and see neither sources nor variables. */
+export function findNamedFiles(request: ProjectRequest): ProjectFiles {
+  const { folder, framework, workers } = request;
+  const paths = [...(framework.installed ?? []), ...(workers.include ?? [])].map((path) => resolve(folder, path));
+  const missing = paths.find((path) => !existsSync(path));
+  if (missing !== undefined) throw new UsageError(`${missing} does not exist`);
+  const root = foldersFrom(folder).find((above) => paths.every((path) => isWithin(path, above))) ?? '/';
+  const found = paths.flatMap((path) => [...walk(root, relative(root, path), real(path))]);
+  const sources = [...new Map(found.map((entry) => [entry.path, entry])).values()].filter(({ path }) => path !== '');
+  const variables = divideVariables({ ...request, env: {} }, { ...workers.env }, () => null);
+  const corrections = findCorrections([{ source: root, path: PROJECT }], []);
+  const none = { repositories: [], dependencies: [], outside: [], omitted: [], withheld: [], exports: '' };
+  return { root, cwd: relative(root, folder), sources, ignored: new Set(), corrections, ...variables, ...none };
 }
 
 /** Workers get all ignored files, except what they build themselves, what is too large, and likely secrets. */

@@ -1,6 +1,7 @@
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import type { Strategies } from '../../../src/testing/strategies.ts';
 import type { Test } from '../../../src/testing/test.ts';
+import type { AndroidSettings } from '../frameworks/android/android-settings.ts';
 
 /** The settings that a Marathonfile can contain. */
 export interface Settings {
@@ -21,6 +22,12 @@ export interface Settings {
   readonly batchTimeoutMs?: number;
   readonly outputTimeoutMs?: number;
   readonly ignoreFailures?: boolean;
+  /** The APKs whose tests run instead of a command. */
+  readonly android?: AndroidSettings | undefined;
+  /** Selects among the devices for these, by the label `serial`. */
+  readonly usesSerial?: ((serial: string | undefined) => boolean) | undefined;
+  /** Warnings about settings that have no effect. */
+  readonly notices?: readonly string[];
 }
 
 export interface TestRunSettings extends Settings {
@@ -28,7 +35,7 @@ export interface TestRunSettings extends Settings {
   readonly directory: string;
   /** The folder that workers get, relative to `directory`. Absent: the repository or workspace around that. */
   readonly root?: string | undefined;
-  /** The command that would run all tests on one machine. */
+  /** The command that would run all tests on one machine. Empty for `android`. */
   readonly command: readonly string[];
   /** Absent: detected from the command. */
   readonly framework?: string | undefined;

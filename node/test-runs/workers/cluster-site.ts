@@ -1,7 +1,9 @@
 import type { PlatformView } from '../../../src/api/views/runner-view.ts';
 import { isFinalView, type JobView, type RunnerView } from '../../../src/api/views/views.ts';
+import { sleep } from '../../../src/async/sleep.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { expandSizeUnit } from '../../../src/base/units.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { expandSizeUnit, parseDuration } from '../../../src/base/units.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError, isClientError } from '../../../src/client/http/client-error.ts';
 import { checkJobSpec } from '../../../src/jobs/check-spec.ts';
@@ -17,7 +19,9 @@ import { type JobTemplate, prepareInputs } from './cluster-inputs.ts';
 import { type Inspect, jobWorkspace } from './job-workspace.ts';
 import {
   addableMachines,
+  type Layout,
   layOut,
+  layOutApks,
   layOutUnlisted,
   machineName,
   poolOf,
@@ -25,6 +29,7 @@ import {
   type WorkerSet,
 } from './lay-out.ts';
 import { workerVariables } from './run-step.ts';
+import { SharedDevices } from './shared-devices.ts';
 import type { SiteRequest } from './site-request.ts';
 import { submitWithCache, toolCache } from './tool-caches.ts';
 import { type Site, type Slot, throwAsLoss, WorkerLost } from './workspace.ts';
@@ -34,21 +39,26 @@ const QUEUE_TIMEOUT = '30m';
 const RETENTION = '1d';
 /** How long workers may take to end by themselves, so that they count as succeeded. */
 const END_MS = 300;
+const DEVICE_CHECK_MS = 2000;
 
 /** Runs tests in the jobs of one group. Each worker is a job that holds its resources and its files for many batches. */
 export async function openClusterSite(client: QuorateClient, request: SiteRequest): Promise<Site> {
-  const { suite, project, framework, workers, poolBy, cleanup, signal, onEvent } = request;
+  const { suite, project, framework, workers, poolBy, usesSerial, cleanup, signal, onEvent } = request;
   const common = { ...templateOf(request), ...(await awaitedHere(client, request.env)) };
   const custom = workers.device === undefined ? {} : { [workers.device]: 1 };
   const resources = { ...common.resources, cpu: processorsOf(workers), custom };
-  const [runners, platforms] = await Promise.all([
-    client.runners.list({ signal }).catch(nullOn('forbidden')),
-    platformsFor(client, { ...common, resources }, request),
-  ]);
-  const { pools, sets } =
-    runners === null
+  const listing = client.runners.list({ signal }).catch(nullOn('forbidden'));
+  const wanted = { ...common, resources };
+  const layOutMachines = async (): Promise<Layout> => {
+    const [platforms, listed] = [await platformsFor(client, wanted, request), await listing];
+    return listed === null
       ? layOutUnlisted(platforms[0] ?? null, request)
-      : layOut([...runners, ...addableMachines(platforms)], request);
+      : layOut([...listed, ...addableMachines(platforms)], request);
+  };
+  const [runners, { pools, sets }] = await Promise.all([
+    listing,
+    framework.device ? awaitDevices(client, wanted, request) : layOutMachines(),
+  ]);
   const versions = new ToolVersions(request);
   const compared = new Set<string>();
   const sources = await uploadProject(client, request);
@@ -63,14 +73,22 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   // A machine that was added for this run is not in the list.
   const runnerOf = async (id: string): Promise<RunnerView | undefined> =>
     runners?.find((one) => one.id === id) ?? (await client.runners.page({ id }, { signal })).items[0];
-  const slotsOf = async ({ pool, constraints, workers: length }: WorkerSet, set: number): Promise<readonly Slot[]> => {
-    const envOf = (at: number): JobTemplate['env'] => ({ ...common.env, ...workerVariables(at, workersIn(sets)) });
+  const openSet = async (
+    { pool, constraints, workers: length }: WorkerSet,
+    set: number,
+  ): Promise<Omit<Site, 'pools'>> => {
+    const envOf = (at: number): JobTemplate['env'] => ({
+      ...common.env,
+      ...workerVariables(at, Math.max(workersIn(sets), at + 1)),
+    });
     const template = { ...common, group, env: envOf(0), constraints: [...(common.constraints ?? []), ...constraints] };
     const rootDigest = await prepareInputs({ ...request, client, sources, template });
     const worker = {
       ...template,
       name: `testing ${suite}`,
       resources,
+      // A device that is unplugged may come back.
+      ...(workers.device !== undefined && { infeasible: 'wait' as const }),
       ...((framework.usesCache ?? framework.isOneTest) && { caches: [toolCache(request, template)] }),
       // `--setup` may install packages, which writes into their files. An image gets copies in any case.
       inputs: { rootDigest, writable: (workers.setup ?? common.image) !== undefined },
@@ -82,10 +100,13 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
         for (const text of await versions.differences(printed.toString())) onEvent({ kind: 'notice', text });
       }
       const machine = machineName(runners ?? [], runner);
-      return { machine, pool: pool ?? poolOf({ ...(await runnerOf(runner))?.labels, ...device }, poolBy) };
+      return {
+        machine,
+        pool: pool ?? poolOf(framework.device ? device : { ...(await runnerOf(runner))?.labels, ...device }, poolBy),
+      };
     };
     const first = workersIn(sets.slice(0, set));
-    return Array.from({ length }, (_, at) => ({
+    const slotAt = (at: number): Slot => ({
       pool,
       async open(stop, onPlaced) {
         opened.begun += 1;
@@ -95,9 +116,57 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
         opened.attached += 1;
         return workspace;
       },
-    }));
+    });
+    let made = 0;
+    const growTo = (capacity: number): readonly Slot[] =>
+      Array.from({ length: (workers.count ?? Math.min(capacity, LIMITS.testWorkers)) - made }, () => slotAt(made++));
+    const slots = growTo(length);
+    if (workers.device === undefined) return { slots };
+    const measure = (stop: AbortSignal): Promise<readonly PlatformView[]> =>
+      measureCapacity(client, { ...template, resources }, stop);
+    const options = { poolBy, usesSerial, checkMs: DEVICE_CHECK_MS, patienceMs: patienceOf(request) };
+    return { slots, devices: new SharedDevices({ measure, growTo }, options) };
   };
-  return { pools, slots: (await Promise.all(sets.map(slotsOf))).flat() };
+  const parts = await Promise.all(sets.map(openSet));
+  // Workers with devices are always one set.
+  return { pools, slots: parts.flatMap(({ slots }) => slots), devices: parts[0]?.devices };
+}
+
+/** The pools of a run are those of the devices that it finds first. */
+async function awaitDevices(client: QuorateClient, worker: JobTemplate, request: SiteRequest): Promise<Layout> {
+  const { workers, signal, onEvent } = request;
+  const deadline = performance.now() + patienceOf(request);
+  for (;;) {
+    const platforms = await platformsFor(client, worker, request).catch((error: unknown) => {
+      const lacksDevice =
+        error instanceof ApiError &&
+        error.code === 'infeasible' &&
+        error.problem.field?.startsWith('resources.custom') !== false;
+      if (lacksDevice) return [];
+      throw error;
+    });
+    const layout = layOutApks(platforms, request);
+    if (layout !== null) return layout;
+    const reason =
+      platforms.length === 0
+        ? `no ready machine with the isolation and constraints of the workers has a device of the kind ${workers.device}; connect one to a machine that has --adb-server`
+        : 'no connected device matches the serials and pools of the Marathonfile';
+    if (performance.now() >= deadline) throw new WorkerLost(reason);
+    onEvent({ kind: 'notice', text: `waiting for up to ${worker.queueTimeout}, because ${reason}` });
+    await sleep(DEVICE_CHECK_MS, { signal });
+  }
+}
+
+function patienceOf({ workers }: SiteRequest): number {
+  return parseDuration(workers.queueTimeout ?? QUEUE_TIMEOUT);
+}
+
+async function measureCapacity(
+  client: QuorateClient,
+  worker: JobTemplate,
+  signal: AbortSignal,
+): Promise<readonly PlatformView[]> {
+  return (await client.call('POST /v1/capacity', { body: holderOf(worker), repeat: 'always', signal })).platforms;
 }
 
 /**
@@ -110,8 +179,7 @@ async function platformsFor(
   { signal }: SiteRequest,
 ): Promise<readonly PlatformView[]> {
   try {
-    const { platforms } = await client.call('POST /v1/capacity', { body: holderOf(worker), repeat: 'always', signal });
-    return platforms;
+    return await measureCapacity(client, worker, signal);
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     if (error.code === 'notFound') return [];

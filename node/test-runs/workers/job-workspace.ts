@@ -40,6 +40,7 @@ export async function jobWorkspace(
     const labels = JSON.parse(device?.trim() || '{}') as Record<string, string>;
     const host: WorkerHost = {
       ...(await inspect(job.attempts.at(-1)?.runner ?? '', labels, control)),
+      serial: labels['serial'],
       work,
       mask: (text) => secrets.mask(text),
       scriptOf: (step, number) =>

@@ -13,7 +13,7 @@ import type { WorkerSettings } from '../settings/settings.ts';
 import type { SiteRequest } from './site-request.ts';
 
 type Labels = Readonly<Record<string, string>>;
-type LayoutRequest = Pick<SiteRequest, 'poolBy' | 'workers'> & Partial<Pick<SiteRequest, 'project'>>;
+type LayoutRequest = Pick<SiteRequest, 'poolBy' | 'workers' | 'usesSerial'> & Partial<Pick<SiteRequest, 'project'>>;
 
 /** Workers with equal jobs, which share what was prepared and compiled. */
 export interface WorkerSet {
@@ -57,10 +57,7 @@ export function layOut(known: readonly Host[], { poolBy, workers: settings, proj
   const eligible = usable.filter((runner) => capacityOf([runner], settings) > 0);
   if (device !== undefined && poolBy.length > 0) {
     if (count === undefined) return layOutDevices(mainPlatform(eligible, settings), device, poolBy);
-    throw new UsageError(
-      '--workers cannot be used with pools of devices, where each device gets a worker',
-      'remove it, or choose machines with --constraint',
-    );
+    throw needsAllDevices();
   }
   const labelled = eligible.filter(({ labels }) => poolBy.every((label) => label in labels));
   if (labelled.length === 0) throw noRunner(poolBy);
@@ -84,6 +81,32 @@ export function layOutUnlisted(platform: PlatformView | null, { poolBy, workers 
   const constraints = platform === null ? [] : sameAs([{ labels: { os: platform.os, arch: platform.arch } }], []);
   const count = workers.count ?? Math.min(platform?.jobs ?? FALLBACK_WORKERS, LIMITS.testWorkers);
   return { pools: [''], sets: [{ pool: '', constraints, workers: count }] };
+}
+
+/** For APKs, which run on the devices of any machine. Null: there is no suitable one at present. */
+export function layOutApks(
+  platforms: readonly PlatformView[],
+  { poolBy, usesSerial, workers }: LayoutRequest,
+): Layout | null {
+  const isSelective = poolBy.length > 0 || usesSerial !== undefined;
+  if (isSelective && workers.count !== undefined) throw needsAllDevices();
+  const suitable = platforms
+    .flatMap(({ devices = [] }) => devices)
+    .filter(({ serial }) => usesSerial?.(serial) !== false);
+  const capacity = platforms.reduce((sum, { jobs }) => sum + jobs, 0);
+  if ((isSelective ? suitable.length : capacity) === 0) return null;
+  const unknown = poolBy.filter((label) => !suitable.some((labels) => label in labels));
+  if (unknown.length > 0) throw new Rejection('infeasible', `no device has the labels ${unknown.join(', ')}`);
+  const pools = isSelective ? [...new Set(suitable.map((labels) => poolOf(labels, poolBy)))].toSorted() : [''];
+  const count = workers.count ?? Math.min(capacity, LIMITS.testWorkers);
+  return { pools, sets: [{ pool: poolBy.length > 0 ? null : '', constraints: [], workers: count }] };
+}
+
+function needsAllDevices(): UsageError {
+  return new UsageError(
+    '--workers cannot be used with pools or serials of devices, where each device gets a worker',
+    'remove it, or choose machines with --constraint',
+  );
 }
 
 /** A job cannot choose among the devices of a machine, so each device gets a worker. */

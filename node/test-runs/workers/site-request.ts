@@ -7,9 +7,9 @@ import { inputsOfPreparation } from '../project/preparation.ts';
 import type { ProjectRequest } from '../project/project-files.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
 import type { WorkFolderRequest } from '../project/work-folder.ts';
-import type { Preparation } from '../settings/settings.ts';
+import type { Preparation, Settings } from '../settings/settings.ts';
 
-export interface SiteRequest extends ProjectRequest, WorkFolderRequest {
+export interface SiteRequest extends ProjectRequest, WorkFolderRequest, Pick<Settings, 'usesSerial'> {
   readonly suite: string;
   readonly framework: Framework;
   readonly project: string | undefined;

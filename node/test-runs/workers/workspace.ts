@@ -7,6 +7,22 @@ import type { Listing } from './listing.ts';
 export interface Site {
   readonly pools: readonly string[];
   readonly slots: readonly Slot[];
+  /** Absent: the workers need none. */
+  readonly devices?: Devices | undefined;
+}
+
+/** Devices come and go, and other runs need them too. A worker cannot choose which one it gets. */
+export interface Devices {
+  /** Whether others were waiting for one at the last check. */
+  readonly areContended: boolean;
+  /** How long the run waits for one that it can use. */
+  readonly patienceMs: number;
+  /** @returns slots for the devices that have appeared */
+  nextCheck(signal: AbortSignal): Promise<readonly Slot[]>;
+  accepts(workspace: Workspace): boolean;
+  /** Excludes a device with a serial from the rest of the run. */
+  reject(workspace: Workspace): void;
+  areAllRejected(pool: string): boolean;
 }
 
 /** The capacity for one worker at a time. */
@@ -21,6 +37,8 @@ export interface Slot {
 export interface Workspace extends AsyncDisposable {
   readonly machine: string;
   readonly pool: string;
+  /** That of its device. */
+  readonly serial?: string | undefined;
   /** Replaces the values of secrets. */
   readonly mask: (text: string) => string;
   /** @param folder an empty one of this machine, for the files of the step @throws WorkerLost */

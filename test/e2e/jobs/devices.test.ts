@@ -1,17 +1,19 @@
-import { execFile } from 'node:child_process';
-import { cpSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { Report } from '../../../src/testing/report.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { LONG_LEASE, ON_WORKERS } from '../../support/nodes/cluster.ts';
-import { QUORATE } from '../../support/nodes/program.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const EXAMPLE = join(import.meta.dirname, '../../../deploy/android');
-const FLAGS = ['--config', join(EXAMPLE, 'node.json'), '--cpu', '4', '--resource', 'license=2'];
+const DEVICES = [
+  'android,abi=x86_64,os-version=34,env.ANDROID_SERIAL=emulator-5554',
+  'android,abi=x86_64,os-version=35,env.ANDROID_SERIAL=emulator-5556',
+  'android,abi=arm64-v8a,os-version=35,env.ANDROID_SERIAL=R58M12ABCDE',
+];
+const FLAGS = [...DEVICES.flatMap((device) => ['--device', device]), '--cpu', '4', '--resource', 'license=2'];
 /** The jobs of a worker outlive the restart of the only member if its lease does. */
 const LEASE = ON_WORKERS ? LONG_LEASE : [];
 const cluster = useCluster({ size: 1, flags: [...FLAGS, ...LEASE] });
@@ -43,32 +45,24 @@ it('never gives a device to two jobs, also after a crash of the node', async () 
   expect(printed).toBe('emulator-5554\n{"abi":"x86_64","os-version":"34"}');
 });
 
-it('runs the tests of the Android example once for each ABI', async () => {
-  const { path: devices } = await projectFolder({});
-  cpSync(join(import.meta.dirname, '../../support/workloads/fake-adb.sh'), join(devices, 'adb'));
+it("runs a user's own scripts once for each ABI", async () => {
   const project = await projectFolder({
-    '.gitignore': 'build\n',
-    'app/build/outputs/apk/debug/app-debug.apk': 'app ',
-    'app/build/outputs/apk/androidTest/debug/app-debug-androidTest.apk': 'tests',
+    't/installed': 'test -e app',
+    't/native': 'test $ANDROID_SERIAL != R58M12ABCDE',
   });
-  cpSync(EXAMPLE, join(project.path, 'android'), { recursive: true });
-  project.commit();
-
-  const env = { ...(await access()), HOME: devices, PATH: [devices, dirname(QUORATE), process.env['PATH']].join(':') };
-  const flags = ['--env', 'PATH', '--env', `FAKE_DEVICES=${devices}`];
-  const failure = await new Promise<Error | null>((resolve) =>
-    execFile('android/test-android', flags, { cwd: project.path, env }, resolve),
-  );
-  expect(failure, failure?.message).toMatchObject({ code: 1 });
+  const flags = ['--device', 'android', '--pool-by', 'abi', '--setup', 'touch app', '--list', 'ls t'];
+  const { code, stderr } = await startHere(
+    ['test', '-C', project.path, ...flags, '--', 'sh', 't/{test}'],
+    await access(),
+  ).ended;
+  expect(code, stderr).toBe(1);
   const { cases } = JSON.parse(readFileSync(join(project.path, '.quorate-test/results.json'), 'utf8')) as Report;
   expect(
     cases.map(({ pool, test, verdict, attempts }) => `${pool} ${test} ${verdict} ${attempts.length}`).toSorted(),
   ).toEqual([
-    "arm64-v8a com.example.CartTest#adds[it's $5] passed 1",
-    'arm64-v8a com.example.CartTest#crashesOnce flaky 2',
-    'arm64-v8a com.example.NativeTest#loads failed 3',
-    "x86_64 com.example.CartTest#adds[it's $5] passed 1",
-    'x86_64 com.example.CartTest#crashesOnce passed 1',
-    'x86_64 com.example.NativeTest#loads passed 1',
+    'arm64-v8a installed passed 1',
+    'arm64-v8a native failed 3',
+    'x86_64 installed passed 1',
+    'x86_64 native passed 1',
   ]);
 });

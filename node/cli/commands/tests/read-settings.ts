@@ -24,8 +24,11 @@ export async function readSettings(
   site: 'local' | 'cluster',
 ): Promise<TestRunSettings> {
   const { directory = '.', framework, list, split, project, branch, allure } = options;
+  const read = await overrideMarathonfile(context, options);
+  expectCommandOrApks(read, command, options, site);
+  const device = options.device ?? (read.android && 'android');
   return {
-    ...(await overrideMarathonfile(context, options)),
+    ...read,
     ...(split !== undefined && { split }),
     directory,
     root: options.root,
@@ -39,24 +42,35 @@ export async function readSettings(
     junitFile: options.junit,
     quarantineFile: options.quarantine,
     history: options.history === false ? 'ignore' : 'use',
-    workers: { ...workersOf(options), env: variablesOf(options.env ?? [], context.env, site) },
+    workers: { ...workersOf(options), device, env: variablesOf(options.env ?? [], context.env, site) },
   };
 }
 
+function expectCommandOrApks(
+  { android, usesSerial }: Settings,
+  command: readonly string[],
+  { file, framework, list }: TestOptions,
+  site: 'local' | 'cluster',
+): void {
+  if (android === undefined) {
+    if (command.length === 0)
+      throw new UsageError(
+        'the command is missing',
+        'add it after --, or use --file with a Marathonfile that has a vendorConfiguration',
+      );
+    if (usesSerial !== undefined) throw new UsageError(`${file} selects serials, which needs a vendorConfiguration`);
+  } else if ((command[0] ?? framework ?? list) !== undefined) {
+    throw new UsageError(`${file} names the APKs to test`, 'remove the command, --framework and --list');
+  } else if (site === 'local') {
+    throw new UsageError(
+      'Android tests need a cluster',
+      'start one with `quorate dev --adb-server 127.0.0.1:5037`, or set QUORATE_URL; a job needs --access project',
+    );
+  }
+}
+
 function workersOf(options: TestOptions): WorkerSettings {
-  const {
-    workers: count,
-    queue,
-    priority,
-    queueTimeout,
-    image,
-    isolation,
-    cpu,
-    memory,
-    device,
-    include,
-    setup,
-  } = options;
+  const { workers: count, queue, priority, queueTimeout, image, isolation, cpu, memory, include, setup } = options;
   const { prepare: script, lockFile: lockFiles = [], prepareAgain, secret, constraint } = options;
   const prepare =
     script === undefined ? undefined : ({ script, lockFiles, cache: prepareAgain ? 'refresh' : 'use' } as const);
@@ -70,7 +84,6 @@ function workersOf(options: TestOptions): WorkerSettings {
     isolation,
     cpu,
     memory,
-    device,
     include,
     setup,
     prepare,

@@ -41,7 +41,7 @@ export function repeatCommand(report: RunReport, options: TestOptions, maskSecre
   );
   const flags = Object.entries({ ...kept, env, ...selection }).flatMap(([name, value]) => wordsOf(name, value));
   const command = report.command.map((word, at, all) => (CREDENTIAL_FLAG.test(all[at - 1] ?? '') ? '***' : word));
-  return quoteWords(['quorate', 'test', ...flags, '--', ...command].map(mask));
+  return quoteWords(['quorate', 'test', ...flags, ...(command.length > 0 ? ['--'] : []), ...command].map(mask));
 }
 
 /** Whether it fails only after other tests of its batch. */

@@ -21,7 +21,7 @@ const SELECTION_FLAGS = flagGroup('Test selection:', {
 });
 
 const SCHEDULING_FLAGS = flagGroup('Scheduling:', {
-  '--file <FILE>': 'read strategies from this Marathonfile; flags override it',
+  '--file <FILE>': 'read APKs and strategies from this Marathonfile; flags override it',
   '--retries <N>': { help: 'maximum retries of a failed test (default: 2)', parse: wholeNumber },
   '--total-retries <N>': {
     help: 'maximum retries of all tests together (default: the number of tests, at least 100)',
@@ -42,7 +42,7 @@ const WORKER_FLAGS = flagGroup('Workers:', {
   '--prepare <COMMAND>': 'command that installs or builds, once for all workers; plain installs are cached',
   '--lock-file <PATH>': { help: 'additional file that --prepare depends on', repeatable: true },
   '--prepare-again': 'ignore the cached result of --prepare',
-  '--setup <COMMAND>': 'command that each worker runs first, for example to install an app on its device',
+  '--setup <COMMAND>': 'command that each worker runs first, for example to start a service',
   '--root <PATH>': 'folder that workers get (default: the repository or workspace)',
   '--include <PATH>': { help: 'upload this ignored path even if it is large or a likely secret', repeatable: true },
   '--env <K=V>': { help: 'set an environment variable; K alone passes on its current value', repeatable: true },
@@ -71,14 +71,15 @@ const RESULT_FLAGS = flagGroup('Results:', {
 export const TEST = defineCommand({
   name: 'test',
   description: 'run a test suite on all machines',
-  usage: '[OPTIONS] -- COMMAND...',
-  operands: { '<COMMAND...>': 'the command that runs the tests' },
+  usage: '[OPTIONS] [-- COMMAND...]',
+  operands: { '[COMMAND...]': 'the command that runs the tests, unless --file names APKs' },
   passThrough: true,
   flags: { ...QUIET_FLAG, ...SELECTION_FLAGS, ...SCHEDULING_FLAGS, ...WORKER_FLAGS, ...RESULT_FLAGS },
   epilog: `
   quorate test -- pytest
   quorate test --prepare 'npm ci' --junit junit.xml -- npx vitest run
   quorate test --list 'ls t/*.sh' -- sh {test}
+  quorate test --file Marathonfile
 
 Exit codes: 0 passed, 1 tests failed, 3 tests could not run because workers failed, 5 there are no tests,
 130 the run was interrupted or cancelled.`,

@@ -14,6 +14,8 @@ export interface AndroidSettings {
   readonly outputs: readonly AndroidOutput[];
   /** Files and folders that each device gets in `/data/local/tmp`. */
   readonly pushedFiles?: readonly string[] | undefined;
+  /** Marathon would let the tests reach adb or the emulator. Many files ask for that without using it. */
+  readonly wantsHostAccess?: boolean | undefined;
   readonly installOptions?: readonly string[] | undefined;
   readonly autoGrantPermission?: boolean | undefined;
   readonly instrumentationArgs?: InstrumentationArgs | undefined;

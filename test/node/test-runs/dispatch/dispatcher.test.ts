@@ -4,13 +4,17 @@ import { Dispatcher } from '../../../../node/test-runs/dispatch/dispatcher.ts';
 import { Steps } from '../../../../node/test-runs/dispatch/steps.ts';
 import type { Framework } from '../../../../node/test-runs/frameworks/common/framework.ts';
 import { RunSecrets } from '../../../../node/test-runs/project/run-secrets.ts';
+import { SharedDevices } from '../../../../node/test-runs/workers/shared-devices.ts';
 import {
   type FinishedStep,
+  type Site,
   type Slot,
   type StepControl,
   throwAsLoss,
   WorkerLost,
 } from '../../../../node/test-runs/workers/workspace.ts';
+import { abortable, Condition } from '../../../../src/async/wait.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { fixedSize, isolate } from '../../../../src/testing/batching.ts';
 import { Scheduler, type SchedulerOptions } from '../../../../src/testing/scheduler.ts';
@@ -64,6 +68,7 @@ function slotOf(machine: string, ...answers: readonly Answer[]): Slot {
 
 interface Options extends Omit<SchedulerOptions, 'tests'> {
   readonly length?: number;
+  readonly devices?: Site['devices'];
   readonly setup?: string;
   readonly device?: string;
   readonly signal?: AbortSignal;
@@ -75,10 +80,20 @@ interface Options extends Omit<SchedulerOptions, 'tests'> {
 /** @returns the conclusion, and how each batch has ended */
 async function dispatch(
   slots: readonly Slot[],
-  { length = 1, setup, device, signal, framework, now = () => 0, onEvent = () => undefined, ...options }: Options = {},
+  {
+    length = 1,
+    setup,
+    device,
+    devices,
+    signal,
+    framework,
+    now = () => 0,
+    onEvent = () => undefined,
+    ...options
+  }: Options = {},
 ) {
   const scheduler = await new Dispatcher({
-    site: { pools: [''], slots },
+    site: { pools: options.pools ?? [''], slots, devices },
     steps: new Steps({ ...frameworkOf(length), ...framework }, new CoverageMerger(), {
       setup,
       device,
@@ -90,6 +105,106 @@ async function dispatch(
   }).run(signal ?? new AbortController().signal);
   return [scheduler.conclusion(), ...scheduler.report().batches.map(({ end }) => end)];
 }
+
+/** Gives the first free device to the oldest request. The first letter of a serial is its ABI. */
+function farmOf(...serials: string[]) {
+  const [held, changed, queue] = [new Set<string>(), new Condition(), new Set<{ readonly run: object }>()];
+  const free = (): string | undefined => serials.find((serial) => !held.has(serial));
+  async function take(run: object, signal: AbortSignal): Promise<string> {
+    const request = { run };
+    queue.add(request);
+    try {
+      while ([...queue][0] !== request || free() === undefined) await abortable(changed.next(), signal);
+      return [...held.add(free()!)].at(-1)!;
+    } finally {
+      queue.delete(request);
+      changed.notify();
+    }
+  }
+  type Run = Options & { readonly usesSerial?: (serial: string | undefined) => boolean };
+  /** @param answersOf those of each worker on this device */
+  async function start(answersOf: (serial: string) => readonly Answer[], run: Run = {}): Promise<string | undefined> {
+    const open: Slot['open'] = async (signal, onPlaced) => {
+      const serial = await take(run, signal);
+      const workspace = await slotOf('m', ...answersOf(serial)).open(signal, onPlaced);
+      const release = async (): Promise<void> => void (held.delete(serial) && changed.notify());
+      return { ...workspace, serial, pool: run.pools ? serial[0]! : '', [Symbol.asyncDispose]: release };
+    };
+    const slots: Slot[] = [];
+    const growTo = (workers: number): Slot[] => {
+      const added = Array.from({ length: workers - slots.length }, () => ({ pool: null, open }));
+      slots.push(...added);
+      return added;
+    };
+    const measure = async () => {
+      const devices = serials.map((serial) => ({ serial, abi: serial[0]! }));
+      const contended = queue.values().some((request) => request.run !== run);
+      return [{ os: '', arch: '', runners: 1, jobs: serials.length, devices, contended }];
+    };
+    const options = { ...run, poolBy: run.pools ? ['abi'] : [], checkMs: 1, patienceMs: Infinity };
+    const devices = new SharedDevices({ measure, growTo }, options);
+    return (await dispatch(growTo(serials.length), { ...run, devices }))[0];
+  }
+  return { serials, held, start };
+}
+
+describe('shared devices', () => {
+  const turns = (): (() => number) => {
+    let ms = 0;
+    return () => (ms += LIMITS.testDeviceTurnMs);
+  };
+
+  it('go to a second run while the first has tests left', async () => {
+    const [farm, stop] = [farmOf('a1'), new AbortController()];
+    const first = farm.start(() => [OK], { repetition: times(1e9), passes: 'all', now: turns(), signal: stop.signal });
+    expect(await farm.start(() => [OK])).toBe('passed');
+    stop.abort();
+    expect(await first).toBe('incomplete');
+  });
+
+  it('stay with a run while no other waits', async () => {
+    const answersOf = vi.fn(() => [OK]);
+    await farmOf('a1').start(answersOf, { length: 10, now: turns() });
+    expect(answersOf).toHaveBeenCalledOnce();
+  });
+
+  it('are exchanged by runs that hold what the other needs', async () => {
+    const farm = farmOf('a1');
+    const first = farm.start(() => [OK], { pools: ['a', 'x'] });
+    farm.serials.push('x1');
+    expect(await Promise.all([first, farm.start(() => [OK], { pools: ['a', 'x'] })])).toEqual(['passed', 'passed']);
+  });
+
+  it('are used when they appear later', async () => {
+    const [farm, late] = [farmOf('a1'), Promise.withResolvers<typeof OK>()];
+    const release = async (): Promise<typeof OK> => (late.resolve(OK), OK);
+    const ended = farm.start((serial) => [serial === 'a1' ? () => late.promise : release], { length: 2 });
+    farm.serials.push('a2');
+    expect(await ended).toBe('passed');
+  });
+
+  it('run no tests if their serial is excluded', async () => {
+    const run = { length: 4, retries: 0, usesSerial: (serial?: string) => serial === 'a2' };
+    expect(await farmOf('a1', 'a2').start((serial) => [serial === 'a2' ? OK : FAILS], run)).toBe('passed');
+  });
+
+  it('are awaited if the only free one cannot install the app', async () => {
+    const [farm, rejected] = [farmOf('a1'), Promise.withResolvers<typeof OK>()];
+    const first = farm.start(() => [() => rejected.promise], { usesSerial: (serial) => serial === 'a1' });
+    farm.serials.push('a2');
+    const run = { setup: 'install', onEvent: () => rejected.resolve(OK) };
+    const second = farm.start((serial) => [serial === 'a1' ? OK : FAILS], run);
+    expect(await Promise.all([first, second])).toEqual(['passed', 'passed']);
+  });
+
+  it('are not awaited if none can install the app', async () => {
+    const farm = farmOf('a1', 'a2');
+    farm.held.add('a2');
+    const ended = farm.start(() => [FAILS], { setup: 'install' });
+    farm.serials.pop();
+    await expect(ended).rejects.toThrow('--setup failed');
+  });
+});
 
 describe('a refusal of the token', () => {
   const refusal = (status: number) => new ApiError({ code: 'forbidden', status, detail: 'no access' } as never, '');

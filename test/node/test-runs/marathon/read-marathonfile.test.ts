@@ -1,9 +1,11 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { androidFramework } from '../../../../node/test-runs/frameworks/android/android.ts';
 import { testOfLine } from '../../../../node/test-runs/frameworks/generic/generic.ts';
 import { readMarathonfile } from '../../../../node/test-runs/marathon/read-marathonfile.ts';
 import type { Settings } from '../../../../node/test-runs/settings/settings.ts';
 import type { Sample, Test } from '../../../../src/testing/test.ts';
+import { buildApk } from '../../../support/android/apk.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 
 const NOW = Date.parse('2026-03-14T12:00:00Z');
@@ -42,6 +44,7 @@ describe('strategies', () => {
     ['retryStrategy: {type: fixed-quota}', { strategies: { retries: 3, totalRetries: 200 } }],
     ['uncompletedTestRetryQuota: "${SEVEN}" # ${UNSET}', { strategies: { lostRetries: 7 } }],
     ['name: ${UNSET:-app} $${SEVEN}', { suite: 'app ${SEVEN}' }],
+    ['poolingStrategy: [{type: omni}, {type: abi}]', { poolBy: ['abi'] }],
     ['strictMode: yes', { strategies: { passes: 'all' } }],
     ['executionStrategy: {mode: ALL_SUCCESS, fast: False}', { strategies: { passes: 'all', dropsUnneeded: false } }],
     [
@@ -139,11 +142,66 @@ describe('filters', () => {
   });
 });
 
+describe('Android', () => {
+  const vendor = (fields: string): string =>
+    `vendorConfiguration: {type: Android, testApplicationApk: t.apk, ${fields}}`;
+
+  it('finds the APKs of all modules beside the file, with the defaults of Marathon', async () => {
+    const { android } = await read(
+      vendor('applicationApk: /a.apk, outputs: [{testApplication: /l.apk}], installOptions: -d  -t'),
+    );
+    expect(android).toMatchObject({
+      outputs: [
+        { testApplication: '/l.apk' },
+        { application: '/a.apk', testApplication: expect.stringMatching(/^\/.*ci\/t.apk$/) },
+      ],
+      installOptions: ['-d', '-t'],
+      disableWindowAnimation: true,
+      applicationPmClear: false,
+      listingArgs: undefined,
+    });
+  });
+
+  it('warns about options that cannot affect the verdict, and needs no variables for them', async () => {
+    const text = `${vendor('fileSyncConfiguration: {pull: [a]}')}\ndebug: false\nanalyticsConfiguration: {token: "\${UNSET}"}`;
+    expect((await read(text)).notices).toEqual([
+      'ignoring pull in the Marathonfile: no files are pulled from devices',
+      'ignoring analyticsConfiguration in the Marathonfile: the cluster keeps the history',
+    ]);
+  });
+
+  it.each([
+    [vendor('fileSyncConfiguration: {push: [{path: a, pathRoot: APP_DATA}]}'), 'must be LOCAL_TMP'],
+    [vendor('instrumentationArgs: {host: "${UNSET}"}'), 'is not set'],
+    [vendor('applicationPMClear: true'), 'is unknown'],
+    ['vendorConfiguration: {type: Android}', 'needs testApplicationApk'],
+  ])('refuses %s', async (text, message) => {
+    await expect(read(text)).rejects.toThrow(message);
+  });
+
+  it('refuses access to adb only for tests that can use it', async () => {
+    const { android } = await read(vendor('testAccessConfiguration: {adb: true}'));
+    const openWith = async (name: string): Promise<unknown> => {
+      const { path } = await projectFolder({
+        't.apk': await buildApk({ package: 'a', instruments: 'a', classes: { [name]: {} } }),
+      });
+      return await androidFramework({ ...android, outputs: [{ testApplication: 't.apk' }] }, path);
+    };
+    await openWith('com.malinskiy.adam.junit4.android.listener.TestAnnotationProducer');
+    await expect(openWith('com.malinskiy.adam.junit4.android.rule.AdbRule')).rejects.toThrow('is not supported');
+  });
+
+  it('selects serials, also with the address of the server', async () => {
+    const { usesSerial } = await read('includeSerialRegexes: ["127.0.0.1:5037:e.*", p]\nexcludeSerialRegexes: [e2]');
+    expect(['e1', 'e2', 'p', 'p2', undefined].filter(usesSerial!)).toEqual(['e1', 'p']);
+  });
+});
+
 describe('errors', () => {
   it('lists all problems with their lines', async () => {
     const text = `name: \${APP}
 vendorConfiguration:
-  type: Android
+  type: iOS
 batchingStrategy:
   type: fixed-size
   sise: 3
@@ -157,7 +215,7 @@ filteringConfiguration:
     - {type: fragmentation, index: 2, count: 2}`;
     expect(await read(text).catch(({ message }: Error) => message.replace(/.*\n/, ''))).toMatchInlineSnapshot(`
       "  line 1: the variable \${APP} is not set
-        line 2: vendorConfiguration is not supported: use --device, install the app with --setup, and list the tests with --list
+        line 3: vendorConfiguration.type must be Android, not "iOS"
         line 4: batchingStrategy.size must be a whole number of at least 1
         line 6: batchingStrategy.sise is unknown: check its spelling and indentation
         line 7: retryStrategy.type must be one of no-retry, fixed-quota, not "always"

@@ -1,0 +1,70 @@
+import { resolve } from 'node:path';
+import { z } from 'zod';
+import type { AndroidSettings } from '../frameworks/android/android-settings.ts';
+import { flag, text } from './fields.ts';
+
+const instrumentationArgs = z.record(z.string(), text).default({});
+const off = flag.default(false);
+/** Unlike all other paths, Marathon looks for this one in the current folder. */
+const pushed = z.strictObject({
+  path: text.min(1, 'must be a path'),
+  pathRoot: z.literal('LOCAL_TMP', 'must be LOCAL_TMP').optional(),
+});
+
+/** The section `vendorConfiguration`, with the defaults of Marathon. @param folder that of the Marathonfile */
+export function vendorSchema(folder: string): z.ZodType<AndroidSettings> {
+  const apk = text.min(1, 'must be the path of an APK').transform((path) => resolve(folder, path));
+  const apks = z.array(apk).default([]);
+  const output = z.strictObject({
+    application: apk.optional(),
+    testApplication: apk,
+    splitApks: apks,
+    extraApplications: apks,
+  });
+  const section = z.strictObject({
+    type: text,
+    applicationApk: apk.optional(),
+    testApplicationApk: apk.optional(),
+    splitApks: apks,
+    extraApplicationsApk: apks,
+    outputs: z.array(output).default([]),
+    installOptions: text.default(''),
+    autoGrantPermission: off,
+    applicationPmClear: off,
+    testApplicationPmClear: off,
+    disableWindowAnimation: flag.default(true),
+    instrumentationArgs,
+    testParserConfiguration: z.strictObject({ type: z.enum(['local', 'remote']), instrumentationArgs }).optional(),
+    testAccessConfiguration: z
+      .strictObject({ adb: off, grpc: off, console: off, consoleToken: text.optional() })
+      .optional(),
+    fileSyncConfiguration: z.strictObject({ push: z.array(pushed).optional() }).optional(),
+  });
+  // The keys of another vendor would all be reported as unknown.
+  const type = z.literal('Android', 'must be Android');
+  return z
+    .looseObject({ type })
+    .transform((fields): unknown => fields)
+    .pipe(section)
+    .transform((read): AndroidSettings => {
+      const { applicationApk: application, testApplicationApk: testApplication, splitApks } = read;
+      const own =
+        testApplication === undefined
+          ? []
+          : [{ application, testApplication, splitApks, extraApplications: read.extraApplicationsApk }];
+      const parser = read.testParserConfiguration;
+      return {
+        outputs: [...read.outputs, ...own],
+        installOptions: read.installOptions.match(/\S+/g) ?? [],
+        autoGrantPermission: read.autoGrantPermission,
+        applicationPmClear: read.applicationPmClear,
+        testApplicationPmClear: read.testApplicationPmClear,
+        disableWindowAnimation: read.disableWindowAnimation,
+        instrumentationArgs: read.instrumentationArgs,
+        listingArgs: parser?.type === 'remote' ? parser.instrumentationArgs : undefined,
+        wantsHostAccess: Object.values(read.testAccessConfiguration ?? {}).includes(true),
+        pushedFiles: read.fileSyncConfiguration?.push?.map(({ path }) => path),
+      };
+    })
+    .refine(({ outputs }) => outputs.length > 0, 'needs testApplicationApk or outputs');
+}

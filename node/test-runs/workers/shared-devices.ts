@@ -1,0 +1,67 @@
+import type { PlatformView } from '../../../src/api/views/runner-view.ts';
+import { sleep } from '../../../src/async/sleep.ts';
+import { isClientError } from '../../../src/client/http/client-error.ts';
+import { poolOf } from './lay-out.ts';
+import type { Devices, Slot, Workspace } from './workspace.ts';
+
+interface Dependencies {
+  /** The capacity of the cluster for the workers of this run. */
+  readonly measure: (signal: AbortSignal) => Promise<readonly PlatformView[]>;
+  /** @returns the slots that the run lacks for this many devices */
+  readonly growTo: (workers: number) => readonly Slot[];
+}
+
+interface Options extends Pick<Devices, 'patienceMs'> {
+  readonly checkMs: number;
+  readonly poolBy: readonly string[];
+  readonly usesSerial?: ((serial: string | undefined) => boolean) | undefined;
+}
+
+/** What a run knows about the devices of its cluster. */
+export class SharedDevices implements Devices {
+  readonly patienceMs: number;
+  readonly #dependencies: Dependencies;
+  readonly #options: Options;
+  #platforms: readonly PlatformView[] = [];
+  /** The machines by serial, because emulators have the same serials everywhere. */
+  readonly #rejected = new Map<string | undefined, ReadonlySet<string>>();
+
+  constructor(dependencies: Dependencies, options: Options) {
+    this.#dependencies = dependencies;
+    this.#options = options;
+    this.patienceMs = options.patienceMs;
+  }
+
+  get areContended(): boolean {
+    return this.#platforms.some(({ contended }) => contended);
+  }
+
+  async nextCheck(signal: AbortSignal): Promise<readonly Slot[]> {
+    await sleep(this.#options.checkMs, { signal });
+    this.#platforms = await this.#dependencies.measure(signal).catch((error: unknown) => {
+      // The workers report it if the cluster is gone or has no device left.
+      if (isClientError(error)) return [];
+      throw error;
+    });
+    return this.#dependencies.growTo(this.#platforms.reduce((sum, { jobs }) => sum + jobs, 0));
+  }
+
+  accepts({ machine, serial }: Workspace): boolean {
+    return this.#options.usesSerial?.(serial) !== false && !this.#rejected.get(serial)?.has(machine);
+  }
+
+  reject({ machine, serial }: Workspace): void {
+    this.#rejected.set(serial, new Set(this.#rejected.get(serial)).add(machine));
+  }
+
+  areAllRejected(pool: string): boolean {
+    const { poolBy, usesSerial } = this.#options;
+    const present = this.#platforms
+      .flatMap(({ devices = [] }) => devices)
+      .filter((labels) => poolOf(labels, poolBy) === pool && usesSerial?.(labels['serial']) !== false);
+    const bySerial = [...Map.groupBy(present, ({ serial }) => serial)];
+    return (
+      present.length > 0 && bySerial.every(([serial, { length }]) => length <= (this.#rejected.get(serial)?.size ?? 0))
+    );
+  }
+}
