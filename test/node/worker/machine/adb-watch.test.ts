@@ -93,6 +93,14 @@ it('never names a serial number to the server that could mean another device', a
   expect(warning()).toMatch(/^[ -~]*ok: several devices[ -~]*$/);
 });
 
+it('withdraws a serial number that is the host of another, because the server matches both', async () => {
+  const { adb, serials } = await setUp();
+  adb.plug('phone');
+  await expect.poll(serials).toEqual(['phone']);
+  adb.plug('phone:5555');
+  await expect.poll(serials).toEqual(['phone:5555']);
+});
+
 it('keeps the labels of any devices within what a worker may register', () => {
   const names = ['product.cpu.abi', 'product.manufacturer', 'product.model', 'build.version.sdk'];
   const lines = names.map((name) => `[ro.${name}]: [../a,abi=$x\u001B${'y'.repeat(500)}]\r\n`);
