@@ -68,7 +68,7 @@ export class ControlGroup {
   #folders: ReadonlyMap<string, string> | null = null;
   #cpuShare = 0;
   /** Where its own processes are, below its folder. Version 2 allows none beside a delegated group. */
-  #leaf: '' | '/job' = '';
+  #leaf: '' | '/main' = '';
   /** Whether this process has entered the group and has not left it again. */
   #isInside = false;
 
@@ -137,13 +137,14 @@ export class ControlGroup {
   delegate(name: string): DelegatedGroup {
     const { main, version, others = [] } = this.#place;
     if (version.version === 2 && this.#leaf === '') {
-      this.#leaf = '/job';
+      this.#leaf = '/main';
       this.#files.create(this.#in(main) + this.#leaf);
       enableControllers(this.#files, this.#in(main));
     }
     const enter = [...this.#entered, ...this.#later, ...others].map((hierarchy) => {
       if (!this.#created.includes(hierarchy)) this.#create(hierarchy);
-      const [outer, inner] = [this.#in(hierarchy), `${this.#in(hierarchy)}/${name}`];
+      // runc would try to manage a group that has the name of a container.
+      const [outer, inner] = [this.#in(hierarchy), `${this.#in(hierarchy)}/of-${name}`];
       this.#files.create(inner);
       if (version.version === 1) for (const folder of [outer, inner]) copyCpuSet(this.#files, hierarchy.own, folder);
       return `${inner}/cgroup.procs`;
@@ -157,6 +158,8 @@ export class ControlGroup {
     for (const setting of this.#place.version.limits(limits)) {
       try {
         this.#apply(setting);
+        // Programs such as the JVM look for their limits in their own group.
+        if (this.#leaf !== '') this.#apply({ ...setting, file: `${this.#leaf.slice(1)}/${setting.file}` });
       } catch (error) {
         errors.set(setting.controller, error as NodeJS.ErrnoException);
       }

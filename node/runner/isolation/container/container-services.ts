@@ -1,4 +1,4 @@
-import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { quote } from '../../../../src/base/text.ts';
 import { aliasesOf } from '../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
@@ -57,20 +57,21 @@ export function hostsFileOf(names: readonly string[]): string {
 const TRIES = 300;
 /** An image may declare whole ranges of ports. */
 const PORTS_MAX = 20;
-/** How much of the output of each service is shown. */
-const LOG_LINES = 50;
+/** How much of the output of each service is shown. After a job has run, its own error must stay in sight. */
+const LOG_LINES = { beforeJob: 50, afterJob: 15 };
 const LOG_BYTES = 32 * 1024;
 
 /** The last output of the services, for the log of their job. @throws a system error */
 export function lastOutputOf(services: readonly Service[], folder: string): string {
+  const count = existsSync(`${folder}/job.pid`) ? LOG_LINES.afterJob : LOG_LINES.beforeJob;
   const texts = services.map(({ container: { name, hostname } }) => {
-    const lines = readLastLines(`${folder}/${name}.log`);
+    const lines = readLastLines(`${folder}/${name}.log`, count);
     return lines === '' ? '' : `quorate: the service ${hostname} wrote this last output:\n${lines}\n`;
   });
   return texts.join('');
 }
 
-function readLastLines(path: string): string {
+function readLastLines(path: string, count: number): string {
   const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
   if (size === 0) return '';
   const [fd, bytes] = [openSync(path, 'r'), Buffer.alloc(Math.min(size, LOG_BYTES))];
@@ -81,7 +82,7 @@ function readLastLines(path: string): string {
       .replace(/\n$/, '')
       .split('\n')
       .slice(size > LOG_BYTES ? 1 : 0);
-    return whole.slice(-LOG_LINES).join('\n');
+    return whole.slice(-count).join('\n');
   } finally {
     closeSync(fd);
   }
@@ -117,7 +118,7 @@ for service in $services; do
       exit 1
     elif [ $tries -ge ${TRIES} ]; then
       echo "quorate: the service $host does not listen on its port yet. Its last output:" >&2
-      tail -n ${LOG_LINES} "$folder/$name.log" >&2
+      tail -n ${LOG_LINES.beforeJob} "$folder/$name.log" >&2
       break
     fi
     sleep 0.1

@@ -115,6 +115,21 @@ test('limits and counters have the formats of version 2', () => {
   expect(group.remove()).toBe(true);
 });
 
+test('a delegated group has the controllers, and the other processes of its job are beside it', () => {
+  const files = new UnifiedModel({ '/q.service': [], '/q.service/node': [NODE, SELF] });
+  const group = new ControlGroup(files, placeIn(files), { name: '1', processes: null, memory: 'atOnce' });
+  const [outer, main, inner] = ['/q.service/job-1', '/q.service/job-1/main', '/q.service/job-1/of-db'];
+  expect(group.delegate('db')).toEqual({ enter: [`${inner}/cgroup.procs`], leave: `${main}/cgroup.procs` });
+  expect(files.read(`${inner}/cgroup.controllers`)).toContain('memory');
+  expect([group.unifiedFolder, ...group.procsFiles]).toEqual([main, `${main}/cgroup.procs`]);
+  group.enter();
+  expect(files.groups.get(main)?.pids).toEqual([SELF]);
+  group.leave();
+  group.limit({ ...USUAL_LIMITS, memoryBytes: 1024 });
+  for (const folder of [outer, main]) expect(files.groups.get(folder)?.written.get('memory.max')).toBe('1024');
+  expect(group.remove()).toBe(true);
+});
+
 test('a limit that the system refuses does not keep it from setting the others', () => {
   const files = new UnifiedModel({ '/q.service': [], '/q.service/node': [NODE, SELF] });
   const group = new ControlGroup(files, placeIn(files), { name: '1', processes: null, memory: 'atOnce' });

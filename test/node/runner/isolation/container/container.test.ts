@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import {
   chownSync,
@@ -11,6 +12,7 @@ import {
 } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { runnerLayout, runnerRoot } from '../../../../../node/platform/attempts/attempt-layout.ts';
 import type { Terminal } from '../../../../../node/runner/protocol/exec-messages.ts';
@@ -205,7 +207,10 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     ];
     const images = {
       job: imageOf(system),
-      services: [imageOf(system, { ports: [5432] }), imageOf(system, { command: cache.command, ports: [9999, 6379] })],
+      services: [
+        imageOf(system, { ports: [5432] }),
+        imageOf(system, { command: cache.command, ports: [9999, 6379, 80] }),
+      ],
     };
     const fromCache = ['cache', 'my_cache', 'x-redis'].map((name) => reading(name, 6379));
     const command = ['sh', '-c', [reading('postgres', 5432), ...fromCache].join('; ')];
@@ -221,6 +226,55 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     expect(end).toMatchObject({ outcome: 'failed', reason: expect.stringContaining('the service postgres ended') });
     expect(stderr).toContain('no password');
   });
+
+  test('shows the last output of its services only if it fails, without secrets or parts of them', async () => {
+    const secret = 'a-secret-of-the-job';
+    const writing = `perl -e 'print "${secret}" x 5000, "\\nwrong password ${secret}\\n"'; exec "$@"`;
+    const services = [{ image: 'db', command: ['sh', '-c', writing, 'sh', ...serving('', 5432).command] }];
+    const images = { job: imageOf(system), services: [imageOf(system, { ports: [5432] })] };
+    const more = { isolation: 'image', images, secrets: { PASSWORD: secret } } as const;
+    const [passed, failed] = await Promise.all(
+      [0, 1].map((code) => run({ command: ['sh', '-c', `exit ${code}`], services }, more)),
+    );
+    expect(passed?.stderr).toBe('');
+    expect(failed?.stderr).toBe('quorate: the service db wrote this last output:\nwrong password ***\n');
+  });
+
+  /** The service runs its script before the job does. */
+  function runWithPrivileged(ofService: string, ofJob: string) {
+    const command = ['sh', '-ec', `${ofService}; exec "$@"`, 'sh', ...serving('', 2376).command];
+    const images = { job: imageOf(system), services: [imageOf(system, { ports: [2376], volumes: ['/srv'] })] };
+    const services = [{ image: 'docker:dind', command, privileged: true as const }];
+    return run({ command: ['sh', '-ec', ofJob], services }, { isolation: 'image', images });
+  }
+
+  if (root === 'with') {
+    test('shares its files with a privileged service, but gets no privileges', async () => {
+      const ofService =
+        'cat /proc/self/status /proc/mounts >/quorate/work/seen; touch /certs/client/ca.pem; ls /dev/net/tun';
+      const { lines, stderr, work } = await runWithPrivileged(ofService, 'ls /certs/client; cat /proc/self/status');
+      expect(stderr).toBe('');
+      const [all] = /^CapEff.*/m.exec(readFileSync('/proc/self/status', 'utf8'))!;
+      expect(lines).toEqual(expect.arrayContaining(['ca.pem', 'Seccomp:\t2']));
+      expect(lines).not.toContain(all);
+      for (const part of [all, ' /sys sysfs rw', ' /srv '])
+        expect(readFileSync(join(work, 'seen'), 'utf8')).toContain(part);
+    });
+
+    test('leaves neither the control groups nor the network of a privileged service', async () => {
+      const [name, setting] = [`nested-${seconds}`, '/proc/sys/net/ipv4/ip_default_ttl'];
+      const nest = `perl -e 'mkdir s/cgroup.procs/${name}/r or die for grep -e, </sys/fs/cgroup/{,[fmp]*/}cgroup.procs>'`;
+      expect((await runWithPrivileged(`${nest}; echo 33 >${setting}`, `cat ${setting}`)).lines).toEqual(['33']);
+      await expect.poll(() => String(spawnSync('find', ['/sys/fs/cgroup', '-name', name]).stdout)).toBe('');
+      // A network is free again only a moment after its job.
+      await sleep(200);
+      expect((await run({ command: ['cat', setting] })).lines).toEqual(['64']);
+    });
+  } else {
+    test('cannot have a privileged service', async () => {
+      expect((await runWithPrivileged('id', 'id')).end.reason).toContain('need a node with root');
+    });
+  }
 
   test('reaches the job API without a network', async () => {
     const server = createServer((socket) => socket.end('api\n'));
