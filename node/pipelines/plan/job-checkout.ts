@@ -43,7 +43,8 @@ const MAX_DEPTH = 2 ** 31 - 1;
 const EXCLUDE = /^:(?:\(exclude\)|[!^])/;
 
 export function lookupIn(variables: Variables): Lookup {
-  return (key) => variables.get(key) && variables.expand(`$${key}`);
+  // The server expands a value, and then the runner does.
+  return (key) => variables.get(key) && variables.expand(variables.expand(`$${key}`));
 }
 
 function needsSources(valueOf: Lookup): boolean {

@@ -55,6 +55,8 @@ function variablesOfChild({ job, given, dotenv }: Trigger): GivenVariables {
 /** With the values of the parent. Private variables and files stay references: the child has them, too. */
 function forward(variable: Variable, own: Variables): readonly Variable[] {
   if (variable.raw) return [variable];
+  // The parent turns `${HOST_${TARGET}}` into a reference, which the child expands.
+  if (hasNestedReference(variable, own)) return [{ ...variable, value: own.expand(variable.value) }];
   const parts = own.parts(variable.value);
   if (parts.every((part) => typeof part === 'string')) return [{ ...variable, value: parts.join(''), raw: true }];
   // `TOKEN: $TOKEN` would hide the variable that it refers to.
@@ -63,6 +65,19 @@ function forward(variable: Variable, own: Variables): readonly Variable[] {
     typeof part === 'string' ? part.replaceAll('$', () => '$$') : `\${${part.key}}`,
   );
   return [{ ...variable, value: written.join('') }];
+}
+
+function hasNestedReference({ value }: Variable, own: Variables): boolean {
+  const texts = new Set([value]);
+  // The loop also visits the texts that it adds.
+  for (const text of texts) {
+    for (const [, nested, key = ''] of text.matchAll(/\$\$|(\$\{\w*\$)|\$\{?(\w+)/g)) {
+      if (nested !== undefined) return true;
+      const other = own.get(key);
+      if (other && !other.raw && !other.file) texts.add(other.value);
+    }
+  }
+  return false;
 }
 
 /** Whether a job of the parent writes the configuration of the child. */

@@ -9,10 +9,12 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { shorten } from '../../../src/base/text.ts';
 import { type CiJob, FOLDERS, SCRIPT_TIMED_OUT } from '../../../src/gitlab/job/ci-job.ts';
 import { REGISTRY_ADDRESS_FILE } from '../../../src/gitlab/job/cluster-registry.ts';
+import { variablesOfScript } from '../../../src/gitlab/job/runner-variables.ts';
 import { type GivenVariables, slugOf, type Variable, Variables } from '../../../src/gitlab/job/variables.ts';
 import { translateJob } from '../../../src/gitlab/translate-job.ts';
 import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
 import { nameInCluster, withCredentials } from '../variables/registry-variables.ts';
+import { machineForTags } from './machine-for-tags.ts';
 import { fullName } from './pipeline-state.ts';
 import { LABELS, RETENTION, type RunRecord } from './record.ts';
 
@@ -33,7 +35,7 @@ export interface Start<Job extends PlannedJob = PlannedJob> {
 }
 
 export interface Placement {
-  /** `ignore`: any runner may run it. */
+  /** `ignore`: any runner may run it that has the system, architecture and GPU that they name. */
   readonly tags: 'require' | 'ignore';
   /** The level that the cluster is assumed to have. */
   readonly level: number;
@@ -46,13 +48,14 @@ export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSp
   const { run, job, artifactsFrom } = start;
   if (job.unsupported !== null) throw new Rejection('invalidRequest', job.unsupported);
   const ciJob = ciJobOf(start);
-  const variables = new Variables(ciJob.variables);
+  const variables = variablesOf(start);
   const tags = job.tags.map((tag) => variables.expand(tag)).filter((tag) => tag !== '');
   const isIgnored = placement.tags === 'ignore';
   const warnings = isIgnored ? [`the tags are ignored, because no runner has all of them: ${tags.join(', ')}`] : [];
   const offered = levelHas(placement.level, 'spec.access') ? placement.access : undefined;
   const { resources, constraints = [], access = offered } = run.settings.template;
-  const required = [...constraints, ...(isIgnored ? [] : tags.map(constraintOf))];
+  const machine = isIgnored ? machineForTags(tags) : { constraints: tags.map(constraintOf), hasGpu: false };
+  const required = [...constraints, ...machine.constraints];
   const template = { constraints: required, outputs: ciJob.artifacts.size > 0 ? [REGISTRY_ADDRESS_FILE] : [] };
   const { spec, settings } = translateJob({ ...ciJob, warnings }, template, placement.level);
   const outputsOf = artifactsFrom.map((id, at) => ({ job: id, at: `${FOLDERS.dependencies}/${at}` }));
@@ -61,7 +64,7 @@ export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSp
     ...common,
     ...waitingFields(start),
     ...spec,
-    resources,
+    resources: machine.hasGpu ? { ...resources, gpu: resources?.gpu || 1 } : resources,
     commandLine: true,
     ...(access === 'project' && { access }),
     ...(hasProtectedRef(start) && { labels: { ...common.labels, [PROTECTED_LABEL]: 'true' } }),
@@ -91,7 +94,7 @@ function ciJobOf(start: Start<ScriptJob>): CiJob {
       : { entrypoint: null, user: null, ...job.image, name: defaultImage };
   const report = { exclude: [], untracked: false, when: 'always' } as const;
   return {
-    variables: [...variables],
+    variables: new Variables([...variables, ...variablesOfScript(Object.keys(job.idTokens))]).forRunner(),
     unmasked: [],
     identities: Object.fromEntries(Object.entries(job.idTokens).map(([key, [audience = '']]) => [key, audience])),
     sources: { kind: 'uploaded' },

@@ -30,6 +30,8 @@ export interface ActivePipeline {
 
 type Due<Job extends PlannedJob> = Start<Job> & Pick<JobState, 'generation'>;
 
+const NO_RUNNER_ADVICE = 'see --no-images and --wait-for-runners';
+
 /** Submits the jobs of a run. Submitting is idempotent. */
 export class JobStarter {
   readonly #run: StoredRun;
@@ -92,8 +94,12 @@ export class JobStarter {
       }
       if (needsUpgrade(error) && levelHas(placement.level, 'pipelines'))
         return await this.#startScript(start, { ...placement, level: FEATURES.pipelines - 1 });
-      if (!isInfeasible(error) || start.job.tags.length === 0 || placement.tags === 'ignore') throw error;
-      await this.#startScript(start, { ...placement, tags: 'ignore' });
+      if (!isInfeasible(error) || start.job.tags.length === 0) throw error;
+      if (placement.tags === 'require') return await this.#startScript(start, { ...placement, tags: 'ignore' });
+      throw new Rejection(
+        'infeasible',
+        `with the tags ${start.job.tags.join(', ')}: ${error.message}; ${NO_RUNNER_ADVICE}`,
+      );
     }
   }
 
@@ -189,7 +195,7 @@ function reasonOf(error: unknown, { secrets }: RunRecord): string {
     secrets.some((name) => error.message.includes(name))
   )
     return 'the private variables of the pipeline are no longer stored; start a new pipeline';
-  if (isInfeasible(error)) return `${error.message}; see --no-images and --wait-for-runners`;
+  if (isInfeasible(error)) return `${error.message}; ${NO_RUNNER_ADVICE}`;
   if (error instanceof Rejection || error instanceof InvalidConfig) return error.message;
   if (needsUpgrade(error)) return error.message;
   // The job that started the pipeline lacks a stored variable. Limits of tokens name the field `secrets[N]`.

@@ -57,7 +57,7 @@ export function withRunnerVariables(given: readonly Variable[], job: Job): Varia
     CI_CONCURRENT_ID: '0',
     CI_CONCURRENT_PROJECT_ID: '0',
     CI_DISPOSABLE_ENVIRONMENT: isShared ? null : 'true',
-    CI_JOB_IMAGE: job.image?.name ?? null,
+    CI_JOB_IMAGE: job.image && new Variables(given, 'runner').expandKnown(job.image.name),
     CI_JOB_STATUS: 'running',
     CI_JOB_TIMEOUT: String(Math.floor(job.timeoutMs / 1000)),
     CI_RUNNER_VERSION: RUNNER_VERSION,

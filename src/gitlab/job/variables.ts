@@ -42,11 +42,11 @@ export type Part = string | Variable;
 
 /**
  * What each of them replaces. A server also knows `%NAME%`. A runner gets the result, and removes what a shell would take
- * for a reference, such as `$1` and `${NAME:-default}`.
+ * for a reference, such as `$1` and `${NAME:-default}`. The bound keeps the time linear for braces that are not closed.
  */
 const REFERENCES = {
   server: /\$\$|\$\{([A-Za-z_]\w*)\}|\$([A-Za-z_]\w*)|%([A-Za-z_]\w*)%/g,
-  runner: /\$\$|\$\{([^}$]*)\}|\$([A-Za-z_]\w*|[-\d*#@!?{])|%([A-Za-z_]\w*)%/g,
+  runner: /\$\$|\$\{([^}$]*|[^}]{1,255})\}|\$([A-Za-z_]\w*|[-\d*#@!?{])/g,
 };
 
 /** The variables of a job or a pipeline, with GitLab's expansion of nested references. */
@@ -82,43 +82,37 @@ export class Variables {
    * @throws Rejection `tooLarge`
    */
   parts(text: string): readonly Part[] {
-    const parts: Part[] = [];
-    let end = 0;
-    let length = text.length;
-    for (const found of text.matchAll(this.#pattern)) {
-      const inner = this.#reference(found[1] ?? found[2] ?? found[3], found[0]);
-      for (const part of inner) length += typeof part === 'string' ? part.length : part.key.length;
-      if (length > LIMITS.pipelineVariableLength) throw tooLong();
-      for (const part of [text.slice(end, found.index), ...inner]) append(parts, part);
-      end = found.index + found[0].length;
-    }
-    append(parts, text.slice(end));
-    return parts;
+    return this.#replace(text, (key, written) => this.#reference(key, written, (one) => this.partsOf(one)));
   }
 
-  /** The value of one of these variables; for a file, its content. */
+  /** The value of one of these variables; for a file, its content. A runner inserts other values without expanding them. */
   partsOf(variable: Variable): readonly Part[] {
-    const { key, value } = variable;
-    if (variable.private) return [variable];
-    if (variable.raw) return [value];
-    const known = this.#expanded.get(key);
-    if (known !== undefined) return known;
-    if (this.#expanding.size >= LIMITS.pipelineNesting) throw tooDeep();
-    this.#expanding.add(key);
-    try {
-      const parts = this.parts(value);
-      this.#expanded.set(key, parts);
-      return parts;
-    } finally {
-      this.#expanding.delete(key);
-    }
+    if (variable.private || variable.raw) return asWritten(variable);
+    if (this.#pattern === REFERENCES.server) return this.#once(variable, this.#expanded, (text) => this.parts(text));
+    return this.#replace(variable.value, (key, written) => this.#reference(key, written, asWritten));
+  }
+
+  /**
+   * The variables as a server sends them. The runner expands them again, so `${HOST_${TARGET}}` selects a variable. Left
+   * for it are `$$` and references to unknown, raw and file variables, and here also those to private ones.
+   * @throws Rejection `tooLarge`
+   */
+  forRunner(): readonly Variable[] {
+    const known = new Map<string, readonly Part[]>();
+    const expand = (text: string): readonly Part[] =>
+      this.#replace(text, (key = '', written) => {
+        const variable = this.#all.get(key);
+        if (variable === undefined || variable.raw || variable.file || this.#expanding.has(key)) return [written];
+        return variable.private ? [variable] : this.#once(variable, known, expand);
+      });
+    return [...this].map((one) =>
+      one.raw || one.private ? one : { ...one, value: textOf(this.#once(one, known, expand)) },
+    );
   }
 
   /** For text that others may read: private variables and files stay as `${NAME}`. */
   expand(text: string): string {
-    return this.parts(text)
-      .map((part) => (typeof part === 'string' ? part : `\${${part.key}}`))
-      .join('');
+    return textOf(this.parts(text));
   }
 
   /** Like `expand`, but references to unknown variables stay, because a path may contain `$`. */
@@ -141,14 +135,58 @@ export class Variables {
     return findCycle(edges);
   }
 
-  #reference(key: string | undefined, written: string): readonly Part[] {
+  #replace(text: string, resolve: (key: string | undefined, written: string) => readonly Part[]): readonly Part[] {
+    const parts: Part[] = [];
+    let end = 0;
+    let length = text.length;
+    for (const found of text.matchAll(this.#pattern)) {
+      const inner = resolve(found[1] ?? found[2] ?? found[3], found[0]);
+      for (const part of inner) length += typeof part === 'string' ? part.length : part.key.length;
+      if (length > LIMITS.pipelineVariableLength) throw tooLong();
+      for (const part of [text.slice(end, found.index), ...inner]) append(parts, part);
+      end = found.index + found[0].length;
+    }
+    append(parts, text.slice(end));
+    return parts;
+  }
+
+  #once(
+    { key, value }: Variable,
+    results: Map<string, readonly Part[]>,
+    expand: (text: string) => readonly Part[],
+  ): readonly Part[] {
+    const known = results.get(key);
+    if (known !== undefined) return known;
+    if (this.#expanding.size >= LIMITS.pipelineNesting) throw tooDeep();
+    this.#expanding.add(key);
+    try {
+      const parts = expand(value);
+      results.set(key, parts);
+      return parts;
+    } finally {
+      this.#expanding.delete(key);
+    }
+  }
+
+  #reference(
+    key: string | undefined,
+    written: string,
+    valueOf: (variable: Variable) => readonly Part[],
+  ): readonly Part[] {
     if (key === undefined) return ['$'];
+    const [, inner = ''] = /\$\{(\w+)$/.exec(key) ?? [];
+    if (this.#all.get(inner)?.private) {
+      throw new Rejection(
+        'invalidRequest',
+        `${inner} is private, so it cannot be within another reference: ${written}}`,
+      );
+    }
     // A reference in a cycle stays as it is.
     if (this.#expanding.has(key)) return [written];
     const variable = this.#all.get(key);
     if (written.startsWith('%') && (variable === undefined || variable.raw || variable.file)) return [written];
     if (variable === undefined) return [];
-    return variable.file ? [variable] : this.partsOf(variable);
+    return variable.file ? [variable] : valueOf(variable);
   }
 }
 
@@ -164,6 +202,14 @@ export function inScope(variables: readonly Variable[], environment: string | nu
 export function slugOf(text: string): string {
   const plain = text.toLowerCase().replaceAll(/[^a-z0-9]/gu, '-');
   return plain.slice(0, 63).replaceAll(/^-+|-+$/g, '');
+}
+
+function asWritten(variable: Variable): readonly Part[] {
+  return [variable.private ? variable : variable.value];
+}
+
+function textOf(parts: readonly Part[]): string {
+  return parts.map((part) => (typeof part === 'string' ? part : `\${${part.key}}`)).join('');
 }
 
 function append(parts: Part[], part: Part): void {

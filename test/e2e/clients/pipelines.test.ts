@@ -300,6 +300,13 @@ describe('a pipeline', () => {
     expect([code, await statusOf(idIn(stdout))]).toEqual([1, { a: 'success', b: 'failed' }]);
   });
 
+  it('does not run a job on another kind of machine than its tags name', async () => {
+    const { run } = await project('a: {script: echo, tags: [windows]}\nb: {script: echo, tags: [gpu]}');
+    const { code, stdout } = await run().ended;
+    expect(stdout).toContain('a | ERROR: the job cannot start: with the tags windows');
+    expect([code, await statusOf(idIn(stdout))]).toEqual([1, { a: 'failed', b: 'failed' }]);
+  });
+
   it('says on standard error why a job waits for a runner', { meta: { hasStuckJobs: true } }, async () => {
     const { run } = await project('a: {script: echo, tags: [docker]}');
     const command = run('--wait-for-runners');

@@ -6,13 +6,13 @@ import { scanFolder } from '../../../../node/blobs/trees/scan-folder.ts';
 import type { OtherSources } from '../../../../node/pipelines/config/config.ts';
 import { planPipeline } from '../../../../node/pipelines/plan/plan-pipeline.ts';
 import type { ScriptJob } from '../../../../node/pipelines/plan/plan.ts';
-import { scriptSpec } from '../../../../node/pipelines/run/job-spec.ts';
+import { type Placement, scriptSpec } from '../../../../node/pipelines/run/job-spec.ts';
 import { concealPrivate } from '../../../../node/pipelines/variables/private-variables.ts';
 import type { Variable } from '../../../../src/gitlab/job/variables.ts';
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 
-async function specOf(job: object, project: readonly Variable[] = []) {
+async function specOf(job: object, project: readonly Variable[] = [], tags: Placement['tags'] = 'require') {
   const given = { predefined: [{ key: 'CI_COMMIT_BRANCH', value: 'main' }], project, pipeline: [] };
   const { plan } = await planPipeline({
     root: { kind: 'file', path: 'ci.yml' },
@@ -31,7 +31,7 @@ async function specOf(job: object, project: readonly Variable[] = []) {
   return checkJobSpec(
     scriptSpec(
       { run, job: plan!.jobs[0] as ScriptJob, path: ['a'], given, artifactsFrom, dotenv: [], now: 0 },
-      { tags: 'require', level: 3 },
+      { tags, level: 3 },
     ),
   );
 }
@@ -83,6 +83,25 @@ describe('the spec of a job', () => {
   it('lets a variable of a service refer to the variable that it overrides', async () => {
     const job = { image: 'a', services: [{ name: 'b', variables: { KEY: '$KEY-2' } }] };
     expect((await specOf(job, [{ key: 'KEY', value: '1' }])).services![0]!.env).toMatchObject({ KEY: '1-2' });
+    await expect(specOf(job, [{ key: 'KEY', value: 'KEY', private: true }])).rejects.toThrow('KEY is private');
+  });
+
+  it.each([
+    ['docker shared twin-farm machine pharma m1.large no-gpu non_windows gitlab-org', [], undefined],
+    ['saas-windows-medium-amd64', ['os == win32', 'arch == amd64'], undefined],
+    ['shell Win10', ['os == win32'], undefined],
+    ['saas-macos-large-m2pro', ['os == darwin', 'arch == arm64'], undefined],
+    ['darwin x86_64', ['os == darwin', 'arch == amd64'], undefined],
+    ['saas-linux-small-$ARCH', ['os == linux', 'arch == arm64'], undefined],
+    ['saas-linux-medium-amd64-gpu-standard', ['os == linux', 'arch == amd64'], 1],
+    ['cuda12', [], 1],
+  ])('needs the machine that the tags %s name, if no runner has them', async (tags, constraints, gpu) => {
+    const spec = await specOf({ tags: tags.split(' '), variables: { ARCH: 'arm64' } }, [], 'ignore');
+    expect([spec.constraints, spec.resources?.gpu]).toEqual([constraints, gpu]);
+  });
+
+  it('cannot select a variable by a private one, whose value is unknown', async () => {
+    const job = { variables: { HOST: '${HOST_$KEY}' } };
     await expect(specOf(job, [{ key: 'KEY', value: 'KEY', private: true }])).rejects.toThrow('KEY is private');
   });
 
