@@ -144,6 +144,8 @@ export const LIMITS = {
   gitlabVariablesBytes: 96 * 1024,
   /** All artifacts of a GitLab job, uncompressed. */
   gitlabArtifactBytes: 4 * 1024 ** 3,
+  /** The list with the paths, modes and times of the artifacts of a GitLab job. */
+  gitlabAttributesBytes: 96 * 1024 * 1024,
   /** One configuration file or variables file of a pipeline. */
   pipelineFileBytes: 2 * 1024 * 1024,
   /** Values in the configuration of a pipeline, with anchors, `extends` and `!reference` expanded. */

@@ -6,6 +6,7 @@ import { type CiJob, FOLDERS } from './job/ci-job.ts';
 import { isJobToken } from './job/cluster-registry.ts';
 import { containersOf } from './job/containers.ts';
 import { withPrivilegedDaemons } from './job/docker-service.ts';
+import { ATTRIBUTES_SUFFIX } from './job/file-attributes.ts';
 import { withRunnerVariables } from './job/runner-variables.ts';
 import { jobScript } from './job/script/job-script.ts';
 import { SHELL } from './job/script/shell.ts';
@@ -51,7 +52,7 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
     command: ['sh', '-c', SHELL],
     stdin: jobScript(job, { variables, names, settings, caches, warnings }),
     secrets: [...new Set([...(template.secrets ?? []), ...secrets])],
-    outputs: [FOLDERS.artifacts, FOLDERS.reports, ...(template.outputs ?? [])],
+    outputs: [FOLDERS.artifacts, FOLDERS.artifacts + ATTRIBUTES_SUFFIX, FOLDERS.reports, ...(template.outputs ?? [])],
     caches: [...(template.caches ?? []), ...caches.map((cache) => cache.spec)],
     constraints: [...(template.constraints ?? []), ...containers.constraints],
     timeout: `${job.timeoutMs}ms`,

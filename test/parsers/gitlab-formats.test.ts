@@ -17,6 +17,7 @@ import { parseExpression, parsePattern } from '../../node/pipelines/variables/ex
 import { parseVariablesFile } from '../../node/pipelines/variables/project-variables.ts';
 import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
+import { parseAttributes } from '../../src/gitlab/job/file-attributes.ts';
 import { Variables } from '../../src/gitlab/job/variables.ts';
 import { requestOf } from '../node/pipelines/plan/planning.ts';
 import { describeParsers, text } from './describe-parsers.ts';
@@ -70,6 +71,7 @@ describeParsers([
     parse: text((condition) => parseExpression(condition)(new Variables(VARIABLES))),
   },
   { name: 'patterns in conditions', samples: ['/^(a|b){2}[c-d]*$/i'], parse: text(parsePattern) },
+  { name: 'lists of modes and times', samples: ['1577934245 600 ./a b\n-1 2755 ./c/d\n'], parse: parseAttributes },
   { name: 'durations of GitLab', samples: ['3 weeks and two days, 1.5h', '1:30:00'], parse: text(durationMs) },
   {
     name: 'globs of GitLab',

@@ -21,26 +21,27 @@ const S_IFREG = 0o100000;
 const S_IFDIR = 0o040000;
 
 /** Contents are read on demand. `size` is the uncompressed size in bytes, and `path` has no trailing slash. */
-export type ZipEntry = { readonly path: string; readonly size: number } & (
-  | { readonly kind: 'directory' }
+export type ZipEntry = { readonly path: string; readonly size: number; readonly mtime?: Date } & (
+  | { readonly kind: 'directory'; readonly permissions?: number }
   | { readonly kind: 'symlink'; readonly target: () => Promise<string> }
   | { readonly kind: 'file'; readonly permissions: number; readonly open: () => Promise<Readable> }
 );
 
-/** The modification time of all entries. */
+/** The modification time of the entries that have none. */
 type ZipTime = Pick<Partial<yazl.Options>, 'mtime' | 'forceDosTimestamp'>;
 
 /** Writes an archive while it is read, with one open file at a time. The stream fails with the errors of the entries. */
-export function writeZip(entries: Iterable<ZipEntry> | AsyncIterable<ZipEntry>, time: ZipTime): Readable {
+export function writeZip(entries: Iterable<ZipEntry> | AsyncIterable<ZipEntry>, defaultTime: ZipTime): Readable {
   const zip = new yazl.ZipFile();
   const output = zip.outputStream as Readable;
   const fail = (error: unknown): void => void output.destroy(error as Error);
   async function addAll(): Promise<void> {
     for await (const entry of entries) {
       expectWritable(entry);
-      const { path, size } = entry;
+      const { path, size, mtime } = entry;
+      const time = mtime === undefined ? defaultTime : { mtime };
       if (entry.kind === 'directory') {
-        zip.addEmptyDirectory(path, { ...time, mode: S_IFDIR | 0o755 });
+        zip.addEmptyDirectory(path, { ...time, mode: S_IFDIR | (entry.permissions ?? 0o755) });
       } else if (entry.kind === 'symlink') {
         zip.addBuffer(Buffer.from(await entry.target()), path, { ...time, mode: S_IFLNK | 0o777 });
       } else {
@@ -104,16 +105,17 @@ function readEntry(zip: yauzl.ZipFile, entry: yauzl.Entry): ZipEntry | null {
   const size = entry.uncompressedSize;
   const mode = entry.externalFileAttributes >>> 16;
   const content = (): Readable => Readable.from(readContent(zip, entry, path), { objectMode: false });
-  if (name.endsWith('/')) return { kind: 'directory', path, size };
+  const attributes = { permissions: mode & ~S_IFMT, mtime: entry.getLastModDate({ timezone: 'UTC' }) };
+  if (name.endsWith('/')) return { kind: 'directory', path, size, ...attributes };
   switch (mode & S_IFMT) {
     case S_IFDIR:
-      return { kind: 'directory', path, size };
+      return { kind: 'directory', path, size, ...attributes };
     case S_IFLNK:
       return { kind: 'symlink', path, size, target: () => readTarget(path, size, content).catch(throwMalformed) };
     // Archives from Windows have no modes.
     case 0:
     case S_IFREG:
-      return { kind: 'file', path, size, permissions: mode & ~S_IFMT, open: async () => content() };
+      return { kind: 'file', path, size, ...attributes, open: async () => content() };
     default:
       throw malformed(`${path} is neither a file nor a folder nor a symbolic link`);
   }

@@ -1,10 +1,12 @@
-import { rm } from 'node:fs/promises';
+import { chmod, rm, stat, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { retryRequest } from '../../client/retry-request.ts';
+import type { StoredFolder } from '../../client/stored-folder.ts';
 import { makeWhole } from '../../client/write-whole.ts';
 import { outputFolder } from '../run/job-outputs.ts';
 import { FOLDERS } from '../../../src/gitlab/job/ci-job.ts';
+import { ATTRIBUTES_SUFFIX, parseAttributes } from '../../../src/gitlab/job/file-attributes.ts';
 import { allJobs, fullName, hashJobPath, type PipelineState } from '../run/pipeline-state.ts';
 import { slugOf } from '../../../src/gitlab/job/variables.ts';
 
@@ -23,8 +25,26 @@ export async function saveArtifacts(client: QuorateClient, state: PipelineState,
       await rm(target, { recursive: true, force: true });
       await retryRequest(async () => {
         const stored = await outputFolder(client, job.view, kind);
-        if (stored !== null) await makeWhole(target, (empty) => stored.writeTo(empty));
+        if (stored === null) return;
+        const outputs = await outputFolder(client, job.view, '.');
+        const list = await outputs?.read(kind + ATTRIBUTES_SUFFIX, 'gitlabAttributesBytes');
+        await makeWhole(target, async (empty) => {
+          await stored.writeTo(empty);
+          if (list) await setAttributes(stored, empty, list);
+        });
       });
     }
+  }
+}
+
+/** Files already have their modes. Folders respect the umask as they do, and stay removable for the next run. */
+async function setAttributes(stored: StoredFolder, folder: string, list: Uint8Array): Promise<void> {
+  const byPath = parseAttributes(list);
+  for await (const { kind, path } of stored.entries()) {
+    const attributes = byPath.get(path);
+    if (attributes === undefined || kind === 'symlink') continue;
+    const written = join(folder, path);
+    if (kind === 'directory') await chmod(written, (await stat(written)).mode & (attributes.permissions | 0o700));
+    await utimes(written, attributes.mtime, attributes.mtime);
   }
 }

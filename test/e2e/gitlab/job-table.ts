@@ -57,6 +57,8 @@ export interface Row extends Job {
     /** All artifacts: the content of a file, `-> TARGET` for a link, and `NAME/` for an empty folder. Default: none. */
     readonly files?: Readonly<Record<string, string>>;
     readonly modes?: Readonly<Record<string, string>>;
+    /** In seconds since the epoch. */
+    readonly times?: Readonly<Record<string, number>>;
   };
 }
 
@@ -219,6 +221,27 @@ const VARIABLES: readonly Row[] = [
     script: [`printf '= %s\\n' "$OUTER" "$UNKNOWN" "$ESCAPED" "$VIA_ESCAPED" "$RAW" "$VIA_RAW"`],
     expected: {
       prints: ['inner-middle-outer', 'abc', '$INNER costs 5$', '<$INNER costs 5$>', '$INNER $$', '<$INNER $$>'],
+    },
+  },
+  {
+    name: 'the server and the runner each expand once, so a variable can select another one',
+    variables: {
+      ...NO_GIT,
+      TARGET: 'LIVE',
+      HOST_LIVE: 'www.$TARGET',
+      HOST: '${HOST_${TARGET}}',
+      URL: 'https://$HOST/${HOST_$TARGET}',
+      UNKNOWN: '<${HOST_${NOT_SET}}${NOT_SET:-$TARGET}>',
+      DIR_LIVE: '$CI_PROJECT_DIR/$$',
+      DIR: '${DIR_${TARGET}}',
+      KIND: 'SECRET',
+      KEY: '${${KIND}}',
+      SELF: '$SELF:a',
+    },
+    script: [`printf '= %s\\n' "$HOST" "$URL" "$UNKNOWN" "$DIR" "\${#KEY}" "$SELF"`, 'echo $KEY'],
+    expected: {
+      prints: ['www.LIVE', 'https://www.LIVE/www.LIVE', '<}>', '$CI_PROJECT_DIR/$$', '19', '$SELF:a:a'],
+      lacks: ['masked-s3cret-value'],
     },
   },
   {
@@ -484,6 +507,34 @@ const ARTIFACTS: readonly Row[] = [
 ];
 
 const CACHES: readonly Row[] = [
+  {
+    name: 'artifacts and caches are stored with modes and times',
+    id: 'dated',
+    script: [
+      create('out/key', 'out/tool', 'out/new'),
+      'chmod 600 out/key; chmod 550 out/tool; chmod 700 out',
+      'touch -d @1577934245 out/key out/tool; touch -d @1600000001 out; cp -Rp out cached',
+    ],
+    artifacts: { paths: ['out'] },
+    cache: [{ key: 'dated', paths: ['cached'] }],
+    expected: {
+      files: empty('out/key', 'out/tool', 'out/new'),
+      modes: { 'out/': '700' },
+      times: { 'out/key': 1577934245, 'out/': 1600000001 },
+    },
+  },
+  {
+    name: 'artifacts and caches arrive with their modes and times, and are older than the checkout',
+    needs: ['dated'],
+    script: [
+      'for d in out cached; do echo = $(stat -c "%a %Y" $d $d/key $d/tool); test $d/new -nt $d/key; test README -nt $d/new; done',
+      'echo = $(git status --short)',
+    ],
+    cache: [{ key: 'dated', paths: ['cached'], policy: 'pull' }],
+    expected: {
+      prints: [...Array<string>(2).fill('700 1600000001 600 1577934245 550 1577934245'), '?? cached/ ?? out/'],
+    },
+  },
   {
     name: 'a job starts without its caches, and saves them after after_script',
     id: 'fill',

@@ -34,6 +34,7 @@ interface Entry {
   readonly path: string;
   readonly content: string;
   readonly mode?: number;
+  readonly mtime?: Date;
 }
 
 interface Outcome {
@@ -132,9 +133,10 @@ function readFolder(root: string, prefix = ''): Entry[] {
   return readdirSync(join(root, prefix)).flatMap((name) => {
     const path = prefix + name;
     const stats = lstatSync(join(root, path));
-    if (stats.isDirectory()) return [{ path: `${path}/`, content: '' }, ...readFolder(root, `${path}/`)];
+    const { mode, mtime } = stats;
+    if (stats.isDirectory()) return [{ path: `${path}/`, content: '', mode, mtime }, ...readFolder(root, `${path}/`)];
     if (stats.isSymbolicLink()) return [{ path, content: `-> ${readlinkSync(join(root, path))}` }];
-    return [{ path, content: readFileSync(join(root, path), 'utf8'), mode: stats.mode }];
+    return [{ path, content: readFileSync(join(root, path), 'utf8'), mode, mtime }];
   });
 }
 
@@ -152,7 +154,7 @@ function expandAtServer(variables: readonly Variable[]): Variable[] {
   const expand = (value: string): string =>
     value.replaceAll(/\$\$|\$(\w+)|\$\{(\w+)\}/g, (reference, plain?: string, braced?: string) => {
       const found = variables.findLast(({ key }) => key === (plain ?? braced));
-      return found === undefined || found.raw || found.file ? reference : expand(found.value);
+      return found === undefined || found.raw || found.file || found.value === value ? reference : expand(found.value);
     });
   return variables.map((variable) => (variable.raw ? variable : { ...variable, value: expand(variable.value) }));
 }
@@ -284,7 +286,12 @@ async function readZip(archive: Buffer, folder: string): Promise<Entry[]> {
     const mode = entry.externalFileAttributes >>> 16;
     const content = await text(await zip.openReadStreamPromise(entry));
     const isLink = (mode & constants.S_IFMT) === constants.S_IFLNK;
-    entries.push({ path: entry.fileName, content: isLink ? `-> ${content}` : content, mode });
+    entries.push({
+      path: entry.fileName,
+      content: isLink ? `-> ${content}` : content,
+      mode,
+      mtime: entry.getLastModDate(),
+    });
   }
   return entries;
 }
@@ -331,7 +338,7 @@ function linesOf(log: string): string[] {
 }
 
 function expectOutcome({ expected }: Row, { status, exitCode, reason, log, entries }: Outcome): void {
-  const { has = [], lacks = [], modes = {} } = expected;
+  const { has = [], lacks = [], modes = {}, times = {} } = expected;
   const lines = linesOf(log);
   const isImplied = ({ path }: Entry) =>
     path === './' ||
@@ -346,6 +353,9 @@ function expectOutcome({ expected }: Row, { status, exitCode, reason, log, entri
     lacks: lacks.filter((part) => !log.includes(part)),
     files: Object.fromEntries(entries.filter((entry) => !isImplied(entry)).map(({ path, content }) => [path, content])),
     modes: Object.fromEntries(Object.keys(modes).map((name) => [name, modeOf(name)])),
+    times: Object.fromEntries(
+      entries.filter(({ path }) => path in times).map(({ path, mtime }) => [path, Number(mtime) / 1000]),
+    ),
   };
   expect(actual, `the log:\n${lines.join('\n')}\n`).toEqual({
     status: 'success',
@@ -354,6 +364,7 @@ function expectOutcome({ expected }: Row, { status, exitCode, reason, log, entri
     lacks,
     files: {},
     modes,
+    times,
     ...expected,
   });
 }

@@ -39,8 +39,8 @@ function keeping(script: string, some: Partial<KeptFiles>): Partial<CiJob> {
 }
 
 describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => {
-  /** @param cp commands that run before each `cp` */
-  async function run(some: Partial<CiJob>, { secret = '', cp = '' } = {}) {
+  /** @param cp commands that run before each `cp` @param before commands that run before the script */
+  async function run(some: Partial<CiJob>, { secret = '', cp = '', before = '' } = {}) {
     const folder = await makeTempFolder('gitlab');
     onTestFinished(() => folder.remove());
     const cwd = folder.path;
@@ -51,14 +51,14 @@ describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => 
     const { status, stdout } = spawnSync(shell === 'busybox' ? 'sh' : shell, ['-s'], {
       cwd,
       env: { PATH: `${own}:${applets}:${process.env['PATH']}`, LANG: 'C.UTF-8', SECRET: secret },
-      input: translateJob({ ...JOB, ...some }, {}, 3).spec.stdin,
+      input: `${before}\n${translateJob({ ...JOB, ...some }, {}, 3).spec.stdin}`,
       encoding: 'utf8',
       timeout: HANGS_MS,
       killSignal: 'SIGKILL',
     });
     const kept = join(cwd, 'artifacts');
     const files = existsSync(kept) ? readdirSync(kept, { recursive: true, encoding: 'utf8' }).toSorted() : [];
-    return { status, stdout, files, read: (path: string) => readFileSync(join(cwd, path), 'utf8') };
+    return { cwd, status, stdout, files, read: (path: string) => readFileSync(join(cwd, path), 'utf8') };
   }
 
   it('does not wait for the timers of its steps', async () => {
@@ -101,6 +101,28 @@ describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => 
   it('keeps untracked files with any name', async () => {
     const job = keeping(`git init -q; mkdir d; touch -- 'd/$(a) "b' d/c -e 'f\ng'`, { untracked: true });
     expect(await run(job)).toMatchObject({ status: 0, files: ['-e', 'd', 'd/$(a) "b', 'd/c', 'f\ng'] });
+  });
+
+  it.each([
+    ['with find and awk', ''],
+    ['without them', 'command() { [ "$2" != find ]; }; awk() { return 127; }'],
+  ])('passes on modes and times of files with any name, %s', async (_, before) => {
+    const show = `stat -c '%Y %a %n' d d/.e d/.e/* d/[!l]* >seen`;
+    const create = `mkdir -p d/.e; (cd d; touch -d @5 -- $(seq 250) '.e/* $(a) "é\\ ' -f "it's"; chmod 460 .e/* 1*; chmod 710 .e)`;
+    const first = await run(keeping(`${create}; ln -s none d/link; touch 'd/l\n1 777 x'; ${show}`, { paths: ['d'] }), {
+      before,
+    });
+    const second = await run(
+      { dependencies: ['artifacts'], steps: [[show]] },
+      { before: `${before}\ncp -RP ${first.cwd}/artifacts* .` },
+    );
+    expect(first.stdout + second.stdout).not.toContain('WARNING');
+    expect(second.read('build/seen')).toBe(first.read('build/seen'));
+  });
+
+  it('does not let artifacts without a list look older than the checkout', async () => {
+    const job = { sources: { kind: 'uploaded' }, dependencies: ['old'], steps: [['test ! a -nt b']] } as const;
+    expect(await run(job, { before: 'mkdir build old; touch -d @5 build/a old/b' })).toMatchObject({ status: 0 });
   });
 
   // BusyBox may be built to prefer its own cp.

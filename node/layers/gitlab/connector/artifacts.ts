@@ -1,10 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { createGzip } from 'node:zlib';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type Digest, parseName } from '../../../../src/content/cas/digest.ts';
 import { type TreeEntry, TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
+import { ATTRIBUTES_SUFFIX, type FileAttributes, parseAttributes } from '../../../../src/gitlab/job/file-attributes.ts';
 import { pathPattern } from '../../../../src/jobs/path-pattern.ts';
 import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import { readDirectory } from '../../../blobs/trees/read-directory.ts';
@@ -14,6 +16,7 @@ import type { PlannedArtifact } from './translation/job-spec.ts';
 export type ArtifactPlan = PlannedArtifact | (Omit<PlannedArtifact, 'folder'> & EarlierSelection);
 
 type Blobs = Pick<BlobStore, 'open'>;
+type ArtifactEntry = TreeEntry & { readonly attributes?: FileAttributes | undefined };
 
 /**
  * Version 0.2 selected the files of an artifact at the leader, and its jobs may still run when the cluster is upgraded.
@@ -33,12 +36,16 @@ export async function selectEntries(
   blobs: Blobs,
   rootDigest: string,
   plan: ArtifactPlan,
-): Promise<readonly TreeEntry[]> {
+): Promise<readonly ArtifactEntry[]> {
   const select = 'folder' in plan ? folderSelector(`${plan.folder}/`) : earlierSelector(plan);
   const hasFolders = 'folder' in plan && plan.format === 'zip';
   const found = new Map<string, TreeEntry>();
+  let attributes: ReadonlyMap<string, FileAttributes> = new Map();
   let bytes = 0;
   for await (const entry of walkTree(parseName(rootDigest), new TreeFolders((name) => readDirectory(blobs, name)))) {
+    if (hasFolders && entry.kind === 'file' && entry.path === plan.folder + ATTRIBUTES_SUFFIX) {
+      attributes = await readAttributes(blobs, entry.digest);
+    }
     const path = select(entry.path);
     if (path === null || found.has(path) || (entry.kind === 'directory' && !hasFolders)) continue;
     if (entry.kind === 'symlink' && plan.format !== 'zip') {
@@ -53,7 +60,15 @@ export async function selectEntries(
   if (plan.format === 'raw' && found.size > 1) {
     throw new Rejection('invalidRequest', `a report of the type ${plan.type} must be one file, not ${found.size}`);
   }
-  return [...found.values()];
+  return Array.from(found.values(), (entry) => ({ ...entry, attributes: attributes.get(entry.path) }));
+}
+
+async function readAttributes(blobs: Blobs, list: Digest): Promise<ReadonlyMap<string, FileAttributes>> {
+  if (list.size <= LIMITS.gitlabAttributesBytes) return parseAttributes(await buffer(await readFile(blobs, list)));
+  throw new Rejection(
+    'tooLarge',
+    `their list has more than ${LIMITS.gitlabAttributesBytes} bytes (gitlabAttributesBytes)`,
+  );
 }
 
 function folderSelector(prefix: string): (path: string) => string | null {
@@ -61,7 +76,7 @@ function folderSelector(prefix: string): (path: string) => string | null {
 }
 
 /** The body of the request that uploads an artifact, made while it is sent. */
-export function buildUpload(blobs: Blobs, plan: ArtifactPlan, entries: readonly TreeEntry[]) {
+export function buildUpload(blobs: Blobs, plan: ArtifactPlan, entries: readonly ArtifactEntry[]) {
   const boundary = randomUUID();
   const isZip = plan.format === 'zip';
   const extension = isZip ? 'zip' : plan.format === 'gzip' ? 'gz' : 'raw';
@@ -80,16 +95,23 @@ async function* formPart(boundary: string, filename: string, content: AsyncItera
   yield Buffer.from(`\r\n--${boundary}--\r\n`);
 }
 
-function* toZipEntries(blobs: Blobs, entries: readonly TreeEntry[]): Generator<ZipEntry, void> {
+function* toZipEntries(blobs: Blobs, entries: readonly ArtifactEntry[]): Generator<ZipEntry, void> {
   for (const entry of entries) {
-    const { path } = entry;
+    const { path, attributes } = entry;
     if (entry.kind === 'symlink') {
       yield { kind: 'symlink', path, size: Buffer.byteLength(entry.target), target: async () => entry.target };
     } else if (entry.kind === 'directory') {
-      yield { kind: 'directory', path, size: 0 };
+      yield { kind: 'directory', path, size: 0, ...attributes };
     } else {
       const permissions = entry.mode ?? (entry.executable ? 0o755 : 0o644);
-      yield { kind: 'file', path, size: entry.digest.size, permissions, open: () => readFile(blobs, entry.digest) };
+      yield {
+        kind: 'file',
+        path,
+        size: entry.digest.size,
+        ...attributes,
+        permissions,
+        open: () => readFile(blobs, entry.digest),
+      };
     }
   }
 }

@@ -8,6 +8,11 @@ import { formatName } from '../../../../src/content/cas/digest.ts';
 import { buildTree, type TreeEntry } from '../../../../src/content/cas/tree.ts';
 import type { GitlabConnection } from '../../../../src/gitlab/connection.ts';
 import { FOLDERS } from '../../../../src/gitlab/job/ci-job.ts';
+import {
+  ATTRIBUTES_SUFFIX,
+  type FileAttributes,
+  formatAttributes,
+} from '../../../../src/gitlab/job/file-attributes.ts';
 import type { BlobStore } from '../../../blobs/api/blob-store.ts';
 import { blobHash, digester } from '../../../blobs/bytes/blob-hash.ts';
 import { BLOB_LIMITS } from '../../../blobs/bytes/limits.ts';
@@ -49,6 +54,7 @@ export async function fetchDependencies(job: ReceivedJob, options: DownloadOptio
   const wanted = job.dependencies.filter(({ artifacts_file: file }) => Boolean(file));
   if (wanted.length === 0) return null;
   const entries = new Map<string, TreeEntry>();
+  const attributes = new Map<string, FileAttributes>();
   await mkdir(options.folder, { recursive: true });
   const folder = await mkdtemp(join(options.folder, 'artifacts-'));
   const budget = new DownloadBudget(options.maxBytes, options.hasRoom);
@@ -57,14 +63,19 @@ export async function fetchDependencies(job: ReceivedJob, options: DownloadOptio
     for (const dependency of wanted) {
       const file = join(folder, String(dependency.id));
       await download(dependency, file, { http, budget }, options).catch(throwTrouble);
-      for (const entry of await unpack(file, budget, options)) entries.set(entry.path, entry);
+      for (const entry of await unpack(file, budget, attributes, options)) entries.set(entry.path, entry);
       await rm(file);
     }
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
-  const { root, directories } = buildTree(entries.values(), await digester('sha256'));
-  for (const { digest, bytes } of directories.values()) {
+  const digestOf = await digester('sha256');
+  const text = formatAttributes(attributes);
+  const list = { digest: digestOf(text), bytes: text };
+  const path = FOLDERS.dependencies + ATTRIBUTES_SUFFIX;
+  entries.set(path, { kind: 'file', path, digest: list.digest, executable: false, mode: null });
+  const { root, directories } = buildTree(entries.values(), digestOf);
+  for (const { digest, bytes } of [list, ...directories.values()]) {
     await options.blobs.put(digest, singleChunk(bytes), { size: bytes.length, keepUntil: Date.now() + KEPT_MS });
   }
   return formatName(root);
@@ -95,12 +106,23 @@ function throwTrouble(cause: unknown): never {
   throw cause;
 }
 
-/** Reads each file twice, because the store needs its hash first. */
-async function unpack(file: string, budget: DownloadBudget, { blobs }: DownloadOptions): Promise<readonly TreeEntry[]> {
+/** Reads each file twice, because the store needs its hash first. @param attributes gets those of the entries */
+async function unpack(
+  file: string,
+  budget: DownloadBudget,
+  attributes: Map<string, FileAttributes>,
+  { blobs }: DownloadOptions,
+): Promise<readonly TreeEntry[]> {
   using zip = await openZip(file);
   // The whole archive is checked against the budget before any file is stored.
   const found = await Array.fromAsync(zip.entries, (entry) => {
     budget.unpack(entry.size);
+    if (entry.kind === 'symlink' || entry.mtime === undefined) attributes.delete(entry.path);
+    else {
+      // Archives from Windows have no modes.
+      const permissions = entry.permissions || (entry.kind === 'file' ? 0o644 : 0o755);
+      attributes.set(entry.path, { mtime: entry.mtime, permissions });
+    }
     return entry;
   });
   const store = async (entry: ZipEntry): Promise<TreeEntry> => {

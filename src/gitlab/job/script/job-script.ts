@@ -2,6 +2,7 @@ import { quote } from '../../../base/text.ts';
 import type { PlannedCache } from '../caches.ts';
 import { type CiJob, FOLDERS, type KeptFiles, SCRIPT_TIMED_OUT } from '../ci-job.ts';
 import { FIND_REGISTRY, quoteWithRegistry, RECORD_REGISTRY } from '../cluster-registry.ts';
+import { ATTRIBUTES_SUFFIX, CACHE_ATTRIBUTES } from '../file-attributes.ts';
 import type { Settings } from '../settings.ts';
 import { MASKED_VARIABLES } from '../stored-values.ts';
 import type { Variables } from '../variables.ts';
@@ -78,6 +79,7 @@ export interface ScriptContents {
 export function jobScript(job: CiJob, contents: ScriptContents): string {
   const { variables, names, settings, caches, warnings } = contents;
   const stored = caches.filter(({ spec }) => spec.mode !== 'read');
+  const archived = [...job.artifacts.keys()].filter((folder) => folder.startsWith(FOLDERS.artifacts));
   return wholeScript([
     'exec 2>&1',
     setUp(settings),
@@ -98,6 +100,8 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     // A cache never makes a job fail, and an incomplete one is not stored.
     ...stored.map(({ spec, files }) => `${keepFiles(spec.path, files)} || rm -rf ${spec.path}`),
     ...Array.from(job.artifacts, ([folder, files]) => `${keepFiles(folder, files)} || _fail 1`),
+    ...stored.map(({ spec: { path } }) => listAttributes(path, `${path}/${CACHE_ATTRIBUTES}`)),
+    ...archived.map((folder) => listAttributes(folder, folder + ATTRIBUTES_SUFFIX)),
     'return "$_exit"',
   ]);
 }
@@ -137,11 +141,27 @@ function identityToken(key: string, audience: string): string {
 
 /** Artifacts replace the files of caches, and these replace those of the repository. */
 function prepare(job: CiJob, { names, settings, caches }: ScriptContents): readonly string[] {
+  const sharesFiles = caches.length + job.dependencies.length + job.artifacts.size > 0;
   return [
+    ...(job.sources.kind === 'uploaded' && sharesFiles ? [`_make_recent ${FOLDERS.project}`] : []),
+    // An earlier version, or a job without the programs for that, has made no list.
+    ...job.dependencies.map((folder) => `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] || _make_recent ${quote(folder)}`),
     ...getSources(job, settings, names),
-    ...caches.map(({ spec: { path } }) => `! _continues || _merge ${path} "$_project"\nrm -rf ${path}`),
-    ...job.dependencies.map((folder) => `! _continues || _merge ${quote(folder)} "$_project" || _fail 1`),
+    ...caches.flatMap(({ spec: { path } }) => [
+      `[ ! -f ${path}/${CACHE_ATTRIBUTES} ] || mv ${path}/${CACHE_ATTRIBUTES} ${path}${ATTRIBUTES_SUFFIX}`,
+      restoreFiles(path),
+      `rm -rf ${path}`,
+    ]),
+    ...job.dependencies.map((folder) => `${restoreFiles(folder)} || _fail 1`),
   ];
+}
+
+function restoreFiles(folder: string): string {
+  return `! _continues || { _merge ${quote(folder)} "$_project" && _set_attributes ${quote(folder + ATTRIBUTES_SUFFIX)}; }`;
+}
+
+function listAttributes(folder: string, list: string): string {
+  return `[ ! -d ${quote(folder)} ] || _list_attributes ${quote(folder)} ${quote(list)}`;
 }
 
 function runSteps({ steps }: CiJob, settings: Settings): readonly string[] {

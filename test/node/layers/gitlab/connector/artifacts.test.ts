@@ -153,6 +153,7 @@ it('a dependent job receives the contents of an archive, and equal files produce
     if (entry.kind === 'symlink') found[entry.path] = entry.target;
   }
   expect(found).toEqual({
+    'dependencies.attributes': expect.stringMatching(/^false \d+ 755 \.\/dist\/a\n\d+ 755 \.\/junit.xml\n$/),
     'dependencies/dist/a': 'true A',
     'dependencies/dist/link': 'a',
     'dependencies/junit.xml': 'true <x/>',
