@@ -84,7 +84,7 @@ const DEFAULTS = {
 /** Decides which tests a worker runs next, and what their results mean. It has no clock and does no I/O. */
 export class Scheduler {
   readonly #options: QueueOptions;
-  readonly #pools: ReadonlyMap<string, PoolQueue>;
+  readonly #pools: Map<string, PoolQueue>;
   readonly #workers = new Set<Worker>();
   readonly #running = new Map<Batch, RunningBatch>();
   readonly #batches: BatchReport[] = [];
@@ -104,6 +104,11 @@ export class Scheduler {
     return pool === undefined
       ? this.#pools.values().reduce((sum, { open }) => sum + open, 0)
       : this.#queueOf(pool).open;
+  }
+
+  /** All tests run in this pool too. Adding it again has no effect. */
+  addPool(name: string): void {
+    if (!this.#pools.has(name)) this.#pools.set(name, new PoolQueue(this.#options));
   }
 
   /** Whether tests of this pool wait for a worker. */

@@ -54,6 +54,8 @@ export class Dispatcher {
   readonly #listing = new Set<Slot>();
   readonly #changed = new Condition();
   readonly #devicesChecked = new Condition();
+  /** A device that appears later may add one. */
+  readonly #pools: Set<string>;
   #lastBatchMs = 0;
   #scheduler: Scheduler | 'unlisted' | 'listing' = 'unlisted';
   /** Null once a batch has reported something. */
@@ -62,6 +64,7 @@ export class Dispatcher {
 
   constructor(dependencies: DispatcherDependencies) {
     this.#dependencies = dependencies;
+    this.#pools = new Set(dependencies.site.pools);
     setMaxListeners(0, this.#end.signal);
   }
 
@@ -114,9 +117,15 @@ export class Dispatcher {
     try {
       do {
         (await devices.nextCheck(signal)).forEach(serve);
+        this.#addPools(devices.pools);
+        // Without any device, the cluster explains why the workers wait.
+        for (const pool of devices.pools.length > 0 ? this.#pools.difference(new Set(devices.pools)) : []) {
+          if (this.#needsWorker(pool))
+            this.#dependencies.onEvent({ kind: 'notice', text: `waiting for a device of the pool ${pool}` });
+        }
         this.#devicesChecked.notify();
         this.#notify();
-      } while (this.#listing.size + this.#running.size > 0 || !this.#dependencies.site.pools.every(isOver));
+      } while (this.#listing.size + this.#running.size > 0 || !this.#pools.values().every(isOver));
     } catch (error) {
       if (!signal.aborted) throw error;
     } finally {
@@ -131,13 +140,20 @@ export class Dispatcher {
    */
   async #standBack(): Promise<boolean> {
     const { site, now } = this.#dependencies;
-    for (let checks = 0; checks < 2 || !site.pools.some((pool) => this.#needsWorker(pool)); checks += 1)
+    for (let checks = 0; checks < 2 || !this.#pools.values().some((pool) => this.#needsWorker(pool)); checks += 1)
       await abortable(this.#devicesChecked.next(), this.#end.signal);
     return this.#running.size > 0 || now() - this.#lastBatchMs < (site.devices?.patienceMs ?? 0);
   }
 
+  #addPools(pools: Iterable<string>): void {
+    for (const pool of this.#end.signal.aborted ? [] : pools) {
+      this.#pools.add(pool);
+      if (typeof this.#scheduler !== 'string') this.#scheduler.addPool(pool);
+    }
+  }
+
   #needsWorker(pool: string): boolean {
-    if (!this.#dependencies.site.pools.includes(pool)) return false;
+    if (this.#end.signal.aborted) return false;
     return typeof this.#scheduler === 'string' || this.#scheduler.hasQueued(pool) || this.#scheduler.needsCheck();
   }
 
@@ -146,11 +162,10 @@ export class Dispatcher {
    * @returns the end of the worker's turn, or null if it should release its device
    */
   async #setUp(workspace: Workspace, worker: Worker): Promise<number | null> {
-    const { site, steps, now, onEvent } = this.#dependencies;
+    const { site, steps, now } = this.#dependencies;
     const { devices } = site;
     const { signal } = this.#end;
-    if (!site.pools.includes(worker.pool) && devices?.accepts(workspace))
-      onEvent({ kind: 'notice', text: `no tests run in the pool ${worker.pool}, which had no device at the start` });
+    if (devices?.accepts(workspace)) this.#addPools([worker.pool]);
     while (devices && !(devices.accepts(workspace) && this.#needsWorker(worker.pool))) {
       if (devices.areContended || signal.aborted) return null;
       if (this.#idle.add(worker).size === this.#slots.size) this.#finish();
@@ -254,7 +269,9 @@ export class Dispatcher {
     assert(listing !== null, 'a worker lists unless the tests are known');
     this.#scheduler = 'listing';
     try {
-      return (this.#scheduler = schedule(await steps.list(listing, this.#end.signal)));
+      const scheduler = schedule(await steps.list(listing, this.#end.signal));
+      for (const pool of this.#pools) scheduler.addPool(pool);
+      return (this.#scheduler = scheduler);
     } catch (error) {
       this.#scheduler = 'unlisted';
       if (!(error instanceof WorkerLost)) this.#finish();

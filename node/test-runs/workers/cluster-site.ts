@@ -132,7 +132,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   return { pools, slots: parts.flatMap(({ slots }) => slots), devices: parts[0]?.devices };
 }
 
-/** The pools of a run are those of the devices that it finds first. */
+/** @throws WorkerLost if no suitable device appears in time */
 async function awaitDevices(client: QuorateClient, worker: JobTemplate, request: SiteRequest): Promise<Layout> {
   const { workers, signal, onEvent } = request;
   const deadline = performance.now() + patienceOf(request);

@@ -23,6 +23,7 @@ export class SharedDevices implements Devices {
   readonly #dependencies: Dependencies;
   readonly #options: Options;
   #platforms: readonly PlatformView[] = [];
+  #seenPools: ReadonlySet<string> = new Set();
   /** The machines by serial, because emulators have the same serials everywhere. */
   readonly #rejected = new Map<string | undefined, ReadonlySet<string>>();
 
@@ -36,6 +37,10 @@ export class SharedDevices implements Devices {
     return this.#platforms.some(({ contended }) => contended);
   }
 
+  get pools(): readonly string[] {
+    return [...this.#byPool().keys()];
+  }
+
   async nextCheck(signal: AbortSignal): Promise<readonly Slot[]> {
     await sleep(this.#options.checkMs, { signal });
     this.#platforms = await this.#dependencies.measure(signal).catch((error: unknown) => {
@@ -43,7 +48,10 @@ export class SharedDevices implements Devices {
       if (isClientError(error)) return [];
       throw error;
     });
-    return this.#dependencies.growTo(this.#platforms.reduce((sum, { jobs }) => sum + jobs, 0));
+    this.#seenPools = this.#seenPools.union(this.#byPool());
+    // A pool whose devices have left keeps a worker in the queue, even if others have replaced them.
+    const missing = this.#seenPools.size - this.pools.length;
+    return this.#dependencies.growTo(this.#platforms.reduce((sum, { jobs }) => sum + jobs, missing));
   }
 
   accepts({ machine, serial }: Workspace): boolean {
@@ -55,13 +63,18 @@ export class SharedDevices implements Devices {
   }
 
   areAllRejected(pool: string): boolean {
-    const { poolBy, usesSerial } = this.#options;
-    const present = this.#platforms
-      .flatMap(({ devices = [] }) => devices)
-      .filter((labels) => poolOf(labels, poolBy) === pool && usesSerial?.(labels['serial']) !== false);
+    const present = this.#byPool().get(pool) ?? [];
     const bySerial = [...Map.groupBy(present, ({ serial }) => serial)];
     return (
       present.length > 0 && bySerial.every(([serial, { length }]) => length <= (this.#rejected.get(serial)?.size ?? 0))
     );
+  }
+
+  #byPool(): ReadonlyMap<string, NonNullable<PlatformView['devices']>> {
+    const { poolBy, usesSerial } = this.#options;
+    const suitable = this.#platforms
+      .flatMap(({ devices = [] }) => devices)
+      .filter((labels) => poolBy.every((label) => label in labels) && usesSerial?.(labels['serial']) !== false);
+    return Map.groupBy(suitable, (labels) => poolOf(labels, poolBy));
   }
 }

@@ -15,6 +15,8 @@ export interface Site {
 export interface Devices {
   /** Whether others were waiting for one at the last check. */
   readonly areContended: boolean;
+  /** Those of the devices at that check, as far as their own labels decide. */
+  readonly pools: readonly string[];
   /** How long the run waits for one that it can use. */
   readonly patienceMs: number;
   /** @returns slots for the devices that have appeared */

@@ -93,7 +93,7 @@ export function capacityFor(
 function rivalsOf(state: ClusterState, { group, priority }: JobPlan, kinds: readonly string[]): readonly JobPlan[] {
   return [...state.queue.queues.values()]
     .filter(({ name }) => settingsOf(state, name).state !== 'paused')
-    .flatMap(({ lanes }) => [...lanes.values().flatMap(({ classes }) => classes.values())])
+    .flatMap(({ lanes }) => [...lanes.values()].flatMap(({ classes }) => [...classes.values()]))
     .filter(({ demand }) => kinds.some((kind) => amountOf(demand.custom, kind) > 0))
     .flatMap(
       ({ jobs }) =>

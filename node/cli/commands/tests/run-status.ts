@@ -13,7 +13,7 @@ const CLASS: Noun = ['class', 'classes'];
 const PART: Noun = ['part', 'parts'];
 
 /** The frameworks in which a listed test with a name is one case. In others it can have any number, such as subtests. */
-const LISTS_CASES = new Set(['pytest', 'unittest', 'django', 'gtest', 'ctest', 'nextest']);
+const LISTS_CASES = new Set(['pytest', 'unittest', 'django', 'gtest', 'ctest', 'nextest', 'android']);
 /** What is counted where the number of cases is known only at the end. */
 const PARTS: Readonly<Record<string, Noun>> = {
   pytest: FILE,
@@ -44,7 +44,8 @@ export class RunStatus {
   readonly #counts = { passed: 0, failed: 0, skipped: 0 };
   /** For each part that is not done, how many of its tests have no result. */
   readonly #waiting = new Map<string, number>();
-  readonly #parts: number;
+  readonly #pools = new Set<string>();
+  #parts = 0;
   /** The indexes of batches that have first results and have not ended. Their tests are open without a retry. */
   readonly #ending = new Set<number>();
   #isRetrying = false;
@@ -55,9 +56,14 @@ export class RunStatus {
     this.#listed = listed;
     this.#noun = areCases ? TEST : (PARTS[framework] ?? PART);
     this.#tests = new Map(tests.map((test) => [test.id, test]));
-    for (const part of pools.flatMap((pool) => tests.map((test) => this.#partOf(pool, test))))
-      this.#waiting.set(part, (this.#waiting.get(part) ?? 0) + 1);
-    this.#parts = this.#waiting.size;
+    for (const pool of pools) this.#addPool(pool);
+  }
+
+  #addPool(pool: string): void {
+    this.#pools.add(pool);
+    const parts = Map.groupBy(this.#listed.tests, (test) => this.#partOf(pool, test));
+    for (const [part, { length }] of parts) this.#waiting.set(part, length);
+    this.#parts += parts.size;
   }
 
   /** `done` and `total` count listed tests, so that a bar also moves within a package. */
@@ -66,7 +72,7 @@ export class RunStatus {
   }
 
   get total(): number {
-    return this.#tests.size * this.#listed.pools.length;
+    return this.#tests.size * this.#pools.size;
   }
 
   /** What runs where. */
@@ -118,6 +124,7 @@ export class RunStatus {
   }
 
   #record(pool: string, test: Test, cases: readonly CaseResult[]): void {
+    if (!this.#pools.has(pool)) this.#addPool(pool);
     const [key, part] = [keyOf(pool, test.id), this.#partOf(pool, test)];
     const isExplained = cases.some(({ status, isSummary }) => status === 'failed' && !isSummary);
     const counted = cases.filter(({ isSummary }) => !(isSummary && isExplained));

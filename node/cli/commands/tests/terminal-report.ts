@@ -150,8 +150,13 @@ export class TerminalReport implements Disposable {
   #showHeadline(listed: Event<'listed'>): void {
     clearTimeout(this.#longStep);
     this.#status = new RunStatus(listed);
-    this.#progress.set(0, { total: this.#status.total > 1 ? this.#status.total : null });
+    this.#updateProgress();
     this.#notify(this.#status.headline(this.#options.site === 'local' ? 'this machine' : 'the cluster'));
+  }
+
+  #updateProgress(): void {
+    const { done = 0, total = 0 } = this.#status ?? {};
+    this.#progress.set(done, { total: total > 1 ? total : null });
   }
 
   #showLive({ batch, text }: Event<'output'>): void {
@@ -164,7 +169,7 @@ export class TerminalReport implements Disposable {
 
   #showResults({ batch, results }: Event<'testsEnded'>): void {
     this.#status?.addResults(batch, results);
-    this.#progress.set(this.#status?.done ?? 0);
+    this.#updateProgress();
     // More output of a command may follow its results.
     if (!this.#outputs.get(batch.index))
       this.#showFailures(
@@ -176,7 +181,7 @@ export class TerminalReport implements Disposable {
   #endBatch(event: Event<'batchEnded'>): void {
     const { batch, failures } = event;
     this.#status?.endBatch(event);
-    this.#progress.set(this.#status?.done ?? 0);
+    this.#updateProgress();
     this.#print(this.#context.stdout, this.#outputs.get(batch.index)?.end() ?? []);
     this.#showFailures(batch, failures);
     this.#outputs.delete(batch.index);

@@ -183,6 +183,13 @@ describe('shared devices', () => {
     expect(await ended).toBe('passed');
   });
 
+  it('add their pool when they appear later', async () => {
+    const [farm, late] = [farmOf('a1'), Promise.withResolvers<typeof OK>()];
+    const plug = (): Promise<typeof OK> => (farm.serials.push('x1'), late.promise);
+    const answersOf = (serial: string): Answer[] => (serial === 'a1' ? [plug] : (late.resolve(OK), [FAILS]));
+    expect(await farm.start(answersOf, { pools: ['a'] })).toBe('failed');
+  });
+
   it('run no tests if their serial is excluded', async () => {
     const run = { length: 4, retries: 0, usesSerial: (serial?: string) => serial === 'a2' };
     expect(await farmOf('a1', 'a2').start((serial) => [serial === 'a2' ? OK : FAILS], run)).toBe('passed');
