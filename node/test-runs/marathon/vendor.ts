@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { z } from 'zod';
-import type { AndroidSettings } from '../frameworks/android/android-settings.ts';
+import type { AndroidSettings } from '../settings/android-settings.ts';
 import { flag, text } from './fields.ts';
 
 const instrumentationArgs = z.record(z.string(), text).default({});

@@ -1,7 +1,7 @@
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import type { Strategies } from '../../../src/testing/strategies.ts';
 import type { Test } from '../../../src/testing/test.ts';
-import type { AndroidSettings } from '../frameworks/android/android-settings.ts';
+import type { AndroidSettings } from './android-settings.ts';
 
 /** The settings that a Marathonfile can contain. */
 export interface Settings {

@@ -1,7 +1,7 @@
 import { quote } from '../../../../src/base/text.ts';
 import { DEVICE_LOST, type Step } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import type { AndroidSettings, InstrumentationArgs } from './android-settings.ts';
+import type { AndroidSettings, InstrumentationArgs } from '../../settings/android-settings.ts';
 import { ADDED_FIELDS } from './instrumentation-output.ts';
 
 /** The scripts that drive the device of a worker. */

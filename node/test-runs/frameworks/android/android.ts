@@ -4,7 +4,7 @@ import { UsageError } from '../../../client/usage-error.ts';
 import type { Framework } from '../common/framework.ts';
 import { joinResults } from '../common/transcript.ts';
 import { INSPECT_STEP, installStep, listStep, runStep } from './adb-scripts.ts';
-import type { AndroidSettings } from './android-settings.ts';
+import type { AndroidSettings } from '../../settings/android-settings.ts';
 import { readDexClasses, readManifest } from './apk.ts';
 import { TestPackage } from './test-package.ts';
 

@@ -13,7 +13,7 @@ import type { StepResult } from '../common/framework.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { summaryOf } from '../common/transcript.ts';
 import { CAPTURED, type Instrumentation } from './adb-scripts.ts';
-import type { AndroidSettings } from './android-settings.ts';
+import type { AndroidSettings } from '../../settings/android-settings.ts';
 import { annotatedMethods, type DexClass, lineageOf } from './dex.ts';
 import {
   type InstrumentationOutput,

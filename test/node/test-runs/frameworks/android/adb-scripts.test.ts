@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { AndroidSettings } from '../../../../../node/test-runs/frameworks/android/android-settings.ts';
+import type { AndroidSettings } from '../../../../../node/test-runs/settings/android-settings.ts';
 import { androidFramework } from '../../../../../node/test-runs/frameworks/android/android.ts';
 import type { TestRunEvent } from '../../../../../node/test-runs/results/run-report.ts';
 import type { TestRunSettings } from '../../../../../node/test-runs/settings/settings.ts';

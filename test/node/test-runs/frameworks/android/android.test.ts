@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { AndroidSettings } from '../../../../../node/test-runs/frameworks/android/android-settings.ts';
+import type { AndroidSettings } from '../../../../../node/test-runs/settings/android-settings.ts';
 import { androidFramework } from '../../../../../node/test-runs/frameworks/android/android.ts';
 import { type ApkContents, buildApk } from '../../../../support/android/apk.ts';
 import { status } from '../../../../support/android/instrumentation.ts';
