@@ -147,10 +147,11 @@ export function submissionGrants(rights: Rights, project: string): readonly Gran
   return (rights.grants ?? []).filter((grant) => hasScope(grant, 'jobs:write') && isAmong(grant.projects, project));
 }
 
-/** As `submissionGrants`, for jobs with privileged services. No scope but `admin` includes that right. */
-export function privilegedGrants({ scopes, grants = [] }: Rights, project: string): readonly Grant[] | null {
-  if (allows(scopes, 'admin')) return null;
-  return submissionGrants({ scopes: [], grants: grants.filter(({ privileged }) => privileged) }, project);
+/** The grants by which jobs with privileged services may be submitted. No scope includes that right, not even `admin`. */
+export function privilegedGrants({ grants = [] }: Rights, project: string): readonly Grant[] {
+  return grants.filter(
+    (grant) => grant.privileged && hasScope(grant, 'jobs:write') && isAmong(grant.projects, project),
+  );
 }
 
 /** The same rights with fewer grants: those that differ only in their projects become one. */

@@ -197,8 +197,8 @@ export const FEATURES = {
   pipelines: 3,
   /** The cluster records test runs. */
   testRuns: 3,
-  /** The name of an image can begin with the escaped name of its project. */
-  escapedImageProjects: 4,
+  /** The name of an image can say that it is in the cluster's registry. */
+  clusterOnlyImages: 4,
 
   // The cluster
 

@@ -42,8 +42,6 @@ interface GroupBase extends GroupSpec {
   readonly createdBy: string;
   /** Those of its creator, if they limit its jobs. Absent below level 3. */
   readonly rights?: Author;
-  /** Its creator, and all who have played or added jobs, may use privileged services. */
-  readonly privileged?: true;
   /** It belongs to the pipeline with its id, and is kept as long as that. */
   readonly pipeline?: true;
   readonly createdAt: Timestamp;

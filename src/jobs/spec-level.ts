@@ -1,5 +1,5 @@
 import { type Feature, FEATURES, type UsedFeatures } from '../base/features.ts';
-import { hasEscapedProject } from '../content/images/repository.ts';
+import { isClusterOnly } from '../content/images/image-name.ts';
 import { imagesOf, isPrivileged } from './isolation.ts';
 import type { JobSpec } from './spec.ts';
 
@@ -17,7 +17,7 @@ export function featuresOfSpec(spec: JobSpec): UsedFeatures {
     spec.services?.some(({ aliases }) => aliases !== undefined) === true && 'spec.services.aliases',
     isPrivileged(spec) && 'spec.services.privileged',
     Array.isArray(spec.caches) && spec.caches.some((cache) => cache?.mode === 'resident') && 'spec.caches.resident',
-    spec.image !== undefined && imagesOf(spec).some(hasEscapedProject) && 'escapedImageProjects',
+    spec.image !== undefined && imagesOf(spec).some(isClusterOnly) && 'clusterOnlyImages',
   ];
   for (const field in spec) used.push(FIELD_FEATURES.get(field) ?? false);
   return used;

@@ -5,7 +5,7 @@ import {
   type NameReference,
   UPLOAD_SPACE,
 } from '../../../src/content/content-name.ts';
-import { nameOfImage, prefixesOf, projectPart, type Repository } from '../../../src/content/images/repository.ts';
+import { canonicalName, nameOfImage, prefixesOf, type Repository } from '../../../src/content/images/repository.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import { createLru } from '../../platform/lru.ts';
 
@@ -54,7 +54,7 @@ export function repositoriesOf({ names }: ClusterState): ReadonlySet<string> {
   const found = new Set<string>();
   for (const { space, project, name } of names.values()) {
     const end = space === IMAGE_SPACE ? name.indexOf('@') : -1;
-    if (end !== -1) found.add(`${projectPart(project)}/${name.slice(0, end)}`);
+    if (end !== -1) found.add(canonicalName({ project, path: name.slice(0, end) }));
   }
   return found;
 }

@@ -5,10 +5,11 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
+import { REGISTRY_PLACEHOLDER } from '../../../src/content/images/image-name.ts';
 import { StoredFolder } from '../../client/stored-folder.ts';
 import type { Variable } from '../../../src/gitlab/job/variables.ts';
 import { FOLDERS } from '../../../src/gitlab/job/ci-job.ts';
-import { REGISTRY_ADDRESS_FILE, REGISTRY_PLACEHOLDER } from '../../../src/gitlab/job/cluster-registry.ts';
+import { REGISTRY_ADDRESS_FILE } from '../../../src/gitlab/job/cluster-registry.ts';
 
 /** A folder that the last attempt of a job has left; null: it has none. */
 export async function outputFolder(

@@ -13,7 +13,7 @@ import { variablesOfScript } from '../../../src/gitlab/job/runner-variables.ts';
 import { type GivenVariables, slugOf, type Variable, Variables } from '../../../src/gitlab/job/variables.ts';
 import { translateJob } from '../../../src/gitlab/translate-job.ts';
 import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
-import { nameInCluster, withCredentials } from '../variables/registry-variables.ts';
+import { withCredentials, withRegistryLogin } from '../variables/registry-variables.ts';
 import { machineForTags } from './machine-for-tags.ts';
 import { fullName } from './pipeline-state.ts';
 import { LABELS, RETENTION, type RunRecord } from './record.ts';
@@ -74,13 +74,6 @@ export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSp
   };
 }
 
-/** The images below `$CI_REGISTRY` that the job and its services run in, as its spec names them. */
-export function registryImagesOf(start: Start<ScriptJob>): readonly string[] {
-  const { image, services, variables } = ciJobOf(start);
-  const names = new Variables(variables, 'runner');
-  return image === null ? [] : [image, ...services].flatMap(({ name }) => nameInCluster(names.expand(name)) ?? []);
-}
-
 /** What a server would send to a runner for the job. */
 function ciJobOf(start: Start<ScriptJob>): CiJob {
   const { job, run, artifactsFrom } = start;
@@ -100,8 +93,8 @@ function ciJobOf(start: Start<ScriptJob>): CiJob {
     sources: { kind: 'uploaded' },
     preGetSourcesScript: job.preGetSourcesScript,
     postGetSourcesScript: [],
-    steps: [job.script],
-    afterScript: job.afterScript,
+    steps: [job.script.map(withRegistryLogin)],
+    afterScript: job.afterScript.map(withRegistryLogin),
     dependencies: artifactsFrom.map((_, at) => `${FOLDERS.dependencies}/${at}/${FOLDERS.artifacts}`),
     artifacts: new Map([
       ...Object.entries(job.reports).map(
@@ -112,7 +105,7 @@ function ciJobOf(start: Start<ScriptJob>): CiJob {
     caches: job.caches,
     cacheName: (key, { unprotect }) => cacheName(key, !unprotect && hasProtectedRef(start), start.given),
     ...(images === 'ignore' ? { image: null, services: [] } : { image, services: job.services }),
-    findImage: (name) => ({ name: nameInCluster(name) ?? name }),
+    findImage: (name) => ({ name }),
     machine: template.isolation === 'sandbox' ? 'isolated' : 'shared',
     timeoutMs: job.timeoutMs ?? DEFAULT_TIMEOUT_MS,
     warnings: [],

@@ -4,8 +4,6 @@ import { assert, Rejection } from '../../../src/base/errors.ts';
 import { FEATURES, levelHas } from '../../../src/base/features.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
-import { clusterImage } from '../../../src/content/images/image-name.ts';
-import { nameOfImage } from '../../../src/content/images/repository.ts';
 import { FOLDERS } from '../../../src/gitlab/job/ci-job.ts';
 import { Variables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { StoredFolder } from '../../client/stored-folder.ts';
@@ -16,7 +14,7 @@ import type { PlannedJob, ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { withRegistry } from '../variables/registry-variables.ts';
 import { planChild } from './child-pipeline.ts';
 import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
-import { failureSpec, type Placement, registryImagesOf, scriptSpec, type Start, triggerSpec } from './job-spec.ts';
+import { failureSpec, type Placement, scriptSpec, type Start, triggerSpec } from './job-spec.ts';
 import { allPipelines, type JobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
@@ -65,7 +63,6 @@ export class JobStarter {
       const inputs = await this.#inputsFrom([...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign]);
       const start = { ...common, ...inputs, now: Date.now() };
       if (job.kind === 'trigger') return await this.#startChild({ ...start, job }, named);
-      for (const image of registryImagesOf({ ...start, job })) await this.#expectPushed(image);
       await this.#startScript({
         ...start,
         job,
@@ -100,18 +97,6 @@ export class JobStarter {
         'infeasible',
         `with the tags ${start.job.tags.join(', ')}: ${error.message}; ${NO_RUNNER_ADVICE}`,
       );
-    }
-  }
-
-  /** A runner would look for a repository that the cluster lacks on Docker Hub. @throws Rejection `notFound` */
-  async #expectPushed(image: string): Promise<void> {
-    const wanted = clusterImage(image);
-    if (wanted === null) return;
-    try {
-      await this.#run.client.names.find(nameOfImage(wanted.repository, wanted.reference));
-    } catch (error) {
-      if (!(error instanceof ApiError) || (error.code !== 'notFound' && error.code !== 'forbidden')) throw error;
-      throw new Rejection('notFound', `the registry of this cluster has no image ${image} that the pipeline may read`);
     }
   }
 
@@ -195,11 +180,13 @@ function reasonOf(error: unknown, { secrets }: RunRecord): string {
     secrets.some((name) => error.message.includes(name))
   )
     return 'the private variables of the pipeline are no longer stored; start a new pipeline';
+  if (forbids(error, 'services') || (isInfeasible(error) && error.problem.field === 'services'))
+    return `${error.message}; if the job does not use Docker, remove that service from it`;
   if (isInfeasible(error)) return `${error.message}; ${NO_RUNNER_ADVICE}`;
   if (error instanceof Rejection || error instanceof InvalidConfig) return error.message;
   if (needsUpgrade(error)) return error.message;
   // The job that started the pipeline lacks a stored variable. Limits of tokens name the field `secrets[N]`.
-  if (forbids(error, 'secrets') || forbids(error, 'services')) return error.message;
+  if (forbids(error, 'secrets')) return error.message;
   if (error instanceof ApiError && [400, 404, 410, 413, 422].includes(error.status)) return error.message;
   throw error;
 }

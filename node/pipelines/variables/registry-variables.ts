@@ -1,9 +1,13 @@
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
+import { REGISTRY_PLACEHOLDER } from '../../../src/content/images/image-name.ts';
 import { projectPart } from '../../../src/content/images/repository.ts';
-import { JOB_TOKEN, PASSWORD, REGISTRY_PLACEHOLDER } from '../../../src/gitlab/job/cluster-registry.ts';
+import { PASSWORD } from '../../../src/gitlab/job/cluster-registry.ts';
 import { type GivenVariables, type Variable, Variables } from '../../../src/gitlab/job/variables.ts';
 
 const USER: Variable = { key: 'CI_REGISTRY_USER', value: 'gitlab-ci-token' };
+/** With its pipes and continued lines. */
+const COMMAND = /(?:\\\n|(?!\|\|)[^\n;&])+/g;
+const LOGIN = /\b(?:docker|podman|buildah|skopeo) login\b/;
 
 /** Predefines where the images of a repository are in this project of the cluster. */
 export function withRegistry(given: GivenVariables, project: string = DEFAULT_NAME): GivenVariables {
@@ -29,12 +33,17 @@ function toNamePart(text: string): string {
 /** Adds what only a starting job gets. Its token is not the password for a registry that the user has named. */
 export function withCredentials(variables: Variables): Variables {
   const login = variables.expand('$CI_REGISTRY') === REGISTRY_PLACEHOLDER ? [USER, PASSWORD] : [];
-  return new Variables([JOB_TOKEN, ...login, ...variables]);
+  return new Variables([...login, ...variables]);
 }
 
-/** The name in a job spec for an image below `$CI_REGISTRY`; null for all others. */
-export function nameInCluster(image: string): string | null {
-  if (!image.startsWith(`${REGISTRY_PLACEHOLDER}/`)) return null;
-  const name = image.slice(REGISTRY_PLACEHOLDER.length + 1);
-  return name.includes('/') ? name : `${DEFAULT_NAME}/${name}`;
+/**
+ * Older files log in with `CI_JOB_TOKEN`. Scripts also send that variable to GitLab and build it into images, so it stays
+ * unset, and only a login to `$CI_REGISTRY` gets the password in its place.
+ */
+export function withRegistryLogin(script: string): string {
+  return script.replaceAll(COMMAND, (command) =>
+    LOGIN.test(command) && /\$\{?CI_REGISTRY(?:_IMAGE)?\b/.test(command)
+      ? command.replaceAll(/\$CI_JOB_TOKEN\b|\$\{CI_JOB_TOKEN\}/g, `\${CI_JOB_TOKEN:-$${PASSWORD.key}}`)
+      : command,
+  );
 }

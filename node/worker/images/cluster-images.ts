@@ -4,7 +4,12 @@ import { Semaphore } from '../../../src/async/semaphore.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { shorten } from '../../../src/base/text.ts';
 import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
-import { clusterImage, mirroredImage, type MirroredReference } from '../../../src/content/images/image-name.ts';
+import {
+  clusterImage,
+  isClusterOnly,
+  mirroredImage,
+  type MirroredReference,
+} from '../../../src/content/images/image-name.ts';
 import {
   type ImageIndex,
   isForeign,
@@ -19,7 +24,7 @@ import {
   imagesIn,
   isRunnableType,
 } from '../../../src/content/images/platform.ts';
-import { isDigest, projectPart } from '../../../src/content/images/repository.ts';
+import { canonicalName, isDigest } from '../../../src/content/images/repository.ts';
 import type { ImageMirror, ImageNames } from '../control/control.ts';
 import { fullName, readImageMetadata } from './image-engine.ts';
 import { type LayoutBlobs, type LayoutImage, type RunnableImage, writeImageLayout } from './image-layout.ts';
@@ -73,11 +78,10 @@ export class ClusterImages {
     const { repository, reference } = wanted;
     const { manifest, hasRepository } = await this.#dependencies.names.find(repository, reference);
     if (manifest !== null) {
-      const name = `${projectPart(repository.project)}/${repository.path}`;
-      return { storedAs: `${STORED_UNDER}/${name}:${manifest.hash}`, manifest };
+      return { storedAs: `${STORED_UNDER}/${canonicalName(repository)}:${manifest.hash}`, manifest };
     }
     // An image with this digest is the same everywhere.
-    if (isDigest(reference) || !hasRepository) return null;
+    if (!isClusterOnly(image) && (isDigest(reference) || !hasRepository)) return null;
     throw new Rejection('notFound', `the registry of this cluster has no ${image}`, { field: 'image' });
   }
 

@@ -1,6 +1,14 @@
-import { type Repository, repositoryOf } from './repository.ts';
+import { canonicalName, type Repository, repositoryOf } from './repository.ts';
 
 const DEFAULT_TAG = 'latest';
+
+/** Stands for the cluster's registry, whose address differs between machines. The domain is reserved (RFC 2606). */
+export const REGISTRY_PLACEHOLDER = 'registry.quorate.invalid';
+
+/** Whether the name can only mean an image of this cluster. `team/app` may also be one of Docker Hub. */
+export function isClusterOnly(image: string): boolean {
+  return image.startsWith(`${REGISTRY_PLACEHOLDER}/`);
+}
 
 export interface ImageReference {
   readonly repository: Repository;
@@ -16,6 +24,7 @@ export interface ImageReference {
 export function clusterImage(image: string): ImageReference | null {
   const { name, reference } = splitImage(image);
   const [first = '', ...rest] = name.split('/');
+  if (isClusterOnly(name)) return { repository: repositoryOf(rest.join('/')), reference };
   if (rest.length === 0 || isRegistry(first) || first === 'localhost') return null;
   return { repository: repositoryOf(name), reference };
 }
@@ -54,6 +63,7 @@ export function mirroredImage(image: string): MirroredReference {
 /** The name without a tag, and with its registry unless it may be an image of this cluster. */
 export function fullName(image: string): string {
   const { name } = splitImage(image);
+  if (isClusterOnly(name)) return canonicalName(repositoryOf(name.slice(REGISTRY_PLACEHOLDER.length + 1)));
   if (!name.includes('/')) return `docker.io/library/${name}`;
   if (!name.startsWith('docker.io/')) return name;
   const { registry, path } = mirroredImage(image).repository;

@@ -25,20 +25,23 @@ export function repositoryOf(name: string): Repository {
   return { name, project: projectOfPart(name.slice(0, end)), path: name.slice(end + 1) };
 }
 
-/** The first part of the names of a project's images. It is escaped where necessary: `project_2fa_2fb` for `a/b`. */
-export function projectPart(project: string): string {
-  if (PLAIN_PART.test(project) && !hasEscapedProject(project)) return project;
-  return ESCAPED_START + project.replaceAll(/[^a-z0-9]/g, (other) => `_${other.charCodeAt(0).toString(16)}`);
+export function canonicalName({ project, path }: Pick<Repository, 'project' | 'path'>): string {
+  return `${projectPart(project)}/${path}`;
 }
 
-export function hasEscapedProject(name: string): boolean {
-  return name.startsWith(ESCAPED_START);
+/**
+ * The first part of the names of a project's images, escaped where necessary: `project_2fa.2fb` for `a/b`. That cannot
+ * mean anything else, since it has a dot, unlike a plain part, and an underscore, unlike the address of a registry.
+ */
+export function projectPart(project: string): string {
+  if (PLAIN_PART.test(project)) return project;
+  return ESCAPED_START + project.replaceAll(/[^a-z0-9]/g, (other) => `.${other.charCodeAt(0).toString(16)}`);
 }
 
 function projectOfPart(part: string): string {
-  if (!hasEscapedProject(part)) return part;
+  if (!part.startsWith(ESCAPED_START)) return part;
   const escaped = part.slice(ESCAPED_START.length);
-  const project = escaped.replaceAll(/_([0-9a-f]{2})/g, (_, code: string) => String.fromCharCode(parseInt(code, 16)));
+  const project = escaped.replaceAll(/\.([0-9a-f]{2})/g, (_, code: string) => String.fromCharCode(parseInt(code, 16)));
   return identifier.safeParse(project).success && projectPart(project) === part ? project : part;
 }
 

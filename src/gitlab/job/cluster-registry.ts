@@ -1,24 +1,21 @@
 // How a job finds the registry of the cluster. Its address and the job's token are known only where the job runs.
 import { quote } from '../../base/text.ts';
+import { REGISTRY_PLACEHOLDER } from '../../content/images/image-name.ts';
 import { storedAt } from './stored-values.ts';
 import type { Variable } from './variables.ts';
-
-/** Stands for the address until the script of a job replaces it. No registry can have this reserved domain. */
-export const REGISTRY_PLACEHOLDER = 'registry.quorate.invalid';
 
 /** In the work folder. It has the address that the job has used, by which later jobs recognise it in its artifacts. */
 export const REGISTRY_ADDRESS_FILE = 'registry-address';
 
-/** The script reads them like secrets, but from variables that it has set itself. */
-export const JOB_TOKEN = storedAt({ key: 'CI_JOB_TOKEN', value: '' }, { secret: '_job_token', lines: null });
+/** The script reads it like a secret, but from a variable that it has set itself. */
 export const PASSWORD = storedAt({ key: 'CI_REGISTRY_PASSWORD', value: '' }, { secret: '_job_password', lines: null });
 
 /** Runs before the variables of the job are set, which may name another cluster. */
-export const FIND_REGISTRY = `_registry=\${QUORATE_URL#*://} ${JOB_TOKEN.value}=$QUORATE_TOKEN ${PASSWORD.value}=$QUORATE_TOKEN`;
+export const FIND_REGISTRY = `_registry=\${QUORATE_URL#*://} ${PASSWORD.value}=$QUORATE_TOKEN`;
 export const RECORD_REGISTRY = `printf %s "$_registry" >${REGISTRY_ADDRESS_FILE} || return`;
 
 export function isJobToken({ value }: Variable): boolean {
-  return value === JOB_TOKEN.value || value === PASSWORD.value;
+  return value === PASSWORD.value;
 }
 
 /** A word of the script with this text, in which the address replaces its placeholder. */

@@ -14,7 +14,7 @@ import {
 import { ACCESS_SCOPES, refuseWithoutAccess } from '../../access/job-access.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { clusterImage, fullName } from '../../content/images/image-name.ts';
+import { clusterImage, fullName, isClusterOnly } from '../../content/images/image-name.ts';
 import { isOfProtectedRef } from '../../jobs/caches.ts';
 import type { Author } from '../../jobs/group.ts';
 import { imagesOf, isolationOf, isPrivileged } from '../../jobs/isolation.ts';
@@ -28,7 +28,7 @@ import { refusePrivateSecrets, secretsOf } from '../tables/secrets.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { isolateChild } from './child-jobs.ts';
 import { planOrRefuse } from './planning.ts';
-import { refusePrivileged } from './privileged-jobs.ts';
+import { PRIVILEGED_BY_JOB, refusePrivileged } from './privileged-jobs.ts';
 
 export interface LimitedJob {
   readonly spec: JobSpec;
@@ -116,6 +116,7 @@ function rightsOfParent(
 export function limitAuthoredJob(author: Author | undefined, caller: Caller, given: JobSpec): LimitedJob | Refusal {
   if (author === undefined) return limitJob(caller, given);
   const { job, ...rights } = author;
+  if (job !== undefined && isPrivileged(given)) return PRIVILEGED_BY_JOB;
   const spec = job === undefined ? given : (refusePrivateSecrets(job, given) ?? isolateChild(job, given));
   if ('code' in spec) return spec;
   const written = limitJob({ kind: 'token', id: caller.id, token: null, until: null, ...rights }, spec);
@@ -245,6 +246,8 @@ function refuseImages(
   for (const image of imagesOf(spec)) {
     const repository = allowed.has(image) ? undefined : clusterImage(image)?.repository;
     if (repository === undefined || mayRead(repository.project)) continue;
+    if (isClusterOnly(image))
+      return refuse('notFound', `image: the registry of this cluster has no ${image} that the job may read`, 'image');
     const next = `for Docker Hub write docker.io/${image}`;
     return refuse('forbidden', `image: ${image} may be of the project ${repository.project}: ${next}`, 'image');
   }

@@ -16,7 +16,7 @@ import {
   textOf,
 } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { refuse } from '../../base/refusal.ts';
+import { type Refusal, refuse } from '../../base/refusal.ts';
 import { type GitlabConnection, type GitlabJob, gitlabJobKey } from '../../gitlab/connection.ts';
 import { isPrivileged } from '../../jobs/isolation.ts';
 import { DEFAULT_NAME, DEFAULT_PRIORITY } from '../../jobs/plan.ts';
@@ -25,8 +25,8 @@ import { toPrincipal } from '../access/delegation.ts';
 import { identify, permit } from '../access/permissions.ts';
 import { refuseLogin } from '../access/tokens.ts';
 import { isSpec } from '../admission/field-checks.ts';
-import { limitJob } from '../admission/limited-jobs.ts';
-import { forbidPrivileged } from '../admission/privileged-jobs.ts';
+import { type LimitedJob, limitJob } from '../admission/limited-jobs.ts';
+import { PRIVILEGED_BY_SERVER } from '../admission/privileged-jobs.ts';
 import { cancelWithChildren } from '../jobs/follow-ups.ts';
 import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
@@ -161,11 +161,9 @@ export const submitGitlabJob = defineLogCommand({
     const submission = { kind: 'submit', id: job, spec: command.spec, placement: null, idempotency: null } as const;
     const forbidden = permit(state, caller, submit, submission, 'founded');
     if (forbidden !== null) return forbidden;
-    if (isPrivileged(command.spec) && !connection.privileged)
-      return forbidPrivileged(
-        'for this GitLab server; an administrator can add --privileged to quorate gitlab connect',
-      );
-    const limited = limitJob(caller, command.spec);
+    // That right belongs to the connection. Its owner is an administrator, whose jobs have no other limits.
+    const ifPrivileged: LimitedJob | Refusal = connection.privileged ? { spec: command.spec } : PRIVILEGED_BY_SERVER;
+    const limited = isPrivileged(command.spec) ? ifPrivileged : limitJob(caller, command.spec);
     if ('code' in limited) return limited;
     if (state.jobs.has(job)) return refuse('conflict', 'the id is already in use');
     const { spec, limits = connectionLimits(connection) } = limited;

@@ -18,7 +18,6 @@ import { type JobCaller, NOT_OWN } from '../access/permissions.ts';
 import { projectsOfGroup } from '../access/projects.ts';
 import { isLabels } from '../admission/field-checks.ts';
 import { limitedRightsOf } from '../admission/limited-jobs.ts';
-import { privilegeOf } from '../admission/privileged-jobs.ts';
 import { refuseOverShare } from '../admission/quotas.ts';
 import { isIdempotency, knownRequest, noteRequest, repeatedRequest } from '../jobs/idempotency.ts';
 import { DONE } from '../tables/change-set.ts';
@@ -67,7 +66,7 @@ export const createGroup = defineLogCommand({
     const { name, project, labels, maxRunning, onFailure } = spec;
     const group = newGroup(id, { name, project, labels, maxRunning, onFailure }, by.id, changes.now);
     const rights = clusterHas(changes.state, 'keptJobLimits') ? limitedRightsOf(changes.state, by, project) : undefined;
-    changes.putGroup({ ...group, ...(rights && { rights }), ...privilegeOf(changes.state, by, project) });
+    changes.putGroup({ ...group, ...(rights && { rights }) });
     return { ok: true, group: id };
   },
   repeat: (state, { id, idempotency = null }, by) => repeatedRequest(state, idempotency, by, { group: id }),

@@ -34,7 +34,6 @@ import { ownerFor, permitWithAccess } from '../access/delegation.ts';
 import { type Caller, mayIn } from '../access/permissions.ts';
 import { projectsOfGroup } from '../access/projects.ts';
 import { limitedRightsOf } from '../admission/limited-jobs.ts';
-import { limitGroupPrivilege, privilegeOf } from '../admission/privileged-jobs.ts';
 import { isIdempotency, knownRequest, noteRequest, repeatedRequest } from '../jobs/idempotency.ts';
 import {
   findPipeline,
@@ -108,7 +107,7 @@ export const createPipeline = defineLogCommand({
     const labels = { [GROUP_LABELS.record]: record, ...(origin !== null && { [GROUP_LABELS.origin]: origin }) };
     const group = createGroup(id, { name, project, labels, maxRunning: null, onFailure: 'continue' }, caller.id, now);
     const rights = limitedRightsOf(changes.state, caller, project);
-    changes.putGroup({ ...group, ...(rights && { rights }), ...privilegeOf(state, caller, project), pipeline: true });
+    changes.putGroup({ ...group, ...(rights && { rights }), pipeline: true });
     const described = { id, project, name, record, origin, commit, ref, source, ...starter };
     const created = { createdBy: caller.id, owner, createdAt: now.at };
     changes.putPipeline({ ...described, ...created, ...NOT_STARTED, secrets: secrets.map((secret) => secret.name) });
@@ -224,7 +223,6 @@ export const resumePipeline = defineLogCommand({
       (runs ? refuseWaking(state, id) : null) ??
       (known === undefined ? adoptGroup(changes, command, caller, owner) : null);
     if (refusal !== null) return refusal;
-    if (decisions !== undefined) limitGroupPrivilege(changes, id, caller);
     const group = state.groups.get(id);
     if (group !== undefined && decisions !== undefined)
       changes.putGroup({

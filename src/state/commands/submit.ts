@@ -17,7 +17,6 @@ import { isFromOtherProject, isolateChild, permitChild } from '../admission/chil
 import { isPlacement, isSpec } from '../admission/field-checks.ts';
 import { limitAuthoredJob, type LimitedJob, scopePriority } from '../admission/limited-jobs.ts';
 import { planSubmission } from '../admission/planning.ts';
-import { limitGroupPrivilege, refusePrivileged, refusePrivilegedInGroup } from '../admission/privileged-jobs.ts';
 import { limitProtection } from '../admission/protected-refs.ts';
 import { refuseMoreJobs } from '../admission/quotas.ts';
 import { findRelatedJobs, isKnownOutcome } from '../admission/related-jobs.ts';
@@ -112,8 +111,6 @@ export function submitAs(changes: ChangeSet, command: SubmitCommand, by: Caller,
   if (tooManyKeys !== null) return tooManyKeys;
 
   state.cluster = { ...cluster, submissions: job.sequence };
-  // A pipeline ignores the children of its jobs.
-  if (job.plan.parent === null) limitGroupPrivilege(changes, job.plan.group, by);
   changes.putJob(null, placeAtOnce(changes, changes.admit(null, job), command.placement));
   return { ok: true, job: id };
 }
@@ -191,20 +188,13 @@ function noteKey(changes: ChangeSet, command: SubmitCommand, by: KeyOwner, { id,
 /** Returns the spec within the limits of those on whose behalf it is submitted. Without limits it is unchanged. */
 function limitSubmission(state: ClusterState, command: SubmitCommand, caller: Caller): (LimitedJob & Origin) | Refusal {
   const author = findGroupAuthor(state, command);
-  const given =
-    permitGroupKey(state, command, caller) ??
-    permitContinuing(state, command, caller) ??
-    limitProtection(state, caller, author, command);
+  const given = permitGroupKey(state, command, caller) ?? limitProtection(state, caller, author, command);
   const limited = 'code' in given ? given : limitAuthoredJob(author, caller, given);
   if ('code' in limited || caller.kind !== 'job') return limited;
   const spec = isolateChild({ ...caller.job.spec, isolation: isolationOf(caller.job.spec) }, limited.spec);
   if ('code' in spec) return spec;
   const isMarked = clusterHas(state, 'projectOfSubmitter') && isFromOtherProject(caller.job, spec);
   return { ...limited, spec, ...(isMarked && { fromOtherProject: true }) };
-}
-
-function permitContinuing(state: ClusterState, { keyScope, spec }: SubmitCommand, caller: Caller): Refusal | null {
-  return keyScope === undefined ? null : (refusePrivileged(caller, spec) ?? refusePrivilegedInGroup(state, spec));
 }
 
 /** A job under a key of its group continues the work of the group's creator, as the jobs of a pipeline do. */

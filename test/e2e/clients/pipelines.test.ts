@@ -86,14 +86,16 @@ describe('a pipeline', () => {
       'build: {image: docker, services: [docker:$TAG], variables: {TAG: dind}, script: [docker info]}',
     );
     expect((await pipeline('check', '-C', path, '--no-settings').ended).stderr).toContain('docker:dind needs a token');
-    expect((await pipeline('check', '-C', path).ended).stderr).toContain('start a worker as root with --privileged');
-    const { token } = await client.tokens.create({
-      name: 'plain',
-      scopes: ['jobs:read', 'jobs:write', 'blobs:read', 'blobs:write', 'secrets:read'],
-    });
+    const created = await startHere(
+      'token create --name dind --project default --role submitter --privileged'.split(' '),
+      env,
+    ).ended;
+    expect(created.stderr).toContain('everyone who can write to the project');
+    const checked = await startHere(['pipeline', 'check', '-C', path], { ...env, QUORATE_TOKEN: created.stdout.trim() })
+      .ended;
+    expect(checked.stderr).toContain('start a worker as root with --privileged');
     const refusal = expect.stringContaining('is not allowed with this token');
-    const { ended } = startHere(['pipeline', ...args], { ...env, QUORATE_TOKEN: token });
-    expect(await ended).toMatchObject({ code: 1, stdout: refusal, stderr: refusal });
+    expect(await pipeline(...args).ended).toMatchObject({ code: 1, stdout: refusal, stderr: refusal });
   });
 
   it('runs on the working copy with its history, or on a ref', async () => {

@@ -19,7 +19,7 @@ import { projectFolder } from '../../support/workloads/project-folder.ts';
 const temp = await makeTempFolder('registry');
 afterAll(() => temp.remove());
 
-const REPOSITORY = 'project_2facme_2fweb/shop/app';
+const REPOSITORY = 'project_2facme.2fweb/shop/app';
 const TOOLS = ['sh', 'cat', 'chmod', 'chown', 'cp', 'find', 'mkdir', 'mv', 'rm', 'rmdir', 'sleep'];
 const GUIDE = fencedBlocks('docs/guides/docker.md').find(({ text }) => text.includes('buildah build'))!.text;
 const BUILDAH = '$CI_REGISTRY_IMAGE/buildah';
@@ -107,7 +107,8 @@ RUN echo 'echo version ${version}' >/bin/app && chmod +x /bin/app && chown 100:1
           script: [
             'echo "REPORTED=$BASE" >env',
             `printf '${child}' $BASE $BASE >child.yml`,
-            'echo $PASS $CI_JOB_TOKEN',
+            'echo $PASS',
+            'test -z "$CI_JOB_TOKEN"',
           ],
           artifacts: { paths: ['child.yml'], reports: { dotenv: 'env' } },
         },
@@ -118,9 +119,19 @@ RUN echo 'echo version ${version}' >/bin/app && chmod +x /bin/app && chown 100:1
       expect(output).not.toContain('qjob_');
     });
 
+    it.each(['$CI_REGISTRY_IMAGE/missing', '$CI_REGISTRY/other/missing'])(
+      'looks for %s nowhere else',
+      async (image) => {
+        const { code, output } = await run({ test: { image, tags: ['worker'], script: 'true' } });
+        expect(code, output).toBe(1);
+        expect(output).toContain('the registry of this cluster has no');
+      },
+    );
+
     it('cannot push to another project, or to a protected tag from a branch', async () => {
-      const flags = '--storage-driver vfs --tls-verify=false --creds gitlab-ci-token:$CI_JOB_TOKEN';
+      const flags = '--storage-driver vfs --tls-verify=false';
       const script = [
+        'buildah login --tls-verify=false -u gitlab-ci-token -p $CI_JOB_TOKEN $CI_REGISTRY',
         'buildah commit --storage-driver vfs $(buildah from --storage-driver vfs scratch) empty',
         `buildah push ${flags} empty $CI_REGISTRY_IMAGE/base:topic`,
         `for to in $CI_REGISTRY/acme/web $CI_REGISTRY_IMAGE/base; do if buildah push ${flags} empty $to; then exit 1; fi; done`,

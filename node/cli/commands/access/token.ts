@@ -26,6 +26,9 @@ type CreateOptions = OptionsOf<typeof TOKEN.subcommands.create>;
 
 const LOOPBACK = /^(\w+:\/\/)?(localhost|127\.[\d.]+|\[::1\])([:/]|$)/;
 
+const PRIVILEGED_NOTE =
+  'everyone who can write to the project can influence its privileged jobs, and so become root on their machines';
+
 const SCOPE_ALIASES: Readonly<Record<string, Scope>> = { read: 'jobs:read', submit: 'jobs:write' };
 
 export const token: Action<typeof TOKEN> = {
@@ -46,7 +49,7 @@ export const token: Action<typeof TOKEN> = {
       throw new UsageError('--uses applies only to tokens for machines', 'add --join or --worker');
     const permissions = options.gitlabRunner ? { runners: readRunnerTerms(options) } : readPermissions(options);
     const created = await connect(context, options).tokens.create({ name, ...permissions, ...omitUndefined({ ttl }) });
-    return { value: created, text: created.token };
+    return { value: created, text: created.token, ...(options.privileged && { note: PRIVILEGED_NOTE }) };
   },
   async list(context, _, options) {
     const tokens = await connect(context, options).tokens.list();

@@ -10,6 +10,9 @@ import type { GITLAB } from './pipeline-commands.ts';
 
 const HEADING = ['NAME', 'URL', 'PROJECT', 'JOBS', 'STATE', 'PROBLEM'];
 
+const PRIVILEGED_NOTE =
+  'everyone who can push a branch or write to the project can become root on the machines with --privileged';
+
 export const gitlab: Action<typeof GITLAB> = {
   async connect(context, _, options) {
     // Here --url and --token are those of the GitLab server, not of a node.
@@ -24,7 +27,11 @@ export const gitlab: Action<typeof GITLAB> = {
       params: { name: options.name ?? host },
       body: { url, token, job, ...omitUndefined({ maxJobs, ca, privileged: options.privileged || undefined }) },
     });
-    return { value: connection, text: `${connection.name} connected; see: quorate gitlab list` };
+    return {
+      value: connection,
+      text: `${connection.name} connected; see: quorate gitlab list`,
+      ...(connection.privileged && { note: PRIVILEGED_NOTE }),
+    };
   },
   async list(context, _, options) {
     const page = await connect(context, options).call('GET /v1/gitlab-connections', {});

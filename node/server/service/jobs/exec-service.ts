@@ -2,7 +2,7 @@ import { type Identity, jobPrincipalId } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { FEATURES } from '../../../../src/base/features.ts';
 import { ACCESS_SCOPES } from '../../../../src/access/job-access.ts';
-import { allowsIn, areWithin, privilegedGrants, submissionGrants } from '../../../../src/access/grants.ts';
+import { allows, allowsIn, areWithin, privilegedGrants, submissionGrants } from '../../../../src/access/grants.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
 import { refuseBelow } from '../../../../src/state/tables/cluster-level.ts';
@@ -96,9 +96,10 @@ export class ExecService {
 function expectWithinLimits(identity: Identity, { limits, plan, spec }: Job): void {
   const hasScopes =
     spec.access !== 'project' || ACCESS_SCOPES.every((scope) => allowsIn(identity, scope, plan.project));
-  const grants = isPrivileged(spec)
-    ? privilegedGrants(identity, plan.project)
-    : submissionGrants(identity, plan.project);
+  const grants =
+    isPrivileged(spec) && !allows(identity.scopes, 'admin')
+      ? privilegedGrants(identity, plan.project)
+      : submissionGrants(identity, plan.project);
   const isWithin = grants === null || (limits !== undefined && grants.some((grant) => areWithin(grant, limits)));
   if (hasScopes && isWithin) return;
   throw new Rejection(

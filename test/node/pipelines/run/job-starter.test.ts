@@ -22,7 +22,6 @@ async function submissions(
   refusal: object | null,
   specs: JobSpec[] = [],
   event: Record<string, string> = {},
-  config = 'a: { script: "true", variables: { CI_COMMIT_REF_PROTECTED: "true" } }',
 ) {
   const predefined = Object.entries({ CI_COMMIT_BRANCH: 'main', ...event }).map(([key, value]) => ({ key, value }));
   const variables = { predefined, project: [], pipeline: [] };
@@ -31,7 +30,7 @@ async function submissions(
     inputs: {},
     repository: {
       paths: async () => [],
-      read: async () => Buffer.from(config),
+      read: async () => Buffer.from('a: { script: "true", variables: { CI_COMMIT_REF_PROTECTED: "true" } }'),
     },
     others: {} as OtherSources,
     variables,
@@ -39,7 +38,6 @@ async function submissions(
   });
   const sent: string[] = [];
   const run = {
-    client: { names: { find: () => Promise.reject(new ApiError({ status: 404, code: 'notFound' } as Problem, '')) } },
     group: { project: 'default' },
     record: {
       settings: { template, images: 'use', defaultImage: null },
@@ -76,15 +74,6 @@ it('marks the jobs of a protected ref by the event, whatever their configuration
     await submissions({ access: 'own' }, null, specs, { CI_COMMIT_REF_PROTECTED: value });
   expect(specs.map(({ labels }) => labels?.['ref.protected'])).toEqual(['true', 'true', undefined, undefined]);
 });
-
-it.each(['image: $CI_REGISTRY/app', 'image: a, services: [$CI_REGISTRY/default/app]'])(
-  'does not leave %s to Docker Hub if it was not pushed',
-  async (keywords) => {
-    const specs: JobSpec[] = [];
-    await submissions({}, null, specs, {}, `a: { script: x, ${keywords} }`);
-    expect(specs[0]?.stdin).toContain('has no image default/app');
-  },
-);
 
 describe('access to the project', () => {
   it('is the default, unless the pipeline was started without it', async () => {

@@ -18,12 +18,12 @@ import {
   submit,
   TestReplica,
 } from '../../builders.ts';
-import { createPipeline, RECORD } from '../../pipeline-builders.ts';
+import { createPipeline } from '../../pipeline-builders.ts';
 
 const spec: JobSpec = { command: [], image: 'docker', services: [{ image: 'docker:dind', privileged: true }] };
 const PLAIN: Grant = { projects: ['default'], scopes: PROJECT_SCOPES };
 const PRIVILEGED: Grant = { ...PLAIN, privileged: true };
-const WITHOUT_RIGHT = ['team', 'cluster', 'elsewhere'];
+const WITHOUT_RIGHT = ['admin', 'team', 'cluster', 'elsewhere'];
 const FIRST_JOB: Principal = { id: 'job', token: null, kind: 'job', job: { id: jobId(1), attempt: 1 } };
 const CONNECT = {
   kind: 'setGitlabConnection',
@@ -93,26 +93,22 @@ it('the limits of the privileged grant apply, although the token has wider right
   expect(replica.job(1).spec.constraints).toEqual(['pool == docker']);
 });
 
-it.each(['admin', 'builder'])('a job of %s passes the right to no child or pipeline', (token) => {
-  runFirstJob(token);
+it('a job passes the right to no child or pipeline', () => {
+  runFirstJob('builder');
   expect(attempt(FIRST_JOB, submit(2, { spec: { ...spec, parent: jobId(1) } }))).toBe('forbidden services');
   expect(attempt(FIRST_JOB, createPipeline(1))).toBe('ok');
-  expect(attempt(token, nextOfPipeline(2))).toBe('forbidden services');
-});
-
-it.each(WITHOUT_RIGHT)('an administrator does not lend the right to a pipeline of %s', (token) => {
-  expect(attempt(token, createPipeline(1))).toBe('ok');
-  expect(attempt('admin', nextOfPipeline(1))).toBe('forbidden services');
-});
-
-it.each<Command>([
-  { kind: 'resumePipeline', id: groupId(1), ifEnded: 'keep', decisions: { from: null, to: RECORD } },
-  submit(9, { spec: { group: groupId(1) } }),
-])('a pipeline loses the right by a $kind of a token that lacks it', (command) => {
-  attempt('builder', createPipeline(1));
-  replica.reload();
-  expect([attempt('builder', nextOfPipeline(1)), attempt('team', command)]).toEqual(['ok', 'ok']);
   expect(attempt('builder', nextOfPipeline(2))).toBe('forbidden services');
+});
+
+it.each([
+  ['builder', 'builder', 'ok'],
+  ['builder', 'team', 'forbidden services'],
+  ['team', 'builder', 'forbidden services'],
+  ['cluster', 'admin', 'forbidden services'],
+])('a pipeline of %s that %s continues: %s', (author, caller, expected) => {
+  expect(attempt(author, createPipeline(1))).toBe('ok');
+  replica.reload();
+  expect(attempt(caller, nextOfPipeline(1))).toBe(expected);
 });
 
 it.each<Command>([
@@ -135,7 +131,7 @@ it('a GitLab server needs the right itself, although an administrator has connec
 
 it('a machine with images is not enough', () => {
   replica.system(register(R1, I1, undefined, { 'isolation.image': 'yes' }));
-  expect(attempt('admin', submit(1, { spec: { ...spec, infeasible: 'refuse' } }))).toBe('infeasible services');
+  expect(attempt('builder', submit(1, { spec: { ...spec, infeasible: 'refuse' } }))).toBe('infeasible services');
 });
 
 it('the audit log names the submitter and the machine', () => {
