@@ -21,6 +21,7 @@ export interface QueueOptions extends Strategies, VerdictRules {
 export interface Demand extends Pick<Outlook, 'workers' | 'runningMs' | 'hasStarted'> {
   readonly machine: string;
   readonly machines: readonly string[];
+  readonly deviceType: string;
 }
 
 /** What a batch runs. */
@@ -48,6 +49,8 @@ export class PoolQueue {
   /** Parts of batches that hung or crashed, and repetitions of batches. They run as they are, the last one first. */
   readonly #parts: Selection[] = [];
   #retriesLeft: number;
+  /** Those that the run can get in this pool. */
+  deviceTypes: readonly string[] = [];
 
   constructor(options: QueueOptions) {
     const { tests, history, repetition, sorting, totalRetries } = options;
@@ -87,13 +90,23 @@ export class PoolQueue {
     return this.#parts.length > 0 || this.#tasks.some(({ queued }) => queued > 0);
   }
 
+  /** A device that was lost during the task counts too, so that unplugging it does not skip the task. */
+  hasDeviceFor({ suits }: Task): boolean {
+    return [...this.deviceTypes, ...suits.keys()].some((type) => suits.get(type) !== false);
+  }
+
   expectedMs({ members }: Task): number {
     return members.reduce((sum, member) => sum + this.estimates.expectedMs(member), 0);
   }
 
   /** The tasks of the next batch in the order of their priority. Null: there is none now. */
-  take({ machine, machines, ...others }: Demand): Selection | null {
-    const fits = ({ failedOn }: Task): boolean => !failedOn.has(machine) || machines.every((one) => failedOn.has(one));
+  take({ machine, machines, deviceType, ...others }: Demand): Selection | null {
+    const fits = (task: Task): boolean => {
+      const { suits, failedOn } = task;
+      if (suits.size > 0 && [...suits.values()].includes(false))
+        return suits.get(deviceType) !== false || !this.hasDeviceFor(task);
+      return !failedOn.has(machine) || machines.every((one) => failedOn.has(one));
+    };
     const part = this.#parts.findLastIndex(({ tasks }) => tasks.some(fits));
     if (part !== -1) return this.#parts.splice(part, 1)[0] ?? null;
     const eligible = this.#preferred(this.#tasks.filter((task) => task.queued > 0 && fits(task)));

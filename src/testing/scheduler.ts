@@ -35,6 +35,8 @@ export interface Worker {
   readonly id: string;
   readonly machine: string;
   readonly pool: string;
+  /** Devices of one type are suited to the same tests. */
+  readonly deviceType?: string | undefined;
 }
 
 export interface Batch {
@@ -116,6 +118,11 @@ export class Scheduler {
     return this.#queueOf(pool).hasQueued;
   }
 
+  /** A test that is not meant for one of these types waits for the others. */
+  setDeviceTypes(pool: string, deviceTypes: readonly string[]): void {
+    this.#queueOf(pool).deviceTypes = deviceTypes;
+  }
+
   join(worker: Worker): void {
     this.#workers.add(worker);
   }
@@ -131,12 +138,13 @@ export class Scheduler {
    * @param startedMs how long the framework has taken to start, if it waits for this batch already
    */
   next(worker: Worker, now: number, starting = 0, startedMs: number | null = null): Batch | null {
-    const { machine, pool } = worker;
+    const { machine, pool, deviceType = '' } = worker;
     const queue = this.#queueOf(pool);
     const machines = [...this.#workers].filter((one) => one.pool === pool).map((one) => one.machine);
     const runningMs = this.#runningIn(pool).map(([, running]) => restOf(running, queue, now).ms);
     const hasStarted = startedMs !== null;
-    const selection = queue.take({ machine, machines, workers: machines.length + starting, runningMs, hasStarted });
+    const workers = machines.length + starting;
+    const selection = queue.take({ machine, machines, deviceType, workers, runningMs, hasStarted });
     if (selection === null) return null;
     const { sharesProcess, claimsUnits } = this.#options;
     // Short units at the end are easier to take over. Otherwise the order is that of the framework alone.
@@ -235,6 +243,7 @@ export class Scheduler {
     const unconfirmed = wasTooSlow && repeats === null && !tasks.every(isWhole) ? tasks.filter(hasPassed) : [];
     for (const task of unconfirmed) found.delete(task);
     queue.split(unconfirmed, null);
+    for (const task of this.#handOver(worker, tasks, outcome)) found.delete(task);
     const results: TestResult[] = [];
     for (const [task, own] of found) {
       if (own === null) continue;
@@ -333,6 +342,18 @@ export class Scheduler {
       .filter(({ runs }) => runs.some((run) => run.batch === index && hasFailure(run)))
       .filter(({ test }) => !this.#options.isQuarantined(test, { suite: test.suite, name: test.name ?? test.id }))
       .map(({ test }) => this.#recordError(index, worker.pool, `${test.id} ${advice}`));
+  }
+
+  /** @returns the tasks that are not meant for the device of this worker, and are queued again for another one */
+  #handOver({ pool, deviceType }: Worker, tasks: readonly Task[], { results }: BatchOutcome): readonly Task[] {
+    if (deviceType === undefined) return [];
+    const queue = this.#queueOf(pool);
+    const unsuited = tasks.filter(({ members }) => members.every(({ test }) => results.get(test.id)?.isUnsuited));
+    for (const { suits } of tasks) if (!suits.has(deviceType)) suits.set(deviceType, true);
+    for (const { suits } of unsuited) suits.set(deviceType, false);
+    const waiting = unsuited.filter((task) => queue.hasDeviceFor(task));
+    for (const task of waiting) queue.putBack(task);
+    return waiting;
   }
 
   /** None of this counts as a failure of these tests. */

@@ -27,6 +27,8 @@ export interface Task {
   readonly runs: { readonly batch: number; readonly hasFailed: boolean }[];
   /** The machines on which it has not passed. */
   readonly failedOn: Set<string>;
+  /** The types of devices that have got it, and whether it may be meant for them. */
+  readonly suits: Map<string, boolean>;
   /** The batch in which it failed first, if other tasks there may have been the cause. */
   neighbours: readonly Task[] | null;
   /** It has failed with its neighbours, and passed without them. */
@@ -60,6 +62,7 @@ export function newTask(members: Task['members'], queued: number): Task {
     samples,
     runs: [],
     failedOn: new Set(),
+    suits: new Map(),
     neighbours: null,
     passesAlone: false,
     recheck: 'none',

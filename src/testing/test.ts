@@ -6,6 +6,8 @@ export interface Test {
   readonly suite: string;
   /** The `name` there. Null: it stands for all cases of the suite. */
   readonly name: string | null;
+  /** The name without parameters, if that is how Marathon would list it. */
+  readonly method?: string;
   /** Tests of one group, such as a file or a package, share the cost of loading it. */
   readonly group: string;
   /**
@@ -61,6 +63,8 @@ export interface TestResult {
   readonly ms: number;
   /** In a stable order. Names may repeat. */
   readonly cases: readonly CaseResult[];
+  /** The test is not meant for this type of device. The result counts only if no other type runs it. */
+  readonly isUnsuited?: true;
 }
 
 /** What a framework has reported about a batch. */

@@ -43,6 +43,9 @@ export class Dispatcher {
   readonly #dependencies: DispatcherDependencies;
   readonly #end = new AbortController();
   readonly #slots = new Set<Slot>();
+  /** With those that were abandoned. */
+  #slotCount = 0;
+  readonly #workspaces = new Map<Slot, Workspace>();
   /** Slots whose worker has a machine and has not joined the scheduler yet. */
   readonly #starting = new Set<Slot>();
   /** Workers that have found nothing to do since the last change. */
@@ -84,7 +87,7 @@ export class Dispatcher {
     const { slots, devices } = this.#dependencies.site;
     const served: Promise<void>[] = [];
     const serve = (slot: Slot): void => {
-      const ended = Promise.race([this.#serve(slot, String(served.length + 1)), overdue.promise]);
+      const ended = Promise.race([this.#serve(slot, String(++this.#slotCount)), overdue.promise]);
       // A failure is thrown below.
       ended.catch(() => undefined);
       served.push(ended);
@@ -152,6 +155,16 @@ export class Dispatcher {
     }
   }
 
+  #updateDeviceTypes(): void {
+    const { devices } = this.#dependencies.site;
+    if (devices === undefined || typeof this.#scheduler === 'string') return;
+    for (const pool of this.#pools) {
+      const held = [...this.#workspaces.values()].filter((one) => one.pool === pool && devices.accepts(one));
+      const types = held.flatMap(({ deviceType }) => deviceType ?? []);
+      this.#scheduler.setDeviceTypes(pool, [...types, ...devices.typesIn(pool, this.#slotCount)]);
+    }
+  }
+
   #needsWorker(pool: string): boolean {
     if (this.#end.signal.aborted) return false;
     return typeof this.#scheduler === 'string' || this.#scheduler.hasQueued(pool) || this.#scheduler.needsCheck();
@@ -166,6 +179,7 @@ export class Dispatcher {
     const { devices } = site;
     const { signal } = this.#end;
     if (devices?.accepts(workspace)) this.#addPools([worker.pool]);
+    if (devices) this.#notify();
     while (devices && !(devices.accepts(workspace) && this.#needsWorker(worker.pool))) {
       if (devices.areContended || signal.aborted) return null;
       if (this.#idle.add(worker).size === this.#slots.size) this.#finish();
@@ -221,7 +235,8 @@ export class Dispatcher {
     try {
       await using workspace = await slot.open(signal, () => this.#starting.add(slot));
       machine = workspace.machine;
-      const worker = { id, machine, pool: workspace.pool };
+      this.#workspaces.set(slot, workspace);
+      const worker = { id, machine, pool: workspace.pool, deviceType: workspace.deviceType };
       const turnEndMs = await this.#setUp(workspace, worker);
       if (turnEndMs === null) return 'released';
       if (!steps.listsEverywhere()) while (this.#scheduler === 'listing') await this.#changed.next();
@@ -255,6 +270,7 @@ export class Dispatcher {
       this.#noteLoss(error, id, machine);
       return error.next;
     } finally {
+      this.#workspaces.delete(slot);
       this.#starting.delete(slot);
       this.#listing.delete(slot);
       this.#notify();
@@ -380,6 +396,7 @@ export class Dispatcher {
   }
 
   #notify(): void {
+    this.#updateDeviceTypes();
     this.#idle.clear();
     this.#changed.notify();
   }

@@ -8,7 +8,7 @@ import type { BatchResults, CaseResult, Test } from '../../../src/testing/test.t
 import { hasFailure } from '../../../src/testing/verdicts.ts';
 import type { CoverageMerger } from '../coverage/coverage-merger.ts';
 import type { ReturnedFiles } from '../files/returned-files.ts';
-import { DEVICE_LOST, type Framework, type Step } from '../frameworks/common/framework.ts';
+import { APP_REFUSED, DEVICE_LOST, type Framework, type Step } from '../frameworks/common/framework.ts';
 import { listedUnits, unexplainedExit } from '../frameworks/common/plugin-events.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
 import { nameSome, withRelativePaths } from '../results/describe-case.ts';
@@ -69,6 +69,7 @@ export class Steps {
     this.#options = options;
   }
 
+  /** @throws StepFailed */
   async setUp(workspace: Workspace, signal: AbortSignal): Promise<void> {
     const [{ setup: script }, { device }] = [this.#options, this.#framework];
     if (script !== undefined) await this.#runSetup('--setup', workspace, { script }, signal);
@@ -79,6 +80,8 @@ export class Steps {
     await using running = this.#start(workspace, step, signal);
     const { exitCode, output, timeout, files } = this.#expectDevice(await running.ended);
     if (exitCode === 0) return await files?.keep(signal);
+    if (exitCode === APP_REFUSED && step === this.#framework.device?.install)
+      throw new StepFailed(`${what} failed on ${workspace.serial ?? workspace.machine}`, output);
     throw new WorkerLost(`${what} ${timeout ?? `failed with exit code ${exitCode}`}: ${lastLine(output)}`, 'giveUp');
   }
 

@@ -117,7 +117,8 @@ function compose(op: z.output<typeof operation>, filters: readonly (Filter | nul
 
 /** The same fragments as in Marathon, which divides the MD5 hash of the name as a signed number. */
 function fragment(index: number, count: number): Filter {
-  const numberOf = (test: Test): bigint => BigInt.asIntN(128, BigInt(`0x${hash('md5', qualifiedName(test))}`));
+  const numberOf = ({ suite, name, method }: Test): bigint =>
+    BigInt.asIntN(128, BigInt(`0x${hash('md5', qualifiedName({ suite, name: method ?? name }))}`));
   return { matches: (test) => (numberOf(test) - BigInt(index)) % BigInt(count) === 0n, splits: false };
 }
 
@@ -126,7 +127,7 @@ function classOf({ suite }: Test): string {
 }
 
 function methodOf(test: Test): string {
-  return test.name ?? refuse(test, 'methods');
+  return test.method ?? test.name ?? refuse(test, 'methods');
 }
 
 function refuse({ id }: Test, what: string): never {

@@ -19,7 +19,7 @@ export interface AndroidSettings {
   readonly installOptions?: readonly string[] | undefined;
   readonly autoGrantPermission?: boolean | undefined;
   readonly instrumentationArgs?: InstrumentationArgs | undefined;
-  /** The tests are exactly those that a device lists with these arguments. Absent: also all others in the APK. */
+  /** The tests are those that devices list with these arguments. Absent: also all others in the APK. */
   readonly listingArgs?: InstrumentationArgs | undefined;
   readonly applicationPmClear?: boolean | undefined;
   readonly testApplicationPmClear?: boolean | undefined;

@@ -41,7 +41,7 @@ const UNCHANGED = 'unchanged';
 const RELOCATED = /(?:^|\/)\.?bin\/|(?:pyvenv\.cfg|\.pth|\.egg-link|direct_url\.json)$|__editable__/;
 
 /** A work folder with the layout of job-layout.ts, on this machine or in a job. */
-export interface WorkerHost extends Pick<Workspace, 'machine' | 'pool' | 'serial' | 'mask'> {
+export interface WorkerHost extends Pick<Workspace, 'machine' | 'pool' | 'serial' | 'deviceType' | 'mask'> {
   /** Its real path. */
   readonly work: string;
   scriptOf(step: Step, number: number): string;
@@ -59,6 +59,7 @@ export class CopyWorkspace implements Workspace {
   readonly machine: string;
   readonly pool: string;
   readonly serial: string | undefined;
+  readonly deviceType: string | undefined;
   readonly mask: Workspace['mask'];
   readonly #host: WorkerHost;
   readonly #control: ControlShell;
@@ -77,6 +78,7 @@ export class CopyWorkspace implements Workspace {
     this.machine = host.machine;
     this.pool = host.pool;
     this.serial = host.serial;
+    this.deviceType = host.deviceType;
     this.mask = host.mask;
     this.#host = host;
     this.#control = host.control ?? new ControlShell((input, sink) => host.start(input, sink));

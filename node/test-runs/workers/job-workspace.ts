@@ -8,6 +8,7 @@ import { ControlShell } from './control-shell.ts';
 import { CopyWorkspace, type WorkerHost } from './copy-workspace.ts';
 import { fillFromInputs, scriptInJob } from './job-layout.ts';
 import type { Input, Shell, Sink } from './run-step.ts';
+import { deviceTypeOf } from './shared-devices.ts';
 import type { SiteRequest } from './site-request.ts';
 import { throwAsLoss, WorkerLost, type Workspace } from './workspace.ts';
 
@@ -41,6 +42,7 @@ export async function jobWorkspace(
     const host: WorkerHost = {
       ...(await inspect(job.attempts.at(-1)?.runner ?? '', labels, control)),
       serial: labels['serial'],
+      deviceType: device?.trim() ? deviceTypeOf(labels) : undefined,
       work,
       mask: (text) => secrets.mask(text),
       scriptOf: (step, number) =>

@@ -25,6 +25,8 @@ export interface Devices {
   /** Excludes a device with a serial from the rest of the run. */
   reject(workspace: Workspace): void;
   areAllRejected(pool: string): boolean;
+  /** The types of the accepted devices, also of busy ones. None if a run with so few slots may never get them. */
+  typesIn(pool: string, slots: number): readonly string[];
 }
 
 /** The capacity for one worker at a time. */
@@ -41,6 +43,7 @@ export interface Workspace extends AsyncDisposable {
   readonly pool: string;
   /** That of its device. */
   readonly serial?: string | undefined;
+  readonly deviceType?: string | undefined;
   /** Replaces the values of secrets. */
   readonly mask: (text: string) => string;
   /** @param folder an empty one of this machine, for the files of the step @throws WorkerLost */

@@ -32,6 +32,12 @@ export const SCREENSHOT = Buffer.from(
   'base64',
 );
 
+/** With these, the shell sees the pushed files. */
+export const FILE_PROGRAMS: Readonly<Record<string, Program>> = {
+  cat: ({ device, args: [path = ''], write }) => (device.files.has(path) ? write(device.files.get(path)!) : 1),
+  rm: ({ device, args }) => args.forEach((path) => device.files.delete(path)),
+};
+
 const PROPERTIES = {
   'ro.build.version.release': '14',
   'ro.build.version.sdk': '34',

@@ -1,4 +1,4 @@
-import { relative, resolve } from 'node:path';
+import { basename, relative, resolve } from 'node:path';
 import type { Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import type { Framework } from '../common/framework.ts';
@@ -23,9 +23,20 @@ export async function androidFramework(settings: AndroidSettings, folder: string
   if (reserved !== undefined)
     throw new UsageError(`instrumentationArgs cannot set ${reserved}`, 'select tests with filteringConfiguration');
   const apks = await apksByPackage(settings, folder);
-  const pushed = (settings.pushedFiles ?? []).map((path) => pathOnWorker(folder, path));
+  const pushed = new Map(
+    settings.pushedFiles?.map((path) => [basename(resolve(folder, path)), pathOnWorker(folder, path)]),
+  );
+  if (pushed.size < new Set(settings.pushedFiles).size)
+    throw new UsageError('two pushed paths have the same name on the device', 'merge them, or rename one');
   const packages = await Array.fromAsync(readTestPackages(settings, folder));
   const instrumentations = packages.map(({ instrumentation }) => instrumentation);
+  // The tests would run against whichever build a device happens to have.
+  const orphan = instrumentations.find(({ target }) => !apks.has(target));
+  if (orphan !== undefined)
+    throw new UsageError(
+      `${orphan.package} tests ${orphan.target}, but no APK contains that`,
+      'name its APK as applicationApk, or as application in outputs',
+    );
   const owners = new Map<string, TestPackage>();
   const divide = (tests: readonly Test[]): readonly (readonly [TestPackage, readonly Test[]])[] =>
     packages
@@ -34,10 +45,7 @@ export async function androidFramework(settings: AndroidSettings, folder: string
   return {
     name: 'android',
     startupMs: 2000,
-    installed: [...apks.values(), pushed].flat(),
-    notices: instrumentations
-      .filter(({ target }) => !apks.has(target))
-      .map(({ target }) => `no APK contains ${target}, so the tests use whichever build of it a device has`),
+    installed: [...apks.values(), ...pushed.values()].flat(),
     device: { install: installStep(apks, pushed, settings), inspect: INSPECT_STEP },
     list: listStep(instrumentations, settings),
     async readList(result) {
@@ -79,16 +87,11 @@ async function apksByPackage(
 }
 
 async function* readTestPackages(settings: AndroidSettings, folder: string): AsyncGenerator<TestPackage, void> {
-  for (const [index, { application, testApplication }] of settings.outputs.entries()) {
+  for (const [index, { testApplication }] of settings.outputs.entries()) {
     const apk = resolve(folder, testApplication);
     const { package: name, instrumentation } = await readManifest(apk);
     if (instrumentation === null)
       throw new UsageError(`${testApplication} has no instrumentation`, 'name the APK that assembleAndroidTest builds');
-    const given =
-      application === undefined ? instrumentation.target : (await readManifest(resolve(folder, application))).package;
-    // The tests would run against a build that an earlier run has left.
-    if (![given, name].includes(instrumentation.target))
-      throw new UsageError(`${testApplication} tests ${instrumentation.target}, but ${application} is ${given}`);
     const classes = await readDexClasses(apk);
     if (settings.wantsHostAccess && classes.keys().some((one) => USES_HOST_ACCESS.test(one)))
       throw new UsageError(

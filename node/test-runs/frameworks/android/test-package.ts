@@ -13,7 +13,7 @@ import type { StepResult } from '../common/framework.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { summaryOf } from '../common/transcript.ts';
 import { CAPTURED, type Instrumentation } from './adb-scripts.ts';
-import type { AndroidSettings } from '../../settings/android-settings.ts';
+import type { AndroidSettings, InstrumentationArgs } from '../../settings/android-settings.ts';
 import { annotatedMethods, type DexClass, lineageOf } from './dex.ts';
 import {
   type InstrumentationOutput,
@@ -26,13 +26,13 @@ import {
 const BROKEN_CLASS = 'initializationError';
 /** Because of these annotations and arguments, the runner leaves out tests without reporting them. */
 const DEPENDS_ON_DEVICE = /^android.*\.(?:SdkSuppress|RequiresDevice)$/;
-const FILTER_ARGUMENT = /^(?:annotation|not[A-Z]\w+|size|filter|package|tests_regex|numShards)$/;
+const FILTER_ARGUMENT = /^(?:class|testFile|annotation|not[A-Z]\w+|size|filter|package|tests_regex|numShards)$/;
 const NEVER_RUNS = /^(?:org\.junit\.Ignore|android.*\.Suppress)$/;
 /** Other runners may add parameters to the names of methods. */
 const PLAIN_RUNNER = /\.(?:Android)?JUnit4(?:ClassRunner)?$/;
 
 type Names = Pick<ReportedTest, 'suite' | 'name'>;
-type Outcome = Pick<ReportedTest, 'status' | 'ms' | 'stack' | 'capture'>;
+type Outcome = Pick<ReportedTest, 'status' | 'ms' | 'stack' | 'capture'> & Pick<TestResult, 'isUnsuited'>;
 
 /** The tests of one APK. */
 export class TestPackage {
@@ -41,6 +41,8 @@ export class TestPackage {
   readonly #settings: AndroidSettings;
   /** The qualified names that the device has listed. */
   #listed: ReadonlySet<string> = new Set();
+  /** The version and hardware of that device. */
+  #listedOn = '';
 
   constructor(instrumentation: Instrumentation, classes: ReadonlyMap<string, DexClass>, settings: AndroidSettings) {
     this.instrumentation = instrumentation;
@@ -57,7 +59,12 @@ export class TestPackage {
     if (reason !== null)
       throw new Rejection('invalidRequest', `listing the tests of ${this.instrumentation.package} failed: ${reason}`);
     this.#listed = new Set(tests.map(qualifiedName));
-    return [...tests, ...(this.#settings.listingArgs ? [] : this.#unlisted(tests))].map((one) => this.#testOf(one));
+    this.#listedOn = await this.#readDevice(step);
+    const { listingArgs } = this.#settings;
+    const unlisted = Array.from(this.#unlisted(tests), (one) => this.#testOf(one));
+    // The tests of a run must not depend on which device happens to list them.
+    const added = unlisted.filter((test) => !listingArgs || (dependsOnDevice(test) && !hasFilter(listingArgs)));
+    return [...tests.map((one) => this.#testOf(one)), ...added];
   }
 
   /** A test that the runner cannot select by its name runs with its whole class, which any other name would narrow. */
@@ -97,7 +104,7 @@ export class TestPackage {
         if (members.length === 0 && one.status === 'failed') error = `${qualifiedName(one)}: ${one.stack}`;
       }
     }
-    if (hasEnded) this.#conclude(tests, outcomes, output);
+    if (hasEnded) this.#conclude(tests, outcomes, output, await this.#readDevice(step));
     const running = tests.find((test) => outcomes.get(test)?.status === 'running');
     return {
       results: new Map(outcomes.entries().flatMap(([test, outcome]) => resultEntry(test, outcome, step))),
@@ -109,18 +116,25 @@ export class TestPackage {
   }
 
   /** A crash fails the last test that had started, or all if none had. Later ones get no outcome, and so run again. */
-  #conclude(tests: readonly Test[], outcomes: Map<Test, Outcome>, output: InstrumentationOutput): void {
+  #conclude(tests: readonly Test[], outcomes: Map<Test, Outcome>, output: InstrumentationOutput, device: string): void {
     const { problem, capture } = output;
     const fail = (test: Test, stack: string): void => {
       if (outcomes.get(test)?.status !== 'failed') outcomes.set(test, { status: 'failed', ms: 0, stack, capture });
     };
-    if (problem !== null)
-      for (const test of outcomes.size > 0 ? [...outcomes.keys()].slice(-1) : tests)
-        fail(test, `the instrumentation failed: ${problem}`);
+    if (problem !== null) {
+      const last = tests.find((test) => outcomes.get(test)?.status === 'running') ?? [...outcomes.keys()].at(-1);
+      for (const test of last ? [last] : tests) fail(test, `the instrumentation failed: ${problem}`);
+      // Such a test may have further parameters, which have not run.
+      for (const [test, { status }] of outcomes)
+        if (status !== 'failed' && !this.#listed.has(qualifiedName(test))) outcomes.delete(test);
+    }
     for (const test of tests) {
       if (outcomes.get(test)?.status === 'running') fail(test, 'it started, but the runner reported no end');
       if (outcomes.has(test) || problem !== null) continue;
-      if (this.#mayBeLeftOut(test))
+      const isListed = this.#listed.has(qualifiedName(test));
+      if (dependsOnDevice(test) && !(isListed && device === this.#listedOn))
+        outcomes.set(test, { status: 'skipped', ms: 0, stack: 'it is meant for other devices', isUnsuited: true });
+      else if (!isListed && hasFilter(this.#settings.instrumentationArgs))
         outcomes.set(test, { status: 'skipped', ms: 0, stack: 'a filter of the runner excludes it' });
       else fail(test, 'the instrumentation ended without running it');
     }
@@ -132,18 +146,15 @@ export class TestPackage {
     if (shortfall !== null) for (const test of tests) fail(test, shortfall);
   }
 
-  #mayBeLeftOut(test: Test): boolean {
-    const isFiltered = Object.keys(this.#settings.instrumentationArgs ?? {}).some((key) => FILTER_ARGUMENT.test(key));
-    return dependsOnDevice(test) || (isFiltered && !this.#listed.has(qualifiedName(test)));
-  }
-
   /** A device does not list the classes that it cannot load, nor the tests that are meant for other devices. */
   *#unlisted(listed: readonly Names[]): Generator<Names, void> {
     const known = new Set([...this.#listed, ...listed.map(methodOf)]);
     for (const { name: suite, isAbstract } of this.#classes.values()) {
       if (isAbstract) continue;
       for (const [name, tags] of annotatedMethods(this.#classes, suite)) {
-        const isTest = tags.includes('org.junit.Test') && !tags.some((tag) => NEVER_RUNS.test(tag));
+        if (tags.some((tag) => NEVER_RUNS.test(tag))) continue;
+        // JUnit 3 knows its tests by their names.
+        const isTest = tags.includes('org.junit.Test') || (name.startsWith('test') && dependsOnDevice({ tags }));
         if (isTest && !known.has(qualifiedName({ suite, name }))) yield { suite, name };
       }
     }
@@ -155,7 +166,20 @@ export class TestPackage {
     // Several modules may have a class of the same name.
     const prefix = this.#settings.outputs.length > 1 ? `${this.instrumentation.package}/` : '';
     const id = prefix + qualifiedName({ suite, name });
-    return { id, suite, name, group: prefix + suite, tags, ...(name === BROKEN_CLASS && { isBroken: true }) };
+    const method = !this.#settings.listingArgs && { method: withoutParameters(name) };
+    return {
+      id,
+      suite,
+      name,
+      ...method,
+      group: prefix + suite,
+      tags,
+      ...(name === BROKEN_CLASS && { isBroken: true }),
+    };
+  }
+
+  async #readDevice(step: StepResult): Promise<string> {
+    return (await Array.fromAsync(readStepLines(step, `${this.instrumentation.name}.device`))).join();
   }
 
   #readOutput(step: StepResult): Promise<InstrumentationOutput> {
@@ -168,6 +192,10 @@ function shortfallOf({ tests, announced }: InstrumentationOutput): string | null
   return ended < announced ? `the runner announced ${announced} tests, but reported ${ended}` : null;
 }
 
+function hasFilter(args: InstrumentationArgs = {}): boolean {
+  return Object.keys(args).some((key) => FILTER_ARGUMENT.test(key));
+}
+
 function withoutParameters(name: string): string {
   return name.replace(/[[(].*/s, '');
 }
@@ -176,7 +204,7 @@ function methodOf({ suite, name }: Names): string {
   return qualifiedName({ suite, name: withoutParameters(name) });
 }
 
-function dependsOnDevice({ tags = [] }: Test): boolean {
+function dependsOnDevice({ tags = [] }: Pick<Test, 'tags'>): boolean {
   return tags.some((tag) => DEPENDS_ON_DEVICE.test(tag));
 }
 
@@ -188,13 +216,18 @@ function worseOf(earlier: Outcome | undefined, later: Outcome): Outcome {
 
 function resultEntry(
   { id, suite, name }: Test,
-  { status, ms, stack, capture }: Outcome,
+  { status, ms, stack, capture, isUnsuited }: Outcome,
   step: StepResult,
 ): readonly (readonly [string, TestResult])[] {
   if (status === 'running') return [];
   const reason = stack !== '' && { message: summaryOf(stack), output: clipOutput(stack) };
   const files = capture !== undefined && { attachments: attachmentsIn(capture, step) };
-  return [[id, { ms, cases: [{ suite, name: name ?? id, status, ms, ...reason, ...files }] }]];
+  return [
+    [
+      id,
+      { ms, cases: [{ suite, name: name ?? id, status, ms, ...reason, ...files }], ...(isUnsuited && { isUnsuited }) },
+    ],
+  ];
 }
 
 /** A device without a display, or with a secure window, gives an empty screenshot. */

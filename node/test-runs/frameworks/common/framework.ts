@@ -37,6 +37,8 @@ export interface StepResult {
 
 /** The exit code of a step whose device is gone: EX_TEMPFAIL. It has this meaning only with `Framework.device`. */
 export const DEVICE_LOST = 75;
+/** The exit code of an installation that has failed because of the app, which fails the run: EX_DATAERR. */
+export const APP_REFUSED = 65;
 
 /** How to list and run the tests that one command stands for. */
 export interface Framework {

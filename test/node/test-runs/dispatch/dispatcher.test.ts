@@ -2,9 +2,9 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CoverageMerger } from '../../../../node/test-runs/coverage/coverage-merger.ts';
 import { Dispatcher } from '../../../../node/test-runs/dispatch/dispatcher.ts';
 import { Steps } from '../../../../node/test-runs/dispatch/steps.ts';
-import type { Framework } from '../../../../node/test-runs/frameworks/common/framework.ts';
+import { APP_REFUSED, type Framework } from '../../../../node/test-runs/frameworks/common/framework.ts';
 import { RunSecrets } from '../../../../node/test-runs/project/run-secrets.ts';
-import { SharedDevices } from '../../../../node/test-runs/workers/shared-devices.ts';
+import { deviceTypeOf, SharedDevices } from '../../../../node/test-runs/workers/shared-devices.ts';
 import {
   type FinishedStep,
   type Site,
@@ -25,6 +25,7 @@ type Answer = Partial<FinishedStep> | ((control: StepControl) => Promise<Partial
 const OK = { exitCode: 0 };
 const FAILS = { exitCode: 1 };
 const CRASHES = { exitCode: 139 };
+const UNSUITED = { exitCode: 0, output: 'unsuited' };
 const GONE = () => Promise.reject(new WorkerLost('gone', 'giveUp'));
 const LOST = () => Promise.reject(new WorkerLost('lost'));
 
@@ -35,11 +36,14 @@ const frameworkOf = (length: number): Framework => ({
   list: { script: 'list' },
   readList: async () => Array.from({ length }, (_, at) => ({ id: `t${at}`, suite: `t${at}`, name: null, group: '' })),
   run: () => ({ script: 'run' }),
-  async readResults(tests, { exitCode }) {
+  async readResults(tests, { exitCode, output }) {
     if (exitCode === CRASHES.exitCode) return { results: new Map(), unfinished: { test: tests[0]!.id, name: 'case' } };
-    const status = exitCode === 0 ? 'passed' : 'failed';
+    const unsuited = output === UNSUITED.output && { isUnsuited: true as const };
+    const status = unsuited ? 'skipped' : exitCode === 0 ? 'passed' : 'failed';
     return {
-      results: new Map(tests.map(({ id, suite }) => [id, { ms: 1, cases: [{ suite, name: 'case', status, ms: 1 }] }])),
+      results: new Map(
+        tests.map(({ id, suite }) => [id, { ms: 1, ...unsuited, cases: [{ suite, name: 'case', status, ms: 1 }] }]),
+      ),
     };
   },
 });
@@ -106,7 +110,7 @@ async function dispatch(
   return [scheduler.conclusion(), ...scheduler.report().batches.map(({ end }) => end)];
 }
 
-/** Gives the first free device to the oldest request. The first letter of a serial is its ABI. */
+/** Gives the first free device to the oldest request. The first letter of a serial is its ABI and model. */
 function farmOf(...serials: string[]) {
   const [held, changed, queue] = [new Set<string>(), new Condition(), new Set<{ readonly run: object }>()];
   const free = (): string | undefined => serials.find((serial) => !held.has(serial));
@@ -128,7 +132,8 @@ function farmOf(...serials: string[]) {
       const serial = await take(run, signal);
       const workspace = await slotOf('m', ...answersOf(serial)).open(signal, onPlaced);
       const release = async (): Promise<void> => void (held.delete(serial) && changed.notify());
-      return { ...workspace, serial, pool: run.pools ? serial[0]! : '', [Symbol.asyncDispose]: release };
+      const deviceType = deviceTypeOf({ 'device-model': serial[0]! });
+      return { ...workspace, serial, deviceType, pool: run.pools ? serial[0]! : '', [Symbol.asyncDispose]: release };
     };
     const slots: Slot[] = [];
     const growTo = (workers: number): Slot[] => {
@@ -137,7 +142,7 @@ function farmOf(...serials: string[]) {
       return added;
     };
     const measure = async () => {
-      const devices = serials.map((serial) => ({ serial, abi: serial[0]! }));
+      const devices = serials.map((serial) => ({ serial, abi: serial[0]!, 'device-model': serial[0]! }));
       const contended = queue.values().some((request) => request.run !== run);
       return [{ os: '', arch: '', runners: 1, jobs: serials.length, devices, contended }];
     };
@@ -188,6 +193,31 @@ describe('shared devices', () => {
     const plug = (): Promise<typeof OK> => (farm.serials.push('x1'), late.promise);
     const answersOf = (serial: string): Answer[] => (serial === 'a1' ? [plug] : (late.resolve(OK), [FAILS]));
     expect(await farm.start(answersOf, { pools: ['a'] })).toBe('failed');
+  });
+
+  it('leave a test and its retries to the type that it is meant for, even if that is busy', async () => {
+    const [farm, tried] = [farmOf('x1'), Promise.withResolvers<typeof OK>()];
+    const first = farm.start(() => [() => tried.promise], { usesSerial: (serial) => serial === 'x1' });
+    farm.serials.push('a1');
+    const [unsuited, suited] = [vi.fn(async () => UNSUITED), vi.fn(async () => FAILS)];
+    const run = { retries: 2, onEvent: () => tried.resolve(OK) };
+    const second = farm.start((serial) => [serial === 'a1' ? unsuited : suited], run);
+    expect(await Promise.all([first, second])).toEqual(['passed', 'failed']);
+    expect([unsuited.mock.calls.length, suited.mock.calls.length]).toEqual([1, 3]);
+  });
+
+  it('skip a test that is meant for none of their types', async () => {
+    const answer = vi.fn(async () => UNSUITED);
+    expect(await farmOf('a1', 'a2', 'x1').start(() => [answer])).toBe('passed');
+    expect(answer).toHaveBeenCalledTimes(2);
+  });
+
+  it('do not pass an app that one of them refuses, nor a pool that cannot install it', async () => {
+    const framework = { device: { install: { script: 'install' }, inspect: { script: 'inspect' } } };
+    const start = (exitCode: number, run: Options = {}) =>
+      farmOf('a1', 'x1').start((serial) => [serial === 'a1' ? OK : { exitCode }], { framework, ...run });
+    await expect(start(APP_REFUSED)).rejects.toThrow('the installation failed on x1');
+    expect([await start(1), await start(1, { pools: ['a', 'x'] })]).toEqual(['passed', 'incomplete']);
   });
 
   it('run no tests if their serial is excluded', async () => {

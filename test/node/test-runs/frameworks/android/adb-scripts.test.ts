@@ -9,7 +9,7 @@ import { openTestRun, runTests } from '../../../../../node/test-runs/test-run.ts
 import { startAdbServer } from '../../../../support/android/adb-server.ts';
 import { buildApk, RUNNER } from '../../../../support/android/apk.ts';
 import { instrumentation, type ScriptedTests } from '../../../../support/android/instrumentation.ts';
-import { type DeviceOptions, SCREENSHOT } from '../../../../support/android/mock-device.ts';
+import { type DeviceOptions, FILE_PROGRAMS, SCREENSHOT } from '../../../../support/android/mock-device.ts';
 import { needs } from '../../../../support/needs/needs.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 
@@ -19,7 +19,7 @@ const APP = { application: 'the app.apk', testApplication: 'test.apk' };
 async function onDevice(tests: ScriptedTests, options: DeviceOptions = {}) {
   const adb = await startAdbServer();
   onTestFinished(() => adb.close());
-  const device = adb.plug('one', { ...options, programs: { am: instrumentation(tests) } });
+  const device = adb.plug('one', { ...options, programs: { am: instrumentation(tests), ...options.programs } });
   const { path } = await projectFolder({
     'the app.apk': await buildApk({ package: 'app' }),
     'split.apk': await buildApk({ package: 'app' }),
@@ -118,10 +118,31 @@ describe('Android tests through adb', needs('adb'), () => {
     expect(Math.max(...adb.requests.map(({ length }) => length))).toBeLessThan(4096);
   });
 
-  it('do not run after a failed installation', async () => {
+  it.each([
+    [
+      'INSTALL_FAILED_NO_MATCHING_ABIS',
+      { name: 'WorkerLost', message: expect.stringMatching(/installation failed.*ABIS/) },
+    ],
+    ['INSTALL_FAILED_DEXOPT', { name: 'StepFailed', output: expect.stringMatching(/the app.apk.*DEXOPT/) }],
+  ])('do not run after %s', async (code, error) => {
     const { device, run } = await onDevice({ 'A#a': 'pass' });
-    device.installFailure = 'INSTALL_FAILED_NO_MATCHING_ABIS';
-    await expect(run()).rejects.toThrow(/the installation failed.*NO_MATCHING_ABIS/);
+    device.installFailure = code;
+    await expect(run()).rejects.toMatchObject(error);
+  });
+
+  it('find nothing of an earlier run, even if the device was booting in between', async () => {
+    const { device, run } = await onDevice({ 'A#a': 'pass' }, { programs: FILE_PROGRAMS });
+    await run({ pushedFiles: ['fixture'] });
+    const [pm, next] = [device.programs['pm']!, { outputs: [{ testApplication: 'library.apk' }] }];
+    device.programs['pm'] = ({ writeError }) => writeError("cmd: Can't find service: package\n");
+    await expect(run(next)).rejects.toThrow('cannot be removed');
+    device.programs['pm'] = pm;
+    device.calls.length = 0;
+    await run(next);
+    expect(device.calls.map((call) => call.join(' '))).toEqual(
+      expect.arrayContaining(['pm uninstall app', 'pm uninstall app.test', 'logcat -b all -c']),
+    );
+    expect([...device.files.keys()]).toEqual(['/data/local/tmp/quorate-clean-up']);
   });
 
   it('are reported as they end, and a lost connection neither costs a retry nor excuses a failure', async () => {

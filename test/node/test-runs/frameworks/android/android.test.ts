@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { AndroidSettings } from '../../../../../node/test-runs/settings/android-settings.ts';
 import { androidFramework } from '../../../../../node/test-runs/frameworks/android/android.ts';
+import { filteringSchema } from '../../../../../node/test-runs/marathon/filters.ts';
 import { type ApkContents, buildApk } from '../../../../support/android/apk.ts';
 import { status } from '../../../../support/android/instrumentation.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
@@ -9,6 +10,7 @@ import { casesOf, recorded } from '../open-suite.ts';
 const DONE = 'INSTRUMENTATION_CODE: -1\n';
 const CRASH = 'INSTRUMENTATION_RESULT: shortMsg=Process crashed.\nINSTRUMENTATION_CODE: 0\n';
 const TEST = 'org.junit.Test';
+const SUPPRESSED = [TEST, 'androidx.test.filters.SdkSuppress'];
 
 const event = (test: string, code: number, suite = 'A') => status({ class: suite, test }, code);
 const ran = (test: string, code = 0, suite = 'A') => event(test, 1, suite) + event(test, code, suite);
@@ -17,11 +19,12 @@ const ended = (log: string) => recorded(0, { 'android-1.log': log, 'android-1.en
 const BOTH = ran('a') + ran('b');
 
 async function open(listing: string, classes: ApkContents['classes'] = {}, settings: Partial<AndroidSettings> = {}) {
-  const apk = await buildApk({ package: 'app.test', instruments: 'app', classes });
+  const apk = await buildApk({ package: 'app.test', instruments: 'app.test', classes });
   const { path } = await projectFolder({
     'test.apk': apk,
     'copy.apk': apk,
     'other.apk': await buildApk({ package: 'other' }),
+    'orphan.apk': await buildApk({ package: 'app.test', instruments: 'app' }),
     text: 'a',
   });
   const framework = await androidFramework({ outputs: [{ testApplication: 'test.apk' }], ...settings }, path);
@@ -102,7 +105,30 @@ describe('the tests of an APK', () => {
       'A#b failed',
       'B#c failed',
     ]);
-    expect(await cases({ listingArgs: {} })).toEqual([]);
+    expect(await cases({ listingArgs: {} })).toEqual(['A#b skipped']);
+    expect(await cases({ listingArgs: { package: 'a' } })).toEqual([]);
+  });
+
+  it('are not unsuited to the device that has listed them', async () => {
+    const { framework, tests, read } = await open(ran('a[Random@1f]') + DONE, { A: { methods: { a: SUPPRESSED } } });
+    expect(casesOf(await read(DONE))).toEqual(['A#a[Random@1f] failed']);
+    const other = await recorded(0, { 'android-1.log': DONE, 'android-1.ended': '', 'android-1.device': '21' });
+    expect([...(await framework.readResults(tests, other)).results.values()]).toMatchObject([{ isUnsuited: true }]);
+  });
+
+  it('do not pass if a crash may have kept further parameters from running', async () => {
+    const { read } = await open(DONE, { A: { methods: { a: SUPPRESSED, b: SUPPRESSED } } });
+    expect(casesOf(await read(ran('a[0]') + event('b[0]', 1) + CRASH))).toEqual(['A#b failed']);
+    expect(casesOf(await read(ran('a[0]') + ran('b[0]') + event('a[1]', 1) + CRASH))).toEqual(['A#a failed']);
+  });
+
+  it('match filters without their parameters, unless the parser is remote', async () => {
+    const { filter } = await filteringSchema('.').parseAsync({
+      allowlist: [{ type: 'method', values: ['a', 'b[0]'] }],
+    });
+    const kept = async (settings: Partial<AndroidSettings>) =>
+      filter!((await open(ran('a[0]') + ran('b[0]') + DONE, {}, settings)).tests).map(({ name }) => name);
+    expect([await kept({}), await kept({ listingArgs: {} })]).toEqual([['a[0]'], ['b[0]']]);
   });
 
   it('run with their class if only another device knows their parameters', async () => {
@@ -120,7 +146,9 @@ describe('the tests of an APK', () => {
     [{ outputs: [{ testApplication: 'missing.apk' }] }, 'cannot read the APK'],
     [{ outputs: [{ testApplication: 'text' }] }, 'cannot read the APK'],
     [{ outputs: [{ testApplication: 'other.apk' }] }, 'has no instrumentation'],
-    [{ outputs: [{ application: 'other.apk', testApplication: 'test.apk' }] }, 'tests app, but other.apk is other'],
+    [{ outputs: [{ application: 'other.apk', testApplication: 'orphan.apk' }] }, 'tests app, but no APK'],
+    [{ outputs: [{ testApplication: 'orphan.apk' }] }, 'tests app, but no APK'],
+    [{ pushedFiles: ['a/data', 'b/data'] }, 'the same name'],
     [{ outputs: [{ testApplication: 'test.apk' }, { testApplication: 'copy.apk' }] }, 'would replace each other'],
   ])('are refused with %j', async (settings, message) => {
     await expect(open(DONE, {}, settings)).rejects.toThrow(message);
