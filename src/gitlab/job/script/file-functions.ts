@@ -174,7 +174,16 @@ _walk() {
 }
 _visit() { shift; [ $# = 0 ] || sh -c "$_script" "$_argument" "$@"; }`;
 
-/** Turns a list into commands `_apply TIME MODE PATH…`, in half of the time that bash needs in images without awk. */
+const APPLY = `_apply() {
+  [ $# -gt 2 ] || return 0
+  _time=@$1 _mode=$2
+  [ "$_system" != darwin/ ] || _time=$(/bin/date -r "$1" +%FT%TZ)
+  shift 2
+  case $_mode in 644) ;; ????) chmod "\${_mode#?}" "$@" ;; *) chmod "$_mode" "$@" ;; esac &&
+    touch -c -d "$_time" "$@" || exit
+}`;
+
+/** Turns a list into commands `_apply TIME MODE PATH…`. With awk and dash, restoring takes a third of the time of bash. */
 const BATCH_LINES = String.raw`/^-?[0-9]+ [0-7]+ \.\// {
   if (key != $1 " " $2 || bytes > ${ARGUMENT_BYTES}) { key = $1 " " $2; bytes = 0; printf "\n_apply %s", key }
   bytes += length($0)
@@ -202,9 +211,10 @@ _list_attributes() {
 }
 _set_attributes() {
   [ ! -f "$1" ] || [ "$_has_old_inputs" ] || (
-    export LC_ALL=C TZ=UTC0
+    export LC_ALL=C TZ=UTC0 _system
     cd "$_project" || exit
-    if awk ${quote(BATCH_LINES)} <"$_root/$1" >"$_files/.list" 2>/dev/null; then . "$_files/.list"; exit; fi
+    printf %s ${quote(APPLY)} >"$_files/.list" && . "$_files/.list" || exit
+    if awk ${quote(BATCH_LINES)} <"$_root/$1" >>"$_files/.list" 2>/dev/null; then exec sh "$_files/.list"; fi
     set -f
     IFS=$_newline _key= _batch= _count=0
     while IFS= read -r _line; do
@@ -217,14 +227,6 @@ _set_attributes() {
     done <"$_root/$1"
     _apply $_batch
   ) || _warn_attributes
-}
-_apply() {
-  [ $# -gt 2 ] || return 0
-  _time=@$1 _mode=$2
-  [ "$_system" != darwin/ ] || _time=$(/bin/date -r "$1" +%FT%TZ)
-  shift 2
-  case $_mode in 644) ;; ????) chmod "\${_mode#?}" "$@" ;; *) chmod "$_mode" "$@" ;; esac &&
-    touch -c -d "$_time" "$@" || exit
 }`;
 
 export const FILE_FUNCTIONS = [EACH, MERGE, PATTERNS, MATCH, KEEP, DROP, FOR_TREE, ATTRIBUTES].join('\n');
