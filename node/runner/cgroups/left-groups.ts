@@ -10,6 +10,8 @@ const PREFIX = /^\/.*\/quorate-\d+-\d+-[0-9a-f]{8}-$/;
 /** Killed processes need a moment to end, and a group with processes cannot be removed. */
 const ROUNDS_MAX = 500;
 const ROUND_MS = 2;
+/** For processes that take longer, such as nested containers whose files are synced. */
+const RETRY_MS = 1_000;
 
 /**
  * The prefix of this process's groups. It identifies their owner by pid and pid namespace.
@@ -51,10 +53,16 @@ export function endLeftGroups(runnerFolder: string): number {
   const left = recordedPrefixes(runnerFolder).flatMap(groupsOf);
   const killed = new Set(left.flatMap((folder) => killGroup(files, folder)));
   for (let round = 0; round < ROUNDS_MAX; round += 1) {
-    if (left.filter((folder) => !removeGroup(files, folder)).length === 0) break;
+    if (left.filter((folder) => !removeGroup(files, folder)).length === 0) return killed.size;
     pause();
   }
+  removeLater(left);
   return killed.size;
+}
+
+function removeLater(folders: readonly string[]): void {
+  if (folders.length === 0) return;
+  setTimeout(() => removeLater(folders.filter((folder) => !removeGroup(GROUP_FILES, folder))), RETRY_MS).unref();
 }
 
 /** Ignores damaged lines: a part of a path would also match groups of other programs. */

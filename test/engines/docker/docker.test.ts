@@ -150,5 +150,5 @@ it.each(['cancelled', 'timedOut', 'lost'])('leaves nothing of an attempt that is
   expect(Object.values(findTraces())).not.toContain('');
   if (outcome === 'cancelled') await client.jobs.cancel(id);
   if (outcome === 'lost') process.kill(readRunnerFile(runnerLayout(runnerRoot(dataDir())).lockFile)!.pid, 'SIGKILL');
-  expect((await api.waitFinal(id)).attempts[0]).toMatchObject({ outcome });
+  expect((await api.waitFinal(id)).attempts[0]).toMatchObject({ state: outcome });
 });
