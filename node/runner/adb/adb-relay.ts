@@ -1,13 +1,21 @@
 import { BoundSocket, createServer, type Socket } from 'node:net';
 import type { Logger } from 'pino';
-import { AdbConnection } from '../../platform/net/adb-connection.ts';
+import type { Device } from '../../../src/resources/devices.ts';
+import { AdbConnection, AdbFailure } from '../../platform/net/adb-connection.ts';
 import type { Assignment } from '../protocol/ports.ts';
 import { type AdbAccess, AdbSession, type AndroidDevice, requestFrom } from './adb-session.ts';
-import { adbServerOf, adbVariables, DEFAULT_ADB_PORT, LOOPBACK } from './adb-variables.ts';
+import {
+  adbServerOf,
+  adbVariables,
+  DEFAULT_ADB_PORT,
+  hasRemoteServer,
+  isRemoteDevice,
+  LOOPBACK,
+} from './adb-variables.ts';
 
 /** Further ones are closed at once, since each needs descriptors of this process and of the shared server. */
 const CONNECTIONS_PER_DEVICE = 64;
-const CLEAN_UP_MS = 5_000;
+const CLEAN_UP_MS = 30_000;
 
 export interface AdbRelay {
   /** With `adbPort`, and the variables that lead there. */
@@ -18,17 +26,22 @@ export interface AdbRelay {
 
 /**
  * Opens the port through which one attempt reaches its Android devices. An adb server gives each client all devices.
- * @returns null if the attempt has none
+ * @returns null if the attempt needs none
  * @throws a system error
  */
 export function openAdbRelay({ logger }: { readonly logger: Logger }, assignment: Assignment): AdbRelay | null {
   const { android, spec, isolation = 'process' } = assignment;
-  if (android === undefined) return null;
-  const reversed = new Set<AndroidDevice>();
+  if (!android?.some((device) => needsRelay(assignment, device))) return null;
+  const cleanUps = new Map<AndroidDevice, Promise<void>>();
   const access: AdbAccess = {
     devices: android.map(({ env }) => ({ serial: env['ANDROID_SERIAL'] ?? '', server: adbServerOf(env) })),
     network: isolation === 'process' ? 'machine' : 'job',
-    onReverse: (device) => reversed.add(device),
+    prepare(device) {
+      const cleanUp = cleanUps.get(device) ?? removeReverses(device);
+      cleanUps.set(device, cleanUp);
+      cleanUp.catch(() => cleanUps.delete(device));
+      return cleanUp;
+    },
   };
   const clients = new Set<Socket>();
   const server = createServer({ allowHalfOpen: true }, (client) => {
@@ -46,15 +59,29 @@ export function openAdbRelay({ logger }: { readonly logger: Logger }, assignment
     close() {
       server.close();
       for (const client of clients) client.destroy();
-      for (const device of reversed) {
-        removeReverses(device).catch((err: unknown) => logger.warn({ err }, 'adb reverse could not be undone'));
-      }
     },
   };
 }
 
-/** The next job on the device may be one that must not reach the machine's ports. */
+/** A job that can reach a declared device by itself may use `adb connect` or its own server, which a relay would prevent. */
+function needsRelay({ spec, isolation = 'process' }: Assignment, { env, hardware }: Device): boolean {
+  const isDeclared = hardware === undefined;
+  if (!isDeclared) return true;
+  if (isolation === 'process') return false;
+  if (spec.network === 'none') return true;
+  if (hasRemoteServer({ ...spec.env, ...env })) return false;
+  return !isRemoteDevice(env) || env['ADB_SERVER_SOCKET'] !== undefined;
+}
+
+/** An earlier holder may have left the device a way to ports of the machine. */
 async function removeReverses({ server, serial }: AndroidDevice): Promise<void> {
   const connection = await requestFrom(server, `host:transport:${serial}`, AbortSignal.timeout(CLEAN_UP_MS));
-  await connection.request('reverse:killforward-all');
+  try {
+    await connection.request('reverse:killforward-all');
+  } catch (error) {
+    // A device that lacks this service has no reverses, and one that was disconnected has lost them.
+    if (!(error instanceof AdbFailure)) throw error;
+  } finally {
+    connection.socket.destroy();
+  }
 }

@@ -16,8 +16,8 @@ export interface AdbAccess {
   /** At least one. */
   readonly devices: readonly AndroidDevice[];
   readonly network: NetworkOwner;
-  /** Called before a device gets a way to a port of the machine. */
-  readonly onReverse: (device: AndroidDevice) => void;
+  /** Must succeed before a service of the device starts. */
+  readonly prepare: (device: AndroidDevice) => Promise<void>;
 }
 
 const REFUSAL = 'Quorate refuses this request, because it could reach more than the devices of this job';
@@ -91,7 +91,7 @@ export class AdbSession {
     // The server still accepts every request here, so the job's bytes pass unread only once a service has started.
     const request = await this.#readRequest();
     if (request.kind !== 'service') return await this.#answer(request, [device]);
-    if (request.command.startsWith('reverse:forward:')) this.#access.onReverse(device);
+    await this.#access.prepare(device);
     if (request.command.length >= OLD_PACKET_BYTES) await this.#requireLargePackets(device);
     await server.request(request.command);
     this.#input = this.#copyInput(server);

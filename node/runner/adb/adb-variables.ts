@@ -1,6 +1,6 @@
 import type { NetConnectOpts } from 'node:net';
 import type { Device } from '../../../src/resources/devices.ts';
-import { parseAddress } from '../../platform/net/address.ts';
+import { isLoopback, parseAddress } from '../../platform/net/address.ts';
 import { AdbFailure } from '../../platform/net/adb-connection.ts';
 
 export const LOOPBACK = '127.0.0.1';
@@ -19,6 +19,21 @@ export function adbVariables(port: number): Device['env'] {
 export function adbServerOf(env: Device['env']): string {
   const { ANDROID_ADB_SERVER_ADDRESS: host = LOOPBACK, ANDROID_ADB_SERVER_PORT: port = DEFAULT_ADB_PORT } = env;
   return env['ADB_SERVER_SOCKET']?.replace(/^tcp:(?=\d+$)/, `tcp:${LOOPBACK}:`) ?? `tcp:${host}:${port}`;
+}
+
+/** Whether that server listens on the network, where jobs need no relay to reach it. */
+export function hasRemoteServer(env: Device['env']): boolean {
+  return isRemote(/^tcp:(.+)$/.exec(adbServerOf(env))?.[1] ?? '');
+}
+
+/** The same for the device itself. Its serial number is then an address, or a name in mDNS. */
+export function isRemoteDevice({ ANDROID_SERIAL: serial = '' }: Device['env']): boolean {
+  return isRemote(serial) || serial.includes('._adb');
+}
+
+function isRemote(text: string): boolean {
+  const address = parseAddress(text);
+  return address !== null && !isLoopback(address.host);
 }
 
 /** @param server a result of `adbServerOf` @throws AdbFailure */

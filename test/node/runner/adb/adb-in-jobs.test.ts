@@ -31,7 +31,7 @@ async function twoDevices() {
   const adb = await startAdbServer();
   onTestFinished(() => adb.close());
   adb.plug('other');
-  const among = [{ kind: 'android', labels: {}, env: { ...adb.env, ANDROID_SERIAL: 'mine' } }];
+  const among = [{ kind: 'android', labels: {}, env: { ...adb.env, ANDROID_SERIAL: 'mine' }, hardware: 'mine' }];
   return { adb, mine: adb.plug('mine'), devices: [{ kind: 'android', count: 1, among }] };
 }
 
@@ -76,7 +76,7 @@ status 3
 error: device 'other' not found
 the API`);
     expect(mine.installs[0]?.apks[0]?.length).toBe(APK_BYTES);
-    expect(adb.requests.filter((sent) => /kill|other/.test(sent))).toEqual([]);
+    expect(adb.requests.filter((sent) => /kill|other/.test(sent))).toEqual(['reverse:killforward-all']);
   });
 
   test('shares its network with no earlier or later job', async () => {

@@ -9,6 +9,8 @@ import type { Isolation } from '../../../../src/jobs/isolation.ts';
 import { type AdbServer, startAdbServer } from '../../../support/android/adb-server.ts';
 import { randomJob, runs, silent } from '../support.ts';
 
+const job = { job: randomJob(), attempt: 1, spec: { command: [] }, timeoutMs: null, idleTimeoutMs: null, env: {} };
+
 /** The transport ids are 1, 2 and so on. */
 async function serverWith(...serials: readonly string[]): Promise<AdbServer> {
   const adb = await startAdbServer();
@@ -22,8 +24,8 @@ function relayTo(held: Readonly<Record<string, Pick<AdbServer, 'env'>>>, isolati
     kind: 'android',
     labels: {},
     env: { ...env, ANDROID_SERIAL: serial },
+    hardware: serial,
   }));
-  const job = { job: randomJob(), attempt: 1, spec: { command: [] }, timeoutMs: null, idleTimeoutMs: null, env: {} };
   const relay = openAdbRelay({ logger: silent }, { ...job, isolation, android })!;
   const close = () => relay.close();
   onTestFinished(close);
@@ -115,17 +117,42 @@ it('lists, tracks and awaits the devices of several servers', async () => {
   expect(await relay.ask('host:transport-any')).toContain('more than one device');
 });
 
-it('lets a plain process use ports, but no files, and removes its reverses at the end', async () => {
+it('lets a plain process use ports, but no files', async () => {
   const adb = await serverWith('mine');
   const relay = relayTo({ mine: adb }, 'process');
   expect(await relay.ask('host:transport-any', 'host:forward:tcp:1;localabstract:a')).toBe('OKAYOKAYOKAY');
   expect(await relay.ask('host:forward:localfilesystem:a;tcp:1')).toContain('refuses');
   expect(await relay.ask('host:transport-any', 'reverse:forward:tcp:1;localfilesystem:a')).toContain('refuses');
-  await relay.ask('host:transport-any', 'reverse:forward:tcp:1;tcp:2');
-  relay.close();
-  await expect
-    .poll(() => adb.requests.filter((sent) => sent.startsWith('reverse:')))
-    .toEqual(['reverse:forward:tcp:1;tcp:2', 'reverse:killforward-all']);
+});
+
+it('removes the reverses of a holder that has crashed, once, before the next one uses the device', async () => {
+  const adb = await serverWith('mine');
+  await relayTo({ mine: adb }, 'process').ask('host:transport-any', 'reverse:forward:tcp:1;tcp:2');
+  const next = relayTo({ mine: adb });
+  await Promise.all([1, 2].map(() => next.ask('host:transport-any', 'shell:true')));
+  expect(adb.requests.filter((sent) => !sent.startsWith('host:'))).toEqual([
+    'reverse:killforward-all',
+    'reverse:forward:tcp:1;tcp:2',
+    'reverse:killforward-all',
+    'shell:true',
+    'shell:true',
+  ]);
+});
+
+it.each([
+  ['process', {}, {}, false],
+  ['sandbox', {}, {}, true],
+  ['sandbox', { ANDROID_SERIAL: '127.0.0.1:1' }, {}, true],
+  ['sandbox', { ANDROID_SERIAL: 'phone.invalid:1' }, {}, false],
+  ['sandbox', { ANDROID_SERIAL: 'phone.invalid:1' }, { network: 'none' }, true],
+  ['sandbox', { ANDROID_SERIAL: 'phone.invalid:1', ADB_SERVER_SOCKET: 'tcp:1' }, {}, true],
+  ['image', { ADB_SERVER_SOCKET: 'tcp:lab.invalid:1' }, {}, false],
+  ['image', {}, { env: { ANDROID_ADB_SERVER_ADDRESS: 'lab.invalid' } }, false],
+] as const)('relays a declared device only if it is out of reach: %s, %j, %j', (isolation, env, spec, isRelayed) => {
+  const android = [{ kind: 'android', labels: {}, env: { ANDROID_SERIAL: 'mine', ...env } }];
+  const relay = openAdbRelay({ logger: silent }, { ...job, spec: { command: [], ...spec }, isolation, android });
+  relay?.close();
+  expect(relay !== null).toBe(isRelayed);
 });
 
 it.each(['the job', 'the relay'])('ends a command on the device when %s closes', async (who) => {
