@@ -41,6 +41,8 @@ interface Session {
   abilities: CurrentOffer;
   /** The runner process is ending its jobs, and a registration would bring it new ones. */
   isTerminated?: true;
+  /** Changes of the offer are registered one at a time, so that an earlier one cannot overtake a later one. */
+  isPublishing?: boolean;
   /** Stays `no` while the machine cannot run jobs with the default isolation. */
   registered: 'no' | 'pending' | 'yes';
   /** The level of the cluster when the last registration was sent. */
@@ -305,19 +307,28 @@ export class RunnerHost {
   async #offer(abilities: CurrentOffer): Promise<void> {
     const session = this.#session;
     if (session === null) return;
-    const offer = () => JSON.stringify([this.obstacle?.kind, session.abilities.isolations, session.abilities.android]);
-    const before = offer();
+    const before = this.#describeOffer(session);
     session.abilities = abilities;
     this.#attempts.abilitiesChanged();
     if (session.registered === 'no') return this.#register();
-    const now = offer();
-    if (before === now) return;
+    if (before === this.#describeOffer(session)) return;
     this.#logObstacle();
-    // A registration in progress may have read the earlier value.
-    const isCurrent = () => !this.#stopped && session === this.#session && !session.isTerminated && offer() === now;
-    while (isCurrent() && (session.registered !== 'yes' || !(await this.#tryToRegister(session.incarnation)))) {
-      await sleep(session.registered === 'yes' ? RETRY_PAUSE_MS : OFFER_PAUSE_MS);
+    if (session.isPublishing) return;
+    session.isPublishing = true;
+    while (!this.#stopped && session === this.#session && !session.isTerminated) {
+      const offer = this.#describeOffer(session);
+      // A registration ends a pause, which is for `MachineCheck` to decide. With an obstacle it offers nothing.
+      const isPaused = this.obstacle === null && this.#dependencies.assignments.pauseReason() !== null;
+      // A registration in progress may have read the earlier value.
+      if (session.registered !== 'yes') await sleep(OFFER_PAUSE_MS);
+      else if (isPaused || !(await this.#tryToRegister(session.incarnation))) await sleep(RETRY_PAUSE_MS);
+      else if (offer === this.#describeOffer(session)) break;
     }
+    session.isPublishing = false;
+  }
+
+  #describeOffer({ abilities: { isolations, android, privileged } }: Session): string {
+    return JSON.stringify([this.obstacle?.kind, isolations, android, privileged]);
   }
 
   async #catchUp(): Promise<void> {

@@ -3,14 +3,16 @@ import { devicesOf } from '../../../src/resources/devices.ts';
 import { startAdbServer } from '../../support/android/adb-server.ts';
 import { LONG_LEASE, TestCluster } from '../../support/nodes/cluster.ts';
 
-it('follows the devices of an adb server while jobs hold them, also through a crash of the node', async () => {
+it.each(['member', 'worker'])('follows the devices of an adb server, also through a crash of the %s', async (role) => {
   const adb = await startAdbServer();
   onTestFinished(() => adb.close());
+  const flags = ['--adb-server', adb.address, '--cpu', '4', '--isolation', 'process'];
   const cluster = await TestCluster.start({
     size: 1,
-    flags: ['--adb-server', adb.address, '--cpu', '4', '--isolation', 'process', ...LONG_LEASE],
+    flags: [...(role === 'member' ? flags : ['--no-runner']), ...LONG_LEASE],
   });
   onTestFinished(() => cluster.close());
+  const worker = role === 'worker' ? await cluster.launchWorker({ flags }) : null;
   const node = cluster.node(0);
   const { jobs } = await cluster.client(node);
   const submit = async (script: string) =>
@@ -28,10 +30,13 @@ it('follows the devices of an adb server while jobs hold them, also through a cr
     'abi=arm64-v8a,manufacturer=Google,device-model=Pixel 8,os-version=34,serial=a',
   );
 
-  await node.killNode();
+  if (worker === null) await node.killNode();
+  else process.kill(worker.pid, 'SIGKILL');
+  await worker?.ended();
   adb.unplug('a');
   adb.plug('b');
-  await cluster.restart(node);
+  if (worker === null) await cluster.restart(node);
+  else worker.launch();
   await expect.poll(offer).toEqual([2, 'b']);
   expect(await runOn('b')).toBe('succeeded');
 

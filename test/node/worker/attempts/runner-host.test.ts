@@ -128,7 +128,7 @@ function setUp(
       files,
       images: NO_IMAGES,
       offer: new MachineOffer(
-        { engine: new EngineCheck(tryEngine), warnings: { set() {} }, logger },
+        { engine: new EngineCheck(tryEngine), adb: { devices: [], onChange() {} }, warnings: { set() {} }, logger },
         { isolations, namedIsolations: [] },
       ),
       commandLine: { prepare: async () => null },
@@ -166,6 +166,35 @@ describe('RunnerHost', () => {
     trial.resolve();
     await expect.poll(offered).toMatchObject({ 'isolation.image': 'yes' });
     await expect.poll(() => host.isProbing).toBe(false);
+  });
+
+  it('registers changes of its devices one at a time, and not while that would end a pause', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const cluster = new TestReplica();
+    cluster.local(register(SELF, 'i1' as Incarnation));
+    const { state } = cluster;
+    const { host, proposed, emit } = setUp([SELF], [], { state, registrationMs: 100 });
+    const hold = (...heldAndroid: string[]) =>
+      emit({ kind: 'offers', isolations: ['process'], missing: {}, heldAndroid });
+    const amountsAfter = async (ms: number) => {
+      await vi.advanceTimersByTimeAsync(ms);
+      return proposed
+        .splice(0)
+        .flatMap((command) => (command.kind === 'registerRunner' ? command.total.custom['android'] : []));
+    };
+    await host.start();
+    await amountsAfter(1000);
+    hold('a');
+    hold('a', 'b');
+    expect([await amountsAfter(50), await amountsAfter(1000)]).toEqual([[1000], [2000]]);
+
+    const paused = { ...state.runners.get(SELF)!, paused: { since: 0, reason: 'no processes' } };
+    const pause = vi.spyOn(state.runners, 'get').mockReturnValue(paused);
+    hold('a');
+    expect(await amountsAfter(5000)).toEqual([]);
+    pause.mockRestore();
+    expect(await amountsAfter(1000)).toEqual([1000]);
   });
 
   it('grants a lease without limit while this node is the whole cluster', async () => {
