@@ -8,6 +8,7 @@ export const NODE_WARNING_CODES = [
   'keyInSandbox',
   'jobUserBlocked',
   'devicesUnusable',
+  'devicesExposed',
   'runnerOutdated',
   'commandLineMissing',
   'credentialsLeft',

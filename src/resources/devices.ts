@@ -14,6 +14,8 @@ export interface Device {
   readonly cdi?: string | number;
   /** Identifies a device of `--adb-server` instead of `env`, because a phone may be connected in several ways. */
   readonly hardware?: string;
+  /** It is known to accept only adb servers whose key it has authorized. */
+  readonly checksKeys?: true;
 }
 
 /** The kind of the devices behind the resource `gpu`. No custom resource has this name. */

@@ -61,6 +61,13 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   keyInSandbox: ['problem', ASK_ITS_DOCTOR],
   jobUserBlocked: ['problem', ASK_ITS_DOCTOR],
   devicesUnusable: ['problem', repair('check the server and its devices on that machine', 'adb devices')],
+  devicesExposed: [
+    'warning',
+    repair(
+      'if teams do not trust each other, connect the devices as docs/guides/isolation.md describes',
+      'adb devices',
+    ),
+  ],
   runnerOutdated: ['warning', repair('let its jobs end', 'quorate drain --wait ID', 'quorate undrain ID')],
   commandLineMissing: ['warning', repair('check the disk of its machine', DOCTOR_THERE)],
   credentialsLeft: ['warning', repair(`remove the cause, and ${RESTART}`, START)],

@@ -4,7 +4,7 @@ import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type Device, isSameDevice } from '../../../src/resources/devices.ts';
 import { AdbConnection, AdbFailure } from '../../platform/net/adb-connection.ts';
-import { type Address, formatAddress } from '../../platform/net/address.ts';
+import { type Address, formatAddress, parseAddress } from '../../platform/net/address.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { readAtMost } from '../../platform/streams/byte-reader.ts';
 import { describeAndroidDevice, isUsableSerial, toLabel } from './android-device.ts';
@@ -150,6 +150,7 @@ export class AdbWatch {
       else if (result !== null && !declared.some((other) => isSameDevice(other, result))) ready.push(result);
     }
     const devices = withoutDuplicates(ready);
+    problems.push(...describeLookalikes(ready));
     if (devices.splice(LIMITS.devices - declared.length).length > 0)
       problems.push(`a machine offers at most ${LIMITS.devices} devices`);
     const warning = `devices of --adb-server ${formatAddress(server)} are not offered: ${problems.join('; ')}`;
@@ -180,6 +181,17 @@ function withoutDuplicates(devices: readonly Device[]): Device[] {
   return [...Map.groupBy(devices, ({ hardware }) => hardware)].flatMap(
     ([hardware, same]) => same.find(({ env }) => env['ANDROID_SERIAL'] === hardware) ?? same.slice(0, 1),
   );
+}
+
+/** A phone rarely has two addresses, so these are probably several devices that cannot be told apart. */
+function describeLookalikes(devices: readonly Device[]): readonly string[] {
+  return [...Map.groupBy(devices, ({ hardware }) => hardware).values()]
+    .map((same) => same.map(({ env }) => env['ANDROID_SERIAL'] ?? '').filter((serial) => parseAddress(serial) !== null))
+    .filter((addresses) => addresses.length > 1)
+    .map(
+      (addresses) =>
+        `${addresses.join(', ')} count as one device: disconnect duplicates, or give each its own ro.serialno`,
+    );
 }
 
 function describeFailure(error: unknown): string {

@@ -10,6 +10,7 @@ import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import type { OfferedIsolations } from '../../runner/protocol/ports.ts';
 import type { EngineCheck } from '../images/engine-check.ts';
 import type { AdbWatch } from './adb-watch.ts';
+import { describeExposure } from './android-device.ts';
 import { isolationsHere, type Obstacle, type RunnerAbilities } from './isolation-here.ts';
 import type { RunnerConfig } from './machine.ts';
 
@@ -23,7 +24,8 @@ export interface MachineOfferDependencies {
   readonly logger: Pick<Logger, 'info'>;
 }
 
-export type MachineOfferOptions = Pick<RunnerConfig, 'isolations' | 'namedIsolations' | 'privileged'>;
+export type MachineOfferOptions = Pick<RunnerConfig, 'isolations' | 'namedIsolations' | 'privileged'> &
+  Partial<Pick<RunnerConfig, 'devices'>>;
 
 export interface CurrentOffer extends RunnerAbilities {
   /** What the adb server has, and the custom resource for it. */
@@ -61,8 +63,8 @@ export class MachineOffer {
 
   /** @param level that of the runner process */
   review(offered: OfferedIsolations, level: number): CurrentOffer {
-    const { warnings } = this.#dependencies;
-    const { isolations: allowed, namedIsolations } = this.#options;
+    const { warnings, adb } = this.#dependencies;
+    const { isolations: allowed, namedIsolations, devices = [] } = this.#options;
     this.#last = { offered, level };
     const { isolations, missing } = this.#withEngine(offered);
     for (const isolation of ISOLATIONS) {
@@ -71,6 +73,8 @@ export class MachineOffer {
     }
     warnings.set('limitsNotEnforced', offered.unenforced ?? null);
     warnings.set('runnerOutdated', level < LATEST_LEVEL ? OUTDATED : null);
+    const isolatesJobs = isolations.some((isolation) => isolation !== 'process' && allowed.includes(isolation));
+    warnings.set('devicesExposed', isolatesJobs ? describeExposure([...devices, ...(adb?.devices ?? [])]) : null);
     return {
       level,
       isolations: isolationsHere(allowed, isolations),

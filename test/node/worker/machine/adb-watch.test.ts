@@ -1,8 +1,10 @@
 import { pino } from 'pino';
 import { expect, it, onTestFinished } from 'vitest';
 import { NodeWarnings } from '../../../../node/platform/node-warnings.ts';
+import { EngineCheck } from '../../../../node/worker/images/engine-check.ts';
 import { AdbWatch } from '../../../../node/worker/machine/adb-watch.ts';
 import { describeAndroidDevice } from '../../../../node/worker/machine/android-device.ts';
+import { MachineOffer } from '../../../../node/worker/machine/machine-offer.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type Device, deviceLabels } from '../../../../src/resources/devices.ts';
 import { startAdbServer } from '../../../support/android/adb-server.ts';
@@ -80,6 +82,40 @@ it('offers each phone once', async () => {
   ];
   await expect.poll(() => all.every(({ calls }) => calls.length > 0)).toBe(true);
   await expect.poll(() => new Set(serials())).toEqual(new Set(['192.0.2.2:5555', 'emulator-5554', 'p']));
+});
+
+it('tells virtual devices apart by their address, and reports others that share a serial number', async () => {
+  const { adb, serials, warning } = await setUp();
+  for (const [index, hardware] of ['redroid', 'redroid', 'ranchu', 'qcom', 'qcom'].entries())
+    adb.plug(`d${index}:1`, { properties: { 'ro.serialno': 'same', 'ro.hardware': hardware } });
+  await expect.poll(warning).toContain('d3:1, d4:1 count as one device');
+  await expect.poll(serials).toEqual(['d0:1', 'd1:1', 'd2:1', 'd3:1']);
+});
+
+it.each([
+  ['localhost', 'usb1', 0, /^$/],
+  ['localhost', '127.0.0.1:6001', 0, /^$/],
+  ['localhost', 'phone.invalid:1', 1, /^$/],
+  ['localhost', 'phone.invalid:1', 0, /phone.invalid:1 may accept anyone/],
+  ['localhost', 'emulator-5554', 1, /10\.0\.2\.2/],
+  ['lab.invalid', 'usb1', 1, /lab.invalid:1 listens on the network/],
+])('warns of ways around the relay: server %s, device %s, ro.adb.secure=%i', (host, serial, secure, expected) => {
+  const logger = pino({ level: 'silent' });
+  const warnings = new NodeWarnings(logger);
+  const device = describeAndroidDevice(
+    { host, port: 1 },
+    serial,
+    `[ro.adb.secure]: [${secure}]\n[sys.boot_completed]: [1]`,
+  )!;
+  const offer = new MachineOffer(
+    { engine: new EngineCheck(async () => {}), adb: { devices: [device], onChange() {} }, warnings, logger },
+    { isolations: ['process', 'sandbox'], namedIsolations: [] },
+  );
+  const warning = () => warnings.list().find(({ code }) => code === 'devicesExposed')?.detail ?? '';
+  offer.review({ isolations: ['process', 'sandbox'], missing: {} }, 4);
+  expect(warning()).toMatch(expected);
+  offer.review({ isolations: ['process'], missing: {} }, 4);
+  expect(warning()).toBe('');
 });
 
 it('never names a serial number to the server that could mean another device', async () => {
