@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { ROLES } from '../../../src/access/grants.ts';
@@ -22,6 +23,8 @@ describe('a job with the service dind', needs('containers', 'memoryLimits'), () 
   beforeAll(async () => {
     const root = join(cluster().folder, 'image');
     copyPrograms([...TOOLS.map((tool) => `/bin/${tool}`), process.execPath], root);
+    // The job gets Node from its machine, but needs the libraries.
+    rmSync(join(root, 'bin/node'));
     await cluster().untilOffered('image');
     importImage(cluster().runnerDataOf(cluster().node(0)), { name: IMAGE, root });
   });

@@ -5,6 +5,8 @@ import { createServer } from 'node:http';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { runnerLayout, runnerRoot } from '../../../node/platform/attempts/attempt-layout.ts';
 import { readRunnerFile } from '../../../node/runner/folders/runner-file.ts';
+import { ROLES } from '../../../src/access/grants.ts';
+import { QuorateClient } from '../../../src/client/client.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { GitlabServer } from '../../support/gitlab-server.ts';
 import { importImage } from '../../support/images/import-image.ts';
@@ -140,7 +142,10 @@ it.each(['cancelled', 'timedOut', 'lost'])('leaves nothing of an attempt that is
   const client = await cluster.client(cluster.node(0));
   const { api } = cluster.node(0);
   const script = ['[ "$QUORATE_ATTEMPT" = 1 ]', ...BUILD, ...LEAVE_RUNNING, 'echo all started', 'sleep 9999'];
-  const { id } = await api.submit({
+  const grants = [{ projects: ['default'], scopes: [...ROLES.submitter], privileged: true as const }];
+  const { token } = await client.tokens.create({ name: outcome, grants });
+  const team = new QuorateClient({ urls: [(await cluster.node(0).requireFile()).http], token });
+  const { id } = await team.jobs.submit({
     image: 'docker:27',
     services: [{ image: 'docker:27-dind', privileged: true }],
     command: ['sh', '-ec', script.join('\n')],
