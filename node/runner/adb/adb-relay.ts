@@ -1,6 +1,7 @@
 import { BoundSocket, createServer, type Socket } from 'node:net';
 import type { Logger } from 'pino';
 import type { Device } from '../../../src/resources/devices.ts';
+import { CLEAN_UP_COMMAND, CLEANED_UP } from '../../platform/android-clean-up.ts';
 import { AdbConnection, AdbFailure } from '../../platform/net/adb-connection.ts';
 import type { Assignment } from '../protocol/ports.ts';
 import { type AdbAccess, AdbSession, type AndroidDevice, requestFrom } from './adb-session.ts';
@@ -32,12 +33,13 @@ export interface AdbRelay {
 export function openAdbRelay({ logger }: { readonly logger: Logger }, assignment: Assignment): AdbRelay | null {
   const { android, spec, isolation = 'process' } = assignment;
   if (!android?.some((device) => needsRelay(assignment, device))) return null;
+  const closed = new AbortController();
   const cleanUps = new Map<AndroidDevice, Promise<void>>();
   const access: AdbAccess = {
     devices: android.map(({ env }) => ({ serial: env['ANDROID_SERIAL'] ?? '', server: adbServerOf(env) })),
     network: isolation === 'process' ? 'machine' : 'job',
     prepare(device) {
-      const cleanUp = cleanUps.get(device) ?? removeReverses(device);
+      const cleanUp = cleanUps.get(device) ?? removeReverses(device).then(() => removeApps(device, closed.signal));
       cleanUps.set(device, cleanUp);
       cleanUp.catch(() => cleanUps.delete(device));
       return cleanUp;
@@ -57,6 +59,7 @@ export function openAdbRelay({ logger }: { readonly logger: Logger }, assignment
   return {
     assignment: { ...assignment, adbPort, spec: { ...spec, env } },
     close() {
+      closed.abort();
       server.close();
       for (const client of clients) client.destroy();
     },
@@ -81,6 +84,27 @@ async function removeReverses({ server, serial }: AndroidDevice): Promise<void> 
   } catch (error) {
     // A device that lacks this service has no reverses, and one that was disconnected has lost them.
     if (!(error instanceof AdbFailure)) throw error;
+  } finally {
+    connection.socket.destroy();
+  }
+}
+
+/**
+ * Removes what an earlier test run has left, however long that takes.
+ * @param signal stops it with the attempt, so that it cannot remove the apps of the next one
+ */
+async function removeApps({ server, serial }: AndroidDevice, signal: AbortSignal): Promise<void> {
+  const connection = await requestFrom(server, `host:transport:${serial}`, signal);
+  try {
+    await connection.request(`shell:${CLEAN_UP_COMMAND}`);
+    let tail = '';
+    for await (const bytes of connection.bytes.rest()) {
+      tail = tail.slice(-CLEANED_UP.length) + bytes.toString('latin1');
+      if (tail.includes(CLEANED_UP)) return;
+    }
+    throw new AdbFailure(
+      'the apps of an earlier job cannot be removed; wait until the device has booted, or reboot it',
+    );
   } finally {
     connection.socket.destroy();
   }

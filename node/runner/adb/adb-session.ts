@@ -91,7 +91,8 @@ export class AdbSession {
     // The server still accepts every request here, so the job's bytes pass unread only once a service has started.
     const request = await this.#readRequest();
     if (request.kind !== 'service') return await this.#answer(request, [device]);
-    await this.#access.prepare(device);
+    // These repair a device that has no working shell.
+    if (!/^(?:reboot|sideload)/.test(request.command)) await this.#access.prepare(device);
     if (request.command.length >= OLD_PACKET_BYTES) await this.#requireLargePackets(device);
     await server.request(request.command);
     this.#input = this.#copyInput(server);

@@ -2,11 +2,13 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
+import { CLEAN_UP_SCRIPT } from '../../../../node/platform/android-clean-up.ts';
 import { AdbConnection, adbMessage } from '../../../../node/platform/net/adb-connection.ts';
 import { openAdbRelay } from '../../../../node/runner/adb/adb-relay.ts';
 import { adbServerOf, connectOptions } from '../../../../node/runner/adb/adb-variables.ts';
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
 import { type AdbServer, startAdbServer } from '../../../support/android/adb-server.ts';
+import { FILE_PROGRAMS } from '../../../support/android/mock-device.ts';
 import { randomJob, runs, silent } from '../support.ts';
 
 const job = { job: randomJob(), attempt: 1, spec: { command: [] }, timeoutMs: null, idleTimeoutMs: null, env: {} };
@@ -130,7 +132,7 @@ it('removes the reverses of a holder that has crashed, once, before the next one
   await relayTo({ mine: adb }, 'process').ask('host:transport-any', 'reverse:forward:tcp:1;tcp:2');
   const next = relayTo({ mine: adb });
   await Promise.all([1, 2].map(() => next.ask('host:transport-any', 'shell:true')));
-  expect(adb.requests.filter((sent) => !sent.startsWith('host:'))).toEqual([
+  expect(adb.requests.filter((sent) => !sent.startsWith('host:') && !sent.includes(CLEAN_UP_SCRIPT))).toEqual([
     'reverse:killforward-all',
     'reverse:forward:tcp:1;tcp:2',
     'reverse:killforward-all',
@@ -153,6 +155,19 @@ it.each([
   const relay = openAdbRelay({ logger: silent }, { ...job, spec: { command: [], ...spec }, isolation, android });
   relay?.close();
   expect(relay !== null).toBe(isRelayed);
+});
+
+it('gives a job its device only after the apps of an earlier run are gone, and leaves its own alone', async () => {
+  const adb = await serverWith();
+  const device = adb.plug('mine', { programs: FILE_PROGRAMS });
+  const relay = relayTo({ mine: adb });
+  const ask = () => relay.ask('host:transport-any', 'shell:pm list');
+  device.files.set(CLEAN_UP_SCRIPT, Buffer.from('exit'));
+  expect(await ask()).toContain('cannot be removed');
+  expect(await relay.ask('host:transport-any', 'reboot:')).not.toContain('cannot be removed');
+  device.files.set(CLEAN_UP_SCRIPT, Buffer.from('pm uninstall app'));
+  await ask().then(ask);
+  expect(device.calls.flatMap(([name, verb]) => (name === 'pm' ? verb : []))).toEqual(['uninstall', 'list', 'list']);
 });
 
 it.each(['the job', 'the relay'])('ends a command on the device when %s closes', async (who) => {
