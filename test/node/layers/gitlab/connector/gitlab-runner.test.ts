@@ -109,7 +109,8 @@ class Cluster {
           },
         },
         logs: {
-          read: async (id, { attempt }) => this.#follow(id, attempt ?? 1),
+          read: async (id, { attempt, stream }) =>
+            stream === 'stderr' ? (async function* () {})() : this.#follow(id, attempt ?? 1),
           find: () => Promise.reject(new Error('a connector reads whole logs')),
         },
       },
