@@ -28,7 +28,8 @@ interface ReadOptions {
 type Marathonfile = z.output<ReturnType<typeof fileSchema>>;
 
 const MINUTE_MS = 60_000;
-const NO_HOST_ACCESS = 'ignoring testAccessConfiguration in the Marathonfile: the tests have no library that uses it';
+const NO_HOST_ACCESS =
+  'ignoring testAccessConfiguration in the Marathonfile: tests that need it fail, as do failed assumptions';
 
 const percentile = decimal(0, 100).default(50);
 const runs = whole(1, LIMITS.testRuns);

@@ -10,8 +10,6 @@ import { TestPackage } from './test-package.ts';
 
 /** With these, a batch would run other tests than its own, or report them as passed without running them. */
 const RESERVED_ARGUMENTS = ['class', 'testFile', 'log'];
-/** The libraries behind `testAccessConfiguration`. Without that access, they may skip tests. */
-const USES_HOST_ACCESS = /^com\.malinskiy\.adam\..*\.(?:rule|contract)\./;
 
 /**
  * Runs the instrumented tests of APKs on the device of each worker.
@@ -93,11 +91,6 @@ async function* readTestPackages(settings: AndroidSettings, folder: string): Asy
     if (instrumentation === null)
       throw new UsageError(`${testApplication} has no instrumentation`, 'name the APK that assembleAndroidTest builds');
     const classes = await readDexClasses(apk);
-    if (settings.wantsHostAccess && classes.keys().some((one) => USES_HOST_ACCESS.test(one)))
-      throw new UsageError(
-        `${testApplication} uses testAccessConfiguration, which is not supported`,
-        'remove that section, and put the tests that need it on the blocklist',
-      );
     yield new TestPackage({ ...instrumentation, package: name, name: `android-${index + 1}` }, classes, settings);
   }
 }

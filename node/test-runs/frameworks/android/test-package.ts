@@ -30,6 +30,9 @@ const FILTER_ARGUMENT = /^(?:class|testFile|annotation|not[A-Z]\w+|size|filter|p
 const NEVER_RUNS = /^(?:org\.junit\.Ignore|android.*\.Suppress)$/;
 /** Other runners may add parameters to the names of methods. */
 const PLAIN_RUNNER = /\.(?:Android)?JUnit4(?:ClassRunner)?$/;
+const NO_DEVICE = 'it is meant for other devices than those of this run; add one, or put the test on the blocklist';
+const NO_HOST_ACCESS =
+  'an assumption failed, perhaps because testAccessConfiguration is not supported; remove that section to skip the test';
 
 type Names = Pick<ReportedTest, 'suite' | 'name'>;
 type Outcome = Pick<ReportedTest, 'status' | 'ms' | 'stack' | 'capture'> & Pick<TestResult, 'isUnsuited'>;
@@ -90,7 +93,7 @@ export class TestPackage {
       void outcomes.set(test, worseOf(outcomes.get(test), outcome));
     const byName = new Map(tests.map((test) => [qualifiedName(test), test]));
     let error: string | undefined;
-    for (const one of output.tests) {
+    for (const one of output.tests.map((reported) => this.#checkAssumption(reported))) {
       const isListed = this.#listed.has(qualifiedName(one));
       const test = byName.get(qualifiedName(one)) ?? (isListed ? undefined : byName.get(methodOf(one)));
       if (test !== undefined) record(test, one);
@@ -115,6 +118,12 @@ export class TestPackage {
     };
   }
 
+  /** Libraries skip the tests that lack the access to adb or to the emulator's console, which Marathon would run. */
+  #checkAssumption(test: ReportedTest): ReportedTest {
+    const isDoubtful = this.#settings.wantsHostAccess && test.status === 'skipped' && test.stack !== '';
+    return isDoubtful ? { ...test, status: 'failed', stack: `${NO_HOST_ACCESS}\n${test.stack}` } : test;
+  }
+
   /** A crash fails the last test that had started, or all if none had. Later ones get no outcome, and so run again. */
   #conclude(tests: readonly Test[], outcomes: Map<Test, Outcome>, output: InstrumentationOutput, device: string): void {
     const { problem, capture } = output;
@@ -132,8 +141,10 @@ export class TestPackage {
       if (outcomes.get(test)?.status === 'running') fail(test, 'it started, but the runner reported no end');
       if (outcomes.has(test) || problem !== null) continue;
       const isListed = this.#listed.has(qualifiedName(test));
+      // Marathon fails a test that its parser has found and no device runs.
+      const status = isListed || !this.#settings.listingArgs ? 'failed' : 'skipped';
       if (dependsOnDevice(test) && !(isListed && device === this.#listedOn))
-        outcomes.set(test, { status: 'skipped', ms: 0, stack: 'it is meant for other devices', isUnsuited: true });
+        outcomes.set(test, { status, ms: 0, stack: NO_DEVICE, isUnsuited: true });
       else if (!isListed && hasFilter(this.#settings.instrumentationArgs))
         outcomes.set(test, { status: 'skipped', ms: 0, stack: 'a filter of the runner excludes it' });
       else fail(test, 'the instrumentation ended without running it');

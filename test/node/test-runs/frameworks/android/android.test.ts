@@ -99,14 +99,22 @@ describe('the tests of an APK', () => {
     const cases = async (settings: Partial<AndroidSettings>, log = '') =>
       casesOf(await (await open(ran('a') + DONE, classes, settings)).read(ran('a') + log + DONE)).slice(1);
     const filtered = { instrumentationArgs: { size: 'small' } };
-    expect(await cases({})).toEqual(['A#b skipped', 'B#c failed']);
-    expect(await cases(filtered)).toEqual(['A#b skipped', 'B#c skipped']);
+    expect(await cases({})).toEqual(['A#b failed', 'B#c failed']);
+    expect(await cases(filtered)).toEqual(['A#b failed', 'B#c skipped']);
     expect(await cases(filtered, ran('b', -2) + ran('initializationError', -2, 'B'))).toEqual([
       'A#b failed',
       'B#c failed',
     ]);
     expect(await cases({ listingArgs: {} })).toEqual(['A#b skipped']);
     expect(await cases({ listingArgs: { package: 'a' } })).toEqual([]);
+  });
+
+  it('are not skipped for lack of the access that the file asks for', async () => {
+    const log = ran('a', -3) + event('b', 1) + status({ class: 'A', test: 'b', stack: 'no adb' }, -4) + DONE;
+    const cases = async (wantsHostAccess: boolean) =>
+      casesOf(await (await open(BOTH + DONE, {}, { wantsHostAccess })).read(log));
+    expect(await cases(false)).toEqual(['A#a skipped', 'A#b skipped']);
+    expect(await cases(true)).toEqual(['A#a skipped', 'A#b failed']);
   });
 
   it('are not unsuited to the device that has listed them', async () => {
