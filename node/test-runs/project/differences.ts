@@ -183,7 +183,7 @@ function commandNotices(command: readonly string[]): readonly string[] {
 }
 
 function variablesIn(code: string): readonly string[] {
-  return [...code.matchAll(VARIABLE).flatMap(([, a, b, c]) => (a ?? b ?? c ?? '').split(/\W+/))];
+  return [...code.matchAll(VARIABLE)].flatMap(([, a, b, c]) => (a ?? b ?? c ?? '').split(/\W+/));
 }
 
 /** Those of the variables that the user's shell has and workers lack. */

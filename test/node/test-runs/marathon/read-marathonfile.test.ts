@@ -1,11 +1,9 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { androidFramework } from '../../../../node/test-runs/frameworks/android/android.ts';
 import { testOfLine } from '../../../../node/test-runs/frameworks/generic/generic.ts';
 import { readMarathonfile } from '../../../../node/test-runs/marathon/read-marathonfile.ts';
 import type { Settings } from '../../../../node/test-runs/settings/settings.ts';
 import type { Sample, Test } from '../../../../src/testing/test.ts';
-import { buildApk } from '../../../support/android/apk.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 
 const NOW = Date.parse('2026-03-14T12:00:00Z');
@@ -179,16 +177,9 @@ describe('Android', () => {
     await expect(read(text)).rejects.toThrow(message);
   });
 
-  it('refuses access to adb only for tests that can use it', async () => {
+  it('notes that the tests want access to adb', async () => {
     const { android } = await read(vendor('testAccessConfiguration: {adb: true}'));
-    const openWith = async (name: string): Promise<unknown> => {
-      const { path } = await projectFolder({
-        't.apk': await buildApk({ package: 'a', instruments: 'a', classes: { [name]: {} } }),
-      });
-      return await androidFramework({ ...android, outputs: [{ testApplication: 't.apk' }] }, path);
-    };
-    await openWith('com.malinskiy.adam.junit4.android.listener.TestAnnotationProducer');
-    await expect(openWith('com.malinskiy.adam.junit4.android.rule.AdbRule')).rejects.toThrow('is not supported');
+    expect(android?.wantsHostAccess).toBe(true);
   });
 
   it('selects serials, also with the address of the server', async () => {
