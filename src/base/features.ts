@@ -199,6 +199,8 @@ export const FEATURES = {
   testRuns: 3,
   /** The name of an image can say that it is in the cluster's registry. */
   clusterOnlyImages: 4,
+  /** The caches of GitLab jobs contain a list of modes and times. */
+  cacheAttributes: 4,
 
   // The cluster
 

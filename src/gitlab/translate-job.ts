@@ -50,7 +50,7 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
     ...template,
     ...containers.fields,
     command: ['sh', '-c', SHELL],
-    stdin: jobScript(job, { variables, names, settings, caches, warnings }),
+    stdin: jobScript(job, { variables, names, settings, caches, warnings, level }),
     secrets: [...new Set([...(template.secrets ?? []), ...secrets])],
     outputs: [FOLDERS.artifacts, FOLDERS.artifacts + ATTRIBUTES_SUFFIX, FOLDERS.reports, ...(template.outputs ?? [])],
     caches: [...(template.caches ?? []), ...caches.map((cache) => cache.spec)],

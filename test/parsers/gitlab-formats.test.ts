@@ -71,7 +71,11 @@ describeParsers([
     parse: text((condition) => parseExpression(condition)(new Variables(VARIABLES))),
   },
   { name: 'patterns in conditions', samples: ['/^(a|b){2}[c-d]*$/i'], parse: text(parsePattern) },
-  { name: 'lists of modes and times', samples: ['1577934245 600 ./a b\n-1 2755 ./c/d\n'], parse: parseAttributes },
+  {
+    name: 'lists of modes and times',
+    samples: ['1577934245 600 ./a b\n-1 2755 ./c/d\n'],
+    parse: (list) => parseAttributes([list], new Set(['a b', 'c/d'])),
+  },
   { name: 'durations of GitLab', samples: ['3 weeks and two days, 1.5h', '1:30:00'], parse: text(durationMs) },
   {
     name: 'globs of GitLab',

@@ -39,7 +39,8 @@ export function writeZip(entries: Iterable<ZipEntry> | AsyncIterable<ZipEntry>, 
     for await (const entry of entries) {
       expectWritable(entry);
       const { path, size, mtime } = entry;
-      const time = mtime === undefined ? defaultTime : { mtime };
+      // For a time before 1970, yazl throws in a callback, which would end the process.
+      const time = mtime === undefined ? defaultTime : { mtime: new Date(Math.max(0, mtime.getTime())) };
       if (entry.kind === 'directory') {
         zip.addEmptyDirectory(path, { ...time, mode: S_IFDIR | (entry.permissions ?? 0o755) });
       } else if (entry.kind === 'symlink') {

@@ -9,6 +9,7 @@ import { CHILD_LABEL, type Pipeline } from '../../../src/pipelines/pipeline.ts';
 import { identify } from '../../../src/state/access/permissions.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import type { NotePipelineCommand } from '../../../src/state/commands/pipelines.ts';
+import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import type { PipelineContext } from '../../server/layer-port.ts';
 import { type Activity, type PipelineThreads, Unevaluable } from './pipeline-threads.ts';
 import type { Driving, Progress, ThreadCalls } from './thread/calls.ts';
@@ -151,6 +152,7 @@ export class PipelineController {
         number: task.number,
         job,
         index: this.#dependencies.replica.applier.applied,
+        level: levelOf(this.#dependencies.replica.state),
         ...(observes && { observes }),
       };
       return await calls.drive({ pipeline, token: lent.token }, driving, ended);

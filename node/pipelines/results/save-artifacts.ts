@@ -39,10 +39,10 @@ export async function saveArtifacts(client: QuorateClient, state: PipelineState,
 
 /** Files already have their modes. Folders respect the umask as they do, and stay removable for the next run. */
 async function setAttributes(stored: StoredFolder, folder: string, list: Uint8Array): Promise<void> {
-  const byPath = parseAttributes(list);
-  for await (const { kind, path } of stored.entries()) {
-    const attributes = byPath.get(path);
-    if (attributes === undefined || kind === 'symlink') continue;
+  const kinds = new Map(await Array.fromAsync(stored.entries(), ({ path, kind }) => [path, kind] as const));
+  for (const [path, attributes] of await parseAttributes([list], kinds)) {
+    const kind = kinds.get(path);
+    if (kind === 'symlink') continue;
     const written = join(folder, path);
     if (kind === 'directory') await chmod(written, (await stat(written)).mode & (attributes.permissions | 0o700));
     await utimes(written, attributes.mtime, attributes.mtime);

@@ -37,11 +37,18 @@ export class JobStarter {
   /** Undefined: the token does not allow jobs with access to their project, so they run without it. */
   #access: Placement['access'] = 'project';
   readonly #extra: Pick<JobSpec, 'awaitedBy'>;
+  readonly #level: number;
   /** By the id and the attempt of the job that has reported them. */
   readonly #dotenv = new Map<string, readonly Variable[]>();
 
-  /** @param extra fields for the jobs that run a script */
-  constructor(run: StoredRun, local: LocalSources, extra: Pick<JobSpec, 'awaitedBy'> = {}) {
+  /** @param extra fields for the jobs that run a script @param level of the cluster, if it is known */
+  constructor(
+    run: StoredRun,
+    local: LocalSources,
+    extra: Pick<JobSpec, 'awaitedBy'> = {},
+    level: number = FEATURES.pipelines,
+  ) {
+    this.#level = level;
     this.#extra = extra;
     this.#run = run;
     this.#local = local;
@@ -79,7 +86,7 @@ export class JobStarter {
   /** A token may not be allowed to read the level of the cluster or its runners, so refusals show what is possible. */
   async #startScript(
     start: Due<ScriptJob>,
-    placement: Placement = { tags: 'require', level: FEATURES.pipelines },
+    placement: Placement = { tags: 'require', level: this.#level },
   ): Promise<void> {
     const access = this.#access;
     try {

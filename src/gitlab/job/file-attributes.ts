@@ -1,5 +1,6 @@
 // Trees have no times and no modes of folders, so artifacts and caches come with a list of these (ADR 68).
 import { LIMITS } from '../../base/limits.ts';
+import { LineSplitter } from '../../base/line-splitter.ts';
 
 export interface FileAttributes {
   readonly mtime: Date;
@@ -10,23 +11,37 @@ export interface FileAttributes {
 export const ATTRIBUTES_SUFFIX = '.attributes';
 /** A cache is a single folder, so its list is inside. */
 export const CACHE_ATTRIBUTES = '.quorate-attributes';
+/** No path has two slashes in a row. */
+export const ESCAPED_NEWLINE = '//n';
 
-/** By path. A job has written the list, so look up known paths in it instead of following its own. */
-export function parseAttributes(list: Uint8Array): ReadonlyMap<string, FileAttributes> {
-  const lines = new TextDecoder().decode(list).matchAll(/(?<![^\n])(-?\d{1,11}) ([0-7]{1,4}) \.\/([^\n]+)/g);
-  return new Map(
-    lines
-      .take(LIMITS.treeEntries)
-      .map(([, seconds, mode = '', path = '']) => [
-        path,
-        { mtime: new Date(Number(seconds) * 1000), permissions: Number.parseInt(mode, 8) & 0o777 },
-      ]),
-  );
+const LINE = /^(-?\d{1,11}) ([0-7]{1,4}) \.\/(.+)$/s;
+const LINE_LENGTH = (ESCAPED_NEWLINE.length + 1) * LIMITS.treePathBytes;
+
+/** By path. A job has written the list, so only the permission bits and the known paths count. */
+export async function parseAttributes(
+  list: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  known: Pick<ReadonlySet<string>, 'has'>,
+): Promise<ReadonlyMap<string, FileAttributes>> {
+  const byPath = new Map<string, FileAttributes>();
+  const splitter = new LineSplitter({ endings: 'lf', maxLength: LINE_LENGTH });
+  let lines = 0;
+  for await (const chunk of list) {
+    for (const line of splitter.push(chunk)) {
+      if (++lines > LIMITS.treeEntries) return byPath;
+      const [, seconds, mode = '', escaped] = LINE.exec(line) ?? [];
+      const path = escaped?.replaceAll(ESCAPED_NEWLINE, '\n');
+      if (path === undefined || !known.has(path)) continue;
+      byPath.set(path, { mtime: new Date(Number(seconds) * 1000), permissions: Number.parseInt(mode, 8) & 0o777 });
+    }
+  }
+  return byPath;
 }
 
 export function formatAttributes(byPath: ReadonlyMap<string, FileAttributes>): Uint8Array {
-  const lines = Array.from(byPath, ([path, { mtime, permissions }]) =>
-    path.includes('\n') ? '' : `${Math.floor(mtime.getTime() / 1000)} ${permissions.toString(8)} ./${path}\n`,
+  const lines = Array.from(
+    byPath,
+    ([path, { mtime, permissions }]) =>
+      `${Math.floor(mtime.getTime() / 1000)} ${permissions.toString(8)} ./${path.replaceAll('\n', ESCAPED_NEWLINE)}\n`,
   );
-  return new TextEncoder().encode(lines.toSorted().join(''));
+  return new TextEncoder().encode(lines.join(''));
 }

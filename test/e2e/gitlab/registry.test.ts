@@ -20,7 +20,22 @@ const temp = await makeTempFolder('registry');
 afterAll(() => temp.remove());
 
 const REPOSITORY = 'project_2facme.2fweb/shop/app';
-const TOOLS = ['sh', 'cat', 'chmod', 'chown', 'cp', 'find', 'mkdir', 'mv', 'rm', 'rmdir', 'sleep'];
+const TOOLS = [
+  'sh',
+  'cat',
+  'chmod',
+  'chown',
+  'cp',
+  'find',
+  'mkdir',
+  'mv',
+  'rm',
+  'rmdir',
+  'sleep',
+  'sort',
+  'stat',
+  'touch',
+];
 const GUIDE = fencedBlocks('docs/guides/docker.md').find(({ text }) => text.includes('buildah build'))!.text;
 const BUILDAH = '$CI_REGISTRY_IMAGE/buildah';
 

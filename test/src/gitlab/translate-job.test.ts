@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { CiJob, KeptFiles } from '../../../src/gitlab/job/ci-job.ts';
+import { type CiJob, FOLDERS, type KeptFiles } from '../../../src/gitlab/job/ci-job.ts';
 import { storedAt, UNMASKED_LINE } from '../../../src/gitlab/job/stored-values.ts';
 import { translateJob } from '../../../src/gitlab/translate-job.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
@@ -40,7 +40,7 @@ function keeping(script: string, some: Partial<KeptFiles>): Partial<CiJob> {
 
 describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => {
   /** @param cp commands that run before each `cp` @param before commands that run before the script */
-  async function run(some: Partial<CiJob>, { secret = '', cp = '', before = '' } = {}) {
+  async function run(some: Partial<CiJob>, { secret = '', cp = '', before = '', level = 4 } = {}) {
     const folder = await makeTempFolder('gitlab');
     onTestFinished(() => folder.remove());
     const cwd = folder.path;
@@ -51,7 +51,7 @@ describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => 
     const { status, stdout } = spawnSync(shell === 'busybox' ? 'sh' : shell, ['-s'], {
       cwd,
       env: { PATH: `${own}:${applets}:${process.env['PATH']}`, LANG: 'C.UTF-8', SECRET: secret },
-      input: `${before}\n${translateJob({ ...JOB, ...some }, {}, 3).spec.stdin}`,
+      input: `${before}\n${translateJob({ ...JOB, ...some }, {}, level).spec.stdin}`,
       encoding: 'utf8',
       timeout: HANGS_MS,
       killSignal: 'SIGKILL',
@@ -104,20 +104,56 @@ describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => 
   });
 
   it.each([
-    ['with find and awk', ''],
-    ['without them', 'command() { [ "$2" != find ]; }; awk() { return 127; }'],
+    ['with find', ''],
+    ['without find', 'command() { [ "$2" != find ]; }'],
   ])('passes on modes and times of files with any name, %s', async (_, before) => {
     const show = `stat -c '%Y %a %n' d d/.e d/.e/* d/[!l]* >seen`;
     const create = `mkdir -p d/.e; (cd d; touch -d @5 -- $(seq 250) '.e/* $(a) "é\\ ' -f "it's"; chmod 460 .e/* 1*; chmod 710 .e)`;
-    const first = await run(keeping(`${create}; ln -s none d/link; touch 'd/l\n1 777 x'; ${show}`, { paths: ['d'] }), {
-      before,
-    });
+    const first = await run(
+      keeping(`${create}; ln -s none d/link; touch -d @7 'd/\n1 777 x\n'; ${show}`, { paths: ['d'] }),
+      {
+        before,
+      },
+    );
     const second = await run(
       { dependencies: ['artifacts'], steps: [[show]] },
       { before: `${before}\ncp -RP ${first.cwd}/artifacts* .` },
     );
     expect(first.stdout + second.stdout).not.toContain('WARNING');
     expect(second.read('build/seen')).toBe(first.read('build/seen'));
+  });
+
+  it('applies only permission bits of a list, and only within the project', async () => {
+    const paths = ['../out/f', 'file', 'folder/f', 'folder/', 'folder/.', '..', 'a//n'];
+    const list = [...paths.map((path) => `5 777 ./${path}`), '6 4750 ./a', '7 04755 ./a', '8 u+s ./a', 'x'].join('\n');
+    const before = `mkdir in out; touch in/a out/f; chmod 700 . out out/f; ln -s ../out in/folder; ln -s ../out/f in/file
+      ln -s ../out/f 'in/a\n'; echo '${list}' >in.attributes`;
+    const { read } = await run(
+      { dependencies: ['in'], steps: [['stat -c %a a .. ../out ../out/f >seen']] },
+      { before },
+    );
+    expect(read('build/seen')).toBe('750\n700\n700\n700\n');
+  });
+
+  it('fails if it cannot keep or restore the times of artifacts', async () => {
+    const before = 'command() { [ "$2" != stat ]; }; mkdir in; : >in.attributes';
+    const failure = { status: 1, stdout: expect.stringContaining('need the program stat') };
+    expect(await run(keeping(': >a', { paths: ['a'] }), { before })).toMatchObject(failure);
+    expect(await run({ dependencies: ['in'] }, { before })).toMatchObject(failure);
+  });
+
+  it('lists the times of a cache from level 4, except those of npm packages', async () => {
+    const files = { paths: ['node_modules'], exclude: [], untracked: false, when: 'always' } as const;
+    const caches = [{ ...files, key: 'k', fallbackKeys: [], policy: '', unprotect: false }];
+    const job = { caches, steps: [['mkdir -p node_modules/a/b; : >node_modules/.stamp']] };
+    const list = `${FOLDERS.caches}/0/.quorate-attributes`;
+    expect(
+      (await run(job))
+        .read(list)
+        .match(/node.*/g)
+        ?.toSorted(),
+    ).toEqual(['node_modules', 'node_modules/.stamp']);
+    expect(existsSync(join((await run(job, { level: 3 })).cwd, list))).toBe(false);
   });
 
   it('does not let artifacts without a list look older than the checkout', async () => {

@@ -21,7 +21,7 @@ A name that ends with \`*\` stands for all others that begin like it.
 ## The stages of a job
 
 1. The hook \`pre_get_sources_script\` runs, and the project's folder gets the sources.
-2. The files of caches replace those of the sources, and the artifacts of earlier jobs replace both. They have the mode 0644 or 0755, or 0600 or 0700 if they were private. Their times are not kept: they are older than a repository that was fetched.
+2. The files of caches replace those of the sources, and the artifacts of earlier jobs replace both. They keep their permission bits and times, so they are older than the sources.
 3. \`before_script\` and \`script\` run in one shell with \`errexit\` and \`pipefail\`: bash if it exists, otherwise sh. PowerShell is not supported.
 4. \`after_script\` runs in another shell, also after a failure or a cancellation, but not after the timeout of the job. A cancellation that arrives while it runs ends it. After an earlier one it has only five seconds below [level](../operations/upgrading.md#levels) 3 of the cluster.
 5. Caches and artifacts are kept. Their paths are expanded now, with the variables of the job, of its image and of \`GITLAB_ENV\`. Wildcards also match names that begin with a dot. A path that is empty or outside of the project selects nothing, with a warning. Files below a link that is already selected are left out, with a warning. If a file cannot be copied, nothing of that artifact or cache is kept. \`untracked\` needs git in the image. Pipes and sockets are left out; without \`find\` in the image they fail the job.

@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
 import { createGzip } from 'node:zlib';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -40,12 +39,10 @@ export async function selectEntries(
   const select = 'folder' in plan ? folderSelector(`${plan.folder}/`) : earlierSelector(plan);
   const hasFolders = 'folder' in plan && plan.format === 'zip';
   const found = new Map<string, TreeEntry>();
-  let attributes: ReadonlyMap<string, FileAttributes> = new Map();
+  let list: Digest | undefined;
   let bytes = 0;
   for await (const entry of walkTree(parseName(rootDigest), new TreeFolders((name) => readDirectory(blobs, name)))) {
-    if (hasFolders && entry.kind === 'file' && entry.path === plan.folder + ATTRIBUTES_SUFFIX) {
-      attributes = await readAttributes(blobs, entry.digest);
-    }
+    if (hasFolders && entry.kind === 'file' && entry.path === plan.folder + ATTRIBUTES_SUFFIX) list = entry.digest;
     const path = select(entry.path);
     if (path === null || found.has(path) || (entry.kind === 'directory' && !hasFolders)) continue;
     if (entry.kind === 'symlink' && plan.format !== 'zip') {
@@ -60,11 +57,12 @@ export async function selectEntries(
   if (plan.format === 'raw' && found.size > 1) {
     throw new Rejection('invalidRequest', `a report of the type ${plan.type} must be one file, not ${found.size}`);
   }
-  return Array.from(found.values(), (entry) => ({ ...entry, attributes: attributes.get(entry.path) }));
+  const attributes = list && (await parseAttributes(await openList(blobs, list), found));
+  return Array.from(found.values(), (entry) => ({ ...entry, attributes: attributes?.get(entry.path) }));
 }
 
-async function readAttributes(blobs: Blobs, list: Digest): Promise<ReadonlyMap<string, FileAttributes>> {
-  if (list.size <= LIMITS.gitlabAttributesBytes) return parseAttributes(await buffer(await readFile(blobs, list)));
+async function openList(blobs: Blobs, list: Digest): Promise<AsyncIterable<Uint8Array>> {
+  if (list.size <= LIMITS.gitlabAttributesBytes) return (await blobs.open(list)).stream;
   throw new Rejection(
     'tooLarge',
     `their list has more than ${LIMITS.gitlabAttributesBytes} bytes (gitlabAttributesBytes)`,

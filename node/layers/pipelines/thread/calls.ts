@@ -26,6 +26,8 @@ export interface Driving {
   readonly observes?: { readonly problem: string | null };
   /** The log index that the node has applied. */
   readonly index: number;
+  /** The level of the cluster at that index. */
+  readonly level: number;
 }
 
 export interface Progress extends PipelineSummary {

@@ -83,13 +83,14 @@ export class Drive {
 
   async #starterFor(run: StoredRun): Promise<JobStarter> {
     const { node, env } = this.#dependencies;
-    const { number, job, signal } = this.#options;
+    const { number, job, level, signal } = this.#options;
     const hasChildren = run.record.plan.jobs.some(({ kind }) => kind === 'trigger');
     const sources = hasChildren ? await node.childSources(number) : { secrets: new Map(), hosts: [] };
     return new JobStarter(
       run,
       clusterSources(run.record, sources, { env, signal }),
       job === null || run.record.detached === true ? {} : { awaitedBy: job },
+      level,
     );
   }
 

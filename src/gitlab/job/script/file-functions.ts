@@ -1,13 +1,10 @@
 /**
  * What the script of a job uses for its files. Many images have neither find nor tar, so these functions need only a
- * POSIX shell with cp, mv, rm, rmdir and mkdir, and for modes and times stat, sort, touch and chmod. That shell has no
- * local variables: recursion passes arguments.
+ * POSIX shell with cp, mv, rm, rmdir and mkdir. That shell has no local variables: recursion passes arguments.
  */
-import { quote } from '../../../base/text.ts';
 
-/** So many paths, or bytes, fit into the arguments of a program on every system. */
+/** So many paths fit into the arguments of a program on every system. */
 const FILES_PER_COPY = 100;
-const ARGUMENT_BYTES = 64 * 1024;
 
 /** `_each FOLDER COMMAND…` runs the command with the name of each entry as its last argument. */
 const EACH = `_exists() { [ -e "$1" ] || [ -L "$1" ]; }
@@ -153,80 +150,4 @@ _drop() {
 _drop_special() { find . '(' -type p -o -type s ')' -exec rm -f {} + 2>/dev/null || :; }
 _drop_unless() { [ "$2" = "$1" ] || rm -rf "./$2"; }`;
 
-/**
- * `_for_tree FOLDER SCRIPT ARGUMENT` runs the script in the folder, with the argument as `$0` and batches of the paths
- * below it, except links and names with a newline.
- */
-const FOR_TREE = `_for_tree() (
-  cd "$1" || exit
-  command -v find >/dev/null || { _script=$2 _argument=$3; _walk .; exit; }
-  LC_ALL=C exec find . -name "*$_newline*" -prune -o ! -type l ! -name . -exec sh -c "$2" "$3" {} +
-)
-_walk() {
-  for _entry in "$1"/* "$1"/.[!.]* "$1"/..?*; do
-    case $_entry in *"$_newline"*) continue ;; esac
-    [ -e "$_entry" ] && [ ! -L "$_entry" ] || continue
-    set -- "$@" "$_entry"
-    [ ! -d "$_entry" ] || _walk "$_entry" || return
-    [ $# -le ${FILES_PER_COPY} ] || { _visit "$@" && set -- "$1"; } || return
-  done
-  _visit "$@"
-}
-_visit() { shift; [ $# = 0 ] || sh -c "$_script" "$_argument" "$@"; }`;
-
-const APPLY = `_apply() {
-  [ $# -gt 2 ] || return 0
-  _time=@$1 _mode=$2
-  [ "$_system" != darwin/ ] || _time=$(/bin/date -r "$1" +%FT%TZ)
-  shift 2
-  case $_mode in 644) ;; ????) chmod "\${_mode#?}" "$@" ;; *) chmod "$_mode" "$@" ;; esac &&
-    touch -c -d "$_time" "$@" || exit
-}`;
-
-/** Turns a list into commands `_apply TIME MODE PATH…`. With awk and dash, restoring takes a third of the time of bash. */
-const BATCH_LINES = String.raw`/^-?[0-9]+ [0-7]+ \.\// {
-  if (key != $1 " " $2 || bytes > ${ARGUMENT_BYTES}) { key = $1 " " $2; bytes = 0; printf "\n_apply %s", key }
-  bytes += length($0)
-  path = substr($0, length(key) + 2)
-  gsub(/'/, "'\"'\"'", path)
-  printf " '%s'", path
-}`;
-
-/**
- * `_list_attributes FOLDER LIST` records the modes and times that the files of the folder have in the project, and
- * `_set_attributes LIST` restores them. The list is sorted, so that one process serves many files.
- *
- * `_make_recent FOLDER` gives inputs the time of the job's start, as a clone does. If that fails, no times are restored:
- * make would take an old result for newer than its source.
- */
-const ATTRIBUTES = `_has_old_inputs=
-_warn_attributes() { echo 'WARNING: modes and times of files are not kept; that needs stat, sort, touch and chmod'; }
-_make_recent() {
-  [ ! -d "$1" ] || _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$GITLAB_ENV" || { _has_old_inputs=1; _warn_attributes; }
-}
-_list_attributes() {
-  case $_system in darwin/) _stat='/usr/bin/stat -L -f "%m %Lp %N"' ;; *) _stat='stat -L -c "%Y %a %n"' ;; esac
-  rm -f "$2" && _for_tree "$1" 'cd "$0" && exec '"$_stat"' "$@"' "$_project" >"$_files/.list" &&
-    LC_ALL=C sort "$_files/.list" >"$2" || { rm -f "$2"; _warn_attributes; }
-}
-_set_attributes() {
-  [ ! -f "$1" ] || [ "$_has_old_inputs" ] || (
-    export LC_ALL=C TZ=UTC0 _system
-    cd "$_project" || exit
-    printf %s ${quote(APPLY)} >"$_files/.list" && . "$_files/.list" || exit
-    if awk ${quote(BATCH_LINES)} <"$_root/$1" >>"$_files/.list" 2>/dev/null; then exec sh "$_files/.list"; fi
-    set -f
-    IFS=$_newline _key= _batch= _count=0
-    while IFS= read -r _line; do
-      _next=\${_line%% ./*}
-      if [ "$_next" != "$_key" ] || [ $((_count += 1)) = ${FILES_PER_COPY} ]; then
-        _apply $_batch
-        _key=$_next _batch=\${_next% *}$_newline\${_next#* } _count=0
-      fi
-      _batch="$_batch$_newline\${_line#* * }"
-    done <"$_root/$1"
-    _apply $_batch
-  ) || _warn_attributes
-}`;
-
-export const FILE_FUNCTIONS = [EACH, MERGE, PATTERNS, MATCH, KEEP, DROP, FOR_TREE, ATTRIBUTES].join('\n');
+export const FILE_FUNCTIONS = [EACH, MERGE, PATTERNS, MATCH, KEEP, DROP].join('\n');

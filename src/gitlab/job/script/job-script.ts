@@ -1,3 +1,4 @@
+import { levelHas } from '../../../base/features.ts';
 import { quote } from '../../../base/text.ts';
 import type { PlannedCache } from '../caches.ts';
 import { type CiJob, FOLDERS, type KeptFiles, SCRIPT_TIMED_OUT } from '../ci-job.ts';
@@ -6,6 +7,7 @@ import { ATTRIBUTES_SUFFIX, CACHE_ATTRIBUTES } from '../file-attributes.ts';
 import type { Settings } from '../settings.ts';
 import { MASKED_VARIABLES } from '../stored-values.ts';
 import type { Variables } from '../variables.ts';
+import { ATTRIBUTE_FUNCTIONS } from './attribute-functions.ts';
 import { defineVariables } from './define-variables.ts';
 import { FILE_FUNCTIONS } from './file-functions.ts';
 import { getSources } from './get-sources.ts';
@@ -15,6 +17,9 @@ import { printWarning, RUN_STEP, shownCommands, wholeScript } from './shell.ts';
 const SKIPS = { on_success: '! _continues', on_failure: '_continues', always: 'false' } as const;
 /** References to variables, with the forms for defaults, prefixes and suffixes. Nothing in them runs a command. */
 const REFERENCE = /(\$[A-Za-z_]\w*|\$\{[A-Za-z_]\w*(?:(?::?[-+]|##?|%%?)(?:[^{}$`"'\\]|\$[A-Za-z_])*)?\})/;
+
+/** Most files of caches are these. Package managers compare their versions and not their times, so lists omit them. */
+const NPM_PACKAGES = '*/node_modules/[!.]*';
 
 /** How long a step may take to end after TERM. */
 const KILL_AFTER_S = 10;
@@ -70,6 +75,7 @@ export interface ScriptContents {
   readonly settings: Settings;
   readonly caches: readonly PlannedCache[];
   readonly warnings: readonly string[];
+  readonly level: number;
 }
 
 /**
@@ -77,7 +83,7 @@ export interface ScriptContents {
  * same bytes. `_exit` is the result so far.
  */
 export function jobScript(job: CiJob, contents: ScriptContents): string {
-  const { variables, names, settings, caches, warnings } = contents;
+  const { variables, names, settings, caches, warnings, level } = contents;
   const stored = caches.filter(({ spec }) => spec.mode !== 'read');
   const archived = [...job.artifacts.keys()].filter((folder) => folder.startsWith(FOLDERS.artifacts));
   return wholeScript([
@@ -87,6 +93,7 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     ...(job.artifacts.size > 0 ? [RECORD_REGISTRY] : []),
     RUN_STEP,
     FILE_FUNCTIONS,
+    ...(sharesFiles(job) ? [ATTRIBUTE_FUNCTIONS] : []),
     TIMER_FUNCTIONS,
     ...warnings.map(printWarning),
     ...Object.entries(job.identities).map(([key, audience]) => identityToken(key, names.expand(audience))),
@@ -100,8 +107,8 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     // A cache never makes a job fail, and an incomplete one is not stored.
     ...stored.map(({ spec, files }) => `${keepFiles(spec.path, files)} || rm -rf ${spec.path}`),
     ...Array.from(job.artifacts, ([folder, files]) => `${keepFiles(folder, files)} || _fail 1`),
-    ...stored.map(({ spec: { path } }) => listAttributes(path, `${path}/${CACHE_ATTRIBUTES}`)),
-    ...archived.map((folder) => listAttributes(folder, folder + ATTRIBUTES_SUFFIX)),
+    ...stored.map(({ spec }) => listCache(spec.path, level)),
+    ...archived.map((folder) => `_list_attributes ${quote(folder)} ${quote(folder + ATTRIBUTES_SUFFIX)} || _fail 1`),
     'return "$_exit"',
   ]);
 }
@@ -141,15 +148,15 @@ function identityToken(key: string, audience: string): string {
 
 /** Artifacts replace the files of caches, and these replace those of the repository. */
 function prepare(job: CiJob, { names, settings, caches }: ScriptContents): readonly string[] {
-  const sharesFiles = caches.length + job.dependencies.length + job.artifacts.size > 0;
+  const touchCheckout = `! command -v touch >/dev/null || _make_recent ${FOLDERS.project} || _fail 1`;
   return [
-    ...(job.sources.kind === 'uploaded' && sharesFiles ? [`_make_recent ${FOLDERS.project}`] : []),
-    // An earlier version, or a job without the programs for that, has made no list.
+    ...(job.sources.kind === 'uploaded' && sharesFiles(job) ? [touchCheckout] : []),
+    // An earlier version has made no list.
     ...job.dependencies.map((folder) => `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] || _make_recent ${quote(folder)}`),
     ...getSources(job, settings, names),
     ...caches.flatMap(({ spec: { path } }) => [
       `[ ! -f ${path}/${CACHE_ATTRIBUTES} ] || mv ${path}/${CACHE_ATTRIBUTES} ${path}${ATTRIBUTES_SUFFIX}`,
-      restoreFiles(path),
+      `! _has_programs || ${restoreFiles(path)}`,
       `rm -rf ${path}`,
     ]),
     ...job.dependencies.map((folder) => `${restoreFiles(folder)} || _fail 1`),
@@ -160,8 +167,14 @@ function restoreFiles(folder: string): string {
   return `! _continues || { _merge ${quote(folder)} "$_project" && _set_attributes ${quote(folder + ATTRIBUTES_SUFFIX)}; }`;
 }
 
-function listAttributes(folder: string, list: string): string {
-  return `[ ! -d ${quote(folder)} ] || _list_attributes ${quote(folder)} ${quote(list)}`;
+/** A client may assume too low a level, so a cache that came with a list always gets one. */
+function listCache(path: string, level: number): string {
+  const skip = levelHas(level, 'cacheAttributes') ? '' : `[ ! -f ${path}${ATTRIBUTES_SUFFIX} ] || `;
+  return `${skip}_list_attributes ${path} ${path}/${CACHE_ATTRIBUTES} ${quote(NPM_PACKAGES)} || rm -rf ${path}`;
+}
+
+function sharesFiles({ caches, dependencies, artifacts }: CiJob): boolean {
+  return caches.length + dependencies.length + artifacts.size > 0;
 }
 
 function runSteps({ steps }: CiJob, settings: Settings): readonly string[] {

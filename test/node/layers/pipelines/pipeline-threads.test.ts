@@ -24,7 +24,7 @@ function setUp(options: { readonly stallMs?: number; readonly idleMs?: number } 
         activity.isWaiting = true;
         activity.onWaiting();
       });
-      return calls.drive({ pipeline, token: '' }, { number, job: null, index: 0 }, signal);
+      return calls.drive({ pipeline, token: '' }, { number, job: null, index: 0, level: 4 }, signal);
     };
     const ended = threads.run({ pipeline, activity, run }, NEVER);
     const waits = (count: number) =>

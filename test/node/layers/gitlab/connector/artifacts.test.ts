@@ -95,6 +95,23 @@ it('an artifact is one folder of the outputs, and a raw one is one file', async 
   await expect(selectEntries(blobs, root, { ...plan, format: 'raw' })).rejects.toThrow('must be one file, not 2');
 });
 
+it('an archive gets no special bits, unknown paths or times before 1970 from the list of a job', async () => {
+  const { blobs, root } = await outputs({
+    'a/d/e\n': '',
+    'a.attributes': '-1 6750 ./d\n5 4755 ./d/e//n\n5 777 ./../x\n',
+  });
+  const plan = { ...PLAN, folder: 'a' };
+  const zip = await fromBufferPromise(await fileOf(buildUpload(blobs, plan, await selectEntries(blobs, root, plan))));
+  const found = await Array.fromAsync(zip.eachEntry(), (entry) => [
+    entry.externalFileAttributes >>> 16,
+    entry.getLastModDate().getTime(),
+  ]);
+  expect(found).toEqual([
+    [0o40750, 0],
+    [0o100755, 5000],
+  ]);
+});
+
 it('an artifact of version 0.2 has the files that match its patterns, and untracked files on request', async () => {
   const { blobs, root } = await outputs(LEFT);
   const pathsOf = async (plan: ArtifactPlan) =>
@@ -153,7 +170,7 @@ it('a dependent job receives the contents of an archive, and equal files produce
     if (entry.kind === 'symlink') found[entry.path] = entry.target;
   }
   expect(found).toEqual({
-    'dependencies.attributes': expect.stringMatching(/^false \d+ 755 \.\/dist\/a\n\d+ 755 \.\/junit.xml\n$/),
+    'dependencies.attributes': expect.stringMatching(/^false \d+ 755 \.\/junit.xml\n\d+ 755 \.\/dist\/a\n$/),
     'dependencies/dist/a': 'true A',
     'dependencies/dist/link': 'a',
     'dependencies/junit.xml': 'true <x/>',
