@@ -5,7 +5,7 @@ import { planPipeline } from '../plan/plan-pipeline.ts';
 import type { Plan, Planned, PlanRequest, TriggerJob } from '../plan/plan.ts';
 import { revealPrivate } from '../variables/private-variables.ts';
 import { withCredentials } from '../variables/registry-variables.ts';
-import { Variables, type GivenVariables, type Variable } from '../../../src/gitlab/job/variables.ts';
+import { rawOnlyIfNeeded, Variables, type GivenVariables, type Variable } from '../../../src/gitlab/job/variables.ts';
 import { numberOf, type Start } from './job-spec.ts';
 
 /** Where the configuration of a child pipeline comes from. */
@@ -58,7 +58,8 @@ function forward(variable: Variable, own: Variables): readonly Variable[] {
   // The parent turns `${HOST_${TARGET}}` into a reference, which the child expands.
   if (hasNestedReference(variable, own)) return [{ ...variable, value: own.expand(variable.value) }];
   const parts = own.parts(variable.value);
-  if (parts.every((part) => typeof part === 'string')) return [{ ...variable, value: parts.join(''), raw: true }];
+  if (parts.every((part) => typeof part === 'string'))
+    return [rawOnlyIfNeeded({ ...variable, value: parts.join(''), raw: true })];
   // `TOKEN: $TOKEN` would hide the variable that it refers to.
   if (parts.some((part) => typeof part !== 'string' && part.key === variable.key)) return [];
   const written = parts.map((part) =>

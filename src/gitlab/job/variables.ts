@@ -65,7 +65,12 @@ export class Variables {
   /** In GitLab's order of precedence. @param dotenv from the reports of its dependencies */
   static ofJob(given: GivenVariables, job: JobVariables, dotenv: readonly Variable[] = []): Variables {
     const project = inScope(given.project, job.environment?.name ?? null);
-    return new Variables([given.predefined, job.predefined, job.variables, dotenv, project, given.pipeline].flat());
+    const predefined = [...given.predefined, ...job.predefined].map(rawOnlyIfNeeded);
+    const all = new Map<string, Variable>();
+    for (const one of [predefined, job.variables, dotenv, project, given.pipeline].flat()) {
+      all.set(one.key, override(all.get(one.key), one));
+    }
+    return new Variables([...all.values()]);
   }
 
   [Symbol.iterator](): Iterator<Variable> {
@@ -202,6 +207,29 @@ export function inScope(variables: readonly Variable[], environment: string | nu
 export function slugOf(text: string): string {
   const plain = text.toLowerCase().replaceAll(/[^a-z0-9]/gu, '-');
   return plain.slice(0, 63).replaceAll(/^-+|-+$/g, '');
+}
+
+/** For values that are raw only here, and not in GitLab: a raw one cannot select another, as in `${HOST_${TARGET}}`. */
+export function rawOnlyIfNeeded(variable: Variable): Variable {
+  const { raw: _, ...expanded } = variable;
+  return /[$%]/.test(variable.value) ? variable : expanded;
+}
+
+/** A variable that refers to itself gets the value that it overrides. @throws Rejection `tooLarge` */
+function override(previous: Variable | undefined, next: Variable): Variable {
+  if (previous === undefined || previous.file || [previous, next].some((one) => one.raw || one.private)) return next;
+  // Braces keep a reference at its end apart from the text that follows.
+  const inserted = previous.value.replaceAll(/\$\$|\$([A-Za-z_]\w*)$/g, (all, key?: string) =>
+    key ? `\${${key}}` : all,
+  );
+  let { length } = next.value;
+  const value = next.value.replaceAll(REFERENCES.server, (written, braced?: string, bare?: string) => {
+    if ((braced ?? bare) !== next.key) return written;
+    length += inserted.length;
+    if (length > LIMITS.pipelineVariableLength) throw tooLong();
+    return inserted;
+  });
+  return { ...next, value };
 }
 
 function asWritten(variable: Variable): readonly Part[] {

@@ -78,3 +78,20 @@ test('a slug fits into a host name', () => {
   expect(slugOf('_Fix/Login!')).toBe('fix-login');
   expect(slugOf(`${'a'.repeat(62)}/b`)).toBe('a'.repeat(62));
 });
+
+test.each([
+  ['HOST', '${HOST_${CI_REF}}', 'www'],
+  ['CI_REF', '$CI_REF/x', 'main/x'],
+  ['FLAGS', '${FLAGS}x $$FLAGS', '-mainx $FLAGS'],
+  ['PATH', '$PATH:/x', '$PATH:/x:/x'],
+  ['PASSWORD', 'a$$CI_REF$$$$', 'a$CI_REF$$'],
+  ['TEXT', '<$CI_MESSAGE>', '<$CI_REF $$ %CI_REF%>'],
+])('a job gets %s=%s as %s', (key, value, expected) => {
+  const predefined = [
+    { key: 'CI_REF', value: 'main', raw: true },
+    { key: 'CI_MESSAGE', value: '$CI_REF $$ %CI_REF%', raw: true },
+  ] as const;
+  const job = { predefined: [], variables: variableList({ HOST_main: 'www', FLAGS: '-$CI_REF' }), environment: null };
+  const sent = Variables.ofJob({ predefined, project: [], pipeline: [{ key, value }] }, job).forRunner();
+  expect(new Variables(sent, 'runner').expand(`$${key}`)).toBe(expected);
+});
