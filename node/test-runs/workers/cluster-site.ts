@@ -149,7 +149,7 @@ async function awaitDevices(client: QuorateClient, worker: JobTemplate, request:
     if (layout !== null) return layout;
     const reason =
       platforms.length === 0
-        ? `no ready machine with the isolation and constraints of the workers has a device of the kind ${workers.device}; connect one to a machine that has --adb-server`
+        ? `no ready machine with the isolation and constraints of the workers has a device of the kind ${workers.device}; connect one to a machine that has --adb-server. If one is connected, it may be unauthorized or offline: an administrator sees that in quorate cluster status, or in the log of its worker`
         : 'no connected device matches the serials and pools of the Marathonfile';
     if (performance.now() >= deadline) throw new WorkerLost(reason);
     onEvent({ kind: 'notice', text: `waiting for up to ${worker.queueTimeout}, because ${reason}` });

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ROLES } from '../../../src/access/grants.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
@@ -58,7 +59,7 @@ async function startPipeline(team: string, strategies: string) {
     );
     return { code, run, cases, verdicts: verdicts.toSorted() };
   }
-  return { client, output, results };
+  return { client, token, folder: project.path, output, results };
 }
 
 describe('the pipelines of two teams', needs('sandboxes', 'adb'), () => {
@@ -86,6 +87,7 @@ describe('the pipelines of two teams', needs('sandboxes', 'adb'), () => {
 
     const shop = await startPipeline('shop', 'retryStrategy: {type: fixed-quota}');
     await waitUntil('a notice', () => shop.output().includes('has a device of the kind android') || null, PATIENCE);
+    expect(shop.output()).toContain('quorate cluster status');
     plug(0);
     await began.promise;
     [1, 2, 3].forEach(plug);
@@ -106,8 +108,11 @@ describe('the pipelines of two teams', needs('sandboxes', 'adb'), () => {
     });
     const attachments = failed.cases.find(({ name }) => name === 'crashes')!.attempts[0]!.attachments!;
     expect(attachments.map(({ name }) => name)).toEqual(['logcat.txt', 'screenshot.png']);
-    const logcat = await bank.client.testRuns.file(failed.run.id, attachments[0]!.path);
-    expect(Buffer.concat(await Array.fromAsync(logcat)).toString()).toContain('FATAL EXCEPTION');
+    expect(bank.output()).toContain(`build/reports/marathon/${attachments[0]!.path}`);
+    const env = { QUORATE_URL: bank.client.url, QUORATE_TOKEN: bank.token };
+    const shown = await startHere(['tests', 'show', failed.run.id, '--download', bank.folder], env).ended;
+    const [, logcat = ''] = /logcat\.txt: (.*)/.exec(shown.stdout) ?? [];
+    expect(readFileSync(logcat, 'utf8')).toContain('FATAL EXCEPTION');
 
     released.resolve('pass');
     expect(await shop.results(), shop.output()).toMatchObject({

@@ -1,6 +1,7 @@
+import { dirname, join } from 'node:path';
 import { NEEDS_NEIGHBOURS } from '../../../../src/testing/batch-outcome.ts';
 import { countVerdicts, type CaseReport, type Verdict } from '../../../../src/testing/report.ts';
-import type { CaseResult } from '../../../../src/testing/test.ts';
+import type { Attachment, CaseResult } from '../../../../src/testing/test.ts';
 import { formatCount, formatDuration } from '../../../client/format.ts';
 import {
   caseTitle,
@@ -17,7 +18,7 @@ import { printableLine } from './live-output.ts';
 import { needsNeighbours } from './repeat-command.ts';
 
 /** The report page has the rest. */
-const SHOWN = { firstLines: 20, lastLines: 40, lineLength: 1000, names: 50 };
+const SHOWN = { firstLines: 20, lastLines: 40, lineLength: 1000, names: 50, attachments: 4 };
 /** How frameworks print a test that has passed. */
 const PASSED_LINE = /\sPASSED +\[|^\s*(✓|✔|--- PASS:|\[ +OK \]) | \.\.\. ok$/;
 const RESULT_STYLES: Readonly<Record<RunReport['result'], Style>> = {
@@ -68,7 +69,9 @@ export function summaryOf(
   const distinct = (field: 'worker' | 'machine'): string =>
     formatCount(new Set(batches.map((batch) => batch[field])).size, field);
   return [
-    ...(['flaky', 'quarantined', 'failed'] as const).flatMap((verdict) => listOf(cases, verdict, output)),
+    ...(['flaky', 'quarantined', 'failed'] as const).flatMap((verdict) =>
+      listOf(cases, verdict, dirname(page), output),
+    ),
     '',
     output.paint('bold', output.paint(RESULT_STYLES[result], `${result}: ${counts.join(', ')}`)),
     `time:   ${formatDuration(totalMs)} with ${distinct('worker')} on ${distinct('machine')}`,
@@ -78,16 +81,31 @@ export function summaryOf(
   ].join('\n');
 }
 
-/** Only the names, because their output was shown when they failed. */
-function listOf(cases: readonly CaseReport[], verdict: Verdict, output: Pick<Output, 'paint'>): readonly string[] {
+/** Only the names and files, because their output was shown when they failed. */
+function listOf(
+  cases: readonly CaseReport[],
+  verdict: Verdict,
+  folder: string,
+  output: Pick<Output, 'paint'>,
+): readonly string[] {
   const all = cases.filter((one) => one.verdict === verdict);
-  const lines = all.slice(0, SHOWN.names).map((one) => {
+  const lines = all.slice(0, SHOWN.names).flatMap((one) => {
     const runs = ownAttempts(one).length;
     const remark = needsNeighbours(one) ? NEEDS_NEIGHBOURS : `${failedAttempts(one).length} of ${runs} runs failed`;
-    return `  ${titleOf(one)}${runs > 1 ? output.paint('dim', ` (${remark})`) : ''}`;
+    const title = `  ${titleOf(one)}${runs > 1 ? output.paint('dim', ` (${remark})`) : ''}`;
+    return [title, ...attachmentLines(failedAttempts(one)[0]?.attachments ?? [], folder)];
   });
   if (all.length > SHOWN.names) lines.push(`  and ${all.length - SHOWN.names} more`);
   return all.length === 0 ? [] : ['', `${VERDICT_WORDS[verdict]} tests:`, ...lines];
+}
+
+/** @param folder that of the reports */
+export function attachmentLines(attachments: readonly Attachment[], folder: string): readonly string[] {
+  const lines = attachments
+    .slice(0, SHOWN.attachments)
+    .map(({ name, path }) => `    ${plain(name)}: ${plain(join(folder, path))}`);
+  const omitted = attachments.length - lines.length;
+  return omitted === 0 ? lines : [...lines, `    and ${omitted} more in the report`];
 }
 
 /** A case that stands for a whole file or command is named after it. */

@@ -121,7 +121,7 @@ export const TESTS = defineCommand({
         '--all': 'show the cases of all verdicts',
         '--search <TEXT>': 'show the cases of all verdicts whose name contains this text',
         '--limit <N>': { help: 'maximum number of cases (default: 100)', parse: atLeastOne },
-        '--download <DIR>': 'write its reports into this folder',
+        '--download <DIR>': 'write its reports and attachments into this folder',
       }),
     },
     cancel: { description: 'stop a test run and its workers', operands: RUN_OPERAND },

@@ -1,11 +1,9 @@
-import { mkdir, realpath } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { realpath } from 'node:fs/promises';
 import type { TestCaseView, TestRunView } from '../../../../src/api/views/test-run-view.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { VERDICTS } from '../../../../src/test-runs/test-run.ts';
 import { formatCount, formatDuration } from '../../../client/format.ts';
-import { writeWhole } from '../../../client/write-whole.ts';
 import type { BranchHistory } from '../../../test-runs/history/branch-history.ts';
 import { identifySuite, type SuiteIdentity } from '../../../test-runs/history/identify-suite.ts';
 import { importResults } from '../../../test-runs/history/import-results.ts';
@@ -20,6 +18,8 @@ import { printReport } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import { fields, pageResult, type TableLayout } from '../../terminal/table.ts';
 import { chooseCluster } from './choose-cluster.ts';
+import { attachmentLines } from './describe-run.ts';
+import { downloadRun } from './download-run.ts';
 import type { TESTS } from './test-commands.ts';
 
 const DEFAULT_CASES = 100;
@@ -57,17 +57,16 @@ export const tests: Action<typeof TESTS> = {
     const client = connect(context, options);
     const run = await client.testRuns.get(id);
     if (options.download !== undefined) {
-      for (const name of run.reports) {
-        const path = join(options.download, name);
-        await mkdir(dirname(path), { recursive: true });
-        await writeWhole(path, await client.testRuns.file(id, name));
-      }
+      for (const path of await downloadRun(client.testRuns, run, options.download))
+        await context.print({ note: `quorate: ${plain(path)} is not recorded` });
     }
     const { cases, hasMore } = await readCases(client, id, options);
     const more = hasMore ? ['', 'There are more cases: raise --limit.'] : [];
+    if (options.download === undefined && cases.some(({ attempts }) => attempts.some((one) => one.attachments)))
+      more.push('', `To get the attachments: quorate tests show ${run.id} --download DIR`);
     return {
       value: { ...run, cases, hasMore },
-      text: [describeRun(run), ...cases.flatMap(caseLines), ...more].join('\n'),
+      text: [describeRun(run), ...cases.flatMap((one) => caseLines(one, options.download)), ...more].join('\n'),
     };
   },
   async cancel(context, { id }, options) {
@@ -165,12 +164,13 @@ function describeRun(run: TestRunView): string {
   ]);
 }
 
-/** The verdict and title of a case, with the output of its first failure. */
-function caseLines(one: TestCaseView): readonly string[] {
+/** The verdict and title of a case, with the output and the files of its first failure. */
+function caseLines(one: TestCaseView, folder = ''): readonly string[] {
   const failure = one.attempts.find(({ status }) => status === 'failed');
   const title = `${VERDICT_WORDS[one.verdict]}: ${plain(caseTitle(one))}`;
   const details = (failure?.output ?? failure?.message ?? '').trimEnd();
-  return details === '' ? [title] : ['', title, ...details.split('\n').map((line) => `    ${plain(line)}`)];
+  const lines = details === '' ? [title] : ['', title, ...details.split('\n').map((line) => `    ${plain(line)}`)];
+  return [...lines, ...attachmentLines(failure?.attachments ?? [], folder)];
 }
 
 function formatVerdicts({ counts }: TestRunView): string {
