@@ -16,7 +16,7 @@ import { planChild } from './child-pipeline.ts';
 import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
 import { failureSpec, type Placement, scriptSpec, type Start, triggerSpec } from './job-spec.ts';
 import { allPipelines, type JobState, type PipelineState } from './pipeline-state.ts';
-import { type RunRecord, storeRecord } from './record.ts';
+import { LABELS, type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
 import type { StoredRun } from './stored-run.ts';
 
@@ -28,6 +28,9 @@ export interface ActivePipeline {
 
 type Due<Job extends PlannedJob> = Start<Job> & Pick<JobState, 'generation'>;
 
+const NO_DOCKER_ADVICE = 'If the job does not use Docker, remove that service from it.';
+const NEW_PIPELINE_ADVICE =
+  'Then start a new pipeline with that token: a retry keeps the rights with which this one was started.';
 const NO_RUNNER_ADVICE = 'see --no-images and --wait-for-runners';
 
 /** Submits the jobs of a run. Submitting is idempotent. */
@@ -76,10 +79,9 @@ export class JobStarter {
         run: recordFor(common.run, Variables.ofJob(given, job, inputs.dotenv)),
       });
     } catch (error) {
-      await this.#run.submit(
-        common,
-        failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error, common.run)}`),
-      );
+      const spec = failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error, common.run)}`);
+      const labels = { ...spec.labels, ...(forbids(error, 'services') && { [LABELS.forbidden]: 'true' }) };
+      await this.#run.submit(common, { ...spec, labels });
     }
   }
 
@@ -187,8 +189,8 @@ function reasonOf(error: unknown, { secrets }: RunRecord): string {
     secrets.some((name) => error.message.includes(name))
   )
     return 'the private variables of the pipeline are no longer stored; start a new pipeline';
-  if (forbids(error, 'services') || (isInfeasible(error) && error.problem.field === 'services'))
-    return `${error.message}; if the job does not use Docker, remove that service from it`;
+  if (forbids(error, 'services')) return [error.message, NEW_PIPELINE_ADVICE, NO_DOCKER_ADVICE].join('\n');
+  if (isInfeasible(error) && error.problem.field === 'services') return `${error.message}\n${NO_DOCKER_ADVICE}`;
   if (isInfeasible(error)) return `${error.message}; ${NO_RUNNER_ADVICE}`;
   if (error instanceof Rejection || error instanceof InvalidConfig) return error.message;
   if (needsUpgrade(error)) return error.message;

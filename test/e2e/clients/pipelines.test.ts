@@ -95,7 +95,10 @@ describe('a pipeline', () => {
       .ended;
     expect(checked.stderr).toContain('start a worker as root with --privileged');
     const refusal = expect.stringContaining('is not allowed with this token');
-    expect(await pipeline(...args).ended).toMatchObject({ code: 1, stdout: refusal, stderr: refusal });
+    const refused = await pipeline(...args).ended;
+    expect(refused).toMatchObject({ code: 1, stdout: refusal, stderr: refusal });
+    expect(refused.stdout).toMatch(/Then start a new pipeline.*next: start a new pipeline/s);
+    expect(refused.stdout).not.toContain('pipeline retry');
   });
 
   it('runs on the working copy with its history, or on a ref', async () => {
