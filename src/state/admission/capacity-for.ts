@@ -13,6 +13,7 @@ import { type Device, devicesOf } from '../../resources/devices.ts';
 import { amountOf } from '../../resources/resources.ts';
 import { type Caller, permit } from '../access/permissions.ts';
 import { projectOfSpec } from '../access/projects.ts';
+import { restartingWorkers } from '../tables/restarting-workers.ts';
 import { type ClusterState, settingsOf } from '../tables/state.ts';
 import { isolateChild } from './child-jobs.ts';
 import { limitJob } from './limited-jobs.ts';
@@ -59,7 +60,8 @@ export function capacityFor(
   if ('code' in spec) return spec;
   const plan = planOrRefuse(spec);
   if ('code' in plan) return plan;
-  const infeasible = whyInfeasible(state.runners.values(), plan, state.pools.values()) ?? demandOverLimit(state, plan);
+  const runners = [...state.runners.values(), ...restartingWorkers(state.cluster, now)];
+  const infeasible = whyInfeasible(runners, plan, state.pools.values()) ?? demandOverLimit(state, plan);
   if (infeasible !== null) return refuse('infeasible', infeasible.message, infeasible.field ?? undefined);
   const demands = demandsByResource(plan).filter(({ wanted }) => wanted > 0);
   const platforms = new Map<string, PlatformCapacity>();

@@ -2,6 +2,7 @@ import { isCount, isId, isName, isNewJobId, isTime, listOf, oneOf, orNull, shape
 import { Rejection } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
+import type { Timestamp } from '../../base/time.ts';
 import { compactSpec } from '../../jobs/compact-job.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import type { Job } from '../../jobs/job.ts';
@@ -16,12 +17,17 @@ import { formatConstraint, RUNNER_LABEL } from '../../resources/constraint.ts';
 import { findAbove } from '../placement/project-limits.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import type { RunnerRecord } from '../tables/records.ts';
+import { restartingWorkers } from '../tables/restarting-workers.ts';
 import { checkSecrets } from '../tables/secrets.ts';
 import { type ClusterState, settingsOf } from '../tables/state.ts';
 import { isResources, OUTCOMES } from './field-checks.ts';
 
 /** Completes the spec of a new job and derives its plan. It refuses a job that could never run. */
-export function planSubmission(state: ClusterState, given: JobSpec): Pick<Job, 'spec' | 'plan'> | Refusal {
+export function planSubmission(
+  state: ClusterState,
+  given: JobSpec,
+  now: Timestamp,
+): Pick<Job, 'spec' | 'plan'> | Refusal {
   const isolated = isolateForQueue(state, given);
   if ('code' in isolated) return isolated;
   const spec = avoidRunners(state, isolated);
@@ -30,7 +36,8 @@ export function planSubmission(state: ClusterState, given: JobSpec): Pick<Job, '
   if ('code' in plan) return plan;
   const unknownSecret = checkSecrets(state, plan.project, spec);
   if (unknownSecret !== null) return unknownSecret;
-  const infeasible = spec.infeasible === 'refuse' ? (whyNoMachine(state, plan) ?? demandOverLimit(state, plan)) : null;
+  const infeasible =
+    spec.infeasible === 'refuse' ? (whyNoMachine(state, plan, now) ?? demandOverLimit(state, plan)) : null;
   if (infeasible !== null) return refuse('infeasible', infeasible.message, infeasible.field ?? undefined);
   return { spec: compactSpec(spec), plan };
 }
@@ -122,10 +129,11 @@ function isValidPlan(plan: JobPlan): boolean {
   );
 }
 
-function whyNoMachine(state: ClusterState, plan: JobPlan): Infeasible | null {
+function whyNoMachine(state: ClusterState, plan: JobPlan, now: Timestamp): Infeasible | null {
   const marginMs = clusterHas(state, 'lifetimeMargin') ? LIFETIME_MARGIN_MS : 0;
   const isInTime = marginMs === 0 || state.pools.values().every((pool) => outlasts(pool, plan));
   if (isInTime && someRunnerCouldHold(state, plan)) return null;
+  if (restartingWorkers(state.cluster, now).some((worker) => couldHold(worker, plan))) return null;
   return whyInfeasible(state.runners.values(), plan, state.pools.values(), marginMs);
 }
 

@@ -25,6 +25,7 @@ import { storedText } from '../jobs/stored-text.ts';
 import { staleRunner, unknownRunner } from '../placement/placement.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
 import type { RunnerRecord } from '../tables/records.ts';
+import { expectRestart } from '../tables/restarting-workers.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
 import { refuseRemoved } from './members.ts';
@@ -206,6 +207,7 @@ export const leaveRunner = defineLogCommand({
       return refuse('wrongState', 'the runner of a member can only be removed with its member');
     if (known.incarnation !== incarnation) return staleRunner(id);
     releaseAttempts(changes, id);
+    expectRestart(changes.state, known, changes.now.at);
     changes.removeRunner(id);
     removeWorkerCredential(changes, id);
     return DONE;

@@ -36,6 +36,7 @@ import {
 import { checkPlacement, nothingWaitsAhead } from '../placement/placement.ts';
 import type { ChangeSet, CommandResult } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
+import { withoutPastRestarts } from '../tables/restarting-workers.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { isJob } from './attempts.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
@@ -103,14 +104,14 @@ export function submitAs(changes: ChangeSet, command: SubmitCommand, by: Caller,
   const id = newIdOrExistingJob(changes, command, by);
   if (typeof id !== 'string') return id;
 
-  const planned = refuseMoreJobs(state, command.spec) ?? planSubmission(state, command.spec);
+  const planned = refuseMoreJobs(state, command.spec) ?? planSubmission(state, command.spec, changes.now.at);
   if ('code' in planned) return planned;
   const job = createJob(changes, command, by, { id, sequence: cluster.submissions + 1, ...planned }, origin);
   if ('code' in job) return job;
   const tooManyKeys = noteKey(changes, command, by, job);
   if (tooManyKeys !== null) return tooManyKeys;
 
-  state.cluster = { ...cluster, submissions: job.sequence };
+  state.cluster = { ...withoutPastRestarts(cluster, changes.now.at), submissions: job.sequence };
   changes.putJob(null, placeAtOnce(changes, changes.admit(null, job), command.placement));
   return { ok: true, job: id };
 }

@@ -254,6 +254,12 @@ export interface ClusterRecord {
   readonly audit?: AuditEnds;
   /** Absent: the cluster key was never rotated. */
   readonly keys?: KeysRecord;
+  /** Privileged workers that have just left (restarting-workers.ts). Absent: none. */
+  readonly restarting?: readonly RestartingWorker[];
+}
+
+export interface RestartingWorker extends Required<Pick<RunnerRecord, 'total' | 'labels' | 'worker'>> {
+  readonly until: Timestamp;
 }
 
 /** The rotations of the cluster key. The keys themselves are never in the state. */

@@ -211,3 +211,16 @@ describe('a worker', () => {
     expect(list({ id: W2 })).toEqual([W2, null]);
   });
 });
+
+it('accepts the jobs of a privileged worker for as long as it may be restarting', () => {
+  const labels = { 'isolation.image': 'yes', 'isolation.privileged': 'yes' };
+  const replica = founded(poolToken({ projects: ['shop'] }), admit(1), connect(W1, { labels }), about('leaveRunner'));
+  const services = [{ image: 'docker:dind', privileged: true as const }];
+  const build = (n: number, project: string): Command =>
+    submit(n, { spec: { command: [], image: 'docker', services, project, infeasible: 'refuse' } });
+  replica.reload();
+  expect(codesOf(replica.local(build(1, 'shop'), build(2, 'bank')))).toEqual(['ok', 'infeasible']);
+  replica.pass(5 * 60 * 1000);
+  expect(codesOf(replica.local(build(3, 'shop'), submit(4)))).toEqual(['infeasible', 'ok']);
+  expect(replica.state.cluster).not.toHaveProperty('restarting');
+});
