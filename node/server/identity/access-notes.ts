@@ -17,6 +17,8 @@ export interface RefusedRequest {
   readonly kind: string;
   /** As the request names it. */
   readonly object: string | null;
+  /** Only one in which the caller has rights, because the entry uses that project's share of the log. */
+  readonly project?: string;
   readonly code: RejectionCode;
 }
 
@@ -69,17 +71,18 @@ export class AccessNotes {
   }
 
   /** Counts it with equal ones, so that nobody can fill the log with refused requests. */
-  refused({ principal, address, action, kind, object, code }: RefusedRequest): void {
+  refused({ principal, address, action, kind, object, project, code }: RefusedRequest): void {
     if (this.#stopped || !clusterHas(this.#replica.state, 'auditLog')) return;
     const { id = 'nobody', token = null } = principal ?? {};
-    const isKnown = this.#waiting.size < this.#options.waiting || this.#waiting.has(noteKey(id, address, action, code));
+    const isKnown =
+      this.#waiting.size < this.#options.waiting ||
+      this.#waiting.has(noteKey(id, address, action, project ?? null, code));
     const who = isKnown ? { principal: id, token, address } : { principal: 'several', token: null, address: null };
-    const what = isKnown ? { action, kind } : { action: 'several', kind: '' };
-    const key = noteKey(who.principal, who.address, what.action, code);
+    const what = isKnown ? { action, kind, project: project ?? null } : { action: 'several', kind: '', project: null };
+    const key = noteKey(who.principal, who.address, what.action, what.project, code);
     const waiting: Waiting = this.#waiting.get(key) ?? {
       ...who,
       ...what,
-      project: null,
       refused: code,
       objects: new Set(),
       count: 0,

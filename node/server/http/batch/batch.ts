@@ -5,6 +5,7 @@ import { Fault } from '../../../../src/base/errors.ts';
 import { batchBase, type JobId, lineId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
+import { withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { newId } from '../../../platform/new-id.ts';
 import { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Core } from '../../service/core.ts';
@@ -12,7 +13,7 @@ import { readChunks } from '../requests/body.ts';
 import type { HttpMetrics } from '../requests/http-metrics.ts';
 import { readIdempotencyKey } from '../requests/idempotency-key.ts';
 import { problemOf } from '../requests/problem.ts';
-import { refusedRequest } from '../requests/refused-request.ts';
+import { refusedPrivileges, refusedRequest } from '../requests/refused-request.ts';
 import { type Answer, handle, type Route, type RouteInput } from '../requests/route.ts';
 import type { HttpLogger } from '../requests/serve.ts';
 import { LineNames } from './batch-chunk.ts';
@@ -102,11 +103,13 @@ function answerBatch(
           () => core.submitter.submit(input.identity, items, input.headers['traceparent']),
           items.length,
         );
-        for (const result of results) {
-          if (result.ok) continue;
+        for (const [at, { spec }] of items.entries()) {
+          const result = results[at];
+          if (result?.ok !== false) continue;
           const from = { raw: input.raw, params: null, principal: input.identity.principal };
           const refused = refusedRequest(toRejection(result), submitBatch, from);
-          if (refused !== null) core.accessNotes.refused(refused);
+          const privileges = refusedPrivileges(result, withDefaultProject(input.identity, spec), from.principal);
+          for (const entry of [refused, privileges]) if (entry !== null) core.accessNotes.refused(entry);
         }
         return results;
       },

@@ -2,6 +2,10 @@ import type { IncomingMessage } from 'node:http';
 import { isDenial } from '../../../../src/access/audit/entry.ts';
 import type { Principal } from '../../../../src/access/auth.ts';
 import { ENDPOINT_NAMES } from '../../../../src/api/endpoints/table.ts';
+import type { Refusal } from '../../../../src/base/refusal.ts';
+import { isPrivileged } from '../../../../src/jobs/isolation.ts';
+import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { plainAddress } from '../../../platform/net/address.ts';
 import type { RefusedRequest } from '../../identity/access-notes.ts';
 import type { Route } from './route.ts';
@@ -27,6 +31,19 @@ export function refusedRequest(
     object,
     code: error.code,
   };
+}
+
+/** The further entry for a job that its caller could have submitted without privileges; null for other refusals. */
+export function refusedPrivileges(
+  { code, field }: Refusal,
+  spec: JobSpec,
+  principal: Principal,
+): RefusedRequest | null {
+  if (code !== 'forbidden' || field !== 'services' || !isPrivileged(spec)) return null;
+  const { name: object = null, project = DEFAULT_NAME } = spec;
+  // The project that a job names may not have been checked yet.
+  const what = { action: 'runPrivileged', kind: 'job', object, ...(principal.job === undefined && { project }) };
+  return { principal, address: principal.address ?? null, ...what, code };
 }
 
 /** The singular of the word before the first parameter, or of the first word, as `job` in `/v1/jobs/:id/logs`. */

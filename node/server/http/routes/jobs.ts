@@ -31,6 +31,7 @@ import { projectFilter, onlyProject } from '../../service/access/project-access.
 import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
 import { type Answer, handle, json, type Route, type RouteInput } from '../requests/route.ts';
+import { refusedPrivileges } from '../requests/refused-request.ts';
 
 export function jobRoutes(core: Core): readonly Route[] {
   return [
@@ -100,7 +101,11 @@ async function submitOne(
   const item = { spec, idempotency: idempotencyOf(headers, spec), ...(keyScope === 'group' && { keyScope }) };
   const [result] = await core.submitter.submit(identity, [item], headers['traceparent']);
   if (result === undefined) throw new Error('the core returned no result for a submission');
-  if (!result.ok) throw toRejection(result);
+  if (!result.ok) {
+    const refused = refusedPrivileges(result, withDefaultProject(identity, spec), identity.principal);
+    if (refused !== null) core.accessNotes.refused(refused);
+    throw toRejection(result);
+  }
   const job = result.existed ? await readKept(core, result.id) : await readBack(core, result.id);
   return {
     kind: 'json',

@@ -3,10 +3,12 @@ import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { layerRoutes } from '../../../../../node/layers/layers.ts';
-import { refusedRequest } from '../../../../../node/server/http/requests/refused-request.ts';
+import { refusedPrivileges, refusedRequest } from '../../../../../node/server/http/requests/refused-request.ts';
 import type { AuditEntry } from '../../../../../src/access/audit/entry.ts';
 import { matchesAudit } from '../../../../../src/access/audit/filter.ts';
+import { SYSTEM } from '../../../../../src/access/auth.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
+import { refuse } from '../../../../../src/base/refusal.ts';
 import { FakeCore } from '../fake-core.ts';
 import { routesOfApp } from '../routes-of-app.ts';
 import { responseTo, serve } from '../serving.ts';
@@ -80,6 +82,19 @@ it('accepts every action and kind that an entry can have', async () => {
     const query = new URLSearchParams({ action: entry?.action ?? '', kind: entry?.kind || 'job' }).toString();
     expect([query, (await ask('GET', `/v1/audit?${query}`)).status]).toEqual([query, 200]);
   }
+});
+
+it('names the project of refused privileges, but not one in which the caller has no rights', () => {
+  const spec = {
+    command: [],
+    name: 'build',
+    project: 'shop',
+    services: [{ image: 'docker', privileged: true as const }],
+  };
+  const entries = ['services', 'project'].map((field) =>
+    refusedPrivileges(refuse('forbidden', '', field), spec, SYSTEM),
+  );
+  expect(entries).toMatchObject([{ action: 'runPrivileged', project: 'shop', object: 'build' }, null]);
 });
 
 it('finds allowed and refused requests by the same kind', () => {
