@@ -15,16 +15,23 @@ it.each([
   'gitlab.example:443/group/dependency_proxy/containers/docker:27-dind',
   'team/docker-dind:1',
   'team/tools:dind',
+  'team/mirror:27.3-dind',
 ])('the service %s asks for privileges', (image) => {
   expect(asks(image)).toBe(true);
 });
 
-it.each(['docker:27-cli', 'docker.io/postgres', 'docker/compose', 'dind/redis', 'team/docker-registry', 'findindex'])(
-  'the service %s does not',
-  (image) => {
-    expect(asks(image)).toBe(false);
-  },
-);
+it.each([
+  'docker:27-cli',
+  'docker.io/postgres',
+  'docker/compose',
+  'dind/redis',
+  'team/docker-registry',
+  'findindex',
+  'app:fix-dind',
+  'app:dind-fix',
+])('the service %s does not', (image) => {
+  expect(asks(image)).toBe(false);
+});
 
 it('leaves the decision to a gitlab-runner', () => {
   expect(['executor == gitlab', 'executor != gitlab'].map((one) => asks('docker:dind', one))).toEqual([false, true]);
