@@ -89,7 +89,7 @@ function readLastLines(path: string, count: number): string {
 }
 
 /**
- * Starts the services, waits until each listens on one of the ports that its image declares, and becomes the job. The
+ * Starts the services, waits until each listens on one of the ports that are given for it, and becomes the job. The
  * services have sessions of their own, so that a signal for the job does not end them before it.
  *
  * Arguments: the folder of their logs, `NAME:PORT|PORT…:HOST` for each service in one text, and the call of the runtime.
@@ -135,8 +135,9 @@ export function startWithServices(
   const job = ['--log', `${folder}/log`, '--log-format', 'json', 'run', '--pid-file', `${folder}/job.pid`];
   job.push('--bundle', bundleFolder({ name: 'job' }), 'job');
   if (services.length === 0) return [...runtime, ...job];
-  const texts = services.map(({ container: { name, image, hostname } }) => {
-    const ports = image.ports.toSorted((a, b) => a - b).slice(0, PORTS_MAX);
+  const texts = services.map(({ container: { name, image, hostname }, isPrivileged }) => {
+    // A server may open its other ports before it is ready. A Docker daemon opens only one, which depends on TLS.
+    const ports = image.ports.toSorted((a, b) => a - b).slice(0, isPrivileged ? PORTS_MAX : 1);
     // As /proc/net/tcp has them.
     const inHex = ports.map((port) => port.toString(16).toUpperCase().padStart(4, '0'));
     return `${name}:${inHex.join('|')}:${hostname}`;

@@ -202,14 +202,15 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
   test('reaches its services by name, and they end with it', async () => {
     const [db, cache] = [serving('data', 5432), serving('fast', 6379)];
     const services = [
-      { image: 'postgres:16', ...db },
+      // Its higher port is open first.
+      { image: 'postgres:16', ...db, command: ['sh', '-c', 'sleep 0.5; exec "$@"', 'sh', ...db.command] },
       { image: 'x/redis', alias: 'cache', aliases: ['my_cache'] },
     ];
     const images = {
       job: imageOf(system),
       services: [
-        imageOf(system, { ports: [5432] }),
-        imageOf(system, { command: cache.command, ports: [9999, 6379, 80] }),
+        imageOf(system, { ports: [5432, 6379] }),
+        imageOf(system, { command: cache.command, ports: [9999, 6379] }),
       ],
     };
     const fromCache = ['cache', 'my_cache', 'x-redis'].map((name) => reading(name, 6379));
@@ -243,7 +244,7 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
   /** The service runs its script before the job does. */
   function runWithPrivileged(ofService: string, ofJob: string) {
     const command = ['sh', '-ec', `${ofService}; exec "$@"`, 'sh', ...serving('', 2376).command];
-    const images = { job: imageOf(system), services: [imageOf(system, { ports: [2376], volumes: ['/srv'] })] };
+    const images = { job: imageOf(system), services: [imageOf(system, { ports: [2375, 2376], volumes: ['/srv'] })] };
     const services = [{ image: 'docker:dind', command, privileged: true as const }];
     return run({ command: ['sh', '-ec', ofJob], services }, { isolation: 'image', images });
   }
