@@ -111,7 +111,10 @@ describe('checkJobSpec', () => {
     const specs = [
       { command: ['x'], image: 'debian', ...option },
       { command: ['x'], image: { name: 'debian', ...option } },
-      { command: ['x'], image: 'debian', services: [{ image: 'debian', ...option }] },
+      // A service may ask for privileges. The cluster decides whether it gets them.
+      ...('privileged' in option
+        ? []
+        : [{ command: ['x'], image: 'debian', services: [{ image: 'debian', ...option }] }]),
     ];
     for (const spec of specs) {
       expect(() => checkJobSpec(spec)).toThrow(
