@@ -60,6 +60,7 @@ const PORTS_MAX = 20;
 /** How much of the output of each service is shown. After a job has run, its own error must stay in sight. */
 const LOG_LINES = { beforeJob: 50, afterJob: 15 };
 const LOG_BYTES = 32 * 1024;
+const BASE64_LINE = /^\s*(?:[\w+/=-]{4})+\s*$/;
 
 /** The last output of the services, for the log of their job. @throws a system error */
 export function lastOutputOf(services: readonly Service[], folder: string): string {
@@ -77,12 +78,11 @@ function readLastLines(path: string, count: number): string {
   const [fd, bytes] = [openSync(path, 'r'), Buffer.alloc(Math.min(size, LOG_BYTES))];
   try {
     const text = bytes.toString('utf8', 0, readSync(fd, bytes, { position: size - bytes.length }));
-    // A line that was cut may begin with the end of a secret, which would not be masked.
-    const whole = text
-      .replace(/\n$/, '')
-      .split('\n')
-      .slice(size > LOG_BYTES ? 1 : 0);
-    return whole.slice(-count).join('\n');
+    const lines = text.replace(/\n$/, '').split('\n');
+    // The end of a secret is not masked without its start, so the output begins neither in a line nor in wrapped base64.
+    let first = Math.max(lines.length - count, size > LOG_BYTES ? 1 : 0);
+    while (first > 0 && BASE64_LINE.test(lines[first] ?? '')) first += 1;
+    return lines.slice(first).join('\n');
   } finally {
     closeSync(fd);
   }
@@ -117,8 +117,7 @@ for service in $services; do
       echo "the service $host ended before it listened on its port" | tee "$folder/failure" | sed 's/^/quorate: /' >&2
       exit 1
     elif [ $tries -ge ${TRIES} ]; then
-      echo "quorate: the service $host does not listen on its port yet. Its last output:" >&2
-      tail -n ${LOG_LINES.beforeJob} "$folder/$name.log" >&2
+      echo "quorate: the service $host does not listen on its port yet" >&2
       break
     fi
     sleep 0.1

@@ -1,6 +1,11 @@
 import { expect, it } from 'vitest';
-import { hostsFileOf, servicesOf } from '../../../../../node/runner/isolation/container/container-services.ts';
+import {
+  hostsFileOf,
+  lastOutputOf,
+  servicesOf,
+} from '../../../../../node/runner/isolation/container/container-services.ts';
 import type { ContainerImage } from '../../../../../node/runner/protocol/ports.ts';
+import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 
 type Specs = Parameters<typeof servicesOf>[0];
 
@@ -38,4 +43,10 @@ it.each<[string, Specs, string[][]]>([
 
 it('writes each host name on lines of its own', () => {
   expect(hostsFileOf(['db', 'db'])).toBe('127.0.0.1 localhost\n::1 localhost\n127.0.0.1 db\n::1 db\n');
+});
+
+it('the last output of a service does not begin inside wrapped base64', async () => {
+  const { path } = await projectFolder({ 'service-1.log': `${'c2VjcmV0\n'.repeat(99)}cw==\nit failed\n` });
+  const services = servicesOf([{ image: 'db' }], [{} as ContainerImage]);
+  expect(lastOutputOf(services, path)).toBe('quorate: the service db wrote this last output:\nit failed\n');
 });
