@@ -13,6 +13,6 @@ export function ticksOf(lengthMs: number): readonly { readonly ms: number; reado
   const step = STEPS.find((one) => one * MOST_TICKS >= lengthMs) ?? DAY * Math.ceil(lengthMs / MOST_TICKS / DAY);
   return Array.from({ length: Math.ceil(lengthMs / step) }, (_, at) => ({
     ms: at * step,
-    text: at === 0 ? '0' : formatSpan(at * step).replace(/\.0| 0 \w+$/, ''),
+    text: at === 0 ? '0' : formatSpan(at * step),
   }));
 }

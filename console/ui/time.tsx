@@ -1,15 +1,9 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { formatDuration, formatRelativeTime, formatSeconds } from '../../src/api/wording/format.ts';
 import { redraw } from '../api/redraw.ts';
-import { formatSpan } from './format.ts';
 
 const TICK_MS = 1000;
-const UNITS = [
-  ['d', 86_400_000],
-  ['h', 3_600_000],
-  ['min', 60_000],
-  ['s', 1000],
-] as const;
 
 const clocks = new Set<(now: number) => void>();
 setInterval(() => {
@@ -26,14 +20,12 @@ export function useNow(isTicking = true): number {
   return Date.now();
 }
 
-/** `3 min ago` or `in 2 h`, with the exact time as its title. */
+/** `3m ago` or `in 2h`, with the exact time as its title. */
 export function Ago({ time }: { readonly time: string }): VNode {
-  const ms = useNow() - Date.parse(time);
-  const [unit, unitMs] = UNITS.find(([, length]) => Math.abs(ms) >= length) ?? [];
-  const amount = unitMs === undefined ? null : `${Math.floor(Math.abs(ms) / unitMs)} ${unit}`;
+  const now = useNow();
   return (
     <time dateTime={time} title={new Date(time).toString()}>
-      {amount === null ? 'now' : ms > 0 ? `${amount} ago` : `in ${amount}`}
+      {formatRelativeTime(time, now)}
     </time>
   );
 }
@@ -41,7 +33,8 @@ export function Ago({ time }: { readonly time: string }): VNode {
 /** Without `to`, it keeps growing. */
 export function Span({ from, to }: { readonly from: string; readonly to: string | null }): VNode {
   const now = useNow(to === null);
-  return <span class="nowrap">{formatSpan((to === null ? now : Date.parse(to)) - Date.parse(from))}</span>;
+  const ms = (to === null ? now : Date.parse(to)) - Date.parse(from);
+  return <span class="nowrap">{to === null ? formatSeconds(ms) : formatDuration(ms)}</span>;
 }
 
 /** The duration of a build or test run, which keeps growing until it is known. */
@@ -50,5 +43,5 @@ export function Duration({
 }: {
   readonly of: { readonly durationMs: number | null; readonly startedAt: string };
 }): VNode {
-  return durationMs === null ? <Span from={startedAt} to={null} /> : <>{formatSpan(durationMs)}</>;
+  return durationMs === null ? <Span from={startedAt} to={null} /> : <>{formatDuration(durationMs)}</>;
 }

@@ -103,6 +103,6 @@ describe('the layout', () => {
 });
 
 it('labels the time axis with round times', () => {
-  expect(ticksOf(3200).map(({ text }) => text)).toEqual(['0', '500 ms', '1 s', '1.5 s', '2 s', '2.5 s', '3 s']);
-  expect(ticksOf(20 * 60_000).map(({ text }) => text)).toEqual(['0', '5 min', '10 min', '15 min']);
+  expect(ticksOf(3200).map(({ text }) => text)).toEqual(['0', '500ms', '1s', '1.5s', '2s', '2.5s', '3s']);
+  expect(ticksOf(20 * 60_000).map(({ text }) => text)).toEqual(['0', '5m', '10m', '15m']);
 });

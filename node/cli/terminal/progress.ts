@@ -1,4 +1,4 @@
-import { formatDuration } from '../../client/format.ts';
+import { formatDuration, formatSeconds } from '../../../src/api/wording/format.ts';
 import type { CommandContext } from './command-context.ts';
 import type { Output } from './output.ts';
 import { cut, widthOf } from './text-width.ts';
@@ -130,11 +130,6 @@ export class Progress implements Disposable {
     if (this.#total === null || rate === null || rate <= 0) return null;
     return `${formatDuration(Math.ceil(Math.max(0, this.#total - this.#done) / rate) * 1000)} left`;
   }
-}
-
-/** Fractions would change the width of the line with every frame. */
-function formatSeconds(ms: number): string {
-  return ms < 500 ? '0s' : formatDuration(Math.round(ms / 1000) * 1000);
 }
 
 /** @param part NaN if the total is zero, which counts as complete */

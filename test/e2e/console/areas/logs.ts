@@ -65,7 +65,7 @@ export const area: Area<Record<'failed' | 'long' | 'running', string>> = {
       await expectShown(page, 53, 'adds tax');
       expect(await row(page, 53).locator('.ansi-red.ansi-bold').textContent()).toBe('FAIL');
       expect(await row(page, 44).textContent()).toBe('44bundling 100%');
-      expect(await row(page, 1).textContent()).toBe('1Install dependencies42 s');
+      expect(await row(page, 1).textContent()).toBe('1Install dependencies42s');
       expect(await row(page, 2).count()).toBe(0);
       await page.keyboard.press('/');
       await page.keyboard.type('PACKAGE 4');

@@ -150,7 +150,7 @@ export const area: Area<Runs> = {
       await page.getByLabel('Search by name').fill(LAST);
       await page.keyboard.press('Enter');
       await page.getByRole('link', { name: LAST }).click();
-      await page.getByText('after 42 s on ci-3').waitFor();
+      await page.getByText('after 42s on ci-3').waitFor();
     },
   },
 };
