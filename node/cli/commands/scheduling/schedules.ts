@@ -1,4 +1,6 @@
 import type { FiringView, ScheduleView } from '../../../../src/api/views/schedule-view.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
+import { missingInputsWarning } from '../../../../src/client/missing-inputs.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { formatCommand, formatCount } from '../../../client/format.ts';
@@ -30,7 +32,7 @@ export const schedule: Action<typeof SCHEDULE> = {
     );
     const spec = { ...(file === undefined ? { command: [] } : await readSpec(context, file)), ...flags } as JobSpec;
     const request = { name, cron, ...omitUndefined({ timeZone, overlap, catchUp }), spec, ...(paused && { paused }) };
-    return scheduleResult(await client.schedules.create(request));
+    return await checkedResult(client, await client.schedules.create(request));
   },
   async list(context, _, { limit, project, ...options }) {
     const page = await connect(context, options).schedules.list({ limit, project });
@@ -43,7 +45,8 @@ export const schedule: Action<typeof SCHEDULE> = {
     const spec = file === undefined ? undefined : ((await readSpec(context, file)) as JobSpec);
     const change = omitUndefined({ cron, timeZone, overlap, catchUp, spec });
     if (Object.keys(change).length === 0) throw new UsageError('no setting was given', 'quorate schedule set --help');
-    return scheduleResult(await connect(context, options).schedules.set(name, change, { project }));
+    const client = connect(context, options);
+    return await checkedResult(client, await client.schedules.set(name, change, { project }));
   },
   async pause(context, { name }, { project, ...options }) {
     return scheduleResult(await connect(context, options).schedules.set(name, { paused: true }, { project }));
@@ -61,6 +64,16 @@ export const schedule: Action<typeof SCHEDULE> = {
     return { value: { name, deleted: true }, text: `${name} deleted` };
   },
 };
+
+async function checkedResult(client: QuorateClient, view: ScheduleView): Promise<Result> {
+  const warning = await missingInputsWarning(client, view);
+  if (warning === null) return scheduleResult(view);
+  return {
+    ...scheduleResult(view),
+    value: { ...view, warnings: [{ message: warning }] },
+    note: `quorate: warning: ${warning}`,
+  };
+}
 
 function scheduleResult(view: ScheduleView): Result {
   return { value: view, text: (columns) => describeSchedule(view, columns) };
