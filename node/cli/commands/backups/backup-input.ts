@@ -32,15 +32,37 @@ export async function readPassphrase(
 
 /** For new backups, whose readers can try passphrases without a limit. @throws UsageError */
 export async function readNewPassphrase(context: CommandContext, options: PassphraseOptions): Promise<string | null> {
-  const passphrase = await readPassphrase(context, options);
+  const given = await readPassphrase(context, options);
+  const passphrase = given === null || options.passphraseFile === undefined ? given : withoutBlankLastLines(given);
   if (passphrase === null || passphrase.length >= SHORTEST_PASSPHRASE) return passphrase;
   const next = 'make one with: head -c 24 /dev/urandom | base64';
   throw new UsageError(`the passphrase must have at least ${SHORTEST_PASSPHRASE} characters`, next);
 }
 
+/** Spaces at the end of the last line with text stay, as in `$(cat FILE)`. */
+function withoutBlankLastLines(text: string): string {
+  const visible = text.trimEnd();
+  return visible + text.slice(visible.length).replace(/[\r\n].*/s, '');
+}
+
+/** Up to version 0.3, blank last lines were part of the passphrase. The file may have lost one since. */
+async function openWithAnyEnding(keys: string, given: string): Promise<readonly string[]> {
+  const bare = withoutBlankLastLines(given);
+  let refusal: unknown;
+  for (const passphrase of new Set([bare, given, `${bare}\n`])) {
+    try {
+      return await openKeys(keys, passphrase);
+    } catch (error) {
+      if (!(error instanceof Rejection)) throw error;
+      refusal = error;
+    }
+  }
+  throw refusal;
+}
+
 /** @throws Rejection `forbidden`, `notFound` */
 export async function openBackupKeys({ id, keys }: Backup, passphrase: string): Promise<readonly string[]> {
-  if (keys !== null) return await openKeys(keys, passphrase);
+  if (keys !== null) return await openWithAnyEnding(keys, passphrase);
   throw new Rejection(
     'notFound',
     `a passphrase was given, but the backup ${id} was made without one and has no secrets. ${CHOOSE_OTHER}`,

@@ -1,5 +1,6 @@
 import { open, readFile } from 'node:fs/promises';
 import { basename, join, normalize } from 'node:path';
+import { decodeText } from '../../../../src/base/decode-text.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { quote } from '../../../../src/base/text.ts';
@@ -84,10 +85,12 @@ export function genericFramework(command: readonly string[], list: string): Fram
 
 async function readList({ folder, exitCode }: StepResult): Promise<readonly Test[]> {
   if (exitCode !== 0) throw new Rejection('invalidRequest', `--list failed with exit code ${exitCode}`);
-  const text = await readFile(join(folder, 'tests'), 'utf8');
+  const text = decodeText(await readFile(join(folder, 'tests')), 'the output of --list');
   if (text.includes('\0')) throw new Rejection('invalidRequest', '--list printed a null byte; print one test per line');
-  const names = text.split(/\r?\n/).filter((line) => line.trim() !== '');
-  return names.map(testOfLine);
+  const lines = text.split(/[\r\n]/).filter((line) => line.trim() !== '');
+  // Lines that differ only in trailing spaces keep them, because one of these tests would otherwise never run.
+  const spellings = Map.groupBy(new Set(lines), (line) => line.trimEnd());
+  return lines.map((line) => testOfLine(spellings.get(line.trimEnd())?.length === 1 ? line.trimEnd() : line));
 }
 
 /** `pkg.Class#method` is a class and a method. Any other line is a suite of its own. */
