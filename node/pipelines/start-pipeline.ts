@@ -1,8 +1,9 @@
-import { hash } from 'node:crypto';
+import { hash, randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { assert, Rejection } from '../../src/base/errors.ts';
 import { shorten } from '../../src/base/text.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
+import { ApiError } from '../../src/client/http/client-error.ts';
 import type { PipelineRequest } from '../../src/client/resources/pipelines-client.ts';
 import { FOLDERS } from '../../src/gitlab/job/ci-job.ts';
 import { Variables } from '../../src/gitlab/job/variables.ts';
@@ -116,10 +117,17 @@ async function create(
   { record, digest, project, concealed }: Uploaded,
   job: string | undefined,
 ): Promise<Created> {
-  const { name, origin } = describe(source, record.plan);
+  const { name, title, origin } = describe(source, record.plan);
   const secrets = concealed.secrets.size === 0 ? undefined : Object.fromEntries(concealed.secrets);
+  const request = { project, name, origin, record: digest, ...pipelineSubject(record), job, secrets };
+  const once = { idempotencyKey: randomUUID() };
   const created = await client.pipelines
-    .create({ project, name, origin, record: digest, ...pipelineSubject(record), job, secrets })
+    .create({ ...request, title }, once)
+    .catch((error: unknown) => {
+      // Level 3 has no titles, and version 0.3 does not know the field.
+      if (!(error instanceof ApiError) || !['needsUpgrade', 'invalidRequest'].includes(error.code)) throw error;
+      return client.pipelines.create(request, once);
+    })
     .catch(nullIfNeedsUpgrade);
   if (created !== null) {
     const group = await retryRequest(() => client.groups.get(created.id));
@@ -138,15 +146,17 @@ async function create(
   }
 }
 
-function describe(source: Project, plan: Plan): { readonly name: string; readonly origin: string } {
+function describe(source: Project, plan: Plan): Pick<PipelineRequest, 'name' | 'title'> & { readonly origin: string } {
   const {
     CI_PROJECT_PATH: path,
     CI_COMMIT_REF_NAME: ref,
     CI_PIPELINE_SOURCE: event,
     CI_CONFIG_PATH: file,
+    CI_COMMIT_TITLE: title = '',
   } = source.event;
   return {
     name: shorten(plan.name || `${path} ${ref}`),
+    title: shorten(plan.name || title) || undefined,
     // Jobs in sandboxes clone different repositories to the same path.
     origin: `${workingCopyId(source.checkout.folder)}/${shortHash([path, ref, event, file])}`,
   };

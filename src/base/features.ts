@@ -201,6 +201,8 @@ export const FEATURES = {
   clusterOnlyImages: 4,
   /** The caches of GitLab jobs contain a list of modes and times. */
   cacheAttributes: 4,
+  /** A pipeline has a number in its project, and a title. */
+  pipelineNumbers: 4,
 
   // The cluster
 

@@ -178,6 +178,8 @@ export const LIMITS = {
   pipelineTtlMs: 30 * 24 * 60 * 60 * 1000,
   /** Pipelines that the cluster keeps. The oldest that do not run give way, in the projects that have most. */
   pipelines: 10_000,
+  /** Projects that have ever numbered a pipeline. The pipelines of further projects have only ids. */
+  pipelineCounters: 100_000,
   /** Pipelines that run at the same time. */
   runningPipelines: 1000,
   /** The private variables of all kept pipelines, encrypted. The oldest pipelines that do not run give way. */

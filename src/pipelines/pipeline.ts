@@ -39,6 +39,9 @@ export interface Pipeline extends PipelineSummary, PipelineSubject {
   readonly id: GroupId;
   readonly project: string;
   readonly name: string | null;
+  /** Unique in its project. Absent: it was started below level 4, or `pipelineCounters` was reached. */
+  readonly number?: number;
+  readonly title?: string;
   /** The digest of the blob with its plan. */
   readonly record: string;
   /** Equal for the pipelines of one ref from one working copy. */
@@ -66,6 +69,12 @@ export interface Pipeline extends PipelineSummary, PipelineSubject {
   readonly asOf: number;
   /** The log index of the entry that last changed it. */
   readonly index: number;
+}
+
+/** It outlives the pipelines and the settings of its project, so that no number is used twice. */
+export interface PipelineCounter {
+  readonly project: string;
+  readonly last: number;
 }
 
 /** The place of a pipeline among those that one job has started, directly or through other pipelines. */

@@ -49,7 +49,7 @@ export function PipelineActions({ pipeline }: { readonly pipeline: PipelineView 
 
 export function JobAction({
   pipeline: { id, project },
-  job: { name, status },
+  job: { name, status, confirmation },
 }: {
   readonly pipeline: PipelineView;
   readonly job: PipelineJobView;
@@ -85,6 +85,7 @@ export function JobAction({
   };
   return (
     <Action key="play" label="Play" title="Play job" kind="quiet" command={command} run={play}>
+      {confirmation !== undefined && <p class="notice warn">{confirmation}</p>}
       <p>
         <span class="strong">{name}</span> starts, and the pipeline continues with your rights.
       </p>

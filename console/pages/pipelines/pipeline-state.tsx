@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import type { PipelineView } from '../../../src/api/views/pipeline-view.ts';
+import { pipelineLabel } from '../../../src/pipelines/pipeline-number.ts';
 import { StateCounts } from '../../shared/state-counts.tsx';
 import { shortId } from '../../ui/format.ts';
 import { State } from '../../ui/state.tsx';
@@ -10,8 +11,8 @@ interface Props {
   readonly pipeline: PipelineView;
 }
 
-export function titleOf({ id, name, ref }: PipelineView): string {
-  return name ?? ref ?? `Pipeline ${shortId(id)}`;
+export function titleOf(pipeline: PipelineView): string {
+  return pipelineLabel(pipeline) || `Pipeline ${shortId(pipeline.id)}`;
 }
 
 export function PipelineState({ pipeline: { status, problem, finishedAt } }: Props): VNode {

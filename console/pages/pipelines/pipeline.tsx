@@ -77,12 +77,13 @@ export function PipelinePage({ id }: { readonly id: string }): VNode {
 }
 
 function PipelineFacts({ pipeline }: Props): VNode {
-  const { id, project, ref, commit, source, job, createdAt, finishedAt } = pipeline;
+  const { id, project, name, title, ref, commit, source, job, createdAt, finishedAt } = pipeline;
   return (
     <Facts
       facts={{
         Jobs: <PipelineCounts pipeline={pipeline} />,
         Project: project,
+        Name: title !== undefined && name !== title && name,
         Ref: ref !== null && <a href={pathTo(['pipelines'], { project, ref })}>{ref}</a>,
         Commit: commit !== null && <Commit commit={commit} />,
         Source: source,

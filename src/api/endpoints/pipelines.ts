@@ -12,6 +12,7 @@ import {
   consistency,
   groupParams,
   keyHeaders,
+  numberIn,
   pageSchema,
   pageQuery,
   projectField,
@@ -46,6 +47,7 @@ export const createPipeline = endpoint({
     z.strictObject({
       project: projectField,
       name: shortText.min(1).optional(),
+      title: shortText.min(1).optional().describe('Shown beside its number. Needs level 4.'),
       record: readBy(parseName).describe('The digest of the blob with its plan, as `sha256:…`.'),
       ...subject,
       origin: shortText.optional().describe('Equal for the pipelines of one ref from one working copy.'),
@@ -67,13 +69,14 @@ export const createPipeline = endpoint({
     201: { description: 'The new pipeline, stored by a quorum.', schema: pipelineView },
     200: { description: 'The pipeline that was created earlier with this idempotency key.', schema: pipelineView },
   },
-  command({ body: { secrets = {}, ...body } }, { newId, idempotencyOf, seal }) {
+  command({ body: { secrets = {}, title, ...body } }, { newId, idempotencyOf, seal }) {
     const { project, record, name = null, commit = null, ref = null, source = null, origin = null } = body;
     const spec = { project, name, record, commit, ref, source, origin, job: body.job ?? null };
     return {
       kind: 'createPipeline',
       id: newId() as GroupId,
       spec,
+      ...(title !== undefined && { title }),
       secrets: Object.entries(secrets).map(([own, value]) => ({
         name: own,
         sealed: seal({ project, name: own }, value),
@@ -95,6 +98,7 @@ export const listPipelines = endpoint({
   query: z.strictObject({
     ...pageQuery,
     project: identifier.optional(),
+    number: numberIn(z.int().min(1)).optional().describe('Each project has its own numbers.'),
     ref: shortText.optional(),
     commit: shortText.optional().describe('The commit, or its beginning.'),
     origin: shortText.optional().describe('The origin, or its beginning.'),
@@ -103,10 +107,11 @@ export const listPipelines = endpoint({
     consistency,
   }),
   responses: { 200: { description: 'One page of the list.', schema: pageSchema(pipelineView) } },
-  answer({ pipelines }, { query: { limit, cursor, project, ref, commit, origin, status, job } }, { sees }) {
+  answer({ pipelines }, { query: { limit, cursor, project, number, ref, commit, origin, status, job } }, { sees }) {
     const matches = (one: Pipeline): boolean =>
       (cursor === undefined || one.id < cursor) &&
       (project === undefined || one.project === project) &&
+      (number === undefined || one.number === number) &&
       (ref === undefined || one.ref === ref) &&
       (commit === undefined || one.commit?.startsWith(commit) === true) &&
       (origin === undefined || one.origin?.startsWith(origin) === true) &&

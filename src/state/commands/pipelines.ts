@@ -36,6 +36,7 @@ import { projectsOfGroup } from '../access/projects.ts';
 import { limitedRightsOf } from '../admission/limited-jobs.ts';
 import { isIdempotency, knownRequest, noteRequest, repeatedRequest } from '../jobs/idempotency.ts';
 import {
+  assignNumber,
   findPipeline,
   linkToStarter,
   NOT_STARTED,
@@ -73,8 +74,10 @@ export const createPipeline = defineLogCommand({
     }),
     secrets: listOf(LIMITS.jobSecrets, shape({ name: isOwnSecret, sealed: isSealed })),
     idempotency: orNull(isIdempotency),
+    title: optional(isName),
   },
   feature: 'pipelines',
+  featuresOfFields: ({ title }) => [title !== undefined && 'pipelineNumbers'],
   scope: 'jobs:write',
   system: 'mayNot',
   projectsOf: (_, { spec }) => [spec.project],
@@ -82,7 +85,7 @@ export const createPipeline = defineLogCommand({
   audit: ({ id }) => ({ action: 'createPipeline', kind: 'pipeline', objects: [id], effect: 'createOnly' }),
   apply(changes, command, caller) {
     const { state, now } = changes;
-    const { id, spec, secrets, idempotency } = command;
+    const { id, spec, secrets, idempotency, title } = command;
     const { project, name, record, origin, commit, ref, source } = spec;
     const owner = ownerFor(state, caller);
     if ('code' in owner) return owner;
@@ -108,8 +111,8 @@ export const createPipeline = defineLogCommand({
     const group = createGroup(id, { name, project, labels, maxRunning: null, onFailure: 'continue' }, caller.id, now);
     const rights = limitedRightsOf(changes.state, caller, project);
     changes.putGroup({ ...group, ...(rights && { rights }), pipeline: true });
-    const described = { id, project, name, record, origin, commit, ref, source, ...starter };
-    const created = { createdBy: caller.id, owner, createdAt: now.at };
+    const described = { id, project, name, record, origin, commit, ref, source, ...starter, ...(title && { title }) };
+    const created = { createdBy: caller.id, owner, createdAt: now.at, ...assignNumber(changes, project) };
     changes.putPipeline({ ...described, ...created, ...NOT_STARTED, secrets: secrets.map((secret) => secret.name) });
     return { ok: true, group: id };
   },

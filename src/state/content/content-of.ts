@@ -33,6 +33,7 @@ const CONTENT: { readonly [Table in StateTable]: ((value: StateTables[Table]) =>
   machine: null,
   node: null,
   openTestRuns: null,
+  pipelineCounter: null,
   pipelineSettings: null,
   pool: null,
   poolUse: null,

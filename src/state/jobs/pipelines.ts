@@ -12,6 +12,7 @@ import { ownerFor } from '../access/delegation.ts';
 import { type Caller, mayIn } from '../access/permissions.ts';
 import { refuseOverShare } from '../admission/quotas.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import { followUpKey } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -35,6 +36,16 @@ export function findPipeline({ pipelines, groups }: ClusterState, id: GroupId): 
   const [pipeline, group] = [pipelines.get(id), groups.get(id)];
   if (pipeline !== undefined && group !== undefined) return { pipeline, group };
   return refuse('notFound', `no pipeline has the id ${id}`);
+}
+
+/** Uses up the next number of a project. */
+export function assignNumber(changes: ChangeSet, project: string): Pick<Pipeline, 'number'> {
+  const { state } = changes;
+  if (!clusterHas(state, 'pipelineNumbers')) return {};
+  const number = (state.pipelineCounters.get(project)?.last ?? 0) + 1;
+  if (number === 1 && !state.holdings.pipelineCounters.hasRoom(LIMITS.pipelineCounters, [[project, 1]])) return {};
+  changes.put(state.pipelineCounters, project, { project, last: number });
+  return { number };
 }
 
 /** Reopening ends the cancellation of a group, which must have reached all its jobs first. */

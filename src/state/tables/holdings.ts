@@ -12,6 +12,7 @@ const SHARED = [
   'invocations',
   'recordedTestRuns',
   'pipelines',
+  'pipelineCounters',
   'runningPipelines',
   'pipelineSecretBytes',
   'allPipelineSettingsLength',

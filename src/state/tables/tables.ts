@@ -14,7 +14,7 @@ import type { Job } from '../../jobs/job.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { DEFAULT_QUEUE } from '../../jobs/queue-settings.ts';
 import { type PipelineSettings, sizeOfSettings } from '../../pipelines/pipeline-settings.ts';
-import { expiryOfPipeline, type Pipeline } from '../../pipelines/pipeline.ts';
+import { expiryOfPipeline, type Pipeline, type PipelineCounter } from '../../pipelines/pipeline.ts';
 import type { Machine } from '../../pools/machine.ts';
 import type { Pool, PoolUse } from '../../pools/pool.ts';
 import type { StoredBytes } from '../../projects/stored-bytes.ts';
@@ -126,6 +126,11 @@ export class Tables {
     event: (id, pipeline) => ({ kind: 'pipeline', id, pipeline }),
     eventPer: 'entry',
     expiresAt: expiryOfPipeline,
+  });
+  /** Key: the name of the project. */
+  readonly pipelineCounters = new Table<'pipelineCounter', string, PipelineCounter>('pipelineCounter', {
+    feature: 'pipelineNumbers',
+    counts: [{ limit: 'pipelineCounters', projectOf: ({ project }) => project }],
   });
   /** Key: the name of the project. */
   readonly pipelineSettings = new Table<'pipelineSettings', string, PipelineSettings>('pipelineSettings', {

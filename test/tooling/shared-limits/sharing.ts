@@ -125,8 +125,11 @@ export const SHARING: Readonly<Record<LimitName, Sharing>> = {
     ['batchUnreadBytes'],
     'Each batch has 2 MiB of its own, which is enough for a client that reads its responses.',
   ),
-  // test/src/state/commands/pipelines.test.ts exhausts it.
-  ...explained(['allPipelineSettingsLength'], 'It has a reserve for projects that hold less, like `secrets`.'),
+  // test/src/state/commands/pipelines.test.ts exhausts them.
+  ...explained(
+    ['allPipelineSettingsLength', 'pipelineCounters'],
+    'It has a reserve for projects that hold less, like `secrets`.',
+  ),
   ...explained(
     ['auditReserve'],
     'It is the reserve of the audit log, and the projects with most entries lose theirs first.',

@@ -1,11 +1,13 @@
 import { isFinalView } from '../../../../src/api/views/views.ts';
 import type { Awaited } from '../../../../src/api/wording/wait-notices.ts';
+import { pipelineLabel } from '../../../../src/pipelines/pipeline-number.ts';
 import { retryRequest } from '../../../client/retry-request.ts';
 import { followPipeline, hasPassed } from '../../../pipelines/follow-pipeline.ts';
 import { saveArtifacts } from '../../../pipelines/results/save-artifacts.ts';
 import type { ActivePipeline } from '../../../pipelines/run/job-starter.ts';
 import type { PipelineEvent, PipelineListener, PipelineOptions } from '../../../pipelines/run/pipeline-event.ts';
 import { allJobs, fullName, type PipelineState } from '../../../pipelines/run/pipeline-state.ts';
+import { findSummary } from '../../../pipelines/run/stop-pipeline.ts';
 import type { Controller } from '../../../pipelines/start-pipeline.ts';
 import { unattendedWarnings } from '../../../pipelines/unattended-warnings.ts';
 import { type Watched, watchPipeline } from '../../../pipelines/watch-pipeline.ts';
@@ -42,22 +44,32 @@ export function follow(context: ActionContext, pipeline: Continued, options: Res
   const onEvent = eventPrinter(context, warnings);
   const { run, controller, required } = pipeline;
   const { id, name } = run.group;
+  const isIdEnough = options.detach && context.format === 'text';
+  // It only adds the number and the title, so its failure must not end the command.
+  const described = findSummary(run.client, id).catch(() => null);
   const print = async (problem: string | null): Promise<void> => {
-    const isIdEnough = options.detach && context.format === 'text';
-    await context.print(isIdEnough ? { text: id } : await runResult(run, { controller, problem, warnings }));
+    const summary = await described;
+    await context.print(isIdEnough ? { text: id } : await runResult(run, { controller, problem, warnings, summary }));
   };
   const explain = (error: unknown): never => {
     printNotice(context, `${AFTER_AN_ERROR[controller]}: quorate pipeline resume ${id}`);
     throw error;
   };
+  const announce = async (): Promise<boolean> => {
+    const summary = context.stderr.isTerminal ? await described : null;
+    if (summary?.number === undefined) return false;
+    printNotice(context, `pipeline ${pipelineLabel(summary)}`);
+    return true;
+  };
   const detach = async (): Promise<number> => {
+    await announce();
     await retryRequest(() => run.reload());
     for (const message of await unattendedWarnings(run)) onEvent({ kind: 'warning', message });
     await print(null);
     return EXIT.done;
   };
   const work = async (signal: AbortSignal): Promise<number> => {
-    printNotice(context, `pipeline ${id}: ${name ?? ''}`);
+    if (!(await announce())) printNotice(context, `pipeline ${id}: ${name ?? ''}`);
     if (options.detach) onEvent({ kind: 'warning', message: `--detach ${NEEDS_LEVEL}, so the command waits` });
     const { state, problem } = await showOutput(context, pipeline, { signal, onEvent }, options).catch(explain);
     await print(problem);

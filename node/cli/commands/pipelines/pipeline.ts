@@ -32,6 +32,7 @@ import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import { checkDaemons } from './check-daemons.ts';
+import { confirmPlay } from './confirm-play.ts';
 import { canStartJobs, eventPrinter, follow, ignoringHangups, NEEDS_LEVEL } from './follow.ts';
 import type { PIPELINE } from './pipeline-commands.ts';
 import {
@@ -87,9 +88,7 @@ export const pipeline: Action<typeof PIPELINE> = {
   async play(context, { job: name, id }, options) {
     const variables = parseVariables(options.variable);
     const run = await openRun(context, id, options);
-    const jobs = playableJobs(run.state(), name);
-    const question = jobs.map(({ planned }) => planned.confirmation).find((text) => text !== null);
-    if (question && !options.yes) throw new UsageError(`${name} asks: ${question}`, 'confirm with --yes');
+    await confirmPlay(context, name, playableJobs(run.state(), name), options);
     return await continueRun(context, run, [name], options, async (active) => {
       const body = { job: name, variables: Object.fromEntries(variables.map(({ key, value }) => [key, value])) };
       if ((await run.client.pipelines.play(run.group.id, body).catch(nullIfNeedsUpgrade)) !== null) return 'cluster';
@@ -208,7 +207,7 @@ async function continueRun(
 
 async function statusResult(run: StoredRun): Promise<Result> {
   const summary = await findSummary(run.client, run.group.id);
-  return runResult(run, { controller: summary === null ? 'command' : 'cluster', problem: summary?.problem });
+  return runResult(run, { controller: summary === null ? 'command' : 'cluster', problem: summary?.problem, summary });
 }
 
 /** @throws Rejection `needsUpgrade` that names the command */

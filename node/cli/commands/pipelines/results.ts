@@ -1,6 +1,8 @@
 import type { PipelineView as SummaryView } from '../../../../src/api/views/pipeline-view.ts';
 import type { JobView, Page } from '../../../../src/api/views/views.ts';
 import { formatCommand, formatDuration } from '../../../client/format.ts';
+import { shortId } from '../../../../src/api/wording/names.ts';
+import { pipelineLabel } from '../../../../src/pipelines/pipeline-number.ts';
 import { formatProblem, type Problem } from '../../../pipelines/config/problem.ts';
 import type { Planned } from '../../../pipelines/plan/plan.ts';
 import {
@@ -29,6 +31,8 @@ export type Warning = Problem | Pick<Problem, 'message'>;
 
 interface RunNotes {
   readonly controller: Controller;
+  /** Null: the cluster has none. */
+  readonly summary: SummaryView | null;
   /** Why it cannot advance. It makes the exit code 1. */
   readonly problem?: string | null | undefined;
   readonly warnings?: readonly Warning[];
@@ -37,12 +41,15 @@ interface RunNotes {
 /** The state of all jobs of a pipeline, and the commands that continue it. */
 export async function runResult(
   run: StoredRun,
-  { controller, problem = null, warnings = [] }: RunNotes,
+  { controller, summary, problem = null, warnings = [] }: RunNotes,
 ): Promise<Result> {
   const state = run.state();
-  const { id } = run.group;
+  const { number, title } = summary ?? {};
   const coverage = await readCoverage(run.client, state);
   const text = (columns: number | null): string => {
+    // Commands to copy have the id, because other projects have the same number.
+    const id = columns === null ? run.group.id : shortId(run.group.id);
+    const label = columns !== null && summary?.number !== undefined ? plain(pipelineLabel(summary)) : id;
     const jobs = allJobs(state);
     const rows = jobs.map((job) => [
       fullName(job),
@@ -61,7 +68,7 @@ export async function runResult(
     const status = state.status === 'manual' ? 'waits for a manual job' : state.status;
     return [
       table(['JOB', 'STAGE', 'STATUS', 'TIME', 'ID', 'NOTES'], rows, columns, ['ID', 'STAGE']),
-      `\npipeline ${id}: ${problem === null ? status : `cannot advance: ${plain(problem)}`}`,
+      `\npipeline ${label}: ${problem === null ? status : `cannot advance: ${plain(problem)}`}`,
       ...next.map((words) => `  next: quorate ${plain(formatCommand(words))}`),
       ...(lacksRight ? ['  next: start a new pipeline with a token that was created with --privileged'] : []),
     ].join('\n');
@@ -69,7 +76,13 @@ export async function runResult(
   return {
     // The view expands the variables of all jobs, which the text does not need.
     get value() {
-      const pipeline = { id, ...viewOfRun(state, coverage), ...(problem !== null && { problem }) };
+      const pipeline = {
+        id: run.group.id,
+        number,
+        title,
+        ...viewOfRun(state, coverage),
+        ...(problem !== null && { problem }),
+      };
       return { pipeline, ...(warnings.length > 0 && { warnings }) };
     },
     text,

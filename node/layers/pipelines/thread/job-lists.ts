@@ -63,7 +63,7 @@ function listOf(run: StoredRun): Listed {
 
 function toPipelineJobView(job: JobState): PipelineJobView {
   const { planned, path, status, optional, view, child } = job;
-  const { kind, stage, needs, when, environment } = planned;
+  const { kind, stage, needs, when, environment, confirmation } = planned;
   return {
     name: fullName(job),
     path: [...path],
@@ -74,6 +74,7 @@ function toPipelineJobView(job: JobState): PipelineJobView {
     status,
     allowFailure: optional,
     environment: environment?.name ?? null,
+    ...(confirmation && { confirmation }),
     job: view?.id ?? null,
     attempts: view?.attempts.length ?? 0,
     exitCode: view?.exitCode ?? null,
