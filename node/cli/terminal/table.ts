@@ -1,18 +1,18 @@
 import type { Page } from '../../../src/api/views/views.ts';
 import { plain } from './plain-text.ts';
 import type { Result } from './result.ts';
-import { cut, padEnd, widthOf } from './text-width.ts';
+import { type Overflow, overflowOf, readableCell } from './table-columns.ts';
+import { cut, padEnd, widthOf, wrap } from './text-width.ts';
 
 const GAP = '  ';
-/** The minimum width of a truncated column. In a narrower terminal, lines wrap. */
-const CUT_MIN = 8;
-/** Other columns are omitted to give the last one this width. */
-const LAST_WANTED = 16;
+/** Optional columns are omitted before another one becomes narrower than this. */
+const SHRUNK_WIDTH = 24;
 
 interface Column {
   readonly name: string;
   readonly at: number;
-  readonly width: number;
+  readonly overflow: Overflow;
+  width: number;
 }
 
 export interface TableLayout<Item> {
@@ -23,10 +23,9 @@ export interface TableLayout<Item> {
 }
 
 /**
- * Rows under a heading, each column as wide as its widest cell. To fit a terminal, columns without any value and then
- * optional ones are left out, which a last line says; after that cells are cut, but never those of the first column.
- * @param columns of the terminal; null for no limit
- * @param optional names of columns that may be omitted, the least important first
+ * Rows under a heading. A pipe gets each row on one line, with all cells as they are given.
+ * @param columns of the terminal; null if there is none
+ * @param optional names of columns that a narrow terminal omits, the least important first
  */
 export function table(
   heading: readonly string[],
@@ -34,63 +33,86 @@ export function table(
   columns: number | null = null,
   optional: readonly string[] = [],
 ): string {
-  const lines = [heading, ...rows.map((row) => row.map(plain))];
-  const all = heading.map((name, at) => ({
+  const { lines, omitted } = layOutTable(heading, rows, columns, optional);
+  const note =
+    omitted.length === 0 ? [] : wrap(`(no room for ${omitted.join(', ')}; add | cat to see all)`, columns ?? Infinity);
+  return [...lines.flat(), ...note].join('\n');
+}
+
+/** @returns the lines of the heading and of each row, and the omitted columns that have values */
+export function layOutTable(
+  heading: readonly string[],
+  rows: readonly (readonly string[])[],
+  columns: number | null,
+  optional: readonly string[],
+): { readonly lines: readonly (readonly string[])[]; readonly omitted: readonly string[] } {
+  const now = Date.now();
+  const cells = rows.map((row) =>
+    row.map((cell, at) => (columns === null ? plain(cell) : readableCell(heading[at] ?? '', plain(cell), now))),
+  );
+  // A terminal whose size was never set has 0 columns.
+  const room = columns || Infinity;
+  const all = heading.map((name, at): Column => ({
     name,
     at,
-    // A spread of all lines would overflow the stack: there may be more than 100,000.
-    width: lines.reduce((widest, line) => Math.max(widest, widthOf(line[at] ?? '')), 0),
+    overflow: at === 0 ? 'keep' : overflowOf(name),
+    // A spread of all rows would overflow the stack: there may be more than 100,000.
+    width: cells.reduce((widest, row) => Math.max(widest, widthOf(row[at] ?? '')), name.length),
   }));
-  const omitted = columns === null ? [] : omittedColumns(all, lines.slice(1), columns, optional);
-  const shown = all.filter((column) => !omitted.includes(column));
-  const widths = cutWidths(
-    shown.map(({ width }) => width),
-    columns ?? Infinity,
-  );
-  const text = lines.map((line) =>
-    formatLine(
-      shown.map(({ at }) => line[at] ?? ''),
-      widths,
-    ),
-  );
-  const missed = omitted.filter(({ name }) => optional.includes(name)).map(({ name }) => name);
-  if (missed.length > 0 && rows.length > 0) text.push(`(no room for ${missed.join(', ')}; add | cat to see all)`);
-  return text.join('\n');
+  const empty = all.filter(({ at }) => at > 0 && cells.every((row) => !row[at]));
+  const spare = optional.flatMap((name) => all.filter((column) => column.name === name && !empty.includes(column)));
+  const shown = chooseColumns(all, [...empty, ...spare], room);
+  shrink(shown, room);
+  return {
+    lines: [heading, ...cells].map((row) => rowLines(row, shown, room)),
+    omitted: spare.filter((column) => !shown.includes(column)).map(({ name }) => name),
+  };
 }
 
-function omittedColumns(
-  all: readonly Column[],
-  rows: readonly (readonly string[])[],
-  columns: number,
-  optional: readonly string[],
-): readonly Column[] {
-  const empty = all.filter(({ at }) => at > 0 && rows.every((row) => (row[at] ?? '') === ''));
-  const named = optional.flatMap((name) => all.filter((column) => column.name === name && !empty.includes(column)));
-  const omitted: Column[] = [];
-  for (const next of [...empty, ...named]) {
-    const widths = all.filter((column) => !omitted.includes(column)).map(({ width }) => width);
-    const last = Math.min(widths.pop() ?? 0, LAST_WANTED);
-    if (totalWidth([...widths, last]) <= columns) break;
-    omitted.push(next);
+function chooseColumns(all: readonly Column[], spare: readonly Column[], room: number): readonly Column[] {
+  let shown = all;
+  for (const next of spare) {
+    const least = shown.map(({ overflow, width }) => (overflow === 'keep' ? width : Math.min(width, SHRUNK_WIDTH)));
+    if (totalWidth(least) > room) shown = shown.filter((column) => column !== next);
   }
-  return omitted;
+  return shown;
 }
 
-/** Cuts the last column first, then the widest others. */
-function cutWidths(natural: readonly number[], columns: number): readonly number[] {
-  const widths = [...natural];
-  const others = widths.map((_, at) => at).slice(1, -1);
-  const order = [widths.length - 1, ...others.toSorted((a, b) => (widths[b] ?? 0) - (widths[a] ?? 0))];
-  for (const at of order) {
-    const width = widths[at] ?? 0;
-    const excess = totalWidth(widths) - columns;
-    if (excess > 0) widths[at] = Math.max(Math.min(width, CUT_MIN), width - excess);
+/** Narrows the widest columns first, and those whose cells are kept whole only if that is not enough. */
+function shrink(shown: readonly Column[], room: number): void {
+  const flexible = shown.filter(({ overflow }) => overflow !== 'keep');
+  const steps = [
+    [flexible, SHRUNK_WIDTH / 2],
+    [shown, SHRUNK_WIDTH / 3],
+  ] as const;
+  for (const [narrowed, least] of steps) {
+    for (let most = room; most >= least && totalWidth(shown.map(({ width }) => width)) > room; most--) {
+      for (const column of narrowed) column.width = Math.min(column.width, Math.max(most, column.name.length));
+    }
   }
-  return widths;
 }
 
 function totalWidth(widths: readonly number[]): number {
   return widths.reduce((sum, width) => sum + width, GAP.length * (widths.length - 1));
+}
+
+/** Text that is wider than its column stays whole, and moves what it would cover to the next line, as in `df`. */
+function rowLines(row: readonly string[], shown: readonly Column[], room: number): readonly string[] {
+  const lines = [''];
+  let start = 0;
+  for (const { at, width, overflow } of shown) {
+    const cell = row[at] ?? '';
+    const parts = overflow === 'wrap' ? wrap(cell, width) : [overflow === 'cut' ? cut(cell, width) : cell];
+    let next = 0;
+    for (const part of parts.filter(Boolean)) {
+      const indent = Math.min(start, Math.max(GAP.length, room - widthOf(part)));
+      while (lines[next] && widthOf(lines[next] + GAP) > indent) next++;
+      lines[next] = padEnd(lines[next] ?? '', indent) + part;
+      next++;
+    }
+    start += width + GAP.length;
+  }
+  return lines.map((line) => line.trimEnd());
 }
 
 /** Names and values, one pair per line. Null values are omitted. */
@@ -98,13 +120,6 @@ export function fields(pairs: readonly (readonly [name: string, value: string | 
   const shown = pairs.flatMap(([name, value]) => (value === null ? [] : [[name, plain(value)]]));
   const width = shown.reduce((widest, [name = '']) => Math.max(widest, name.length), 0);
   return shown.map(([name = '', value = '']) => `${name.padEnd(width)}${GAP}${value}`).join('\n');
-}
-
-function formatLine(cells: readonly string[], widths: readonly number[]): string {
-  return cells
-    .map((cell, at) => padEnd(cut(cell, widths[at] ?? 0), widths[at] ?? 0))
-    .join(GAP)
-    .trimEnd();
 }
 
 /** A table with a heading, or a line of JSON for each item. */

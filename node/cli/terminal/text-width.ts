@@ -24,6 +24,17 @@ export function cut(text: string, columns: number): string {
   return `${kept}…`;
 }
 
+/** Breaks the text into lines at spaces. A word that is wider than a line stays whole. */
+export function wrap(text: string, columns: number): readonly string[] {
+  if (widthOf(text) <= columns) return [text];
+  const lines: string[] = [];
+  for (const word of text.split(' ')) {
+    const fits = lines.length > 0 && widthOf(`${lines.at(-1)} ${word}`) <= columns;
+    lines.push(fits ? `${lines.pop()} ${word}` : word);
+  }
+  return lines;
+}
+
 export function padEnd(text: string, columns: number): string {
   return text + ' '.repeat(Math.max(0, columns - widthOf(text)));
 }

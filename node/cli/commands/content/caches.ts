@@ -70,5 +70,5 @@ async function listFiles({ print }: ActionContext, client: QuorateClient, found:
     rows.push([size === undefined ? '' : formatSize(size), kind === 'symlink' ? `${path} → ${entry.target}` : path]);
   }
   await print({ note: `quorate: found ${plain(found.name)}` });
-  return { text: () => table(['SIZE', 'PATH'], rows) };
+  return { text: (columns) => table(['SIZE', 'PATH'], rows, columns) };
 }

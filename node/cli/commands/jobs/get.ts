@@ -53,7 +53,7 @@ async function listOutputs({ print }: ActionContext, { client, id, query }: Outp
     await print({ value: item });
     rows.push(outputRow(item));
   }
-  return { text: () => table(['SIZE', 'PATH'], rows) };
+  return { text: (columns) => table(['SIZE', 'PATH'], rows, columns) };
 }
 
 async function openFile(job: Outputs, path: string, call: CallOptions) {
@@ -118,7 +118,7 @@ async function listOutputsOfGroup(
       rows.push([id, ...outputRow(item)]);
     }
   }
-  return { text: () => table(['JOB', 'SIZE', 'PATH'], rows) };
+  return { text: (columns) => table(['JOB', 'SIZE', 'PATH'], rows, columns) };
 }
 
 async function jobsWithFile(client: QuorateClient, jobs: readonly JobView[], path: string): Promise<JobView[]> {

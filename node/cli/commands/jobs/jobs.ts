@@ -13,7 +13,7 @@ import { table } from '../../terminal/table.ts';
 import { cut } from '../../terminal/text-width.ts';
 import type { JOBS } from './job-commands.ts';
 
-const WHAT_WIDTH = 48;
+const PIPED_WHAT_WIDTH = 48;
 const HEADING = ['ID', 'STATE', 'EXIT', 'TRY', 'AGE', 'RAN', 'QUEUE', 'WHAT'];
 const OPTIONAL = ['QUEUE', 'TRY', 'RAN', 'EXIT'];
 
@@ -30,9 +30,14 @@ export const jobs: Action<typeof JOBS> = async (context, _, options) => {
     found.push(job);
   }
   const now = Date.now();
-  const rows = () => found.map((job) => jobRow(job, now));
   return {
-    text: (columns) => table(HEADING, rows(), columns, OPTIONAL),
+    text: (columns) =>
+      table(
+        HEADING,
+        found.map((job) => jobRow(job, now, columns || PIPED_WHAT_WIDTH)),
+        columns,
+        OPTIONAL,
+      ),
     note: hasMore ? `Showing the first ${limit}; use --limit N or --all to see more` : undefined,
   };
 };
@@ -47,7 +52,7 @@ function queryOf(options: OptionsOf<typeof JOBS>, limit: number): JobQuery {
   };
 }
 
-function jobRow(job: JobView, now: number): readonly string[] {
+function jobRow(job: JobView, now: number, whatWidth: number): readonly string[] {
   const what = job.spec.name ?? formatCommand(job.spec.command);
   return [
     job.id,
@@ -57,7 +62,7 @@ function jobRow(job: JobView, now: number): readonly string[] {
     formatDuration(now - Date.parse(job.submittedAt)),
     ranFor(job.attempts.at(-1), now),
     job.queue,
-    cut(plain(what), WHAT_WIDTH),
+    cut(plain(what), whatWidth),
   ];
 }
 

@@ -8,7 +8,7 @@ import { table } from '../../terminal/table.ts';
 import { cut } from '../../terminal/text-width.ts';
 
 const HEADING = ['WHAT', 'STATE', 'STARTED', 'TOOK', 'ID', 'DETAILS'];
-const OPTIONAL = ['STARTED', 'ID'];
+const OPTIONAL = ['STARTED', 'TOOK'];
 /** A table never cuts its first column. */
 const NAME_COLUMNS = 50;
 

@@ -13,7 +13,7 @@ export const recover: Action<typeof RECOVER> = async (context, _, options) => {
   const survivor = await openSurvivor(dataDir);
   try {
     const { recover: perform, close: _close, ...found } = survivor;
-    await context.print({ text: describeSurvivor(found, dataDir) });
+    await context.print({ text: (columns) => describeSurvivor(found, dataDir, columns) });
     if (options.yes !== true) {
       await context.print({ value: { ...found, recoveredAs: null } });
       throw new UsageError('nothing was changed yet', 'if all missing voters are permanently lost, add --yes');
@@ -36,7 +36,7 @@ export function resolveDataDir({ env }: CommandContext, { data }: { readonly dat
   return resolve(data ?? (env['QUORATE_DATA'] || defaultDataDir(env)));
 }
 
-function describeSurvivor(survivor: Survivor, dataDir: string): string {
+function describeSurvivor(survivor: Survivor, dataDir: string, columns: number | null): string {
   const { nodeId, clusterId, lastIndex, lastTerm, commitIndex, members, wrongState } = survivor;
   const head = fields([
     ['data', dataDir],
@@ -47,7 +47,7 @@ function describeSurvivor(survivor: Survivor, dataDir: string): string {
   const rows = members.map(({ id, role, http }) => [id, role, id === nodeId ? 'kept' : 'excluded', http ?? '']);
   return `${head}
 
-${table(['MEMBER', 'ROLE', '', 'HTTP'], rows)}
+${table(['MEMBER', 'ROLE', '', 'HTTP'], rows, columns)}
 
 Changes acknowledged after entry ${lastIndex} are lost. If another data folder remains, inspect it too, and recover
 from the one whose last entry has the higher term, then the higher index. Attempts on the excluded machines are lost,

@@ -127,12 +127,15 @@ export function forecastResult(
     (child?.excluded ?? []).map((job) => ({ ...job, name: `${name} > ${job.name}` })),
   );
   const others = [...excluded, ...ofChildren].map((job) => [job.name, job.stage, job.reason]);
-  const sections = [
+  const sections = (columns: number | null): readonly string[] => [
     plain(pipeline === null ? `no pipeline: ${reason}` : `${pipeline.name ?? 'pipeline'}: ${reason}`),
-    ...(jobs.length > 0 ? [table(['JOB', 'STAGE', 'WHEN', 'REASON'], jobs.map(forecastRow))] : []),
-    ...(others.length > 0 ? [table(['EXCLUDED', 'STAGE', 'REASON'], others)] : []),
+    ...(jobs.length > 0 ? [table(['JOB', 'STAGE', 'WHEN', 'REASON'], jobs.map(forecastRow), columns)] : []),
+    ...(others.length > 0 ? [table(['EXCLUDED', 'STAGE', 'REASON'], others, columns)] : []),
   ];
-  return { value: { pipeline, ...(warnings.length > 0 && { warnings }) }, text: sections.join('\n\n') };
+  return {
+    value: { pipeline, ...(warnings.length > 0 && { warnings }) },
+    text: (columns) => sections(columns).join('\n\n'),
+  };
 }
 
 /** One line for each problem; undefined if there are none. */

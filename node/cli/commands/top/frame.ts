@@ -1,11 +1,11 @@
 import type { MemberView, QueueView, RunnerView, StatsView } from '../../../../src/api/views/views.ts';
-import { trimZero } from '../../../../src/api/wording/format.ts';
+import { formatNumber, trimZero } from '../../../../src/api/wording/format.ts';
 import { FINAL_STATES } from '../../../../src/jobs/job.ts';
 import { formatDuration, formatSize } from '../../../client/format.ts';
 import { formatAge, formatRunnerLabels, formatShare } from '../../terminal/format-values.ts';
 import type { Style } from '../../terminal/output.ts';
 import { plain } from '../../terminal/plain-text.ts';
-import { table } from '../../terminal/table.ts';
+import { layOutTable } from '../../terminal/table.ts';
 import { cut } from '../../terminal/text-width.ts';
 import type { Rates, Snapshot } from './snapshot.ts';
 
@@ -31,7 +31,6 @@ interface Block {
 }
 
 const BAR_WIDTH = 8;
-const NAME_WIDTH = 24;
 const WARNINGS = 2;
 
 const MEMBER_HEADING = ['MEMBER', 'ROLE', '', 'HEALTH', 'COMMITTED', 'APPLIED', 'LAG', 'SEEN', 'HTTP'];
@@ -59,13 +58,13 @@ export function renderFrame(snapshot: Snapshot, { columns, rows, sort }: FrameOp
 function headLines({ at, cluster, stats, rates }: Snapshot): Line[] {
   const { jobs, totals, oldestQueued } = stats;
   const ended = FINAL_STATES.filter((state) => totals.ended[state] > 0).map(
-    (state) => `${count(totals.ended[state])} ${state}`,
+    (state) => `${formatNumber(totals.ended[state])} ${state}`,
   );
   const warnings = cluster?.warnings ?? [];
   return [
     { text: formatTitle(at, cluster), style: 'bold' },
     line(
-      `jobs    ${count(jobs.waiting)} waiting, ${count(jobs.queued)} queued, ${count(jobs.assigned)} assigned, ${count(jobs.running)} running`,
+      `jobs    ${formatNumber(jobs.waiting)} waiting, ${formatNumber(jobs.queued)} queued, ${formatNumber(jobs.assigned)} assigned, ${formatNumber(jobs.running)} running`,
     ),
     line(`rates   ${describeRates(rates)}`),
     line(`ended   ${ended.length === 0 ? 'none yet' : ended.join(', ')}`),
@@ -81,7 +80,7 @@ function formatTitle(at: string, cluster: Snapshot['cluster']): string {
   if (cluster === null) return `quorate  ${time}`;
   const { clusterId, leader, term, commitIndex } = cluster;
   const lead = leader === null ? 'no leader' : `leader ${shortId(leader)}`;
-  return `quorate  ${time}Z  cluster ${shortId(clusterId)}  ${lead}  term ${term}  committed ${count(commitIndex)}`;
+  return `quorate  ${time}Z  cluster ${shortId(clusterId)}  ${lead}  term ${term}  committed ${formatNumber(commitIndex)}`;
 }
 
 function describeRates({ submitted, started, ended }: Rates): string {
@@ -162,7 +161,7 @@ function queuesBlock({ queues }: Snapshot, columns: number, sort: Sort): Block {
 
 function queueCells({ name, paused, weight, queued, running, share }: QueueView): readonly string[] {
   const state = paused ? 'paused' : 'open';
-  return [cut(plain(name), NAME_WIDTH), state, String(weight), count(queued), count(running), formatShare(share)];
+  return [name, state, String(weight), formatNumber(queued), formatNumber(running), formatShare(share)];
 }
 
 function tableBlock(
@@ -171,7 +170,9 @@ function tableBlock(
   columns: number,
   styleOf: (row: number) => Style,
 ): Block {
-  const [first = '', ...lines] = table(heading, cells, columns).split('\n');
+  // A frame has one line for each row.
+  const laidOut = layOutTable(heading, cells, columns, heading.slice(1).toReversed());
+  const [first = '', ...lines] = laidOut.lines.map(([text = '', more]) => (more === undefined ? text : `${text} …`));
   return { heading: first, rows: lines.map((text, i) => ({ text, style: styleOf(i) })) };
 }
 
@@ -184,10 +185,6 @@ function bar(used: number, total: number): string {
 /** All node ids have the same prefix. */
 function shortId(id: string): string {
   return id.length > 12 ? `…${id.slice(-8)}` : id;
-}
-
-function count(value: number): string {
-  return value.toLocaleString('en-US');
 }
 
 function byText(a: string, b: string): number {

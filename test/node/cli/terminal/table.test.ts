@@ -54,7 +54,7 @@ describe('a table', () => {
 
   it('is cut in its last column to fit a terminal, and never to nothing', () => {
     expect(table(['ID', 'NAME', 'WHAT'], rows, 20).split('\n')[2]).toBe(`22  ascii  ${'x'.repeat(8)}…`);
-    expect(table(['ID', 'NAME', 'WHAT'], rows, 5).split('\n')[2]).toBe(`22  ascii  ${'x'.repeat(7)}…`);
+    expect(table(['ID', 'NAME', 'WHAT'], rows, 12)).toContain(`${'x'.repeat(7)}…`);
   });
 
   it('may have more rows than a function may have arguments', () => {
@@ -67,22 +67,59 @@ describe('a table', () => {
 
   it('leaves out columns without values, then optional ones, to fit a terminal, and says which', () => {
     expect(table(heading, jobs, 80, ['QUEUE'])).toContain('EXIT');
-    expect(table(heading, jobs, 45, ['QUEUE']).split('\n')).toEqual([
+    expect(table(heading, jobs, 49, ['QUEUE']).split('\n')).toEqual([
       'ID          STATE   QUEUE    WHAT',
-      '0123456789  failed  default  make a lot of t…',
+      '0123456789  failed  default  make a lot of things',
     ]);
     expect(table(heading, jobs, 36, ['QUEUE']).split('\n')).toEqual([
       'ID          STATE   WHAT',
       '0123456789  failed  make a lot of t…',
-      '(no room for QUEUE; add | cat to see all)',
+      '(no room for QUEUE; add | cat to see',
+      'all)',
     ]);
   });
 
-  it('cuts other columns when the last one is not enough, but never the first', () => {
-    const rows = [['0123456789', 'a'.repeat(30), 'b'.repeat(30)]];
-    expect(table(['ID', 'ONE', 'TWO'], rows, 40).split('\n')[1]).toBe(
-      `0123456789  ${'a'.repeat(17)}…  ${'b'.repeat(7)}…`,
-    );
+  it('continues a row on the next line instead of cutting a name', () => {
+    expect(
+      table(
+        ['KEY', 'SIZE'],
+        [
+          ['k'.repeat(28), '1KiB'],
+          ['short', '2B'],
+        ],
+        30,
+      ).split('\n'),
+    ).toEqual([
+      'KEY                       SIZE',
+      'kkkkkkkkkkkkkkkkkkkkkkkkkkkk',
+      '                          1KiB',
+      'short                     2B',
+    ]);
+  });
+
+  it('fits 100 columns with each name and each word of a reason whole', () => {
+    const lengths = [1, 20, 45, 98];
+    for (const [a, b, c] of lengths.flatMap((a) => lengths.flatMap((b) => lengths.map((c) => [a, b, c] as const)))) {
+      const row = ['a'.repeat(a), `${'word '.repeat(20)}${'b'.repeat(b)}`, 'c'.repeat(c)];
+      const text = table(['NAME', 'REASON', 'TEST'], [row], 100);
+      expect(Math.max(...text.split('\n').map(widthOf))).toBeLessThanOrEqual(100);
+      expect(text.split(/\s+/).slice(3).toSorted()).toEqual(row.join(' ').split(' ').toSorted());
+    }
+  });
+
+  const id = '01900000-0000-7000-8000-0123456789ab';
+  it.each([
+    ['ID', id, /^456789ab$/],
+    ['ID', '20260101T102030Z-backup', /^20260101T102030Z-backup$/],
+    ['JOB', `deploy ${id}`, /^deploy .{36}$/],
+    ['STATE', 'timedOut', /^timed out$/],
+    ['STATE', '2KiB', /^2KiB$/],
+    ['QUEUED', '20000', /^20,000$/],
+    ['STARTED', '2020-01-01T10:20:30.000Z', /^\d+d ago$/],
+    ['NAME', 'myName', /^myName$/],
+  ])('shows %s %s unchanged in a pipe, and as %s on a terminal', (name, cell, readable) => {
+    expect(table([name], [[cell]])).toBe(`${name}\n${cell}`);
+    for (const columns of [0, 100]) expect(table([name], [[cell]], columns).split('\n')[1]).toMatch(readable);
   });
 
   it('of names and values removes line breaks from values', () => {

@@ -80,7 +80,7 @@ describe('quorate jobs, status, wait', () => {
     const context = fakeContext({ QUORATE_URL: cli.api.url }, new FakeTerminal({ columns: 80 }));
     // The terminal throws at what is written beyond its edge.
     expect(await runCommand(context, ['jobs'])).toBe(0);
-    expect(context.terminal.lines[1]).toContain(`${JOB_ID}  failed`);
+    expect(context.terminal.lines[1]).toMatch(new RegExp(`^${JOB_ID.slice(-8)}  failed`));
   });
 
   it('prints the job itself with --json', async () => {

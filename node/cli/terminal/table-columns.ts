@@ -1,0 +1,36 @@
+import { formatNumber, formatRelativeTime, inWords } from '../../../src/api/wording/format.ts';
+import { shortenIds, shortId } from '../../../src/api/wording/names.ts';
+
+// A heading has one meaning in all tables, so it decides how a terminal shows the cells below it.
+
+/** What happens to a cell that is wider than its column. */
+export type Overflow = 'cut' | 'wrap' | 'keep';
+
+const SUMMARIES = ['WHAT', 'COMMAND', 'TITLE', 'VALUE'];
+const EXPLANATIONS = ['REASON', 'WHY', 'PROBLEM', 'MESSAGE', 'NOTES', 'DETAILS'];
+const LISTS = ['LABELS', 'SCOPES', 'RULES', 'LIMITS', 'ADDRESSES', 'JOBS', 'CASES', 'WHO', 'OBJECT'];
+
+const IDS = ['ID', 'JOB', 'RUNNER', 'WORKER', 'MEMBER', 'BUILD', 'TEST RUN'];
+const STATES = ['STATE', 'STATUS', 'RESULT'];
+const COUNTS = ['JOBS', 'QUEUED', 'RUNNING', 'ACTIONS', 'CACHED', 'RUNS', 'FIRED', 'SKIPPED', 'MISSED', 'REFUSED'];
+const RELATIVE_TIMES = ['STARTED', 'CHANGED', 'USED', 'EXPIRES', 'LAST RUN'];
+const EXACT_TIMES = ['TIME', 'DUE', 'NEXT', 'RUN'];
+
+const TIME = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
+
+/** Any other column may contain what a command needs, such as a name or a path, so it is kept whole. */
+export function overflowOf(heading: string): Overflow {
+  if (SUMMARIES.includes(heading)) return 'cut';
+  return EXPLANATIONS.includes(heading) || LISTS.includes(heading) ? 'wrap' : 'keep';
+}
+
+/** Converts a cell from the form that scripts read to that of the console. */
+export function readableCell(heading: string, cell: string, now: number): string {
+  // Names, and the ids of backups and engines, are accepted only in full.
+  if (IDS.includes(heading))
+    return cell.replace(/^\S+(?=$| \()/, (id) => (shortenIds(id) === shortId(id) ? shortId(id) : id));
+  if (STATES.includes(heading)) return cell.replace(/^[a-z]\w*$/, inWords);
+  if (COUNTS.includes(heading)) return cell.replace(/^\d+$/, (digits) => formatNumber(Number(digits)));
+  if (RELATIVE_TIMES.includes(heading) && TIME.test(cell)) return formatRelativeTime(cell, now);
+  return EXACT_TIMES.includes(heading) && TIME.test(cell) ? cell.replace(/\.\d+/, '') : cell;
+}
