@@ -38,6 +38,7 @@ import { ProtocolError } from '../../src/client/http/client-error.ts';
 import { splitAddresses } from '../../src/client/http/find-cluster.ts';
 import { readEvents } from '../../src/client/streams/event-stream.ts';
 import { parseDigest, parseFileName, parseName } from '../../src/content/cas/digest.ts';
+import { parsePipelineNumber } from '../../src/pipelines/pipeline-number.ts';
 import { clusterImage, fullName } from '../../src/content/images/image-name.ts';
 import { parseManifest } from '../../src/content/images/manifest.ts';
 import { pathPattern } from '../../src/jobs/path-pattern.ts';
@@ -86,6 +87,7 @@ describeParsers([
   },
   { name: 'batches', samples: ['{"a":"\\""}\n{"b":[1]}\n', '[{"a":"]"}, {"b":{}}]'], parse: splitAll },
   { name: 'blob names', samples: [`sha256:${HASH}`], parse: text(parseName) },
+  { name: 'numbers of pipelines', samples: ['12', '#12', 'team/shop#12'], parse: text(parsePipelineNumber) },
   { name: 'blob names in paths', samples: [`sha256:${HASH}`], parse: text(parseFileName) },
   { name: 'digests', samples: [`sha256:${HASH}/12`], parse: text(parseDigest) },
   {

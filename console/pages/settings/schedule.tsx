@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import type { FiringView, ScheduleView } from '../../../src/api/views/schedule-view.ts';
+import { missingInputsWarning } from '../../../src/client/missing-inputs.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
@@ -40,8 +41,14 @@ export function SchedulePage({ id }: { readonly id: string }): VNode {
 
 function Schedule({ schedule }: { readonly schedule: ScheduleView }): VNode {
   const { name, project, lastError, timeZone, firings } = schedule;
+  const { value: warning } = useQuery(
+    [schedule.spec.inputs],
+    async () => (can('blobs:read', project) ? await missingInputsWarning(client, schedule) : null),
+    POLL,
+  );
   return (
     <>
+      {warning && <p class="notice warn">Warning: {warning}.</p>}
       {lastError !== null && (
         <p class="notice warn">
           <span>

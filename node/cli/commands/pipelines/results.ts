@@ -2,7 +2,7 @@ import type { PipelineView as SummaryView } from '../../../../src/api/views/pipe
 import type { JobView, Page } from '../../../../src/api/views/views.ts';
 import { formatCommand, formatDuration } from '../../../client/format.ts';
 import { shortId } from '../../../../src/api/wording/names.ts';
-import { pipelineLabel } from '../../../../src/pipelines/pipeline-number.ts';
+import { pipelineLabel, pipelineName } from '../../../../src/pipelines/pipeline-number.ts';
 import { formatProblem, type Problem } from '../../../pipelines/config/problem.ts';
 import type { Planned } from '../../../pipelines/plan/plan.ts';
 import {
@@ -47,8 +47,7 @@ export async function runResult(
   const { number, title } = summary ?? {};
   const coverage = await readCoverage(run.client, state);
   const text = (columns: number | null): string => {
-    // Commands to copy have the id, because other projects have the same number.
-    const id = columns === null ? run.group.id : shortId(run.group.id);
+    const id = columns === null ? run.group.id : ((summary && pipelineName(summary)) ?? shortId(run.group.id));
     const label = columns !== null && summary?.number !== undefined ? plain(pipelineLabel(summary)) : id;
     const jobs = allJobs(state);
     const rows = jobs.map((job) => [
