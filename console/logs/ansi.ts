@@ -1,7 +1,7 @@
+import { applyStyleCode, STYLE_CODE, type TextStyle } from '../../src/base/text-style.ts';
+
 /** Further changes of style in a line are ignored, so that a screen of lines has a bounded number of elements. */
 const SPANS_MAX = 64;
-// oxlint-disable-next-line no-control-regex -- Terminal codes begin with the escape character.
-const COLOUR = /\x1b\[([\d;:]*)m/;
 
 /** In the order of their codes. White is the colour of all text, which is readable in both themes. */
 const COLOURS = ['grey', 'red', 'green', 'yellow', 'blue', 'magenta', 'cyan', ''];
@@ -13,58 +13,36 @@ export interface Span {
   readonly classes: string;
 }
 
-type Style = Partial<Record<'colour' | 'background' | 'weight' | 'slant' | 'line', string>>;
+const EMPHASES: Readonly<Record<string, string>> = { 1: 'bold', 2: 'faint', 3: 'italic', 4: 'underline' };
 
-const STYLES: Readonly<Record<number, Style>> = {
-  1: { weight: 'bold' },
-  2: { weight: 'faint' },
-  3: { slant: 'italic' },
-  4: { line: 'underline' },
-  22: { weight: '' },
-  23: { slant: '' },
-  24: { line: '' },
-  39: { colour: '' },
-  49: { background: '' },
-};
-
-/** Splits a line at its colour codes. Every colour becomes the nearest of a few that have enough contrast. */
-export function spansOf(line: string): Span[] {
+/**
+ * Splits a line at its colour codes. Every colour becomes the nearest of a few that have enough contrast.
+ * @param inherited the `style` of the line
+ */
+export function spansOf(line: string, inherited = ''): Span[] {
   const spans: Span[] = [];
-  let style: Style = {};
-  for (const [i, part] of line.split(COLOUR).entries()) {
-    if (i % 2 === 1) style = spans.length < SPANS_MAX ? withCodes(style, part) : {};
-    if (i % 2 === 1 || part === '') continue;
-    const classes = Object.values(style)
-      .filter(Boolean)
-      .map((name) => `ansi-${name}`)
-      .join(' ');
+  const style: TextStyle = new Map();
+  for (const [i, part] of [inherited, ...line.split(STYLE_CODE)].entries()) {
+    if (i % 2 === 0) applyStyleCode(style, spans.length < SPANS_MAX ? part : '0');
+    if (i % 2 === 0 || part === '') continue;
+    const classes = classesOf(style);
     const before = spans.at(-1)?.classes === classes ? spans.pop() : undefined;
     spans.push({ text: (before?.text ?? '') + part, classes });
   }
   return spans;
 }
 
-function withCodes(before: Style, parameters: string): Style {
-  const codes = parameters
-    .replaceAll('::', ':')
-    .replaceAll(/(?<!\d)4:\d/g, '4')
-    .split(/[;:]/)
-    .map(Number);
-  let style = before;
-  for (let code = codes.shift(); code !== undefined; code = codes.shift()) {
-    const [kind, digit] = [Math.floor(code / 10), code % 10];
-    const colour = code === 38 || code === 48 ? extendedColour(codes) : COLOURS[digit];
-    if (code === 0) style = {};
-    else if (colour === undefined || ![3, 4, 9, 10].includes(kind)) style = { ...style, ...STYLES[code] };
-    else style = kind === 3 || kind === 9 ? { ...style, colour } : { ...style, background: 'filled' };
-  }
-  return style;
+function classesOf(style: TextStyle): string {
+  return [...style]
+    .map(([attribute, value]) => (attribute === 'background' ? 'filled' : (EMPHASES[value] ?? colourOf(value))))
+    .flatMap((name) => (name === '' ? [] : `ansi-${name}`))
+    .join(' ');
 }
 
-/** Removes `5;INDEX` or `2;RED;GREEN;BLUE` from the codes. */
-function extendedColour(codes: number[]): string {
-  if (codes.shift() === 2) return nearest(codes.splice(0, 3));
-  const index = codes.shift() ?? 7;
+function colourOf(parameters: string): string {
+  const [code = 0, form, ...values] = parameters.split(';').map(Number);
+  if (form === 2) return nearest(values);
+  const [index = code % 10] = values;
   if (index < 16) return COLOURS[index % 8] ?? '';
   return index > 231 ? '' : nearest([36, 6, 1].map((unit) => 51 * (Math.floor((index - 16) / unit) % 6)));
 }

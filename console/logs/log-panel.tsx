@@ -11,6 +11,8 @@ import { LogRow } from './log-row.tsx';
 import { LogSearch } from './log-search.tsx';
 import { VirtualRows } from './virtual-rows.tsx';
 
+const WRAP = 'quorate.wrap';
+
 interface LogPanelProps {
   readonly job: string;
   readonly outline: LogOutlineView;
@@ -25,6 +27,7 @@ export function LogPanel({ job, outline, hasFailed }: LogPanelProps): VNode {
   const [jump, setJump] = useState<{ readonly line: number } | null>(null);
   const [isFollowing, setFollowing] = useState(true);
   const [hasTimes, setTimes] = useState(false);
+  const [isWrapped, setWrapped] = useState(() => localStorage.getItem(WRAP) === 'true');
   const [searched, setSearched] = useState('');
   const [searchError, setSearchError] = useState<unknown>(null);
   const { folds, isFolded, toggle, reveal } = useFolds(outline);
@@ -54,6 +57,10 @@ export function LogPanel({ job, outline, hasFailed }: LogPanelProps): VNode {
   const fold = (section: LogSection): void => {
     setFollowing(false);
     toggle(section);
+  };
+  const toggleWrap = (): void => {
+    setWrapped(!isWrapped);
+    localStorage.setItem(WRAP, String(!isWrapped));
   };
 
   const drawRows = (rows: readonly number[]): VNode[] => {
@@ -118,6 +125,9 @@ export function LogPanel({ job, outline, hasFailed }: LogPanelProps): VNode {
             <button type="button" class="quiet" aria-pressed={hasTimes} onClick={() => setTimes(!hasTimes)}>
               Timestamps
             </button>
+            <button type="button" class="quiet" aria-pressed={isWrapped} onClick={toggleWrap}>
+              Wrap
+            </button>
             <a href={`/v1/jobs/${job}/logs?attempt=${attempt}`} download={`${job}-${attempt}.log`}>
               Download
             </a>
@@ -127,6 +137,7 @@ export function LogPanel({ job, outline, hasFailed }: LogPanelProps): VNode {
           label="Log"
           count={folds.rowCount}
           target={target}
+          isWrapped={isWrapped}
           staysAtEnd={isFollowing}
           onScroll={(where) => setFollowing(where === 'end' && !isComplete)}
         >

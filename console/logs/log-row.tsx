@@ -2,7 +2,8 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { LogLine, LogSection } from '../../src/api/views/log-view.ts';
 import { formatSpan } from '../ui/format.ts';
-import { spansOf } from './ansi.ts';
+import { type Span, spansOf } from './ansi.ts';
+import { splitAtLinks } from './links.ts';
 
 const MARKS_MAX = 16;
 const CLOCK = new Intl.DateTimeFormat('en', { timeStyle: 'medium', hourCycle: 'h23' });
@@ -26,10 +27,21 @@ export function LogRow(props: LogRowProps): VNode {
   const { line, content, section, isFolded, isSelected, isError, hasTime, searched, onFold, onLink } = props;
   const at = section?.startedAt ?? content?.at;
   const source = section?.title ?? content?.text.replace(/^::endgroup::/, '') ?? '';
-  const text = useMemo(
-    () => spansOf(source).map((span) => <span class={span.classes}>{withMarks(span.text, searched)}</span>),
-    [source, searched],
-  );
+  const isTitle = section !== undefined;
+  const text = useMemo(() => {
+    const draw = (span: Span): VNode => <span class={span.classes}>{withMarks(span.text, searched)}</span>;
+    // A title is a button, which cannot contain links.
+    if (isTitle) return spansOf(source).map(draw);
+    return splitAtLinks(spansOf(source, content?.style)).map(({ href, spans }) =>
+      href === undefined ? (
+        spans.map(draw)
+      ) : (
+        <a href={href} target="_blank" rel="noopener noreferrer">
+          {spans.map(draw)}
+        </a>
+      ),
+    );
+  }, [source, content?.style, isTitle, searched]);
   const link = (event: MouseEvent): void => {
     if (event.metaKey || event.ctrlKey || event.shiftKey) return;
     event.preventDefault();

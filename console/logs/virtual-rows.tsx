@@ -1,8 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { ROW_PX, RowHeights } from './row-heights.ts';
 
-/** As in style.css. */
-const ROW_PX = 24;
 /** Browsers cut elements off at 17 million pixels or more, and place them inexactly above this height. */
 const HEIGHT_MAX_PX = 8_000_000;
 /** Drawn above and below the screen, because the browser scrolls before it reports that. */
@@ -15,6 +14,7 @@ interface VirtualRowsProps {
   readonly count: number;
   /** Each new object moves its row into view. */
   readonly target: { readonly row: number } | null;
+  readonly isWrapped: boolean;
   readonly staysAtEnd: boolean;
   /** The user has scrolled up, or down to the end. */
   readonly onScroll: (where: 'up' | 'end') => void;
@@ -25,32 +25,50 @@ interface VirtualRowsProps {
  * Draws only the rows on the screen. If all rows together are higher than an element can be, the scroll bar moves in
  * proportion, while the wheel and the keys still move by their usual distance.
  */
-export function VirtualRows({ label, count, target, staysAtEnd, onScroll, children }: VirtualRowsProps): VNode {
+export function VirtualRows({
+  label,
+  count,
+  target,
+  isWrapped,
+  staysAtEnd,
+  onScroll,
+  children,
+}: VirtualRowsProps): VNode {
   const element = useRef<HTMLDivElement>(null);
+  const allRows = useRef<HTMLDivElement>(null);
+  const drawnRows = useRef<HTMLDivElement>(null);
+  const [heights] = useState(() => new RowHeights());
+  /** What stays in view while the rows around it are read and wrap, until the user scrolls. */
+  const pinned = useRef<number | 'end' | null>(null);
   /** `top` is the distance from the first row, and `scrollTop` that of the element. */
   const [place, setPlace] = useState({ top: 0, scrollTop: 0 });
   const latest = useRef(place);
-  const height = Math.min(count * ROW_PX, HEIGHT_MAX_PX);
-  const isScaled = height === HEIGHT_MAX_PX;
+  const height = (): number => Math.min(heights.topOf(count), HEIGHT_MAX_PX);
+  const isScaled = (): boolean => height() === HEIGHT_MAX_PX;
   const screenPx = (): number => element.current?.clientHeight ?? 0;
-  const topMax = (): number => Math.max(0, count * ROW_PX - screenPx());
-  const scale = (): number => (isScaled ? topMax() / (height - screenPx()) : 1);
+  const topMax = (): number => Math.max(0, heights.topOf(count) - screenPx());
+  const scale = (): number => (isScaled() ? topMax() / (height() - screenPx()) : 1);
 
   const moveTo = (wanted: number): void => {
     if (element.current === null) return;
     const top = Math.max(0, Math.min(topMax(), wanted));
     element.current.scrollTop = top / scale();
     const { scrollTop } = element.current;
-    setPlace((latest.current = { top: isScaled ? top : scrollTop, scrollTop }));
+    setPlace((latest.current = { top: isScaled() ? top : scrollTop, scrollTop }));
+  };
+  const pin = (row: number | 'end'): void => {
+    pinned.current = row;
+    moveTo(row === 'end' ? Infinity : heights.topOf(row) - Math.floor(screenPx() / ROW_PX / 3) * ROW_PX);
   };
   const scrolled = (): void => {
     const scrollTop = element.current?.scrollTop ?? 0;
     const step = scrollTop - latest.current.scrollTop;
     if (step === 0) return;
-    const isAtEnd = scrollTop >= height - screenPx() - 1;
-    const isStep = isScaled && Math.abs(step) < STEP_MAX_PX && scrollTop > 0 && !isAtEnd;
+    const isAtEnd = scrollTop >= height() - screenPx() - 1;
+    const isStep = isScaled() && Math.abs(step) < STEP_MAX_PX && scrollTop > 0 && !isAtEnd;
     const top = Math.max(0, Math.min(topMax(), isStep ? latest.current.top + step : Math.round(scrollTop * scale())));
     setPlace((latest.current = { top, scrollTop }));
+    pinned.current = isAtEnd ? 'end' : null;
     if (isAtEnd || step < 0) onScroll(isAtEnd ? 'end' : 'up');
   };
   /** After steps, the scroll bar is ahead of the rows. */
@@ -62,24 +80,51 @@ export function VirtualRows({ label, count, target, staysAtEnd, onScroll, childr
   const jump = (event: KeyboardEvent): void => {
     if (event.key !== 'Home' && event.key !== 'End') return;
     event.preventDefault();
-    moveTo(event.key === 'End' ? Infinity : 0);
+    pin(event.key === 'End' ? 'end' : 0);
     onScroll(event.key === 'End' ? 'end' : 'up');
+  };
+  const first = Math.max(0, heights.rowAt(place.top) - SPARE_ROWS);
+  /** Notes the heights of the drawn rows, without moving what the user is reading. */
+  const measure = (): void => {
+    const drawn = Array.from(drawnRows.current?.children ?? [], (row) =>
+      isWrapped ? Math.max(ROW_PX, row.clientHeight) : ROW_PX,
+    );
+    if (heights.has(first, drawn)) return;
+    // The browser may have scrolled without reporting it yet.
+    scrolled();
+    const { top } = latest.current;
+    const row = heights.rowAt(top);
+    const hiddenPx = top - heights.topOf(row);
+    if (isWrapped) heights.set(first, drawn);
+    else heights.clear();
+    allRows.current?.style.setProperty('height', `${height()}px`);
+    const rowTop = heights.topOf(row);
+    const wanted = rowTop + hiddenPx < heights.topOf(row + 1) ? rowTop + hiddenPx : rowTop;
+    if (pinned.current !== null) pin(pinned.current);
+    // A move would end the browser's animation of a scroll.
+    else if (wanted === top) setPlace({ ...latest.current });
+    else moveTo(wanted);
   };
 
   useLayoutEffect(() => {
-    if (staysAtEnd) moveTo(Infinity);
+    if (pinned.current === 'end') pinned.current = null;
+    if (staysAtEnd) pin('end');
     else realign();
   }, [count, staysAtEnd]);
   useLayoutEffect(() => {
-    if (target !== null) moveTo((target.row - Math.floor(screenPx() / ROW_PX / 3)) * ROW_PX);
+    if (target !== null) pin(target.row);
   }, [target]);
+  useLayoutEffect(() => {
+    measure();
+    addEventListener('resize', measure);
+    return () => removeEventListener('resize', measure);
+  });
 
-  const first = Math.max(0, Math.floor(place.top / ROW_PX) - SPARE_ROWS);
   const length = Math.min(count - first, Math.ceil(innerHeight / ROW_PX) + 2 * SPARE_ROWS);
   return (
     <div
       ref={element}
-      class="log-rows"
+      class={isWrapped ? 'log-rows log-wrapped' : 'log-rows'}
       role="region"
       aria-label={label}
       tabIndex={0}
@@ -87,8 +132,8 @@ export function VirtualRows({ label, count, target, staysAtEnd, onScroll, childr
       onScrollEnd={realign}
       onKeyDown={jump}
     >
-      <div style={{ height: `${height}px` }}>
-        <div style={{ top: `${first * ROW_PX - place.top + place.scrollTop}px` }}>
+      <div ref={allRows} style={{ height: `${height()}px` }}>
+        <div ref={drawnRows} style={{ top: `${heights.topOf(first) - place.top + place.scrollTop}px` }}>
           {children(Array.from({ length }, (_, i) => first + i))}
         </div>
       </div>

@@ -1,7 +1,9 @@
+import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { spansOf } from '../../console/logs/ansi.ts';
 import { Folds } from '../../console/logs/folds.ts';
 import { LineCache } from '../../console/logs/line-cache.ts';
+import { splitAtLinks } from '../../console/logs/links.ts';
 
 describe('colour codes', () => {
   it.for([
@@ -21,6 +23,19 @@ describe('colour codes', () => {
     expect(spans.map(({ text }) => text).join('')).toBe('ab'.repeat(500));
     expect(spans.length).toBeLessThan(100);
   });
+});
+
+it.for([
+  ['see https://a.example/x?y=1#z.', ['https://a.example/x?y=1#z']],
+  ['(http://a.example/b_(c)), "http://[::1]:80/é"', ['http://a.example/b_(c)', 'http://[::1]:80/é']],
+  ['at \x1b[36mhttp://localhost:\x1b[1m5173\x1b[22m/\x1b[39m now', ['http://localhost:5173/']],
+  ['javascript:alert(1) file:///a http://... https://a.example@b.example', []],
+] as const)('links the URLs in %j', ([line, urls]) => {
+  const parts = splitAtLinks(spansOf(line));
+  const texts = parts.map(({ spans }) => spans.map(({ text }) => text).join(''));
+  expect(parts.flatMap(({ href }) => href ?? [])).toEqual(urls);
+  expect(texts.filter((text, i) => text === parts[i]?.href)).toEqual(urls);
+  expect(texts.join('')).toBe(stripVTControlCharacters(line));
 });
 
 it('leaves out the lines of folded sections, also of nested and open ones', () => {

@@ -18,6 +18,10 @@ export const logLine = z.object({
   stream,
   at: time,
   text: z.string().describe('What a terminal would show last. The only escape sequences are those of colours (SGR).'),
+  style: z
+    .string()
+    .optional()
+    .describe('The SGR parameters, such as `1;31`, that earlier output of its stream has left in effect.'),
 });
 export type LogLine = Wire<typeof logLine>;
 

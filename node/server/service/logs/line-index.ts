@@ -1,10 +1,11 @@
+import { styleAfter } from '../../../../src/base/text-style.ts';
 import type { OutputStream } from '../../../platform/attempts/output-times.ts';
 import type { LogPiece } from '../../../runner/protocol/ports.ts';
 import { Landmarks } from './landmarks.ts';
 import { LINE_BYTES, lineEnds } from './line-text.ts';
 
 /** Estimates of the memory that an index uses. */
-const BLOCK_BYTES = 160;
+const BLOCK_BYTES = 200;
 const SECTION_BYTES = 1024;
 
 /** Consecutive lines that one stream wrote at one time. */
@@ -16,11 +17,13 @@ export interface Block {
   readonly end: number;
   readonly firstLine: number;
   readonly lines: number;
+  /** What the earlier output of its stream has left in effect, as `styleAfter` returns it. */
+  readonly style: string;
   /** Only of an unfinished line, which need not be read again. */
   readonly bytes?: Buffer;
 }
 
-type Rest = Required<Omit<Block, 'firstLine' | 'lines'>>;
+type Rest = Required<Omit<Block, 'firstLine' | 'lines' | 'style'>>;
 
 /** Where the lines of a log are, with one entry for each piece. A line gets its number when it is finished. */
 export class LineIndex {
@@ -30,6 +33,7 @@ export class LineIndex {
   readonly offsets = { stdout: 0, stderr: 0 };
   readonly #blocks: Block[] = [];
   readonly #rests = new Map<OutputStream, Rest>();
+  readonly #styles = { stdout: '', stderr: '' };
   #finishedLines = 0;
   #isComplete = false;
 
@@ -76,6 +80,7 @@ export class LineIndex {
       ...rest,
       firstLine: this.#finishedLines + 1 + i,
       lines: 1,
+      style: this.#styles[rest.stream],
     }));
     return [
       ...this.#blocks.slice(this.#positionOf(first), this.#positionOf(last) + 1),
@@ -96,9 +101,11 @@ export class LineIndex {
 
   #append({ stream, at, start, end, bytes }: Rest, ends: readonly number[]): void {
     const firstLine = this.#finishedLines + 1;
-    this.#blocks.push({ stream, at, start, end, firstLine, lines: ends.length });
+    const style = this.#styles[stream];
+    this.#blocks.push({ stream, at, start, end, firstLine, lines: ends.length, style });
     this.#finishedLines += ends.length;
-    const text = bytes.toString('latin1');
+    const text = bytes.toString('latin1', 0, end - start);
+    this.#styles[stream] = styleAfter(style, text);
     if (!this.landmarks.mayBeIn(text)) return;
     for (const [i, lineEnd] of ends.entries()) {
       if (!this.landmarks.mayBeIn(text.slice(ends[i - 1], lineEnd))) continue;

@@ -38,9 +38,19 @@ export function withoutEscapes(text: string): string {
 
 /** What a line shows in the end, with its colours: the last text after a carriage return, without section markers. */
 export function shownText(line: string): string {
-  const states = line.replace('\n', '').replaceAll(SECTION_MARKER, '\r').split('\r');
-  const last = states.findLast((state) => withoutEscapes(state) !== '') ?? '';
+  const last = statesOf(line).at(-1) ?? '';
   return last.replaceAll(INVISIBLE, (sequence) => (COLOUR.test(sequence) ? sequence : ''));
+}
+
+/** What comes before the shown text of a line. Its colour codes still apply. */
+export function overwrittenText(line: string): string {
+  return statesOf(line).slice(0, -1).join('\r');
+}
+
+/** The parts between carriage returns, up to the last visible one. */
+function statesOf(line: string): string[] {
+  const states = line.replace('\n', '').replaceAll(SECTION_MARKER, '\r').split('\r');
+  return states.slice(0, states.findLastIndex((state) => withoutEscapes(state) !== '') + 1);
 }
 
 export function plainText(line: string): string {

@@ -3,9 +3,10 @@ import { LRUCache } from 'lru-cache';
 import type { LogLine, LogLinesView, LogMatchesView, LogOutlineView } from '../../../../src/api/views/log-view.ts';
 import { KeyedLock } from '../../../../src/async/keyed-lock.ts';
 import { Fault } from '../../../../src/base/errors.ts';
+import { styleAfter } from '../../../../src/base/text-style.ts';
 import { FairTurns } from '../../../platform/fair-turns.ts';
 import { type Block, LineIndex } from './line-index.ts';
-import { plainText, shownText, withoutEscapes } from './line-text.ts';
+import { overwrittenText, plainText, shownText, withoutEscapes } from './line-text.ts';
 import type { AttemptLog } from './log-service.ts';
 import { ChangedLog, linesOf, readBlocks } from './read-blocks.ts';
 
@@ -70,8 +71,14 @@ export class LogLines {
         await this.#turns.take();
         const { stream, at } = block;
         const textOf = linesOf(block, bytes);
-        for (const line of numbersIn(block, first, last))
-          items.push({ line, stream, at, text: shownText(textOf(line)) });
+        const skipped = bytes.includes('\x1b') ? numbersIn(block, 1, first - 1) : [];
+        let inherited = styleAfter(block.style, skipped.map(textOf).join(''));
+        for (const line of numbersIn(block, first, last)) {
+          const raw = textOf(line);
+          const style = styleAfter(inherited, overwrittenText(raw));
+          items.push({ line, stream, at, text: shownText(raw), ...(style !== '' && { style }) });
+          inherited = styleAfter(inherited, raw);
+        }
       }
       return { ...state, items };
     });

@@ -21,6 +21,8 @@ printf '\033[1;31mFAIL\033[0m src/checkout.test.ts > adds tax to the total\nAsse
 echo '::endgroup::'
 seq -f 'uploaded report %g' 100
 exit 1`;
+/** One colour for several requests of lines, each of which is wider than the window. */
+const WIDE_LINES = String.raw`printf '\033[31m'; seq -f "step %g: see https://shop.example/report. $(seq -s ' ' 150)" 900`;
 /** Writes the lines that appear in a file, which the tests extend. */
 const SERVING = 'seq -f "GET /products/%g 200" 300; touch requests; exec tail -f requests';
 
@@ -42,16 +44,17 @@ async function expectShown(page: Page, line: number, text: string): Promise<void
   })()`);
 }
 
-export const area: Area<Record<'failed' | 'long' | 'running', string>> = {
+export const area: Area<Record<'failed' | 'long' | 'running' | 'wide', string>> = {
   async seed(site) {
-    const [failed, long, running] = await Promise.all([
+    const [failed, long, running, wide] = await Promise.all([
       submit(site, 'storefront-tests', FAILING),
       submit(site, 'import-catalogue', `seq -f 'imported product %.0f.' ${LONG_LINES}`),
       submit(site, 'preview-server', SERVING),
+      submit(site, 'link-storefront', WIDE_LINES),
     ]);
-    await Promise.all([site.team.jobs.wait(failed), site.team.jobs.wait(long)]);
+    await Promise.all([failed, long, wide].map((id) => site.team.jobs.wait(id)));
     for await (const _ of site.team.jobs.logs(running, { follow: true })) break;
-    return { failed, long, running };
+    return { failed, long, running, wide };
   },
 
   pages: ({ failed, running }) => [
@@ -101,6 +104,21 @@ export const area: Area<Record<'failed' | 'long' | 'running', string>> = {
   },
 
   adminTests: {
+    async 'keeps colours, links URLs, and wraps without losing the line'({ page, data, open }) {
+      await open(`jobs/${data.wide}#L650`);
+      const link = row(page, 650).locator('a:has(.ansi-red)');
+      expect(await link.getAttribute('href')).toBe('https://shop.example/report');
+      await page.getByRole('button', { name: 'Wrap' }).click();
+      await expect.poll(async () => (await row(page, 650).boundingBox())?.height).toBeGreaterThan(24);
+      await expectShown(page, 650, 'step 650:');
+      await page.reload();
+      await expectShown(page, 650, 'step 650:');
+      await page.getByRole('region', { name: 'Log', exact: true }).press('End');
+      await expectShown(page, 900, 'step 900:');
+      await page.getByRole('button', { name: 'Wrap', pressed: true }).click();
+      await expectShown(page, 890, 'step 890:');
+    },
+
     async 'reaches every line of a long log'({ page, data, open }) {
       await open(`jobs/${data.long}#L234567`);
       await expectShown(page, 234_567, 'product 234567.');

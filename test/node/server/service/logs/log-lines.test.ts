@@ -68,6 +68,18 @@ describe('the lines of a log', () => {
     ]);
   });
 
+  it.for([1, 7, 1000])('has the style that a line inherits from its stream, in pieces of %i bytes', async (size) => {
+    const text =
+      '\x1b[1;31ma\nb\x1b[22m\nc\r\x1b[0m\nd\n\x1b[38;5;0m1%\r2%\n\x1b[0;m\ne\x1b[4:3m\nf\x1b[4:0;32m\ng\x1b[m';
+    const log = new FakeLog().write('\x1b[44mother\n', 'stderr');
+    for (let at = 0; at < text.length; at += size) log.write(text.slice(at, at + size));
+    const styles = ['', '', '1;31', '31', '', '38;5;0', '38;5;0', '', '4', '32'];
+    for (const skipped of styles.keys()) {
+      const { items } = await new LogLines().range(log, { ...ALL, from: skipped + 1 }, signal);
+      expect(items.map(({ style = '' }) => style)).toEqual(styles.slice(skipped));
+    }
+  });
+
   it('finds the same ranges and matches however the output was divided', async () => {
     const texts = fc.array(fc.string({ unit: fc.constantFrom('a', 'B', 'é', ' '), maxLength: 4 }), { maxLength: 30 });
     const number = fc.integer({ min: 1, max: 35 });

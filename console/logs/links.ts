@@ -1,0 +1,47 @@
+import type { Span } from './ansi.ts';
+
+/** Further URLs in a line stay text. */
+const LINKS_MAX = 16;
+const CANDIDATE = /\bhttps?:\/\/[\p{L}\p{M}\p{N}!#$%&()*+,./:;=?@[\]_~-]+/giu;
+
+/** A part of a line. The text of a link is its whole address. */
+export interface LinePart {
+  readonly href?: string;
+  readonly spans: readonly Span[];
+}
+
+/** Splits a line at its http and https URLs, whose style may change in the middle. */
+export function splitAtLinks(spans: readonly Span[]): LinePart[] {
+  const line = spans.map(({ text }) => text).join('');
+  const parts: LinePart[] = [];
+  let from = 0;
+  for (const { 0: candidate, index } of [...line.matchAll(CANDIDATE)].slice(0, LINKS_MAX)) {
+    const href = withoutPunctuation(candidate);
+    // A user name can make one host look like another.
+    if (!URL.canParse(href) || /^\w+:\/+[^/?#]*@/.test(href)) continue;
+    parts.push({ spans: sliceSpans(spans, from, index) });
+    from = index + href.length;
+    parts.push({ href, spans: sliceSpans(spans, index, from) });
+  }
+  return [...parts, { spans: sliceSpans(spans, from, line.length) }];
+}
+
+/** A URL ends before a bracket that it has not opened, and before the punctuation of its sentence. */
+function withoutPunctuation(candidate: string): string {
+  let [depth, end] = [0, 0];
+  for (const [at, character] of candidate.split('').entries()) {
+    if ('(['.includes(character)) depth += 1;
+    else if (')]'.includes(character) && (depth -= 1) < 0) break;
+    else if (!'.,:;!?'.includes(character)) end = at + 1;
+  }
+  return candidate.slice(0, end);
+}
+
+function sliceSpans(spans: readonly Span[], from: number, to: number): Span[] {
+  let start = 0;
+  return spans.flatMap(({ text, classes }) => {
+    const part = text.slice(Math.max(0, from - start), Math.max(0, to - start));
+    start += text.length;
+    return part === '' ? [] : { text: part, classes };
+  });
+}
