@@ -11,6 +11,7 @@ import { Facts } from '../../ui/page.tsx';
 import { State } from '../../ui/state.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { Ago, Span } from '../../ui/time.tsx';
+import { PipelineLink, TestRunLinks, useTestRunsOf } from './job-links.tsx';
 
 const DEPENDENCIES_SHOWN = 8;
 
@@ -20,6 +21,8 @@ export function JobFacts({ job }: { readonly job: JobView }): VNode {
   const { project, queue, group, parent, schedule, spec, attempts } = job;
   const { labels = {}, dependsOn = [], image } = spec;
   const { invocation, 'pipeline.job': inPipeline } = labels;
+  const runs = useTestRunsOf(job);
+  const pipeline = inPipeline === undefined ? runs[0]?.pipeline : group;
   const last = attempts.at(-1);
   const tags = Object.entries(withoutTies(spec).labels ?? {});
   const link = (area: string, id: string): VNode => <a href={pathTo([area, id])}>{shortId(id)}</a>;
@@ -40,7 +43,8 @@ export function JobFacts({ job }: { readonly job: JobView }): VNode {
         Queue: <a href={pathTo(['jobs'], { queue })}>{queue}</a>,
         Requests: describeRequests(job),
         Image: typeof image === 'object' ? image.name : image,
-        Pipeline: group !== null && inPipeline !== undefined && link('pipelines', group),
+        Pipeline: pipeline && <PipelineLink id={pipeline} />,
+        Tests: runs.length > 0 && <TestRunLinks runs={runs} job={job} />,
         Group: group !== null && inPipeline === undefined && link('groups', group),
         Parent: parent && link('jobs', parent),
         Build: invocation && <a href={pathTo(['builds', invocation], { project })}>{shortId(invocation)}</a>,

@@ -100,6 +100,7 @@ export const listTestRuns = endpoint({
     state: z.enum(TEST_RUN_STATES).optional(),
     job: jobReference.optional(),
     pipeline: groupReference.optional(),
+    group: groupReference.optional().describe('The group of its workers.'),
     consistency,
   }),
   responses: { 200: { description: 'One page of the list.', schema: pageSchema(testRunView) } },
@@ -214,7 +215,7 @@ export function findTestRun({ testRuns }: ClusterState, id: string, sees: Sees):
   return run;
 }
 
-const PLAIN_FILTERS = ['project', 'suite', 'branch', 'state', 'pipeline'] as const;
+const PLAIN_FILTERS = ['project', 'suite', 'branch', 'state', 'pipeline', 'group'] as const;
 type Filter = { readonly [Name in (typeof PLAIN_FILTERS)[number] | 'job' | 'cursor']?: string | undefined };
 
 /** Newest first. */

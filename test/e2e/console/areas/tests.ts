@@ -117,7 +117,9 @@ export const area: Area<Runs> = {
       await open(`tests/${data.real}`);
       await page.getByText(`no refund for ${HOSTILE}`).first().waitFor();
       await page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name: 'Workers' }).click();
-      await page.locator('td a[href^="/ui/jobs/"]').first().waitFor();
+      await page.locator('td a[href^="/ui/jobs/"]').first().click();
+      await page.locator('.facts').getByRole('link', { name: 'shop/smoke' }).click();
+      expect(page.url()).toContain(`tests/${data.real}`);
       await page.getByRole('link', { name: 'Timeline' }).click();
       await page
         .getByText(/critical path/i)
