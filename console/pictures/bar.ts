@@ -1,3 +1,6 @@
+/** A generous estimate for the characters of a label. */
+export const CHARACTER_PX = 8;
+
 /** A part of a bar, in milliseconds since 1970. Without `to`, it keeps growing. */
 export interface BarSpan {
   readonly kind: 'waiting' | 'running';

@@ -1,7 +1,11 @@
+import { CHARACTER_PX } from './bar.ts';
 import type { GraphNode } from './collapse.ts';
 
-/** In pixels. */
+/** In pixels. The nodes of a layer are wider if a label needs it. */
 export const NODE = { width: 232, height: 34 } as const;
+const NODE_WIDTH_MAX = 800;
+/** The state and the duration beside a label. */
+const BESIDE_LABEL = 110;
 const LAYER_GAP = 52;
 const GAP = 10;
 
@@ -22,6 +26,7 @@ export interface Layout {
     readonly node: GraphNode;
     readonly x: number;
     readonly y: number;
+    readonly width: number;
     readonly edges: ReadonlyMap<GraphNode, string>;
   }[];
 }
@@ -35,9 +40,11 @@ export function layOut(nodes: readonly GraphNode[]): Layout {
   const placed: Layout['nodes'][number][] = [];
   /** Where the edges of each node leave the previous layer, and their path up to there. */
   let exits = new Map<GraphNode, { readonly place: Place; readonly path: string }>();
-  let height = 0;
-  for (const [column, [layer, members]] of layers.entries()) {
-    const x = column * (NODE.width + LAYER_GAP);
+  let [nextX, height] = [0, 0];
+  for (const [layer, members] of layers) {
+    const wanted = members.map(({ label }) => label.length * CHARACTER_PX + BESIDE_LABEL);
+    const [x, width] = [nextX, Math.min(NODE_WIDTH_MAX, Math.max(NODE.width, ...wanted))];
+    nextX += width + LAYER_GAP;
     const previous = exits;
     const placeOf = (node: GraphNode, size: number, sources: Iterable<GraphNode>): Place => {
       const before = [...sources].flatMap((source) => previous.get(source)?.place ?? []);
@@ -53,12 +60,12 @@ export function layOut(nodes: readonly GraphNode[]): Layout {
     for (const place of places) {
       const { node, y, before } = place;
       const edges = new Map(before.map((from) => [from.node, `${previous.get(from.node)?.path}${curve(from, place)}`]));
-      if (place.height > 0) placed.push({ node, x, y: y - NODE.height / 2, edges });
-      const path = place.height > 0 ? `M${x + NODE.width} ${y}` : `${edges.get(node)}h${NODE.width}`;
+      if (place.height > 0) placed.push({ node, x, y: y - NODE.height / 2, width, edges });
+      const path = place.height > 0 ? `M${x + width} ${y}` : `${edges.get(node)}h${width}`;
       exits.set(node, { place, path });
     }
   }
-  return { width: Math.max(0, layers.length * (NODE.width + LAYER_GAP) - LAYER_GAP), height, nodes: placed };
+  return { width: Math.max(0, nextX - LAYER_GAP), height, nodes: placed };
 }
 
 /** Moves the places apart, and keeps their middle where possible. @returns the lower end of the last */

@@ -18,10 +18,10 @@ export function Graph({ bars }: { readonly bars: readonly Bar[] }): VNode {
   const allEdges = useMemo(() => nodes.flatMap(({ edges }) => [...edges.values()]).join(''), [nodes]);
   const items = useMemo(
     () =>
-      nodes.map(({ node, x, y }) => (
+      nodes.map(({ node, x, y, width: nodeWidth }) => (
         <li
           key={firstBarId(node)}
-          style={{ left: `${x}px`, top: `${y}px`, width: `${NODE.width}px`, height: `${NODE.height}px` }}
+          style={{ left: `${x}px`, top: `${y}px`, width: `${nodeWidth}px`, height: `${NODE.height}px` }}
           onPointerEnter={() => setChosen(firstBarId(node))}
           onPointerLeave={() => setChosen(undefined)}
           onFocusIn={() => setChosen(firstBarId(node))}

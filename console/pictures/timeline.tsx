@@ -4,7 +4,7 @@ import { formatCount, formatSpan, inWords } from '../ui/format.ts';
 import { Empty } from '../ui/page.tsx';
 import { State, toneOf } from '../ui/state.tsx';
 import { useNow } from '../ui/time.tsx';
-import { type Bar, criticalPath, barEnd, barStart, sumUp, barTimes } from './bar.ts';
+import { type Bar, CHARACTER_PX, criticalPath, barEnd, barStart, sumUp, barTimes } from './bar.ts';
 import { ticksOf } from './time-axis.ts';
 
 /** As in style.css. */
@@ -29,7 +29,7 @@ export function Timeline({ bars }: { readonly bars: readonly Bar[] }): VNode {
   const [isPathOnly, setPathOnly] = useState(false);
   const now = useNow(to === Infinity);
   if (path.length === 0) return <Empty title="Nothing has started yet" />;
-  const axis = { from, length: Math.max(1, (to === Infinity ? now : to) - from), now };
+  const axis = axisOf(from, to, now);
   return (
     <div class="timeline">
       <header>
@@ -54,6 +54,24 @@ export function Timeline({ bars }: { readonly bars: readonly Bar[] }): VNode {
       <Rows key={isPathOnly} rows={isPathOnly ? path : rows} critical={critical} axis={axis} />
     </div>
   );
+}
+
+/** The newest bars of a timeline that is still being read. It has no critical path, which depends on all bars. */
+export function TimelinePreview({ bars }: { readonly bars: readonly Bar[] }): VNode {
+  const { rows, from, to } = useMemo(() => arrange(bars), [bars]);
+  const now = useNow(to === Infinity);
+  return (
+    <div class="timeline" aria-busy="true">
+      <header>
+        <p>These are the newest {formatCount(bars.length)} jobs. Loading the others and the critical path…</p>
+      </header>
+      <Rows rows={rows} critical={new Set()} axis={axisOf(from, to, now)} />
+    </div>
+  );
+}
+
+function axisOf(from: number, to: number, now: number): Axis {
+  return { from, length: Math.max(1, (to === Infinity ? now : to) - from), now };
 }
 
 interface Arrangement {
@@ -118,6 +136,7 @@ function Label({ bar: { href, label } }: { readonly bar: Bar }): VNode {
 function Rows({ rows, critical, axis }: Pick<Arrangement, 'rows' | 'critical'> & { readonly axis: Axis }): VNode {
   const [top, setTop] = useState(0);
   const first = Math.max(0, top - SPARE_ROWS);
+  const labelLength = useMemo(() => rows.reduce((most, { label }) => Math.max(most, label.length), 0), [rows]);
   const ticks = ticksOf(axis.length).filter(({ ms }) => ms < LAST_TICK * axis.length);
   return (
     <div
@@ -125,7 +144,7 @@ function Rows({ rows, critical, axis }: Pick<Arrangement, 'rows' | 'critical'> &
       role="region"
       aria-label="Timeline"
       tabIndex={0}
-      style={{ maxHeight: `${(VISIBLE_ROWS + 1) * ROW_PX}px` }}
+      style={{ maxHeight: `${(VISIBLE_ROWS + 1) * ROW_PX}px`, '--label': `${labelLength * CHARACTER_PX}px` }}
       onScroll={({ currentTarget }) => setTop(Math.floor(currentTarget.scrollTop / ROW_PX))}
     >
       <div class="timeline-row timeline-axis" aria-hidden="true">

@@ -86,7 +86,7 @@ function jobNote({ state, exitCode, signal, attempts }: JobView): string {
 export function jobTitle({ spec: { name, command, image } }: JobView): string {
   const title = name ?? shellScript(command) ?? formatCommand(command.slice(0, TITLE_LENGTH));
   if (title.trim() === '') return (typeof image === 'string' ? image : image?.name) ?? 'job';
-  return title.length > TITLE_LENGTH ? `${title.slice(0, TITLE_LENGTH)}…` : title;
+  return name === undefined && title.length > TITLE_LENGTH ? `${title.slice(0, TITLE_LENGTH)}…` : title;
 }
 
 /** The script of a command that only runs one in a shell. */

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { Timeline } from '../pictures/timeline.tsx';
+import { Timeline, TimelinePreview } from '../pictures/timeline.tsx';
 import { formatCount } from '../ui/format.ts';
 import { Loaded } from '../ui/problem.tsx';
 import { type BarFilter, MOST_JOBS, useJobBars } from './use-job-bars.ts';
@@ -11,8 +11,10 @@ interface JobsTimelineProps {
 }
 
 export function JobsTimeline({ filter, picture: Picture = Timeline }: JobsTimelineProps): VNode {
+  const query = useJobBars(filter);
+  if (query.preview !== undefined && Picture === Timeline) return <TimelinePreview bars={query.preview} />;
   return (
-    <Loaded query={useJobBars(filter)}>
+    <Loaded query={query}>
       {(bars) => (
         <>
           {bars.length >= MOST_JOBS && <p class="muted">Only the newest {formatCount(bars.length)} jobs are shown.</p>}

@@ -1,4 +1,4 @@
-import { useEffect, useMemo } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { EventView, JobEventView } from '../../src/api/views/event-view.ts';
 import type { JobTimesView } from '../../src/api/views/job-times-view.ts';
 import type { JobQuery } from '../../src/client/resources/jobs-client.ts';
@@ -19,22 +19,34 @@ export type BarFilter = Omit<JobQuery, 'limit' | 'cursor'> & { readonly label?: 
 
 type JobEvent = Extract<EventView, { kind: 'job' }>;
 
+interface JobBars extends Query<readonly Bar[]> {
+  /** The newest jobs, while the others are read for the first time. */
+  readonly preview: readonly Bar[] | undefined;
+}
+
 /** The newest `MOST_JOBS` jobs that match, oldest first. They are read once, and then follow the events. */
-export function useJobBars(filter: BarFilter): Query<readonly Bar[]> {
+export function useJobBars(filter: BarFilter): JobBars {
+  const [, redraw] = useState({});
   const key = JSON.stringify(filter);
-  const jobs = useMemo(() => new FollowedJobs(filter), [key]);
+  const jobs = useMemo(() => new FollowedJobs(() => redraw({}), filter), [key]);
   useEffect(() => onChange((event) => event === null && jobs.forget()), [jobs]);
-  return useQuery([key], (signal) => jobs.read(signal), { on: (event) => event.kind === 'job' && jobs.note(event) });
+  const query = useQuery([key], (signal) => jobs.read(signal), {
+    on: (event) => event.kind === 'job' && jobs.note(event),
+  });
+  return { ...query, preview: query.value === undefined && query.error === null ? jobs.preview : undefined };
 }
 
 class FollowedJobs {
+  preview: readonly Bar[] | undefined;
+  readonly #onPreview: () => void;
   readonly #filter: Omit<BarFilter, 'labels' | 'label'> & { readonly label: string[] };
   readonly #bars = new WeakMap<JobTimesView, Bar>();
   #jobs = new Map<string, JobTimesView>();
   /** Null: all has to be read. */
   #events: JobEvent[] | null = null;
 
-  constructor({ labels = {}, label = [], ...filter }: BarFilter) {
+  constructor(onPreview: () => void, { labels = {}, label = [], ...filter }: BarFilter) {
+    this.#onPreview = onPreview;
     this.#filter = { ...filter, label: [label, Object.entries(labels).map((pair) => pair.join('='))].flat() };
   }
 
@@ -97,28 +109,32 @@ class FollowedJobs {
       const page = await client.call('GET /v1/job-times', { query, signal });
       jobs.push(...page.items);
       cursor = page.nextCursor ?? undefined;
+      if (cursor !== undefined && this.preview === undefined) this.#showPreview(page.items);
     } while (cursor !== undefined && cursor > oldest && jobs.length < MOST_JOBS);
     return new Map(jobs.toReversed().map((job) => [job.id, job]));
+  }
+
+  #showPreview(newest: readonly JobTimesView[]): void {
+    // How long a job waited is unknown until its dependencies have been read.
+    this.preview = newest.toReversed().map((job) => toBar(job, job.dependsOn.length === 0 ? 0 : Infinity));
+    this.#onPreview();
   }
 
   #barOf(job: JobTimesView): Bar {
     const known = this.#bars.get(job);
     if (known !== undefined) return known;
-    const { id, title, state, dependsOn } = job;
-    const ends = dependsOn.map((need) => this.#jobs.get(need)?.finalAt);
+    const ends = job.dependsOn.map((need) => this.#jobs.get(need)?.finalAt);
     const readyAt = Math.max(
       0,
       ...ends.map((end) => (end === null ? Infinity : end === undefined ? 0 : Date.parse(end))),
     );
-    const bar = {
-      id,
-      label: title,
-      href: pathTo(['jobs', id]),
-      state,
-      needs: dependsOn,
-      spans: jobSpans(job, readyAt),
-    };
+    const bar = toBar(job, readyAt);
     if (readyAt < Infinity) this.#bars.set(job, bar);
     return bar;
   }
+}
+
+function toBar(job: JobTimesView, readyAt: number): Bar {
+  const { id, title, state, dependsOn } = job;
+  return { id, label: title, href: pathTo(['jobs', id]), state, needs: dependsOn, spans: jobSpans(job, readyAt) };
 }

@@ -25,9 +25,11 @@ export function Table<Row>({ label, rows, keyOf, columns, empty }: TableProps<Ro
   const shown = columns.filter((column) => column !== false);
   const classOf = ({ kind, isOptional }: Column<Row>): string =>
     `${kind === undefined ? '' : `cell-${kind}`} ${isOptional === true ? 'optional' : ''}`;
+  const hasMain = shown.some(({ kind }) => kind === 'main');
+  const widths = shown.map(({ kind }) => (hasMain && kind !== 'main' ? 'minmax(auto, max-content)' : 'auto'));
   return (
     <div class="table" role="region" aria-label={label} tabIndex={0}>
-      <table>
+      <table style={{ '--columns': widths.join(' ') }}>
         <thead>
           <tr>
             {shown.map((column) => (

@@ -22,6 +22,8 @@ interface View {
   readonly path: string;
   /** A selector that matches once its data is shown. */
   readonly shown: string;
+  /** The time ends with the first frame that has `shown`, a CSS selector, although more is being loaded. */
+  readonly isPartial?: true;
 }
 
 interface Scene {
@@ -55,7 +57,13 @@ export const consolePages: Table = {
         { title: 'jobs', path: 'jobs', shown: 'main tbody tr' },
         { title: 'machines', path: 'machines', shown: 'main tbody tr' },
         { title: 'group', path: `groups/${group}`, shown: 'main tbody tr' },
-        { title: 'its timeline', path: `groups/${group}?tab=timeline`, shown: 'main .timeline a' },
+        {
+          title: 'its timeline, first rows',
+          path: `groups/${group}?tab=timeline`,
+          shown: 'main .timeline a',
+          isPartial: true,
+        },
+        { title: 'its timeline, complete', path: `groups/${group}?tab=timeline`, shown: 'main .timeline a' },
         { title: 'log', path: `jobs/${log}`, shown: 'main :text("of the long log")' },
       ];
       await using browser = await launchBrowser();
@@ -97,7 +105,7 @@ async function coldTab({ browser, url, token }: Scene): Promise<{ page: Page; to
   return { page, tools };
 }
 
-async function measureView(run: BenchRun, scene: Scene, { title, path, shown }: View): Promise<string[]> {
+async function measureView(run: BenchRun, scene: Scene, { title, path, shown, isPartial }: View): Promise<string[]> {
   const rounds: { bytes: number; ms: number; frameMs: number }[] = [];
   while (rounds.length < run.rounds) {
     const { page, tools } = await coldTab(scene);
@@ -106,10 +114,17 @@ async function measureView(run: BenchRun, scene: Scene, { title, path, shown }: 
     // The page notes the time of its own last change, so that the delays of the driver do not count.
     await page.addInitScript(`new MutationObserver(() => { window.changedAt = performance.now(); })
       .observe(document, { childList: true, subtree: true })`);
+    if (isPartial) {
+      await page.addInitScript(`new MutationObserver(() => {
+        if (document.querySelector('${shown}')) requestAnimationFrame(() => setTimeout(() => { window.shownAt ??= performance.now(); }));
+      }).observe(document, { childList: true, subtree: true })`);
+    }
     await page.goto(`${scene.url}/ui/${path}`, { waitUntil: 'commit' });
     await page.locator(shown).first().waitFor();
     await page.locator('[aria-busy=true]').first().waitFor({ state: 'detached' });
-    const ms = await page.evaluate<number>('window.changedAt');
+    const ms = Number(
+      await (await page.waitForFunction(isPartial ? 'window.shownAt' : 'window.changedAt')).jsonValue(),
+    );
     rounds.push({ bytes, ms, frameMs: await page.evaluate<number>(LONGEST_FRAME) });
     await page.close();
   }

@@ -46,6 +46,39 @@ export const area: Area<string> = {
     { name: 'group-timeline', path: `groups/${id}?tab=timeline`, text: 'The critical path' },
     { name: 'group-graph', path: `groups/${id}?tab=graph`, text: 'publish-catalog' },
   ],
+  adminTests: {
+    async 'shows the newest jobs of a timeline first, without a critical path'({ data, page, open }) {
+      const rest = Promise.withResolvers<void>();
+      await page.route('**/v1/job-times?*', async (route) => {
+        const url = new URL(route.request().url());
+        if (url.searchParams.has('cursor')) await rest.promise;
+        url.searchParams.set('limit', '5');
+        await route.continue({ url: url.href });
+      });
+      await open(`groups/${data}?tab=timeline`);
+      await page.getByText('These are the newest 5 jobs').waitFor();
+      expect(await page.locator('.critical').count()).toBe(0);
+      rest.resolve();
+      await page.getByText(`of ${STEPS.length} steps`).waitFor();
+      await page.unrouteAll();
+    },
+
+    async 'cuts no name while there is room'({ site: { team }, page, open }) {
+      const name = 'integration tests of the checkout: [postgres-17, node-26, arm64]';
+      const { id } = await team.groups.create({ project: 'shop' });
+      await team.jobs.wait((await team.jobs.submit({ ...SMALL, name, command: ['true'], group: id })).id);
+      for (const tab of ['jobs', 'timeline', 'graph']) {
+        await open(`groups/${id}?tab=${tab}`);
+        const label = page.getByText(name).last();
+        expect(
+          await label.evaluate(
+            (one: { scrollWidth: number; clientWidth: number }) => one.scrollWidth - one.clientWidth,
+          ),
+          tab,
+        ).toBe(0);
+      }
+    },
+  },
   tests: {
     async 'follows new jobs in the timeline, closes and cancels'({ site: { team }, page, open, act }) {
       const { id } = await team.groups.create({ project: 'shop' });
