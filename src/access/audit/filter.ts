@@ -1,3 +1,4 @@
+import { endsId, isUuidEnd } from '../../api/wording/names.ts';
 import { isLaterLine } from '../../base/ids.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { type AuditEntry, type AuditKind, canonicalKind } from './entry.ts';
@@ -8,7 +9,7 @@ export interface AuditFilter {
   readonly principal?: string | undefined;
   readonly action?: string | undefined;
   readonly kind?: AuditKind | undefined;
-  /** An id or a name. */
+  /** An id, a short id or a name. */
   readonly object?: string | undefined;
   readonly project?: string | undefined;
   readonly outcome?: 'allowed' | 'refused' | undefined;
@@ -35,7 +36,8 @@ function isBy({ principal, token }: AuditEntry, wanted: string): boolean {
 }
 
 function concerns({ objects, through }: AuditEntry, object: string): boolean {
-  if (objects.includes(object)) return true;
+  if (objects.some((one) => endsId(one, object))) return true;
   const [first = ''] = objects;
-  return through !== null && object <= through && isLaterLine(first, object);
+  const id = isUuidEnd(object) ? first.slice(0, -object.length) + object : object;
+  return through !== null && id <= through && isLaterLine(first, id);
 }

@@ -80,7 +80,7 @@ const jobQuery = z.strictObject({
   parent: z.string().transform(jobId).optional(),
   awaitedBy: z.string().transform(jobId).optional(),
   schedule: identifier.optional(),
-  runner: shortText.min(1).optional().describe('The id of the runner of its last attempt.'),
+  runner: shortText.min(1).optional().describe('The id or short id of the runner of its last attempt.'),
   search: shortText
     .min(1)
     .optional()

@@ -5,6 +5,7 @@ import type { RunnerRecord } from '../../state/tables/records.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { count } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
+import { runnerName } from '../wording/names.ts';
 
 export const CONDITIONS = ['busy', 'idle', 'draining', 'stopped', 'paused', 'lost'] as const;
 export type Condition = (typeof CONDITIONS)[number];
@@ -23,12 +24,12 @@ export const runnerSummary = z.object({
 export type RunnerSummary = Wire<typeof runnerSummary>;
 
 export function toRunnerSummary(state: ClusterState, runner: RunnerRecord): RunnerSummary {
-  const { id, total, labels, worker, hosted } = runner;
+  const { id, total, labels, hosted } = runner;
   const jobs = jobsOnRunner(state, id).size;
   const free = jobs === 0 || hosted?.resources === 'uncounted' ? total : freeOf(state, id);
   return {
     id,
-    name: worker?.name ?? hosted?.name ?? labels['host'] ?? null,
+    name: runnerName(runner),
     pool: labels[POOL_LABEL] ?? null,
     condition: obstacleOf(runner) ?? (jobs === 0 ? 'idle' : 'busy'),
     jobs,

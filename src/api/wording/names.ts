@@ -1,28 +1,46 @@
-/** How objects are called in the console and in a terminal. Whatever is shown can be typed: see `matchesId`. */
+/** How objects are called in the console and in a terminal. `findObjects` accepts whatever is shown. */
+
+/** The kinds that have ids. All others have only names. */
+export const OBJECT_KINDS = ['job', 'group', 'pipeline', 'test run', 'build', 'runner', 'member', 'token'] as const;
+export type ObjectKind = (typeof OBJECT_KINDS)[number];
 
 const SHORT_ID_LENGTH = 8;
-/** Shortening these would save little. */
-const WHOLE_ID_LENGTH = 12;
 /** Shorter beginnings are too easily typed by mistake. */
-export const PREFIX_MIN = 4;
-/** All peer ids begin with it, so it identifies nothing. */
-const PEER_PREFIX = '12D3KooW';
-const GENERATED_ID = /\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|12D3KooW\w{44}|w-[0-9a-f]{16,64})\b/g;
+const PREFIX_MIN = 4;
+const GENERATED_IDS = /\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|12D3KooW\w{8,44}|w-[0-9a-f]{20})\b/g;
+/** The id of a hosted runner consists of those of its token, system and executor, and each may distinguish it. */
+const HOSTED_BEGINNING = /^gitlab-[0-9a-f]{12}/;
 
-/** The end of an id, because ids of the same time begin alike, as do those of all members. */
+/** Whether the text is a UUID, or the id of a member or worker. */
+export function isGeneratedId(text: string): boolean {
+  return text.match(GENERATED_IDS)?.[0] === text;
+}
+
+/**
+ * The end of an id, because ids of the same time begin alike, as do those of all members. Ids of tokens, and those that
+ * users or engines have chosen, stay whole.
+ */
 export function shortId(id: string): string {
-  return id.length > WHOLE_ID_LENGTH ? id.slice(-SHORT_ID_LENGTH) : id;
+  return isGeneratedId(id) ? id.slice(-SHORT_ID_LENGTH) : id.replace(HOSTED_BEGINNING, '');
 }
 
-/** Shortens the UUIDs and the ids of members and workers in a message. Not for the text of users, or for URLs. */
+/** Shortens the ids in a message. Not for the text of users, or for URLs. */
 export function shortenIds(text: string): string {
-  return text.replaceAll(GENERATED_ID, shortId);
+  return text.replaceAll(GENERATED_IDS, shortId);
 }
 
-/** Whether the text is the id, its beginning, or its end with at least the short id. */
-export function matchesId(id: string, text: string): boolean {
-  if (id === text || (text.length >= SHORT_ID_LENGTH && id.endsWith(text))) return true;
-  return text.length >= PREFIX_MIN && id.startsWith(text) && !PEER_PREFIX.startsWith(text);
+/** Whether the text is the short id, or a longer end of the id. */
+export function endsId(id: string, text: string): boolean {
+  return id.endsWith(text) && text.length >= shortId(id).length;
+}
+
+export function beginsId(id: string, text: string): boolean {
+  return text.length >= PREFIX_MIN && id.startsWith(text);
+}
+
+/** Whether `endsId` may hold for some UUID. */
+export function isUuidEnd(text: string): boolean {
+  return /^[0-9a-f-]{0,28}[0-9a-f]{8}$/.test(text);
 }
 
 interface NamedRunner {

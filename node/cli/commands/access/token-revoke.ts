@@ -2,14 +2,17 @@ import type { TokenUsesView } from '../../../../src/api/views/views.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
+import { resolveId } from '../../flags/resolve-id.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { TOKEN } from './access-commands.ts';
 
 /** A pool may have thousands. `--json` lists them all. */
 const RUNNERS_NAMED = 10;
 
-export const revokeToken: Action<typeof TOKEN>['revoke'] = async (context, { id }, options) => {
-  const { tokens } = connect(context, options);
+export const revokeToken: Action<typeof TOKEN>['revoke'] = async (context, { id: text }, options) => {
+  const client = connect(context, options);
+  const { tokens } = client;
+  const id = await resolveId(client, 'token', text);
   const which = options.withCreated ? ({ created: 'revoke' } as const) : {};
   if (options.dryRun) {
     const stops = await tokens.uses(id, which);

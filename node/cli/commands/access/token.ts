@@ -16,6 +16,7 @@ import { UsageError } from '../../../client/usage-error.ts';
 import { nodeAddresses, connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined, readDurationFlag } from '../../flags/flag-values.ts';
+import { resolveId } from '../../flags/resolve-id.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
 import { EXIT, type Result } from '../../terminal/result.ts';
 import { listResult } from '../../terminal/table.ts';
@@ -55,8 +56,10 @@ export const token: Action<typeof TOKEN> = {
     const tokens = await connect(context, options).tokens.list();
     return listResult(tokens, { heading: ['ID', 'NAME', 'EXPIRES', 'SCOPES'], rowOf: tokenRow, optional: ['EXPIRES'] });
   },
-  async rotate(context, { id }, { ttl, grace, ...options }) {
-    const created = await connect(context, options).tokens.rotate(id, omitUndefined({ ttl, grace }));
+  async rotate(context, { id: text }, { ttl, grace, ...options }) {
+    const client = connect(context, options);
+    const id = await resolveId(client, 'token', text);
+    const created = await client.tokens.rotate(id, omitUndefined({ ttl, grace }));
     const old = grace === undefined ? 'is revoked' : `stays valid for at most ${grace}`;
     return { value: created, text: created.token, note: `${created.id} replaces ${id}, which ${old}` };
   },

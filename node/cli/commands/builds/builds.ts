@@ -1,12 +1,14 @@
 import type { InvocationView } from '../../../../src/api/views/invocation-view.ts';
 import type { JobView } from '../../../../src/api/views/views.ts';
+import { shortId } from '../../../../src/api/wording/names.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { FinalState, JobState } from '../../../../src/jobs/job.ts';
 import { formatCount, formatDuration, formatSize } from '../../../client/format.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
+import { resolveId } from '../../flags/resolve-id.ts';
 import { fields, pageResult, table } from '../../terminal/table.ts';
-import type { BUILDS } from './build-commands.ts';
+import type { BUILD, BUILDS } from './build-commands.ts';
 
 const LIST_HEADING = ['BUILD', 'STATE', 'STARTED', 'TOOK', 'ACTIONS', 'CACHED', 'USER', 'COMMAND'];
 const LIST_OPTIONAL = ['CACHED', 'USER', 'ACTIONS', 'STARTED'];
@@ -36,8 +38,6 @@ interface Timeline {
   /** The slowest jobs, in the order of their start. */
   readonly longest: readonly TimelineEntry[];
 }
-/** The ends of ids distinguish runners, because their beginnings are equal. */
-const RUNNER_CHARACTERS = 8;
 
 export const builds: Action<typeof BUILDS> = async (context, { id }, { limit, project, ...options }) => {
   const client = connect(context, options);
@@ -45,10 +45,15 @@ export const builds: Action<typeof BUILDS> = async (context, { id }, { limit, pr
     const page = await client.invocations.list({ limit, project });
     return pageResult(page, { heading: LIST_HEADING, rowOf: buildRow, optional: LIST_OPTIONAL });
   }
-  const build = await client.invocations.get(id, { project });
-  const jobs = client.jobs.all({ labels: { invocation: id }, project, limit: LIMITS.listMax });
+  const build = await client.invocations.get(await resolveId(client, 'build', id, project), { project });
+  const jobs = client.jobs.all({ labels: { invocation: build.id }, project, limit: LIMITS.listMax });
   const timeline = await buildTimeline(jobs, { startedAt: Date.parse(build.startedAt), now: Date.now(), limit });
   return { value: { ...build, timeline }, text: (columns) => describeBuild(build, timeline, columns) };
+};
+
+export const build: Action<typeof BUILD> = {
+  list: (context, _, options, program) => builds(context, { id: undefined }, options, program),
+  show: builds,
 };
 
 function buildRow(build: InvocationView): readonly string[] {
@@ -95,7 +100,7 @@ function entryRow(entry: TimelineEntry): readonly string[] {
     formatDuration(entry.queuedMs),
     formatDuration(entry.preparedMs),
     formatDuration(entry.ranMs),
-    entry.runner.slice(-RUNNER_CHARACTERS),
+    shortId(entry.runner),
     entry.state,
     entry.job,
     entry.what,

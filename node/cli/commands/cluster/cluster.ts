@@ -1,10 +1,13 @@
 import type { ClusterView, MemberView } from '../../../../src/api/views/views.ts';
+import { shortenIds } from '../../../../src/api/wording/names.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
+import { readMachineNames } from '../../../../src/client/find-objects.ts';
 import { formatCount } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
+import { resolveId } from '../../flags/resolve-id.ts';
 import { formatAge } from '../../terminal/format-values.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
@@ -15,17 +18,22 @@ import type { CLUSTER } from './cluster-commands.ts';
 export const cluster: Action<typeof CLUSTER> = {
   async status(context, _, options) {
     const consistency = options.stale ? 'stale' : 'linearizable';
-    return clusterResult(await connect(context, options).cluster.get({ consistency }));
+    const client = connect(context, options);
+    return clusterResult(context, client, await client.cluster.get({ consistency }));
   },
   async add(context, { id }, { ttl, ...options }) {
-    if (id === undefined) return invite(context, connect(context, options), ttl);
+    const client = connect(context, options);
+    if (id === undefined) return invite(context, client, ttl);
     if (ttl !== undefined) throw new UsageError('--ttl applies only to a new machine', 'omit either the ID or --ttl');
-    return clusterResult(await connect(context, options).cluster.setRole({ id, role: 'voter' }));
+    const member = await resolveId(client, 'member', id);
+    return clusterResult(context, client, await client.cluster.setRole({ id: member, role: 'voter' }));
   },
-  async remove(context, { id }, { force = false, ...options }) {
-    const view = await connect(context, options).cluster.remove(id, { force });
+  async remove(context, { id: text }, { force = false, ...options }) {
+    const client = connect(context, options);
+    const id = await resolveId(client, 'member', text);
+    const view = await client.cluster.remove(id, { force });
     // A removed node no longer knows the leader, or the health of the others.
-    await context.print(view.node === id ? { value: view } : clusterResult(view));
+    await context.print(view.node === id ? { value: view } : await clusterResult(context, client, view));
     const others = view.members.flatMap((member) => (member.id === id ? [] : (member.http ?? [])));
     if (view.node === id && (others.length > 0 || context.format !== 'json')) {
       const next = others.length > 0 ? ` Use another: --url ${others.join(',')}` : '';
@@ -34,16 +42,26 @@ export const cluster: Action<typeof CLUSTER> = {
     return EXIT.done;
   },
   async demote(context, { id }, { force = false, ...options }) {
-    return clusterResult(await connect(context, options).cluster.setRole({ id, role: 'learner', force }));
+    const client = connect(context, options);
+    const member = await resolveId(client, 'member', id);
+    return clusterResult(context, client, await client.cluster.setRole({ id: member, role: 'learner', force }));
   },
   async release(context, { id }, options) {
-    return clusterResult(await connect(context, options).cluster.setRole({ id, role: 'automatic' }));
+    const client = connect(context, options);
+    const member = await resolveId(client, 'member', id);
+    return clusterResult(context, client, await client.cluster.setRole({ id: member, role: 'automatic' }));
   },
   async transfer(context, { id }, options) {
-    return clusterResult(await connect(context, options).cluster.transferLeadership(id));
+    const client = connect(context, options);
+    return clusterResult(
+      context,
+      client,
+      await client.cluster.transferLeadership(await resolveId(client, 'member', id)),
+    );
   },
   async upgrade(context, _, options) {
-    return clusterResult(await connect(context, options).cluster.upgrade());
+    const client = connect(context, options);
+    return clusterResult(context, client, await client.cluster.upgrade());
   },
   async 'rotate-key'(context, _, options) {
     const rotated = await connect(context, options).cluster.rotateKey();
@@ -65,7 +83,8 @@ Anyone who had the old key and a copy of the state still knows the secrets in it
       issuerUrl: issuerUrl === 'none' ? null : issuerUrl,
     });
     if (Object.keys(settings).length === 0) throw new UsageError('no setting was given', 'quorate cluster set --help');
-    return clusterResult(await connect(context, options).cluster.set(settings));
+    const client = connect(context, options);
+    return clusterResult(context, client, await client.cluster.set(settings));
   },
 };
 
@@ -81,23 +100,39 @@ It joins as a learner, and is promoted once it has caught up and a voter is need
   };
 }
 
-function clusterResult(view: ClusterView): Result {
-  return { value: view, text: (columns) => describeCluster(view, columns) };
+/** Scripts read the columns by position, so only a terminal gets names and short ids. */
+async function clusterResult(
+  { stdout, format }: ActionContext,
+  client: QuorateClient,
+  view: ClusterView,
+): Promise<Result> {
+  if (!stdout.isTerminal || format === 'json') return { value: view, text: () => describeCluster(view, null) };
+  // The command has succeeded, also if the names cannot be read.
+  const read = { consistency: 'stale', signal: AbortSignal.timeout(NAMES_MS) } as const;
+  const names = await readMachineNames(client, read).catch(() => undefined);
+  return { text: (columns) => describeCluster(view, columns, names) };
 }
 
+const NAMES_MS = 2000;
 const HEADING = ['ID', 'ROLE', '', 'HEALTH', 'COMMITTED', 'APPLIED', 'LAG', 'SEEN', 'VERSION', 'HTTP', 'ADDRESSES'];
 const OPTIONAL = ['ADDRESSES', 'COMMITTED', 'APPLIED', 'VERSION', 'HTTP', 'SEEN', 'LAG'];
 
 /** @param columns of the terminal; null for no limit */
-function describeCluster(view: ClusterView, columns: number | null): string {
+function describeCluster(
+  view: ClusterView,
+  columns: number | null,
+  names?: ReadonlyMap<string, string | null>,
+): string {
+  const shorten = (text: string): string => (columns === null ? text : shortenIds(text));
+  const withName = (row: readonly string[], name?: string | null) => (names ? row.toSpliced(1, 0, name ?? '') : row);
   const { settings, members, warnings, advice = [], nodeWarnings = [], upgrade = null } = view;
   const voting = members.filter(({ role }) => role === 'voter').length;
   const head = fields([
     ['cluster', view.clusterId],
-    ['leader', view.leader ?? 'none'],
+    ['leader', shorten(view.leader ?? 'none')],
     ['term', String(view.term)],
     ['committed', String(view.commitIndex)],
-    ['applied', `${view.appliedIndex} at ${view.node}`],
+    ['applied', `${view.appliedIndex} at ${shorten(view.node)}`],
     [
       'voters',
       `${voting} of ${settings.voters} desired; dead voters are replaced: ${replacedText(settings.replaceDeadAfter)}`,
@@ -108,14 +143,14 @@ function describeCluster(view: ClusterView, columns: number | null): string {
     ...(view.backups === undefined ? [] : backupFields(view.backups)),
   ]);
   const rows = table(
-    HEADING,
-    members.map((member) => memberRow(member, view.leader)),
+    withName(HEADING, 'NAME'),
+    members.map((member) => withName(memberRow(member, view.leader), names?.get(member.id))),
     columns,
     OPTIONAL,
   );
   const ofNodes = nodeWarnings.map(({ code, detail, member }) => ({ code, detail: `${member}: ${detail}` }));
   const warningLines = [...warnings, ...ofNodes, ...advice]
-    .map(({ code, detail }) => `warning: ${plain(detail)} (${code})`)
+    .map(({ code, detail }) => `warning: ${shorten(plain(detail))} (${code})`)
     .join('\n');
   return [head, rows, ...(warningLines === '' ? [] : [warningLines])].join('\n\n');
 }

@@ -1,4 +1,5 @@
 import type { RunnerView } from '../../../../src/api/views/views.ts';
+import { runnerName, shortId } from '../../../../src/api/wording/names.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { formatDuration } from '../../../../src/base/units.ts';
@@ -9,8 +10,10 @@ import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { readDurationFlag } from '../../flags/flag-values.ts';
+import { resolveId } from '../../flags/resolve-id.ts';
 import { formatRunnerLabels } from '../../terminal/format-values.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { plain } from '../../terminal/plain-text.ts';
 import { printReport } from '../../terminal/report-error.ts';
 import { EXIT, type Result } from '../../terminal/result.ts';
 import { listResult } from '../../terminal/table.ts';
@@ -24,6 +27,11 @@ const ANSWER_MS = 5_000;
 export const runners: Action<typeof RUNNERS> = async (context, _, { pool, ...options }) => {
   const client = connect(context, options);
   const all = pool === undefined ? await client.runners.list() : await listPool(client, pool);
+  // Scripts read the columns by position, so only a terminal gets one for the name.
+  if (context.stdout.isTerminal) {
+    const rowOf = (one: RunnerView) => [one.id, runnerName(one) ?? '', ...runnerRow(one).slice(1)];
+    return listResult(all, { heading: HEADING.toSpliced(1, 0, 'NAME'), rowOf, optional: OPTIONAL });
+  }
   return listResult(all, { heading: HEADING, rowOf: runnerRow, optional: OPTIONAL });
 };
 
@@ -37,9 +45,10 @@ async function listPool(client: QuorateClient, pool: string): Promise<readonly R
   return all;
 }
 
-export const drain: Action<typeof DRAIN> = async (context, { id }, { wait, timeout, ...options }) => {
+export const drain: Action<typeof DRAIN> = async (context, { id: text }, { wait, timeout, ...options }) => {
   if (wait !== true && timeout !== undefined) throw new UsageError('--timeout requires --wait');
   const client = connect(context, options);
+  const id = await resolveId(client, 'runner', text);
   if (wait !== true) return runnerResult(await client.runners.drain(id));
   const timeoutMs = timeout === undefined ? LIMITS.drainWaitMs : readDurationFlag('--timeout', timeout);
   const endsAt = performance.now() + timeoutMs;
@@ -48,14 +57,14 @@ export const drain: Action<typeof DRAIN> = async (context, { id }, { wait, timeo
   const work = async (signal: AbortSignal): Promise<number> => {
     const runner = await waitForJobs(client, await client.runners.drain(id, { signal }), { endsAt, signal });
     await context.print(runnerResult(runner));
-    if (runner.state === 'ready') return report(`the runner ${id} is no longer draining`, 'wrongState', EXIT.failed);
-    if (runner.state === 'lost') return report(`the runner ${id} was lost with its jobs`, 'wrongState', EXIT.failed);
+    if (runner.state === 'ready') return report(`the runner ${text} is no longer draining`, 'wrongState', EXIT.failed);
+    if (runner.state === 'lost') return report(`the runner ${text} was lost with its jobs`, 'wrongState', EXIT.failed);
     if (runner.running.length === 0) return EXIT.done;
     const jobs = formatCount(runner.running.length, 'job');
-    return report(`the runner ${id} still has ${jobs} after ${formatDuration(timeoutMs)}`, 'timedOut', EXIT.failed);
+    return report(`the runner ${text} still has ${jobs} after ${formatDuration(timeoutMs)}`, 'timedOut', EXIT.failed);
   };
   return untilInterrupted(context, work, (exitCode) =>
-    report(`stopped waiting for the runner ${id}, which continues to drain`, 'interrupted', exitCode),
+    report(`stopped waiting for the runner ${text}, which continues to drain`, 'interrupted', exitCode),
   );
 };
 
@@ -90,11 +99,15 @@ async function waitForJobs(
   return runner;
 }
 
-export const undrain: Action<typeof UNDRAIN> = async (context, { id }, options) =>
-  runnerResult(await connect(context, options).runners.undrain(id));
+export const undrain: Action<typeof UNDRAIN> = async (context, { id }, options) => {
+  const client = connect(context, options);
+  return runnerResult(await client.runners.undrain(await resolveId(client, 'runner', id)));
+};
 
 function runnerResult(runner: RunnerView): Result {
-  return { value: runner, text: `${runner.id} ${runner.state}, ${formatCount(runner.running.length, 'job')} running` };
+  const name = `${shortId(runner.id)} ${plain(runnerName(runner) ?? '')}`.trim();
+  const state = `${runner.state}, ${formatCount(runner.running.length, 'job')} running`;
+  return { value: runner, text: (columns) => `${columns === null ? runner.id : name} ${state}` };
 }
 
 function stateOf({ state, paused, stopped }: RunnerView): string {

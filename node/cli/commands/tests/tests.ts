@@ -13,6 +13,7 @@ import type { StoredHistory } from '../../../test-runs/history/stored-history.ts
 import { caseTitle, VERDICT_WORDS, withPool } from '../../../test-runs/results/describe-case.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
+import { resolveId, resolveGroupId, withIds } from '../../flags/resolve-id.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { printReport } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
@@ -36,9 +37,11 @@ interface ChosenHistory extends SuiteIdentity {
 const DEFAULT_ROWS = 20;
 
 export const tests: Action<typeof TESTS> = {
-  async runs(context, _, options) {
-    const { project, suite, branch, job, pipeline, limit } = options;
-    const page = await connect(context, options).testRuns.list({ project, suite, branch, job, pipeline, limit });
+  async list(context, _, options) {
+    const { project, suite, branch, job, limit } = options;
+    const client = connect(context, options);
+    const pipeline = options.pipeline === undefined ? undefined : await resolveGroupId(client, options.pipeline);
+    const page = await client.testRuns.list(await withIds(client, { project, suite, branch, job, pipeline, limit }));
     return pageResult(page, {
       heading: ['TEST RUN', 'STATE', 'STARTED', 'TOOK', 'CASES', 'BRANCH', 'SUITE'],
       rowOf: (run) => [
@@ -55,12 +58,12 @@ export const tests: Action<typeof TESTS> = {
   },
   async show(context, { id }, options) {
     const client = connect(context, options);
-    const run = await client.testRuns.get(id);
+    const run = await client.testRuns.get(await resolveId(client, 'test run', id));
     if (options.download !== undefined) {
       for (const path of await downloadRun(client.testRuns, run, options.download))
         await context.print({ note: `quorate: ${plain(path)} is not recorded` });
     }
-    const { cases, hasMore } = await readCases(client, id, options);
+    const { cases, hasMore } = await readCases(client, run.id, options);
     const more = hasMore ? ['', 'There are more cases: raise --limit.'] : [];
     if (options.download === undefined && cases.some(({ attempts }) => attempts.some((one) => one.attachments)))
       more.push('', `To get the attachments: quorate tests show ${run.id} --download DIR`);
@@ -70,7 +73,8 @@ export const tests: Action<typeof TESTS> = {
     };
   },
   async cancel(context, { id }, options) {
-    const run = await connect(context, options).testRuns.cancel(id);
+    const client = connect(context, options);
+    const run = await client.testRuns.cancel(await resolveId(client, 'test run', id));
     return { value: run, text: `${run.id} ${run.state}` };
   },
   flaky: (context, _, options) =>

@@ -1,5 +1,6 @@
 import type { MemberView, QueueView, RunnerView, StatsView } from '../../../../src/api/views/views.ts';
 import { formatNumber, trimZero } from '../../../../src/api/wording/format.ts';
+import { shortId } from '../../../../src/api/wording/names.ts';
 import { FINAL_STATES } from '../../../../src/jobs/job.ts';
 import { formatDuration, formatSize } from '../../../client/format.ts';
 import { formatAge, formatRunnerLabels, formatShare } from '../../terminal/format-values.ts';
@@ -180,11 +181,6 @@ function bar(used: number, total: number): string {
   const part = total <= 0 ? 0 : Math.min(1, Math.max(0, used / total));
   const full = Math.round(part * BAR_WIDTH);
   return '█'.repeat(full) + '░'.repeat(BAR_WIDTH - full);
-}
-
-/** All node ids have the same prefix. */
-function shortId(id: string): string {
-  return id.length > 12 ? `…${id.slice(-8)}` : id;
 }
 
 function byText(a: string, b: string): number {

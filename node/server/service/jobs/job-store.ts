@@ -1,6 +1,7 @@
 import TinyQueue from 'tinyqueue';
 import type { Sees } from '../../../../src/access/grants.ts';
 import type { JobFilter } from '../../../../src/api/endpoints/jobs.ts';
+import { endsId } from '../../../../src/api/wording/names.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { isFinalState, isUnmet, type Job } from '../../../../src/jobs/job.ts';
@@ -167,7 +168,8 @@ function matches(job: Job, filter: JobFilter): boolean {
     (filter.parent === undefined || job.plan.parent === filter.parent) &&
     (filter.awaitedBy === undefined || job.plan.awaitedBy === filter.awaitedBy) &&
     (filter.schedule === undefined || job.schedule?.name === filter.schedule) &&
-    (filter.runner === undefined || ('current' in job ? job.current : job.past.at(-1))?.runner === filter.runner) &&
+    (filter.runner === undefined ||
+      endsId(('current' in job ? job.current : job.past.at(-1))?.runner ?? '', filter.runner)) &&
     (filter.name === undefined || job.spec.name === filter.name) &&
     Object.entries(filter.label ?? {}).every(([name, value]) => job.spec.labels?.[name] === value)
   );

@@ -1,0 +1,128 @@
+import type { Page } from '../api/views/views.ts';
+import { beginsId, endsId, isUuidEnd, type ObjectKind, runnerName } from '../api/wording/names.ts';
+import { isJobId } from '../base/ids.ts';
+import { LIMITS } from '../base/limits.ts';
+import type { QuorateClient } from './client.ts';
+import type { CallOptions } from './http/calls.ts';
+import { ApiError } from './http/client-error.ts';
+import type { JobQuery } from './resources/jobs-client.ts';
+
+/** What a name or a part of an id may stand for. */
+export interface Candidate {
+  readonly id: string;
+  readonly state: string;
+  readonly name: string | null;
+  /** The id of a build is unique only in its project. */
+  readonly project?: string;
+}
+
+/** A search for jobs ends when it has found more. */
+export const CANDIDATES_SHOWN = 5;
+const HIGHEST_ID = 'ffffffff-ffff-ffff-ffff-ffffffffffff';
+/** Not machines or tokens: `w-12` may be the name of a worker that has left, and begin the id of another. */
+const FOUND_BY_PREFIX: ReadonlySet<ObjectKind> = new Set(['job', 'group', 'pipeline', 'test run', 'build']);
+
+/** The objects that the caller may see and that have this name, short id or id. A whole id excludes other matches. */
+export async function findObjects(
+  client: QuorateClient,
+  kind: ObjectKind,
+  text: string,
+  call: CallOptions = {},
+): Promise<readonly Candidate[]> {
+  if (text === '' || text.length > LIMITS.nameLength) return [];
+  const matches = ({ id, name }: Candidate): boolean =>
+    name === text || endsId(id, text) || (FOUND_BY_PREFIX.has(kind) && beginsId(id, text));
+  const found = new Map<string, Candidate>();
+  const nameless: Candidate[] = [];
+  for await (const one of kind === 'job' ? likelyJobs(client, text, call) : listObjects(client, kind, call)) {
+    if (matches(one)) found.set(`${one.id} ${one.project}`, one);
+    else if (kind === 'member' && one.name === null && one.state !== 'alive') nameless.push(one);
+    if (kind === 'job' && found.size > CANDIDATES_SHOWN) break;
+  }
+  const all = [...found.values()];
+  if (all.some(({ id }) => id === text)) return all.filter(({ id }) => id === text);
+  // A dead member without a runner may have had the same name as its replacement.
+  return all.some(({ name }) => name === text) ? [...all, ...nameless] : all;
+}
+
+/** All objects of a kind; newest first, except machines and tokens. @param limit the size of a page */
+export async function* listObjects(
+  client: QuorateClient,
+  kind: ObjectKind,
+  call: CallOptions,
+  limit: number = LIMITS.listMax,
+): AsyncGenerator<Candidate, void> {
+  async function* all<Item>(list: (query: { limit: number; cursor?: string }) => Promise<Page<Item>>) {
+    for (let page = await list({ limit }); ; page = await list({ limit, cursor: page.nextCursor })) {
+      yield* page.items;
+      if (page.nextCursor === null) return;
+    }
+  }
+  switch (kind) {
+    case 'job':
+      return yield* listJobs(client, { limit }, call);
+    case 'group':
+      for await (const { id, state, name } of all((query) => client.groups.list(query, call)))
+        yield { id, state, name };
+      return;
+    case 'pipeline':
+      for await (const { id, status, name } of all((query) => client.pipelines.list(query, call)))
+        yield { id, state: status, name };
+      return;
+    case 'test run':
+      for await (const { id, state } of all((query) => client.testRuns.list(query, call)))
+        yield { id, state, name: null };
+      return;
+    case 'build':
+      for await (const { id, state, project } of all((query) => client.invocations.list(query, call)))
+        yield { id, state, project, name: null };
+      return;
+    case 'runner':
+      for (const one of await client.runners.list(call)) yield { id: one.id, state: one.state, name: runnerName(one) };
+      return;
+    case 'member': {
+      const [{ members }, names] = await Promise.all([client.cluster.get(call), readMachineNames(client, call)]);
+      return yield* members.map(({ id, health }) => ({ id, state: health, name: names.get(id) ?? null }));
+    }
+    case 'token':
+      for (const { id, name, createdAt } of await client.tokens.list(call))
+        yield { id, name, state: `created ${createdAt}` };
+  }
+}
+
+/** The names of runners and members by their ids; none if the caller may not list runners. */
+export async function readMachineNames(
+  { runners }: QuorateClient,
+  read: Parameters<QuorateClient['runners']['list']>[0],
+): Promise<ReadonlyMap<string, string | null>> {
+  return new Map((await runners.list(read).catch(noneIfUnlisted)).map((one) => [one.id, runnerName(one)]));
+}
+
+/** A token may lack the scope for a list, and nodes of version 0.2 lack some lists. */
+export function noneIfUnlisted(error: unknown): readonly never[] {
+  if (error instanceof ApiError && [403, 404].includes(error.problem.status)) return [];
+  throw error;
+}
+
+/** There are too many jobs to list, so the node selects a superset of the matches. */
+async function* likelyJobs(client: QuorateClient, text: string, call: CallOptions): AsyncGenerator<Candidate, void> {
+  const cursor = text + HIGHEST_ID.slice(text.length);
+  if (isJobId(cursor) && beginsId(cursor, text)) {
+    for await (const job of listJobs(client, { cursor, limit: CANDIDATES_SHOWN + 1 }, call)) {
+      if (!beginsId(job.id, text)) break;
+      yield job;
+    }
+  }
+  const limit = LIMITS.listMax;
+  try {
+    if (isUuidEnd(text)) return yield* listJobs(client, { search: text, limit }, call);
+  } catch (error) {
+    // Nodes of version 0.2 cannot search.
+    if (!(error instanceof ApiError && error.problem.status === 400)) throw error;
+  }
+  yield* listJobs(client, { name: text, limit }, call);
+}
+
+async function* listJobs({ jobs }: QuorateClient, query: JobQuery, call: CallOptions): AsyncGenerator<Candidate, void> {
+  for await (const { id, state, spec } of jobs.all(query, call)) yield { id, state, name: spec.name ?? null };
+}
