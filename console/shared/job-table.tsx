@@ -1,9 +1,9 @@
 import type { ComponentChildren, VNode } from 'preact';
 import type { AttemptView, JobView } from '../../src/api/views/job-view.ts';
 import { formatCommand } from '../../src/api/wording/format.ts';
+import { shortId } from '../../src/api/wording/names.ts';
 import { can } from '../api/user.ts';
 import { pathTo, useLocation } from '../routing/location.ts';
-import { shortId } from '../ui/format.ts';
 import { Empty } from '../ui/page.tsx';
 import { Loaded } from '../ui/problem.tsx';
 import { State } from '../ui/state.tsx';

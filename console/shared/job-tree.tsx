@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { shortId } from '../../src/api/wording/names.ts';
 import {
   groupNode,
   jobNode,
@@ -10,7 +11,7 @@ import {
 import { client } from '../api/client.ts';
 import { useQuery } from '../api/use-query.ts';
 import { pathTo } from '../routing/location.ts';
-import { formatCount, inWords, shortId } from '../ui/format.ts';
+import { formatCount, inWords } from '../ui/format.ts';
 import { Loaded } from '../ui/problem.tsx';
 import { State } from '../ui/state.tsx';
 import { Span } from '../ui/time.tsx';

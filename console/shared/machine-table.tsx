@@ -1,8 +1,9 @@
 import type { ComponentChildren, VNode } from 'preact';
 import type { Condition, RunnerSummary } from '../../src/api/views/runner-summary.ts';
+import { shortId } from '../../src/api/wording/names.ts';
 import { pathTo } from '../routing/location.ts';
 import { Command } from '../ui/command.tsx';
-import { formatBytes, formatCount, shortId } from '../ui/format.ts';
+import { formatBytes, formatCount } from '../ui/format.ts';
 import { Meter } from '../ui/page.tsx';
 import { State, type Tone } from '../ui/state.tsx';
 import { Table } from '../ui/table.tsx';

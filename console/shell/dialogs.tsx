@@ -3,6 +3,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useQuery } from '../api/use-query.ts';
 import { knownProjects } from '../api/user.ts';
 import { pathTo } from '../routing/location.ts';
+import type { Link } from './find-links.ts';
 import { AREA_KEYS, areKeysOn, toggleKeys } from './keys.ts';
 import type { Area } from './pages.ts';
 
@@ -15,25 +16,39 @@ interface DialogProps {
   readonly onClose: () => void;
 }
 
-/** Finds a page by its title, an object by its id, and jobs by their project or name. */
+/** Finds a page by its title, an object by its id or name, and jobs by their project or name. */
 export function JumpDialog({ areas, onClose }: DialogProps): VNode {
   const [text, setText] = useState('');
   const { value: projects = [] } = useQuery([], knownProjects);
+  const { value: found, error } = useQuery([text], async (signal) =>
+    text === '' || UUID.test(text.toLowerCase()) ? [] : (await import('./find-links.ts')).findLinks(text, signal),
+  );
+  const choices = choicesFor(text, areas, projects, error ? [] : found);
+  // Enter may come before the first choice.
+  const [entered, setEntered] = useState<string>();
+  const list = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    if (entered === text) list.current?.querySelector('a')?.click();
+  }, [entered, choices.length > 0]);
   return (
     <Dialog title="Go to" onClose={onClose}>
       <div class="stack jump" onKeyDown={moveInChoices}>
         <input
-          aria-label="Page, id or name of a job"
-          placeholder="Page, id or name of a job"
+          aria-label="Page, id or name"
+          placeholder="Page, id or name"
           onInput={({ currentTarget }) => setText(currentTarget.value.trim())}
+          onKeyDown={({ key }) => setEntered(key === 'Enter' ? text : undefined)}
         />
-        <div>
-          {choicesFor(text, areas, projects).map(([title, href]) => (
-            <a key={href} href={href} onClick={({ currentTarget }) => currentTarget.closest('dialog')?.close()}>
+        <div ref={list}>
+          {choices.map(([title, href]) => (
+            <a key={title + href} href={href} onClick={({ currentTarget }) => currentTarget.closest('dialog')?.close()}>
               {title}
             </a>
           ))}
         </div>
+        {found === undefined && text !== '' && (
+          <small role="status">{error ? 'The search for ids and names failed.' : 'Searching…'}</small>
+        )}
       </div>
     </Dialog>
   );
@@ -43,7 +58,8 @@ function choicesFor(
   text: string,
   areas: readonly Area[],
   projects: readonly string[],
-): readonly (readonly [string, string])[] {
+  found: readonly Link[] | undefined,
+): readonly Link[] {
   const has = (wanted: string): boolean => areas.some(({ path }) => path === wanted);
   const [id] = UUID.exec(text.toLowerCase()) ?? [];
   if (id !== undefined) {
@@ -57,16 +73,15 @@ function choicesFor(
   const ofProjects = projects
     .filter((project) => project.includes(text))
     .map((project) => [`Jobs of the project ${project}`, pathTo(['jobs'], { project })] as const);
-  return text === '' || !has('jobs')
-    ? pages
-    : [...pages, ...ofProjects, [`Search jobs for "${text}"`, pathTo(['jobs'], { search: text })]];
+  if (text === '' || !has('jobs')) return [...pages, ...(found ?? [])];
+  const search: Link = [`Search jobs for "${text}"`, pathTo(['jobs'], { search: text })];
+  return [...pages, ...ofProjects, ...(found === undefined ? [] : [...found, search])];
 }
 
 function moveInChoices(event: KeyboardEvent): void {
   const stops = [...(event.currentTarget as Element).querySelectorAll<HTMLElement>('input, a')];
   const current = stops.indexOf(event.target as HTMLElement);
-  if (event.key === 'Enter' && current === 0) stops[1]?.click();
-  else if (event.key === 'ArrowDown') stops[current + 1]?.focus();
+  if (event.key === 'ArrowDown') stops[current + 1]?.focus();
   else if (event.key === 'ArrowUp') stops[current - 1]?.focus();
   else return;
   event.preventDefault();

@@ -5,8 +5,3 @@ export {
   formatSize as formatBytes,
   inWords,
 } from '../../src/api/wording/format.ts';
-
-/** The end of an id, because ids of the same time begin alike. */
-export function shortId(id: string): string {
-  return id.length > 12 ? id.slice(-8) : id;
-}

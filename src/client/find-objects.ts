@@ -14,6 +14,10 @@ export interface Candidate {
   readonly name: string | null;
   /** The id of a build is unique only in its project. */
   readonly project?: string;
+  /** Of a pipeline. */
+  readonly number?: number | undefined;
+  /** A pool's name for the machine of a worker. */
+  readonly machine?: string | undefined;
 }
 
 /** A search for jobs ends when it has found more. */
@@ -30,8 +34,8 @@ export async function findObjects(
   call: CallOptions = {},
 ): Promise<readonly Candidate[]> {
   if (text === '' || text.length > LIMITS.nameLength) return [];
-  const matches = ({ id, name }: Candidate): boolean =>
-    name === text || endsId(id, text) || (FOUND_BY_PREFIX.has(kind) && beginsId(id, text));
+  const matches = ({ id, name, machine }: Candidate): boolean =>
+    name === text || machine === text || endsId(id, text) || (FOUND_BY_PREFIX.has(kind) && beginsId(id, text));
   const found = new Map<string, Candidate>();
   const nameless: Candidate[] = [];
   for await (const one of kind === 'job' ? likelyJobs(client, text, call) : listObjects(client, kind, call)) {
@@ -66,8 +70,8 @@ export async function* listObjects(
         yield { id, state, name };
       return;
     case 'pipeline':
-      for await (const { id, status, name } of all((query) => client.pipelines.list(query, call)))
-        yield { id, state: status, name };
+      for await (const { id, status, name, number } of all((query) => client.pipelines.list(query, call)))
+        yield { id, state: status, name, number };
       return;
     case 'test run':
       for await (const { id, state } of all((query) => client.testRuns.list(query, call)))
@@ -78,7 +82,8 @@ export async function* listObjects(
         yield { id, state, project, name: null };
       return;
     case 'runner':
-      for (const one of await client.runners.list(call)) yield { id: one.id, state: one.state, name: runnerName(one) };
+      for (const one of await client.runners.list(call))
+        yield { id: one.id, state: one.state, name: runnerName(one), machine: one.worker?.machine };
       return;
     case 'member': {
       const [{ members }, names] = await Promise.all([client.cluster.get(call), readMachineNames(client, call)]);
@@ -86,7 +91,7 @@ export async function* listObjects(
     }
     case 'token':
       for (const { id, name, createdAt } of await client.tokens.list(call))
-        yield { id, name, state: `created ${createdAt}` };
+        yield { id, name, state: `created ${createdAt.slice(0, 'YYYY-MM-DD'.length)}` };
   }
 }
 

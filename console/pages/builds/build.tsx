@@ -1,10 +1,11 @@
 import type { VNode } from 'preact';
+import { shortId } from '../../../src/api/wording/names.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { pathTo, useParameters } from '../../routing/location.ts';
 import { JobList } from '../../shared/job-table.tsx';
 import { JobsTimeline } from '../../shared/jobs-timeline.tsx';
-import { formatCount, shortId } from '../../ui/format.ts';
+import { formatCount } from '../../ui/format.ts';
 import { Empty, Facts, Page, Section, Tabs } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Ago, Duration, useNow } from '../../ui/time.tsx';

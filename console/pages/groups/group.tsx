@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import type { GroupView } from '../../../src/api/views/group-view.ts';
+import { shortId } from '../../../src/api/wording/names.ts';
 import { JOB_STATES } from '../../../src/jobs/job.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
@@ -13,7 +14,6 @@ import { StateCounts } from '../../shared/state-counts.tsx';
 import { Action } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
 import { Filters } from '../../ui/filters.tsx';
-import { shortId } from '../../ui/format.ts';
 import { Facts, Page, Tabs } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Ago, Span } from '../../ui/time.tsx';

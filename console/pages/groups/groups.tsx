@@ -1,11 +1,11 @@
 import type { VNode } from 'preact';
 import type { GroupView } from '../../../src/api/views/group-view.ts';
+import { shortId } from '../../../src/api/wording/names.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { pathTo, useLocation } from '../../routing/location.ts';
 import { StateCounts } from '../../shared/state-counts.tsx';
 import { Command } from '../../ui/command.tsx';
-import { shortId } from '../../ui/format.ts';
 import { Empty, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { type Column, Pager, Table } from '../../ui/table.tsx';

@@ -1,12 +1,13 @@
 import type { VNode } from 'preact';
 import type { AttemptView, JobView } from '../../../src/api/views/job-view.ts';
 import { withoutTies } from '../../../src/api/wording/job-form.ts';
+import { runnerName, shortId } from '../../../src/api/wording/names.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
 import { MachineLink, RunTime } from '../../shared/job-table.tsx';
-import { countOf, formatBytes, formatSpan, shortId } from '../../ui/format.ts';
+import { countOf, formatBytes, formatSpan } from '../../ui/format.ts';
 import { Facts } from '../../ui/page.tsx';
 import { State } from '../../ui/state.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
@@ -74,8 +75,13 @@ function NamedMachine({ attempt }: { readonly attempt: AttemptView }): VNode {
   const { value } = useQuery([id], async (signal) =>
     can('runners:read') ? (await client.call('GET /v1/runners', { query: { id }, signal })).items[0] : undefined,
   );
-  const name = value?.worker?.name ?? value?.hosted?.name;
-  return name === undefined ? <MachineLink attempt={attempt} /> : <a href={pathTo(['machines', id])}>{name}</a>;
+  const name = value && runnerName(value);
+  if (!name) return <MachineLink attempt={attempt} />;
+  return (
+    <>
+      <a href={pathTo(['machines', id])}>{name}</a> <code>{shortId(id)}</code>
+    </>
+  );
 }
 
 function describeRequests({ spec: { resources = {} } }: JobView): string {

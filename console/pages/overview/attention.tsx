@@ -1,7 +1,8 @@
 import type { VNode } from 'preact';
+import { shortId } from '../../../src/api/wording/names.ts';
 import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
-import { countOf, formatSpan, shortId } from '../../ui/format.ts';
+import { countOf, formatSpan } from '../../ui/format.ts';
 import { Section } from '../../ui/page.tsx';
 import { State } from '../../ui/state.tsx';
 import type { Situation } from './use-situation.ts';

@@ -1,13 +1,14 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { LoadHistoryView } from '../../../src/api/views/load-view.ts';
+import { shortId } from '../../../src/api/wording/names.ts';
 import { canSomewhere } from '../../api/user.ts';
 import { Chart, type Series } from '../../pictures/chart.tsx';
 import { pathTo } from '../../routing/location.ts';
 import { LoadHistory } from '../../shared/load-history.tsx';
 import { HowToAddMachine, MachineTable } from '../../shared/machine-table.tsx';
 import { Command } from '../../ui/command.tsx';
-import { countOf, formatCount, shortId } from '../../ui/format.ts';
+import { countOf, formatCount } from '../../ui/format.ts';
 import { Empty, Page, Section } from '../../ui/page.tsx';
 import { Loaded, Problem } from '../../ui/problem.tsx';
 import { State, type Tone } from '../../ui/state.tsx';

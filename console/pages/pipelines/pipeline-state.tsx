@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import type { PipelineView } from '../../../src/api/views/pipeline-view.ts';
+import { shortId } from '../../../src/api/wording/names.ts';
 import { pipelineLabel } from '../../../src/pipelines/pipeline-number.ts';
 import { StateCounts } from '../../shared/state-counts.tsx';
-import { shortId } from '../../ui/format.ts';
 import { State } from '../../ui/state.tsx';
 
 const COMMIT_LENGTH = 8;

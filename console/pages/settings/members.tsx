@@ -1,10 +1,12 @@
 import type { VNode } from 'preact';
 import type { ClusterView, MemberView } from '../../../src/api/views/cluster-view.ts';
+import { shortenIds, shortId } from '../../../src/api/wording/names.ts';
+import { readMachineNames } from '../../../src/client/find-objects.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { Command } from '../../ui/command.tsx';
-import { countOf, formatCount, shortId } from '../../ui/format.ts';
+import { countOf, formatCount } from '../../ui/format.ts';
 import { Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -35,12 +37,15 @@ async function readCluster(signal: AbortSignal): Promise<ClusterView> {
 function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
   const { members, leader, settings, faultTolerance, warnings, nodeWarnings = [], advice = [] } = cluster;
   const { items, nextCursor } = pageOf(members, ({ id }) => id, usePageQuery().cursor);
-  const shorten = (text: string): string => members.reduce((rest, { id }) => rest.replaceAll(id, shortId(id)), text);
+  const { value: names } = useQuery(
+    members.map(({ id }) => id),
+    async (signal) => (can('runners:read') ? readMachineNames(client, { consistency: 'stale', signal }) : undefined),
+  );
   const notes = [...warnings, ...nodeWarnings, ...advice];
   return (
     <>
       {warnings.map(({ code, detail }) => (
-        <p class={GRAVE.has(code) ? 'notice bad' : 'notice warn'}>{shorten(detail)}</p>
+        <p class={GRAVE.has(code) ? 'notice bad' : 'notice warn'}>{shortenIds(detail)}</p>
       ))}
       <Upgrade cluster={cluster} />
       <Facts
@@ -69,6 +74,7 @@ function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
         keyOf={({ id }) => id}
         columns={[
           { title: 'Member', cell: ({ id }) => <code title={id}>{shortId(id)}</code> },
+          { title: 'Name', isOptional: true, cell: ({ id }) => names?.get(id) },
           { title: 'Health', cell: ({ health }) => <State state={health} /> },
           { title: 'Role', kind: 'main', cell: (member) => roleOf(member, cluster) },
           {
@@ -101,7 +107,7 @@ function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
           <div class="panel stack wrapped">
             {[...Map.groupBy(notes.slice(warnings.length), ({ detail }) => detail)].map(([detail, same]) => (
               <p>
-                {shorten(detail)}{' '}
+                {shortenIds(detail)}{' '}
                 <small>{same.flatMap(({ member }) => (member === null ? [] : shortId(member))).join(', ')}</small>
               </p>
             ))}

@@ -1,11 +1,12 @@
 import type { VNode } from 'preact';
 import type { FiringView, ScheduleView } from '../../../src/api/views/schedule-view.ts';
+import { shortId } from '../../../src/api/wording/names.ts';
 import { missingInputsWarning } from '../../../src/client/missing-inputs.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { pathTo, useParameters } from '../../routing/location.ts';
-import { countOf, formatCount, shortId } from '../../ui/format.ts';
+import { countOf, formatCount } from '../../ui/format.ts';
 import { Empty, Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State, type Tone } from '../../ui/state.tsx';

@@ -1,10 +1,11 @@
 import type { VNode } from 'preact';
 import type { PastTestCaseView } from '../../../src/api/views/test-run-view.ts';
+import { shortId } from '../../../src/api/wording/names.ts';
 import { longestAttemptMs } from '../../../src/test-runs/test-run.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { pathTo, useParameters } from '../../routing/location.ts';
-import { formatSpan, shortId } from '../../ui/format.ts';
+import { formatSpan } from '../../ui/format.ts';
 import { Empty, Meter, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+import { shortId } from '../../../src/api/wording/names.ts';
 import type { TestRunState } from '../../../src/test-runs/test-run.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
@@ -8,7 +9,6 @@ import { JobList } from '../../shared/job-table.tsx';
 import { JobsTimeline } from '../../shared/jobs-timeline.tsx';
 import { Action } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
-import { shortId } from '../../ui/format.ts';
 import { Facts, Page, Tabs } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State, toneOf } from '../../ui/state.tsx';

@@ -1,5 +1,5 @@
 import { formatNumber, formatRelativeTime, inWords } from '../../../src/api/wording/format.ts';
-import { shortenIds, shortId } from '../../../src/api/wording/names.ts';
+import { shortId } from '../../../src/api/wording/names.ts';
 
 // A heading has one meaning in all tables, so it decides how a terminal shows the cells below it.
 
@@ -26,9 +26,7 @@ export function overflowOf(heading: string): Overflow {
 
 /** Converts a cell from the form that scripts read to that of the console. */
 export function readableCell(heading: string, cell: string, now: number): string {
-  // Names, and the ids of backups and engines, are accepted only in full.
-  if (IDS.includes(heading))
-    return cell.replace(/^\S+(?=$| \()/, (id) => (shortenIds(id) === shortId(id) ? shortId(id) : id));
+  if (IDS.includes(heading)) return cell.replace(/^\S+(?=$| \()/, shortId);
   if (STATES.includes(heading)) return cell.replace(/^[a-z]\w*$/, inWords);
   if (COUNTS.includes(heading)) return cell.replace(/^\d+$/, (digits) => formatNumber(Number(digits)));
   if (RELATIVE_TIMES.includes(heading) && TIME.test(cell)) return formatRelativeTime(cell, now);

@@ -1,8 +1,8 @@
 import { VOTER_COUNTS } from '../../../../src/state/cluster/policies.ts';
 import { defineCommand } from '../../flags/define-command.ts';
 
-const runner = { '<ID>': 'ID of the runner' };
-const member = { '<ID>': 'ID of the member' };
+const runner = { '<ID>': 'ID or name of the runner' };
+const member = { '<ID>': 'ID or name of the member' };
 const force = { '--force': 'proceed even if no majority of the voters would be alive' };
 
 export const RUNNERS = defineCommand({
@@ -38,7 +38,7 @@ export const CLUSTER = defineCommand({
     },
     add: {
       description: 'print the join command for a new machine, or make a member a voter',
-      operands: { '[ID]': 'ID of the learner to promote' },
+      operands: { '[ID]': 'ID or name of the member to promote' },
       flags: { '--ttl <DURATION>': 'how long the join command is valid (default: 1h)' },
     },
     remove: { description: 'remove a member permanently', operands: member, flags: force },

@@ -1,8 +1,11 @@
 import type { Command } from 'commander';
+import type { ObjectKind } from '../../../../src/api/wording/names.ts';
 import { unreachable } from '../../../../src/base/errors.ts';
 import { quote } from '../../../../src/base/text.ts';
+import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { EXIT } from '../../terminal/result.ts';
+import { kindOfFlag, kindOfOperand, readIdWords } from './id-words.ts';
 import type { COMPLETION } from './program-commands.ts';
 
 type Shell = 'bash' | 'zsh' | 'fish';
@@ -16,6 +19,8 @@ interface Node {
   readonly children: readonly Node[];
   /** Words that its first operand is chosen from. */
   readonly choices: readonly string[];
+  /** Of the objects whose ids it accepts. */
+  readonly kind: ObjectKind | undefined;
 }
 
 interface Flag {
@@ -23,14 +28,21 @@ interface Flag {
   readonly description: string;
   readonly takesValue: boolean;
   readonly choices: readonly string[];
+  /** Of the objects whose ids it accepts. */
+  readonly kind: ObjectKind | undefined;
 }
 
-export const completion: Action<typeof COMPLETION> = async ({ stdout }, { shell }, _, program) => {
-  await stdout.write(completionScript(shell, program));
+export const completion: Action<typeof COMPLETION> = async (context, { shell }, { ids }, program) => {
+  if (ids !== undefined)
+    return { text: (await readIdWords(connect(context, program.opts(), { unreachableMs: 0 }), ids)).join('\n') };
+  await context.stdout.write(completionScript(shell, program));
   return EXIT.done;
 };
 
-/** A script that knows every command and option of the tree; it contacts no node and starts no process. */
+/**
+ * A script that knows every command and option of the tree. For ids it queries the cluster of the environment, unless
+ * the command names another cluster or token.
+ */
 export function completionScript(shell: Shell, program: Command): string {
   const nodes = flatten(nodeOf(program, []));
   switch (shell) {
@@ -52,13 +64,15 @@ function nodeOf(command: Command, path: readonly string[]): Node {
     description: option.description,
     takesValue: option.required || option.optional,
     choices: option.argChoices ?? [],
+    kind: kindOfFlag(option),
   }));
   const children = help
     .visibleCommands(command)
     .filter((child) => child.name() !== 'help')
     .map((child) => nodeOf(child, [...path, child.name()]));
   const choices = command.registeredArguments[0]?.argChoices ?? [];
-  return { path, description: command.summary() || command.description(), flags, children, choices };
+  const [kind] = command.registeredArguments.map(kindOfOperand);
+  return { path, description: command.summary() || command.description(), flags, children, choices, kind };
 }
 
 function flatten(node: Node): readonly Node[] {
@@ -75,16 +89,20 @@ function bashScript(nodes: readonly Node[]): string {
     const words = [...wordsAfter(node), ...node.flags.flatMap((flag) => flag.names)];
     const values = valueCases(node, {
       ofAny: "words=''; files=1",
-      ofChoices: (choices) => `words=${quote(choices.join(' '))}`,
+      ofKind: (kind) => `words='' kind=${quote(kind)}`,
+      ofChoices: (choices) => `words=${quote(choices.join(' '))} kind=''`,
     });
-    return [`    ${quote(node.path.join(' '))})`, `      words=${quote(words.join(' '))}`, ...values, '      ;;'].join(
-      '\n',
-    );
+    return [
+      `    ${quote(node.path.join(' '))})`,
+      `      words=${quote(words.join(' '))} kind=${quote(node.kind ?? '')}`,
+      ...values,
+      '      ;;',
+    ].join('\n');
   });
   const parents = nodes.filter((node) => node.path.length > 0).map((node) => quote(node.path.join(' ')));
   return `# quorate completion for bash
 _quorate() {
-  local current=\${COMP_WORDS[COMP_CWORD]} previous=\${COMP_WORDS[COMP_CWORD-1]} path='' words='' files=0 index word
+  local current=\${COMP_WORDS[COMP_CWORD]} previous=\${COMP_WORDS[COMP_CWORD-1]} path='' words='' kind='' files=0 index word
   for ((index = 1; index < COMP_CWORD; index++)); do
     word=\${COMP_WORDS[index]}
     [[ $word == -- ]] && { COMPREPLY=($(compgen -f -- "$current")); return; }
@@ -96,6 +114,9 @@ _quorate() {
 ${cases.join('\n')}
   esac
   if ((files)); then COMPREPLY=($(compgen -f -- "$current")); return; fi
+  if [[ $kind && $current != -* && \${COMP_WORDS[*]} != *--url* && \${COMP_WORDS[*]} != *--token* ]]; then
+    words+=" $(quorate completion bash --ids "$kind" 2>/dev/null)"
+  fi
   COMPREPLY=($(compgen -W "$words" -- "$current"))
   if [[ \${#COMPREPLY[@]} -eq 0 && $current != -* ]]; then COMPREPLY=($(compgen -f -- "$current")); fi
 }
@@ -106,13 +127,20 @@ complete -o filenames -F _quorate quorate
 /** Completes the value of the preceding flag. The syntax is the same in both shells. */
 function valueCases(
   node: Node,
-  complete: { readonly ofAny: string; readonly ofChoices: (choices: readonly string[]) => string },
+  complete: {
+    readonly ofAny: string;
+    readonly ofKind: (kind: ObjectKind) => string;
+    readonly ofChoices: (choices: readonly string[]) => string;
+  },
 ): readonly string[] {
   const valued = node.flags.filter((flag) => flag.takesValue);
-  const any = valued.filter((flag) => flag.choices.length === 0).flatMap((flag) => flag.names);
+  const any = valued
+    .filter((flag) => flag.choices.length === 0 && flag.kind === undefined)
+    .flatMap((flag) => flag.names);
   const chosen = valued.filter((flag) => flag.choices.length > 0);
   const lines = [
     ...(any.length === 0 ? [] : [`        ${any.join(' | ')}) ${complete.ofAny} ;;`]),
+    ...valued.flatMap(({ names, kind }) => (kind ? `        ${names.join(' | ')}) ${complete.ofKind(kind)} ;;` : [])),
     ...chosen.map((flag) => `        ${flag.names.join(' | ')}) ${complete.ofChoices(flag.choices)} ;;`),
   ];
   return lines.length === 0 ? [] : ['      case $previous in', ...lines, '      esac'];
@@ -122,11 +150,13 @@ function zshScript(nodes: readonly Node[]): string {
   const cases = nodes.map((node) => {
     const words = [
       ...node.children.map((child) => describeForZsh(child.path.at(-1) ?? '', child.description)),
+      ...(node.kind ? [`$(_quorate_ids ${quote(node.kind)})`] : []),
       ...node.choices.map((choice) => describeForZsh(choice, '')),
       ...node.flags.flatMap((flag) => flag.names.map((name) => describeForZsh(name, flag.description))),
     ];
     const values = valueCases(node, {
       ofAny: '_files; return',
+      ofKind: (kind) => `compadd -- $(_quorate_ids ${quote(kind)}); return`,
       ofChoices: (choices) => `compadd -- ${choices.map(quote).join(' ')}; return`,
     });
     return [`    ${quote(node.path.join(' '))})`, ...values, `      entries=(${words.join(' ')})`, '      ;;'].join(
@@ -135,6 +165,9 @@ function zshScript(nodes: readonly Node[]): string {
   });
   const parents = nodes.filter((node) => node.path.length > 0).map((node) => quote(node.path.join(' ')));
   return `#compdef quorate
+_quorate_ids() {
+  [[ \${words[CURRENT]} == -* || "$words" == *--(url|token)* ]] || quorate completion zsh --ids "$1" 2>/dev/null
+}
 _quorate() {
   local previous=\${words[CURRENT-1]} place='' word
   local -a entries
@@ -166,6 +199,7 @@ function fishScript(nodes: readonly Node[]): string {
         (child) =>
           `complete -c quorate -f -n ${condition} -a ${quote(child.path.at(-1) ?? '')} -d ${quote(child.description)}`,
       ),
+      ...(node.kind ? [`complete -c quorate -n ${condition} ${fishIds(node.kind)}`] : []),
       ...node.choices.map((choice) => `complete -c quorate -f -n ${condition} -a ${quote(choice)}`),
       ...node.flags.map(
         (flag) => `complete -c quorate -n ${condition} ${fishFlag(flag)} -d ${quote(flag.description)}`,
@@ -174,6 +208,9 @@ function fishScript(nodes: readonly Node[]): string {
   });
   const parents = nodes.filter((node) => node.path.length > 0).map((node) => quote(node.path.join(' ')));
   return `# quorate completion for fish
+function __quorate_ids
+    string match -qr -- '--(url|token)' (commandline -opc); or quorate completion fish --ids $argv[1] 2>/dev/null
+end
 function __quorate_at
     set -l place
     for word in (commandline -opc)[2..]
@@ -191,5 +228,10 @@ function fishFlag(flag: Flag): string {
   const names = flag.names.map((name) => (name.startsWith('--') ? `-l ${name.slice(2)}` : `-s ${name.slice(1)}`));
   if (flag.takesValue) names.push('-r');
   if (flag.choices.length > 0) names.push(`-f -a ${quote(flag.choices.join(' '))}`);
+  if (flag.kind) names.push(fishIds(flag.kind));
   return names.join(' ');
+}
+
+function fishIds(kind: ObjectKind): string {
+  return `-f -a '(__quorate_ids "${kind}")'`;
 }

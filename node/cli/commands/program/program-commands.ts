@@ -1,3 +1,4 @@
+import { OBJECT_KINDS } from '../../../../src/api/wording/names.ts';
 import { defineCommand } from '../../flags/define-command.ts';
 import { JSON_FLAG } from '../../flags/options.ts';
 
@@ -6,6 +7,7 @@ export const COMPLETION = defineCommand({
   description: 'print a shell completion script',
   operands: { '<SHELL>': { help: 'shell to generate the script for', choices: ['bash', 'zsh', 'fish'] } },
   connectionFlags: false,
+  flags: { '--ids <KIND>': { help: 'print the IDs and names that the script offers', choices: OBJECT_KINDS } },
   epilog: `
   bash   echo 'source <(quorate completion bash)' >> ~/.bashrc
   zsh    quorate completion zsh > "\${fpath[1]}/_quorate"

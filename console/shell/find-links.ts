@@ -1,0 +1,46 @@
+import type { Scope } from '../../src/access/grants.ts';
+import { inWords } from '../../src/api/wording/format.ts';
+import { isUuidEnd, type ObjectKind, shortId } from '../../src/api/wording/names.ts';
+import { sleep } from '../../src/async/sleep.ts';
+import { type Candidate, CANDIDATES_SHOWN, findObjects } from '../../src/client/find-objects.ts';
+import { parsePipelineNumber, pipelineLabel } from '../../src/pipelines/pipeline-number.ts';
+import { client } from '../api/client.ts';
+import { can, canSomewhere } from '../api/user.ts';
+import { pathTo } from '../routing/location.ts';
+
+export type Link = readonly [title: string, href: string];
+
+const TYPING_PAUSE_MS = 250;
+
+/** A pipeline precedes its group, and a machine its member. Without a scope, it belongs to a project. */
+const PLACES: readonly { kind: ObjectKind; noun: string; scope?: Scope; hrefOf: (one: Candidate) => string }[] = [
+  { kind: 'job', noun: 'Job', hrefOf: ({ id }) => pathTo(['jobs', id]) },
+  { kind: 'pipeline', noun: 'Pipeline', hrefOf: ({ id }) => pathTo(['pipelines', id]) },
+  { kind: 'test run', noun: 'Test run', hrefOf: ({ id }) => pathTo(['tests', id]) },
+  { kind: 'build', noun: 'Build', hrefOf: ({ id, project }) => pathTo(['builds', id], { project }) },
+  { kind: 'group', noun: 'Group', hrefOf: ({ id }) => pathTo(['groups', id]) },
+  { kind: 'runner', noun: 'Machine', scope: 'runners:read', hrefOf: ({ id }) => pathTo(['machines', id]) },
+  { kind: 'member', noun: 'Member', scope: 'cluster:read', hrefOf: () => pathTo(['members']) },
+  { kind: 'token', noun: 'Token', scope: 'tokens:write', hrefOf: () => pathTo(['tokens']) },
+];
+
+/** The pages of the objects that a command would accept the text for. */
+export async function findLinks(text: string, signal: AbortSignal): Promise<readonly Link[]> {
+  await sleep(TYPING_PAUSE_MS, { signal });
+  const places = PLACES.filter(({ scope }) => (scope === undefined ? canSomewhere('jobs:read') : can(scope)))
+    // A search reads all jobs, so names are left to their list, which shows a page at a time.
+    .filter(({ kind }) => kind !== 'job' || isUuidEnd(text));
+  const found = places.map(async ({ kind, noun, hrefOf }) =>
+    (await findObjects(client, kind, text, { signal }))
+      .slice(0, CANDIDATES_SHOWN)
+      .map((one): Link => [`${noun} ${shortId(one.id)} ${one.name ?? ''} (${inWords(one.state)})`, hrefOf(one)]),
+  );
+  return (await Promise.all([findNumbered(text, signal), ...found])).flat();
+}
+
+async function findNumbered(text: string, signal: AbortSignal): Promise<readonly Link[]> {
+  const query = parsePipelineNumber(text);
+  if (query === null || !canSomewhere('jobs:read')) return [];
+  const { items } = await client.pipelines.list(query, { signal });
+  return items.map((one) => [`Pipeline ${pipelineLabel(one)} (${one.project})`, pathTo(['pipelines', one.id])]);
+}
