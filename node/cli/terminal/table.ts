@@ -61,21 +61,28 @@ export function layOutTable(
   }));
   const empty = all.filter(({ at }) => at > 0 && cells.every((row) => !row[at]));
   const spare = optional.flatMap((name) => all.filter((column) => column.name === name && !empty.includes(column)));
-  const shown = chooseColumns(all, [...empty, ...spare], room);
-  shrink(shown, room);
+  let shown = all;
+  for (const next of [...empty, ...spare]) if (!fits(shown, room)) shown = shown.filter((column) => column !== next);
+  // Prose is hard to read in a very narrow column, so it goes below its row.
+  const below = shown
+    .slice(-1)
+    .filter(({ overflow, width }) => overflow === 'wrap' && width > SHRUNK_WIDTH && !fits(shown, room));
+  const beside = shown.filter((column) => !below.includes(column));
+  shrink(beside, room);
   return {
-    lines: [heading, ...cells].map((row) => rowLines(row, shown, room)),
+    lines: [heading, ...cells].map((row) => [
+      ...rowLines(row, beside, room),
+      ...below.flatMap(({ at }) => indentedLines(row[at] ?? '', room)),
+    ]),
     omitted: spare.filter((column) => !shown.includes(column)).map(({ name }) => name),
   };
 }
 
-function chooseColumns(all: readonly Column[], spare: readonly Column[], room: number): readonly Column[] {
-  let shown = all;
-  for (const next of spare) {
-    const least = shown.map(({ overflow, width }) => (overflow === 'keep' ? width : Math.min(width, SHRUNK_WIDTH)));
-    if (totalWidth(least) > room) shown = shown.filter((column) => column !== next);
-  }
-  return shown;
+function fits(shown: readonly Column[], room: number): boolean {
+  return (
+    totalWidth(shown.map(({ overflow, width }) => (overflow === 'keep' ? width : Math.min(width, SHRUNK_WIDTH)))) <=
+    room
+  );
 }
 
 /** Narrows the widest columns first, and those whose cells are kept whole only if that is not enough. */
@@ -100,19 +107,25 @@ function totalWidth(widths: readonly number[]): number {
 function rowLines(row: readonly string[], shown: readonly Column[], room: number): readonly string[] {
   const lines = [''];
   let start = 0;
+  let first = 0;
   for (const { at, width, overflow } of shown) {
     const cell = row[at] ?? '';
     const parts = overflow === 'wrap' ? wrap(cell, width) : [overflow === 'cut' ? cut(cell, width) : cell];
-    let next = 0;
-    for (const part of parts.filter(Boolean)) {
+    let next = first;
+    for (const [index, part] of parts.filter(Boolean).entries()) {
       const indent = Math.min(start, Math.max(GAP.length, room - widthOf(part)));
       while (lines[next] && widthOf(lines[next] + GAP) > indent) next++;
       lines[next] = padEnd(lines[next] ?? '', indent) + part;
+      if (index === 0) first = next;
       next++;
     }
     start += width + GAP.length;
   }
   return lines.map((line) => line.trimEnd());
+}
+
+function indentedLines(text: string, room: number): readonly string[] {
+  return text === '' ? [] : wrap(text, room - GAP.length).map((line) => GAP + line);
 }
 
 /** Names and values, one pair per line. Null values are omitted. */

@@ -97,6 +97,11 @@ describe('a table', () => {
     ]);
   });
 
+  it('puts a reason below its row if little room is left beside it', () => {
+    const [name, reason] = ['n'.repeat(85), 'the rule at .gitlab-ci.yml:5 matches'];
+    expect(table(['JOB', 'REASON'], [[name, reason]], 100)).toBe(`JOB\n  REASON\n${name}\n  ${reason}`);
+  });
+
   it('fits 100 columns with each name and each word of a reason whole', () => {
     const lengths = [1, 20, 45, 98];
     for (const [a, b, c] of lengths.flatMap((a) => lengths.flatMap((b) => lengths.map((c) => [a, b, c] as const)))) {
