@@ -1,9 +1,9 @@
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import type { LogOutlineView, LogSection } from '../../src/api/views/log-view.ts';
+import { formatQuantity, formatSize } from '../../src/api/wording/format.ts';
 import { client } from '../api/client.ts';
 import { pathWith } from '../routing/location.ts';
-import { countOf, formatBytes } from '../ui/format.ts';
 import { Problem } from '../ui/problem.tsx';
 import { Folds } from './folds.ts';
 import { LineCache } from './line-cache.ts';
@@ -110,7 +110,7 @@ export function LogPanel({ job, outline, hasFailed }: LogPanelProps): VNode {
           />
           <div class="actions">
             <span class="muted optional">
-              {countOf(lineCount, 'line')}, {formatBytes(outline.bytes)}
+              {formatQuantity(lineCount, 'line')}, {formatSize(outline.bytes)}
             </span>
             {errorLine !== null && (
               <button type="button" class="quiet" onClick={() => goTo(errorLine)}>

@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { LogLine, LogSection } from '../../src/api/views/log-view.ts';
-import { formatSpan } from '../ui/format.ts';
+import { formatDuration } from '../../src/api/wording/format.ts';
 import { type Span, spansOf } from './ansi.ts';
 import { splitAtLinks } from './links.ts';
 
@@ -63,7 +63,7 @@ export function LogRow(props: LogRowProps): VNode {
       ) : (
         <button type="button" aria-expanded={!isFolded} onClick={() => onFold(section)}>
           <span>{text}</span>
-          {section.durationMs !== null && <small>{formatSpan(section.durationMs)}</small>}
+          {section.durationMs !== null && <small>{formatDuration(section.durationMs)}</small>}
         </button>
       )}
     </div>

@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LogMatchesView } from '../../src/api/views/log-view.ts';
+import { formatNumber, formatQuantity } from '../../src/api/wording/format.ts';
 import { client } from '../api/client.ts';
-import { countOf, formatCount } from '../ui/format.ts';
 
 const TYPING_PAUSE_MS = 250;
 /** The limit of the API. */
@@ -97,7 +97,7 @@ export function LogSearch({ job, attempt, selected, onText, onMatch, onError }: 
 
 function summaryOf({ lines, next }: LogMatchesView, selected: number | null): string {
   const position = lines.indexOf(selected ?? 0) + 1;
-  const total = `${formatCount(lines.length)}${next === null ? '' : '+'}`;
-  if (position > 0) return `${formatCount(position)} of ${total}`;
-  return next === null ? countOf(lines.length, 'match', 'matches') : `${total} matches`;
+  const total = `${formatNumber(lines.length)}${next === null ? '' : '+'}`;
+  if (position > 0) return `${formatNumber(position)} of ${total}`;
+  return next === null ? formatQuantity(lines.length, 'match', 'matches') : `${total} matches`;
 }

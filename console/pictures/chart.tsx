@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { formatCount } from '../ui/format.ts';
+import { formatNumber } from '../../src/api/wording/format.ts';
 import type { Tone } from '../ui/state.tsx';
 
 export interface Series {
@@ -32,7 +32,7 @@ export function Chart({ title, start, stepMs, series }: ChartProps): VNode {
   const top = roundUp(Math.max(...series.map(highestOf)));
   const gaps = series[0]?.values.map((value) => (value === null ? 1 : null)) ?? [];
   const timeOf = (at: number): string => CLOCK.format(Date.parse(start) + Math.round(at) * stepMs);
-  const textOf = ({ values }: Series): string => (values[step] === null ? 'no data' : formatCount(values[step] ?? 0));
+  const textOf = ({ values }: Series): string => (values[step] === null ? 'no data' : formatNumber(values[step] ?? 0));
   const point = ({ clientX, currentTarget }: PointerEvent & { readonly currentTarget: Element }): void => {
     const { left, width } = currentTarget.getBoundingClientRect();
     select(Math.max(0, Math.round(((clientX - left) / width) * last)));
@@ -61,7 +61,7 @@ export function Chart({ title, start, stepMs, series }: ChartProps): VNode {
           viewBox={`0 0 ${last} ${HEIGHT}`}
           preserveAspectRatio="none"
           role="img"
-          aria-label={`Since ${timeOf(0)}: ${series.map((one) => `${one.name} at most ${formatCount(highestOf(one))}`).join(', ')}`}
+          aria-label={`Since ${timeOf(0)}: ${series.map((one) => `${one.name} at most ${formatNumber(highestOf(one))}`).join(', ')}`}
         >
           <path class="chart-gaps" d={runsOf(gaps, 1).map(areaOf).join('')} />
           <path class="chart-grid" d={`M0 0H${last}M0 ${HEIGHT / 2}H${last}M0 ${HEIGHT}H${last}`} />

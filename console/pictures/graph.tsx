@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { formatCount, formatSpan } from '../ui/format.ts';
+import { formatDuration, formatNumber } from '../../src/api/wording/format.ts';
 import { Empty } from '../ui/page.tsx';
 import { State, type Tone, toneOf } from '../ui/state.tsx';
 import { type Bar, barEnd, barTimes } from './bar.ts';
@@ -62,13 +62,13 @@ function Card({ node: { label, bars, needs } }: { readonly node: GraphNode }): V
   const bar = bars.reduce((first, one) => (urgency(one) < urgency(first) ? one : first));
   const alike = bars.filter(({ state }) => state === bar.state).length;
   const ran = barEnd(bar) === Infinity ? 0 : barTimes(bar, Infinity).running;
-  const count = `${alike < bars.length ? `${formatCount(alike)} of ` : '× '}${formatCount(bars.length)}`;
+  const count = `${alike < bars.length ? `${formatNumber(alike)} of ` : '× '}${formatNumber(bars.length)}`;
   const spoken = [...needs].slice(0, SPOKEN_NEEDS).map((need) => need.label);
   const content = (
     <>
       <State state={bar.state} isCompact />
       <span class="card-name">{label}</span>
-      <small>{bars.length > 1 ? count : ran > 0 && formatSpan(ran)}</small>
+      <small>{bars.length > 1 ? count : ran > 0 && formatDuration(ran)}</small>
       {needs.size > 0 && (
         <span class="visually-hidden">
           needs {spoken.join(', ')} {needs.size > SPOKEN_NEEDS && 'and others'}

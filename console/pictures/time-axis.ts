@@ -1,4 +1,4 @@
-import { formatSpan } from '../ui/format.ts';
+import { formatDuration } from '../../src/api/wording/format.ts';
 
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
 const STEPS = [
@@ -13,6 +13,6 @@ export function ticksOf(lengthMs: number): readonly { readonly ms: number; reado
   const step = STEPS.find((one) => one * MOST_TICKS >= lengthMs) ?? DAY * Math.ceil(lengthMs / MOST_TICKS / DAY);
   return Array.from({ length: Math.ceil(lengthMs / step) }, (_, at) => ({
     ms: at * step,
-    text: at === 0 ? '0' : formatSpan(at * step),
+    text: at === 0 ? '0' : formatDuration(at * step),
   }));
 }

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { formatCount, formatSpan, inWords } from '../ui/format.ts';
+import { formatDuration, formatNumber, inWords } from '../../src/api/wording/format.ts';
 import { Empty } from '../ui/page.tsx';
 import { State, toneOf } from '../ui/state.tsx';
 import { useNow } from '../ui/time.tsx';
@@ -63,7 +63,7 @@ export function TimelinePreview({ bars }: { readonly bars: readonly Bar[] }): VN
   return (
     <div class="timeline" aria-busy="true">
       <header>
-        <p>These are the newest {formatCount(bars.length)} jobs. Loading the others and the critical path…</p>
+        <p>These are the newest {formatNumber(bars.length)} jobs. Loading the others and the critical path…</p>
       </header>
       <Rows rows={rows} critical={new Set()} axis={axisOf(from, to, now)} />
     </div>
@@ -109,15 +109,15 @@ function Summary({
 }): VNode {
   const { waiting, running, between, longest } = sumUp(path, now);
   const name = longest !== undefined && <Label bar={longest} />;
-  const times = `ran for ${formatSpan(running)} and waited for ${formatSpan(waiting)}`;
-  const gaps = between > NOTABLE_GAPS * (waiting + running) && `, with ${formatSpan(between)} between steps`;
+  const times = `ran for ${formatDuration(running)} and waited for ${formatDuration(waiting)}`;
+  const gaps = between > NOTABLE_GAPS * (waiting + running) && `, with ${formatDuration(between)} between steps`;
   return path.length === 1 ? (
     <p>
       The critical path is {name} alone, which {times}.
     </p>
   ) : (
     <p>
-      The critical path, {formatCount(path.length)} of {formatCount(count)} steps, {times}
+      The critical path, {formatNumber(path.length)} of {formatNumber(count)} steps, {times}
       {gaps}. Its longest step is {name}.
     </p>
   );
@@ -199,18 +199,18 @@ function Cells({ bar, axis, stepMs }: CellsProps): VNode {
         {bar.spans.map(({ kind, from, to, state = bar.state }) => (
           <i
             class={kind === 'waiting' ? 'timeline-waiting' : toneOf(state)}
-            title={`${kind === 'waiting' ? 'waiting' : inWords(state)}, ${formatSpan((to ?? axis.now) - from)}`}
+            title={`${kind === 'waiting' ? 'waiting' : inWords(state)}, ${formatDuration((to ?? axis.now) - from)}`}
             style={{ left: percent(from - axis.from, axis), width: percent((to ?? axis.now) - from, axis) }}
           />
         ))}
       </span>
       <small class="optional">
         {waiting > 0 && <span class="visually-hidden">waited </span>}
-        {waiting > 0 && formatSpan(waiting)}
+        {waiting > 0 && formatDuration(waiting)}
       </small>
       <small>
         {attempts > 0 && <span class="visually-hidden">ran </span>}
-        {attempts > 0 && formatSpan(running)}
+        {attempts > 0 && formatDuration(running)}
       </small>
     </>
   );

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { formatNumber, inWords } from '../../src/api/wording/format.ts';
 import { shortId } from '../../src/api/wording/names.ts';
 import {
   groupNode,
@@ -11,7 +12,6 @@ import {
 import { client } from '../api/client.ts';
 import { useQuery } from '../api/use-query.ts';
 import { pathTo } from '../routing/location.ts';
-import { formatCount, inWords } from '../ui/format.ts';
 import { Loaded } from '../ui/problem.tsx';
 import { State } from '../ui/state.tsx';
 import { Span } from '../ui/time.tsx';
@@ -114,6 +114,6 @@ function Level({ level: { nodes, folded } }: { readonly level: TreeLevel }): VNo
 
 function describe(counts: TreeNode['counts']): string {
   return Object.entries(counts)
-    .map(([name, count]) => `${formatCount(count)} ${inWords(name)}`)
+    .map(([name, count]) => `${formatNumber(count)} ${inWords(name)}`)
     .join(', ');
 }

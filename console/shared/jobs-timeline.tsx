@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
+import { formatNumber } from '../../src/api/wording/format.ts';
 import { Timeline, TimelinePreview } from '../pictures/timeline.tsx';
-import { formatCount } from '../ui/format.ts';
 import { Loaded } from '../ui/problem.tsx';
 import { type BarFilter, MOST_JOBS, useJobBars } from './use-job-bars.ts';
 
@@ -17,7 +17,7 @@ export function JobsTimeline({ filter, picture: Picture = Timeline }: JobsTimeli
     <Loaded query={query}>
       {(bars) => (
         <>
-          {bars.length >= MOST_JOBS && <p class="muted">Only the newest {formatCount(bars.length)} jobs are shown.</p>}
+          {bars.length >= MOST_JOBS && <p class="muted">Only the newest {formatNumber(bars.length)} jobs are shown.</p>}
           <Picture bars={bars} />
         </>
       )}

@@ -1,9 +1,9 @@
 import type { ComponentChildren, VNode } from 'preact';
 import type { Condition, RunnerSummary } from '../../src/api/views/runner-summary.ts';
+import { formatNumber, formatSize } from '../../src/api/wording/format.ts';
 import { shortId } from '../../src/api/wording/names.ts';
 import { pathTo } from '../routing/location.ts';
 import { Command } from '../ui/command.tsx';
-import { formatBytes, formatCount } from '../ui/format.ts';
 import { Meter } from '../ui/page.tsx';
 import { State, type Tone } from '../ui/state.tsx';
 import { Table } from '../ui/table.tsx';
@@ -44,19 +44,19 @@ export function MachineTable({ machines, isShort = false, empty }: MachineTableP
         { title: 'State', cell: ({ condition }) => <State state={condition} tone={CONDITION_TONES[condition]} /> },
         !isShort && { title: 'Id', isOptional: true, cell: ({ id }) => <code>{shortId(id)}</code> },
         !isShort && { title: 'Pool', isOptional: true, cell: ({ pool }) => pool },
-        { title: 'Jobs', kind: 'number', cell: ({ jobs }) => formatCount(jobs) },
+        { title: 'Jobs', kind: 'number', cell: ({ jobs }) => formatNumber(jobs) },
         {
           title: 'CPUs',
           isOptional: true,
           cell: ({ cpu, cpuUsed }) => (
-            <Meter used={cpuUsed} total={cpu} text={`${formatCount(cpuUsed)} of ${formatCount(cpu)}`} />
+            <Meter used={cpuUsed} total={cpu} text={`${formatNumber(cpuUsed)} of ${formatNumber(cpu)}`} />
           ),
         },
         !isShort && {
           title: 'Memory',
           isOptional: true,
           cell: ({ memory, memoryUsed: used }) => (
-            <Meter used={used} total={memory} text={`${formatBytes(used)} of ${formatBytes(memory)}`} />
+            <Meter used={used} total={memory} text={`${formatSize(used)} of ${formatSize(memory)}`} />
           ),
         },
       ]}

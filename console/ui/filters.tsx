@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { inWords } from '../../src/api/wording/format.ts';
 import { navigate, pathWith, useLocation } from '../routing/location.ts';
-import { inWords } from './format.ts';
 
 export interface Filter {
   /** Its parameter in the address. */

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { inWords } from './format.ts';
+import { inWords } from '../../src/api/wording/format.ts';
 
 export type Tone = 'good' | 'bad' | 'warn' | 'active' | 'waiting' | 'off';
 

@@ -1,13 +1,13 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { JobView } from '../../src/api/views/views.ts';
+import { formatCommand } from '../../src/api/wording/format.ts';
 import { errorMessage } from '../../src/base/errors.ts';
 import { shorten } from '../../src/base/text.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { isClientError } from '../../src/client/http/client-error.ts';
 import { Scheduler, type SchedulerOptions } from '../../src/testing/scheduler.ts';
 import type { History, Test } from '../../src/testing/test.ts';
-import { formatCommand } from '../client/format.ts';
 import { reserveResultsFolder } from '../client/results-folder.ts';
 import { CoverageMerger } from './coverage/coverage-merger.ts';
 import { detectFramework } from './detect-framework.ts';

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { InvocationView } from '../../../src/api/views/invocation-view.ts';
+import { formatNumber, formatQuantity } from '../../../src/api/wording/format.ts';
 import { Command } from '../../ui/command.tsx';
-import { countOf, formatCount } from '../../ui/format.ts';
 import { Meter } from '../../ui/page.tsx';
 import { State } from '../../ui/state.tsx';
 
@@ -22,7 +22,13 @@ export function BuildState({ build: { state } }: BuildProps): VNode {
 
 export function CacheHits({ build: { actions, cacheHits } }: BuildProps): VNode | null {
   if (actions === null || cacheHits === null) return null;
-  return <Meter used={cacheHits} total={actions} text={`${formatCount(cacheHits)} of ${countOf(actions, 'action')}`} />;
+  return (
+    <Meter
+      used={cacheHits}
+      total={actions}
+      text={`${formatNumber(cacheHits)} of ${formatQuantity(actions, 'action')}`}
+    />
+  );
 }
 
 export function BazelCommand(): VNode {

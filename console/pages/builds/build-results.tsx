@@ -1,13 +1,13 @@
 import type { VNode } from 'preact';
 import type { BuildResultView, InvocationView } from '../../../src/api/views/invocation-view.ts';
 import type { Page } from '../../../src/api/views/views.ts';
+import { formatDuration } from '../../../src/api/wording/format.ts';
 import { BUILD_RESULT_STATES } from '../../../src/invocations/invocation.ts';
 import { client } from '../../api/client.ts';
 import { type Query, useQuery } from '../../api/use-query.ts';
 import { useParameters } from '../../routing/location.ts';
 import { fillPage } from '../../shared/fill-page.ts';
 import { Filters } from '../../ui/filters.tsx';
-import { formatSpan } from '../../ui/format.ts';
 import { Empty } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -102,7 +102,7 @@ function ResultTable({ results, label, none }: ResultTableProps): VNode {
                 title: 'Duration',
                 kind: 'number',
                 isOptional: true,
-                cell: ({ durationMs = 0 }) => durationMs > 0 && formatSpan(durationMs),
+                cell: ({ durationMs = 0 }) => durationMs > 0 && formatDuration(durationMs),
               },
             ]}
           />

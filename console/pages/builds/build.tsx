@@ -1,11 +1,11 @@
 import type { VNode } from 'preact';
+import { formatNumber } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/api/wording/names.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { pathTo, useParameters } from '../../routing/location.ts';
 import { JobList } from '../../shared/job-table.tsx';
 import { JobsTimeline } from '../../shared/jobs-timeline.tsx';
-import { formatCount } from '../../ui/format.ts';
 import { Empty, Facts, Page, Section, Tabs } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Ago, Duration, useNow } from '../../ui/time.tsx';
@@ -90,7 +90,7 @@ function Build({ build }: BuildProps): VNode {
           Duration: <Duration of={build} />,
           'Exit code': exitCode !== null && [exitCode, EXITS[exitCode]].filter((part) => part !== undefined).join(': '),
           'Cache hits': actions !== null && cacheHits !== null && <CacheHits build={build} />,
-          Executed: actions !== null && cacheHits !== null && formatCount(actions - cacheHits),
+          Executed: actions !== null && cacheHits !== null && formatNumber(actions - cacheHits),
           Project: build.project,
           User: build.user,
           Tool: build.tool,

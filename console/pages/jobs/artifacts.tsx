@@ -1,10 +1,10 @@
 import type { VNode } from 'preact';
 import type { AttemptView, JobView, OutputItem } from '../../../src/api/views/views.ts';
+import { formatSize } from '../../../src/api/wording/format.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { useLocation } from '../../routing/location.ts';
 import { Command, commandLine } from '../../ui/command.tsx';
-import { formatBytes } from '../../ui/format.ts';
 import { Empty } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { type Column, Pager, Table } from '../../ui/table.tsx';
@@ -40,7 +40,7 @@ function Files({ id, attempt: { attempt } }: { readonly id: string; readonly att
   };
   const columns: readonly Column<OutputItem>[] = [
     { title: 'Path', kind: 'main', cell: nameOf },
-    { title: 'Size', kind: 'number', cell: ({ size }) => size !== undefined && formatBytes(size) },
+    { title: 'Size', kind: 'number', cell: ({ size }) => size !== undefined && formatSize(size) },
   ];
   return (
     <Loaded query={query}>
@@ -50,7 +50,7 @@ function Files({ id, attempt: { attempt } }: { readonly id: string; readonly att
           <Pager next={nextCursor} />
           <div class="row">
             <a class="button" href={`${root}?format=tar&attempt=${attempt}`} download={`${id}.tar`}>
-              Download all ({formatBytes(bytes)})
+              Download all ({formatSize(bytes)})
             </a>
             <Command text={commandLine(['get', id, '--attempt', `${attempt}`, '-o', 'outputs'])} />
           </div>

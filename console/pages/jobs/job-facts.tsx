@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import type { AttemptView, JobView } from '../../../src/api/views/job-view.ts';
+import { formatDuration, formatQuantity, formatSize } from '../../../src/api/wording/format.ts';
 import { withoutTies } from '../../../src/api/wording/job-form.ts';
 import { runnerName, shortId } from '../../../src/api/wording/names.ts';
 import { client } from '../../api/client.ts';
@@ -7,7 +8,6 @@ import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
 import { MachineLink, RunTime } from '../../shared/job-table.tsx';
-import { countOf, formatBytes, formatSpan } from '../../ui/format.ts';
 import { Facts } from '../../ui/page.tsx';
 import { State } from '../../ui/state.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
@@ -86,11 +86,11 @@ function NamedMachine({ attempt }: { readonly attempt: AttemptView }): VNode {
 
 function describeRequests({ spec: { resources = {} } }: JobView): string {
   const { cpu = 1, memory, gpu, disk, custom = {} } = resources;
-  const size = (amount: number | string): string => (typeof amount === 'number' ? formatBytes(amount) : amount);
+  const size = (amount: number | string): string => (typeof amount === 'number' ? formatSize(amount) : amount);
   return [
-    countOf(cpu, 'CPU'),
+    formatQuantity(cpu, 'CPU'),
     memory && `${size(memory)} memory`,
-    gpu && countOf(gpu, 'GPU'),
+    gpu && formatQuantity(gpu, 'GPU'),
     disk && `${size(disk)} disk`,
     ...Object.entries(custom).map(([name, amount]) => `${amount} ${name}`),
   ]
@@ -103,7 +103,7 @@ export function Attempts({ job: { id, attempts } }: { readonly job: JobView }): 
   const bytesColumn = (title: string, of: (usage: Usage) => number | null | undefined): Column<AttemptView> | false => {
     const cell = ({ usage }: AttemptView): string => {
       const bytes = usage && of(usage);
-      return typeof bytes === 'number' ? formatBytes(bytes) : '';
+      return typeof bytes === 'number' ? formatSize(bytes) : '';
     };
     return attempts.some((attempt) => cell(attempt) !== '') && { title, kind: 'number', cell };
   };
@@ -120,7 +120,7 @@ export function Attempts({ job: { id, attempts } }: { readonly job: JobView }): 
     {
       title: 'CPU time',
       kind: 'number',
-      cell: ({ usage }) => usage && formatSpan(usage.cpuUserMs + usage.cpuSystemMs),
+      cell: ({ usage }) => usage && formatDuration(usage.cpuUserMs + usage.cpuSystemMs),
     },
     bytesColumn('Peak memory', (usage) => usage.memoryPeakBytes ?? usage.maxRssBytes),
     bytesColumn('Read', (usage) => usage.readBytes),
@@ -130,7 +130,7 @@ export function Attempts({ job: { id, attempts } }: { readonly job: JobView }): 
       cell: ({ attempt, outputs }) =>
         outputs && (
           <a href={pathTo(['jobs', id], { tab: 'artifacts', attempt })}>
-            {countOf(outputs.entries, 'entry', 'entries')}
+            {formatQuantity(outputs.entries, 'entry', 'entries')}
           </a>
         ),
     },

@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import type { Condition } from '../../../src/api/views/runner-summary.ts';
 import type { RunnerView } from '../../../src/api/views/runner-view.ts';
+import { formatNumber, formatSize } from '../../../src/api/wording/format.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
@@ -9,7 +10,6 @@ import { JobTable } from '../../shared/job-table.tsx';
 import { CONDITION_TONES, machineName } from '../../shared/machine-table.tsx';
 import { Action } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
-import { formatBytes, formatCount } from '../../ui/format.ts';
 import { Empty, Facts, Meter, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -102,9 +102,9 @@ function Machine(runner: RunnerView): VNode {
             </a>
           ),
           Projects: worker?.projects?.join(', '),
-          'Load average': load && formatCount(load.load1),
-          'Free memory': load && formatBytes(load.memoryFree),
-          'Free disk space': load && formatBytes(load.diskFree),
+          'Load average': load && formatNumber(load.load1),
+          'Free memory': load && formatSize(load.memoryFree),
+          'Free disk space': load && formatSize(load.diskFree),
           'Jobs left': worker?.jobsLeft,
           Ends: worker?.endsAt && <Ago time={worker.endsAt} />,
           Id: <code>{id}</code>,
@@ -134,13 +134,13 @@ function Machine(runner: RunnerView): VNode {
 }
 
 function resourceMeters({ total, free }: RunnerView): Readonly<Record<string, VNode | false>> {
-  const meter = (all: number, left: number, format = formatCount): VNode | false =>
+  const meter = (all: number, left: number, format = formatNumber): VNode | false =>
     all > 0 && <Meter used={all - left} total={all} text={`${format(all - left)} of ${format(all)}`} />;
   return {
     CPUs: meter(total.cpu, free.cpu),
-    Memory: meter(total.memory, free.memory, formatBytes),
+    Memory: meter(total.memory, free.memory, formatSize),
     GPUs: meter(total.gpu, free.gpu),
-    Disk: meter(total.disk, free.disk, formatBytes),
+    Disk: meter(total.disk, free.disk, formatSize),
     ...Object.fromEntries(
       Object.entries(total.custom).map(([name, all]) => [name, meter(all, free.custom[name] ?? 0)]),
     ),

@@ -1,11 +1,11 @@
 import type { VNode } from 'preact';
 import type { Condition, RunnerSummary } from '../../../src/api/views/runner-summary.ts';
+import { formatNumber, formatQuantity } from '../../../src/api/wording/format.ts';
 import { client } from '../../api/client.ts';
 import { type Query, useQuery } from '../../api/use-query.ts';
 import { navigate, pathTo, useLocation } from '../../routing/location.ts';
 import { CONDITION_TONES, HowToAddMachine, machineName, MachineTable } from '../../shared/machine-table.tsx';
 import { Filters } from '../../ui/filters.tsx';
-import { countOf, formatCount } from '../../ui/format.ts';
 import { Empty, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Pager } from '../../ui/table.tsx';
@@ -103,7 +103,7 @@ function MachineMap({ machines }: { readonly machines: readonly RunnerSummary[] 
                   style={{ backgroundSize: `100% ${filledPercent(one)}%` }}
                   data-id={one.id}
                   data-mark={MARKS[one.condition]}
-                  title={`${machineName(one)}: ${one.condition}, ${countOf(one.jobs, 'job')}, ${formatCount(one.cpuUsed)} of ${countOf(one.cpu, 'CPU')}`}
+                  title={`${machineName(one)}: ${one.condition}, ${formatQuantity(one.jobs, 'job')}, ${formatNumber(one.cpuUsed)} of ${formatQuantity(one.cpu, 'CPU')}`}
                 />
               ))}
             </div>
@@ -137,7 +137,7 @@ function filledPercent({ jobs, cpu, cpuUsed }: RunnerSummary): number {
 
 function describeLoad(machines: readonly RunnerSummary[]): string {
   const sum = (field: 'cpu' | 'cpuUsed'): number => machines.reduce((total, one) => total + one[field], 0);
-  return `${countOf(machines.length, 'machine')}, ${formatCount(sum('cpuUsed'))} of ${countOf(sum('cpu'), 'CPU')} in use`;
+  return `${formatQuantity(machines.length, 'machine')}, ${formatNumber(sum('cpuUsed'))} of ${formatQuantity(sum('cpu'), 'CPU')} in use`;
 }
 
 function describeConditions(machines: readonly RunnerSummary[]): string {

@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
+import { formatDuration, formatQuantity } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/api/wording/names.ts';
 import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
-import { countOf, formatSpan } from '../../ui/format.ts';
 import { Section } from '../../ui/page.tsx';
 import { State } from '../../ui/state.tsx';
 import type { Situation } from './use-situation.ts';
@@ -43,7 +43,7 @@ function* ofMembers({ cluster }: Situation): Generator<Concern> {
   }
   for (const [text, alike] of Map.groupBy(cluster.nodeWarnings ?? [], ({ detail }) => detail)) {
     const member = alike[0]?.code === 'noMachineForTeams' ? null : (alike[0]?.member ?? null);
-    const subject = alike.length === 1 ? subjectOf(member) : countOf(alike.length, 'member');
+    const subject = alike.length === 1 ? subjectOf(member) : formatQuantity(alike.length, 'member');
     yield { tone: 'warn', subject, text, href };
   }
 }
@@ -56,7 +56,7 @@ function* ofMachines({ load: { runners }, pools }: Situation): Generator<Concern
     if (count > 0)
       yield {
         tone: state === 'lost' ? 'bad' : 'warn',
-        subject: countOf(count, 'machine'),
+        subject: formatQuantity(count, 'machine'),
         text: texts[state],
         href,
         isOfCluster: true,
@@ -72,12 +72,17 @@ function* ofMachines({ load: { runners }, pools }: Situation): Generator<Concern
 function* ofWork({ load: { pausedQueues, oldestQueued }, pipelines }: Situation, now: number): Generator<Concern> {
   for (const { name, queued } of pausedQueues) {
     const href = can('jobs:read') ? pathTo(['queues']) : pathTo(['jobs'], { queue: name, state: 'queued' });
-    yield { tone: 'warn', subject: `Queue ${name}`, text: `is paused and holds ${countOf(queued, 'job')}`, href };
+    yield {
+      tone: 'warn',
+      subject: `Queue ${name}`,
+      text: `is paused and holds ${formatQuantity(queued, 'job')}`,
+      href,
+    };
   }
   const waitMs = oldestQueued === null ? 0 : now - Date.parse(oldestQueued.submittedAt);
   if (oldestQueued !== null && waitMs > LONG_WAIT_MS) {
     const { id, name } = oldestQueued;
-    const text = `is queued, ${formatSpan(waitMs)} after it was submitted`;
+    const text = `is queued, ${formatDuration(waitMs)} after it was submitted`;
     yield { tone: 'warn', subject: `Job ${name ?? shortId(id)}`, text, href: pathTo(['jobs', id]) };
   }
   // A newer pipeline of the same ref replaces a failure.

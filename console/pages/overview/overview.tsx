@@ -1,6 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { LoadHistoryView } from '../../../src/api/views/load-view.ts';
+import { formatNumber, formatQuantity } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/api/wording/names.ts';
 import { canSomewhere } from '../../api/user.ts';
 import { Chart, type Series } from '../../pictures/chart.tsx';
@@ -8,7 +9,6 @@ import { pathTo } from '../../routing/location.ts';
 import { LoadHistory } from '../../shared/load-history.tsx';
 import { HowToAddMachine, MachineTable } from '../../shared/machine-table.tsx';
 import { Command } from '../../ui/command.tsx';
-import { countOf, formatCount } from '../../ui/format.ts';
 import { Empty, Page, Section } from '../../ui/page.tsx';
 import { Loaded, Problem } from '../../ui/problem.tsx';
 import { State, type Tone } from '../../ui/state.tsx';
@@ -52,7 +52,7 @@ function Figures({ load: { running, queued, cpu, oldestQueued, runners }, lastHo
   return (
     <div class="figures">
       <Figure title="Running" value={running} href={pathTo(['jobs'], { state: 'running' })}>
-        {runners ? `${formatCount(cpu)} of ${countOf(runners.cpu, 'CPU')}` : countOf(cpu, 'CPU')}
+        {runners ? `${formatNumber(cpu)} of ${formatQuantity(runners.cpu, 'CPU')}` : formatQuantity(cpu, 'CPU')}
       </Figure>
       <Figure title="Queued" value={queued} href={pathTo(['jobs'], { state: 'queued' })}>
         {oldestQueued ? (
@@ -64,12 +64,12 @@ function Figures({ load: { running, queued, cpu, oldestQueued, runners }, lastHo
         )}
       </Figure>
       <Figure title="Failed in the last hour" value={lastHour.failed} href={pathTo(['jobs'], { state: 'failed' })}>
-        of {countOf(lastHour.finished, 'finished job')}
+        of {formatQuantity(lastHour.finished, 'finished job')}
         {lastHour.unknownMinutes > 0 && `; ${lastHour.unknownMinutes} min not recorded`}
       </Figure>
       {runners && (
         <Figure title="Machines that take jobs" value={working ?? 0} href={pathTo(['machines'])}>
-          {formatCount(runners.counts.busy)} busy, {formatCount(runners.counts.idle)} idle
+          {formatNumber(runners.counts.busy)} busy, {formatNumber(runners.counts.idle)} idle
         </Figure>
       )}
       {cluster && (
@@ -91,7 +91,7 @@ interface FigureProps {
 function Figure({ title, value, href, children }: FigureProps): VNode {
   return (
     <a class="panel" href={href}>
-      {title} <b>{formatCount(value)}</b> <small>{children}</small>
+      {title} <b>{formatNumber(value)}</b> <small>{children}</small>
     </a>
   );
 }

@@ -3,6 +3,7 @@ import { useMemo } from 'preact/hooks';
 import type { EventView } from '../../../src/api/views/event-view.ts';
 import type { PipelineJobView, PipelineView } from '../../../src/api/views/pipeline-view.ts';
 import type { TestRunView } from '../../../src/api/views/test-run-view.ts';
+import { formatNumber } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/api/wording/names.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
@@ -15,7 +16,6 @@ import { JobTree } from '../../shared/job-tree.tsx';
 import { JobsTimeline } from '../../shared/jobs-timeline.tsx';
 import { StateCounts } from '../../shared/state-counts.tsx';
 import { useJobBars } from '../../shared/use-job-bars.ts';
-import { formatCount } from '../../ui/format.ts';
 import { Facts, Page, Section, Tabs } from '../../ui/page.tsx';
 import { Loaded, Problem } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -141,7 +141,7 @@ function Failures({ plan }: { readonly plan: Plan }): VNode | null {
           {job !== null && <a href={pathTo(['jobs', job])}>Open its log</a>}
         </p>
       ))}
-      {failed.length > NAMED_FAILURES && <p>{formatCount(failed.length - NAMED_FAILURES)} more failed.</p>}
+      {failed.length > NAMED_FAILURES && <p>{formatNumber(failed.length - NAMED_FAILURES)} more failed.</p>}
     </div>
   );
 }

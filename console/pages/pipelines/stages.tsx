@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { PipelineJobView, PipelineView } from '../../../src/api/views/pipeline-view.ts';
+import { formatNumber, formatQuantity } from '../../../src/api/wording/format.ts';
 import { pathTo } from '../../routing/location.ts';
-import { countOf, formatCount } from '../../ui/format.ts';
 import { State, toneOf } from '../../ui/state.tsx';
 import { Span } from '../../ui/time.tsx';
 import { JobAction } from './pipeline-actions.tsx';
@@ -29,7 +29,7 @@ export function Stages({ pipeline, plan, trigger }: StagesProps): VNode {
             <header>
               {status !== undefined && <State state={shownStatus(status)} isCompact />}
               <span class="card-name strong">{name}</span>
-              <small>{countOf(jobs.length, 'job')}</small>
+              <small>{formatQuantity(jobs.length, 'job')}</small>
             </header>
             <Jobs pipeline={pipeline} jobs={jobs} />
           </li>
@@ -58,7 +58,7 @@ function Jobs({
         ))}
       {jobs.length > most && (
         <button type="button" class="quiet" onClick={() => setMost(most + MORE_JOBS)}>
-          Show {formatCount(Math.min(MORE_JOBS, jobs.length - most))} more
+          Show {formatNumber(Math.min(MORE_JOBS, jobs.length - most))} more
         </button>
       )}
     </>

@@ -1,12 +1,12 @@
 import type { VNode } from 'preact';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
+import { formatDuration, formatNumber } from '../../../src/api/wording/format.ts';
 import { client } from '../../api/client.ts';
 import { type Refresh, useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { Chart } from '../../pictures/chart.tsx';
 import { pathTo, useLocation } from '../../routing/location.ts';
 import { LoadHistory } from '../../shared/load-history.tsx';
-import { formatCount, formatSpan } from '../../ui/format.ts';
 import { Empty, Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -51,7 +51,10 @@ export function PoolPage({ id: name }: { readonly id: string }): VNode {
               <Section title="Machine hours used by projects">
                 <Facts
                   facts={Object.fromEntries(
-                    found.projectHours.map(({ project, hours }) => [project ?? 'further projects', formatCount(hours)]),
+                    found.projectHours.map(({ project, hours }) => [
+                      project ?? 'further projects',
+                      formatNumber(hours),
+                    ]),
                   )}
                 />
               </Section>
@@ -79,8 +82,8 @@ function Summary({ pool }: { readonly pool: PoolView }): VNode {
       </div>
       <Facts
         facts={{
-          Machines: formatCount(countMachines(pool)),
-          Limits: `${min} to ${formatCount(max)}, ${spare} spare`,
+          Machines: formatNumber(countMachines(pool)),
+          Limits: `${min} to ${formatNumber(max)}, ${spare} spare`,
           'Each machine': describeMachine(pool),
           Engine: driver.engine ?? driver.kind,
           Projects: projects?.join(', ') ?? 'all',
@@ -91,8 +94,8 @@ function Summary({ pool }: { readonly pool: PoolView }): VNode {
               .join(', '),
           'Idle time': idleTime,
           Lifetime: lifetime,
-          'Time to start': startMs !== null && formatSpan(startMs),
-          'Machine hours': formatCount(machineHours),
+          'Time to start': startMs !== null && formatDuration(startMs),
+          'Machine hours': formatNumber(machineHours),
         }}
       />
     </>
@@ -128,12 +131,12 @@ function Machines({ name }: { readonly name: string }): VNode {
                     ),
                 },
                 { title: 'State', cell: ({ state, lostAt }) => <State state={lostAt === null ? state : 'lost'} /> },
-                { title: 'Jobs', kind: 'number', cell: ({ jobs }) => formatCount(jobs) },
+                { title: 'Jobs', kind: 'number', cell: ({ jobs }) => formatNumber(jobs) },
                 {
                   title: 'Ended attempts',
                   kind: 'number',
                   isOptional: true,
-                  cell: ({ attempts }) => formatCount(attempts),
+                  cell: ({ attempts }) => formatNumber(attempts),
                 },
                 { title: 'Requested', isOptional: true, cell: ({ requestedAt }) => <Ago time={requestedAt} /> },
                 {

@@ -1,10 +1,10 @@
 import type { VNode } from 'preact';
+import { formatNumber } from '../../../src/api/wording/format.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { pathTo, useLocation } from '../../routing/location.ts';
 import { Command } from '../../ui/command.tsx';
-import { formatCount } from '../../ui/format.ts';
 import { Empty, Meter, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
@@ -51,7 +51,7 @@ export function PoolsPage(): VNode {
                     <Meter
                       used={countMachines(pool)}
                       total={pool.settings.max}
-                      text={`${formatCount(countMachines(pool))} of ${formatCount(pool.settings.max)}`}
+                      text={`${formatNumber(countMachines(pool))} of ${formatNumber(pool.settings.max)}`}
                     />
                   ),
                 },
@@ -66,7 +66,7 @@ export function PoolsPage(): VNode {
                   title: 'Machine hours',
                   kind: 'number',
                   isOptional: true,
-                  cell: ({ machineHours }) => formatCount(machineHours),
+                  cell: ({ machineHours }) => formatNumber(machineHours),
                 },
               ]}
             />

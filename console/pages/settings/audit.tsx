@@ -2,6 +2,7 @@ import type { VNode } from 'preact';
 import { AUDIT_KINDS } from '../../../src/access/audit/entry.ts';
 import type { AuditEntryView } from '../../../src/api/views/audit-view.ts';
 import type { Page as ListPage } from '../../../src/api/views/views.ts';
+import { formatNumber, formatQuantity, inWords } from '../../../src/api/wording/format.ts';
 import { parseDuration } from '../../../src/base/units.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
@@ -10,7 +11,6 @@ import { fillPage } from '../../shared/fill-page.ts';
 import { Action } from '../../ui/action.tsx';
 import { Command, commandLine } from '../../ui/command.tsx';
 import { type Filter, Filters } from '../../ui/filters.tsx';
-import { countOf, formatCount, inWords } from '../../ui/format.ts';
 import { Empty, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -132,7 +132,7 @@ function objectOf({ kind, objects, through, count }: AuditEntryView): VNode {
     <span title={text}>
       <span class="muted">
         {inWords(kind)}
-        {count > 1 && ` (${formatCount(count)})`}
+        {count > 1 && ` (${formatNumber(count)})`}
       </span>{' '}
       {text}
     </span>
@@ -149,7 +149,7 @@ async function verify(): Promise<VNode> {
   const total = Object.values(checked).reduce((sum, count) => sum + count, 0);
   return (
     <p class="notice good" role="status">
-      {countOf(total, 'entry', 'entries')} checked. None was altered or removed.
+      {formatQuantity(total, 'entry', 'entries')} checked. None was altered or removed.
     </p>
   );
 }

@@ -1,12 +1,12 @@
 import type { VNode } from 'preact';
 import type { ClusterView, MemberView } from '../../../src/api/views/cluster-view.ts';
+import { formatNumber, formatQuantity } from '../../../src/api/wording/format.ts';
 import { shortenIds, shortId } from '../../../src/api/wording/names.ts';
 import { readMachineNames } from '../../../src/client/find-objects.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { Command } from '../../ui/command.tsx';
-import { countOf, formatCount } from '../../ui/format.ts';
 import { Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -56,7 +56,9 @@ function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
             ) : (
               <State
                 state={
-                  faultTolerance > 0 ? `survives the loss of ${countOf(faultTolerance, 'voter')}` : 'no voter may fail'
+                  faultTolerance > 0
+                    ? `survives the loss of ${formatQuantity(faultTolerance, 'voter')}`
+                    : 'no voter may fail'
                 }
                 tone={faultTolerance > 0 ? 'good' : 'warn'}
               />
@@ -64,7 +66,7 @@ function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
           Voters: `${members.filter(({ role }) => role === 'voter').length} of ${settings.voters} desired`,
           Level: cluster.level,
           Term: cluster.term,
-          'Committed entries': formatCount(cluster.commitIndex),
+          'Committed entries': formatNumber(cluster.commitIndex),
           Cluster: <code>{cluster.clusterId}</code>,
         }}
       />
@@ -86,7 +88,7 @@ function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
             title: 'Lag',
             isOptional: true,
             kind: 'number',
-            cell: ({ lag }) => (lag === null ? 'unknown' : countOf(lag, 'entry', 'entries')),
+            cell: ({ lag }) => (lag === null ? 'unknown' : formatQuantity(lag, 'entry', 'entries')),
           },
           {
             title: 'Seen',

@@ -1,17 +1,17 @@
 import type { VNode } from 'preact';
 import type { QueueView } from '../../../src/api/views/queue-view.ts';
+import { formatNumber, formatShare, formatSize } from '../../../src/api/wording/format.ts';
 import { client } from '../../api/client.ts';
 import { type Refresh, useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
 import { JobList } from '../../shared/job-table.tsx';
 import { Command } from '../../ui/command.tsx';
-import { formatBytes, formatCount } from '../../ui/format.ts';
 import { Empty, Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
 import { type Column, Pager, Table } from '../../ui/table.tsx';
-import { formatShare, Use } from './limits-and-use.tsx';
+import { Use } from './limits-and-use.tsx';
 import { usePageQuery } from './paging.ts';
 import { ConfigureQueue, QueueActions } from './queue-actions.tsx';
 
@@ -125,7 +125,7 @@ function columnsOfUse<Row extends Pick<QueueView, 'queued' | 'running' | 'used' 
   limitsOf: (row: Row) => QueueView['limits'],
 ): Column<Row>[] {
   return [
-    { title: 'Queued', kind: 'number', cell: ({ queued }) => formatCount(queued) },
+    { title: 'Queued', kind: 'number', cell: ({ queued }) => formatNumber(queued) },
     { title: 'Running', kind: 'number', cell: (row) => <Use used={row.running} limit={limitsOf(row).running} /> },
     {
       title: 'CPUs',
@@ -137,7 +137,7 @@ function columnsOfUse<Row extends Pick<QueueView, 'queued' | 'running' | 'used' 
       title: 'Memory',
       kind: 'number',
       isOptional: true,
-      cell: (row) => <Use used={row.used.memory} limit={limitsOf(row).memory} format={formatBytes} />,
+      cell: (row) => <Use used={row.used.memory} limit={limitsOf(row).memory} format={formatSize} />,
     },
     { title: 'Share of cluster', kind: 'number', isOptional: true, cell: ({ share }) => formatShare(share) },
   ];

@@ -1,12 +1,12 @@
 import type { VNode } from 'preact';
 import type { FiringView, ScheduleView } from '../../../src/api/views/schedule-view.ts';
+import { formatNumber, formatQuantity } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/api/wording/names.ts';
 import { missingInputsWarning } from '../../../src/client/missing-inputs.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { pathTo, useParameters } from '../../routing/location.ts';
-import { countOf, formatCount } from '../../ui/format.ts';
 import { Empty, Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State, type Tone } from '../../ui/state.tsx';
@@ -65,11 +65,11 @@ function Schedule({ schedule }: { readonly schedule: ScheduleView }): VNode {
           'If the previous job runs': OVERLAP_TEXTS[schedule.overlap],
           'Catch up': schedule.catchUp,
           Owner: schedule.owner,
-          Fired: formatCount(schedule.fired),
-          Skipped: formatCount(schedule.skipped),
-          Missed: `${schedule.missedCount === 'atLeast' ? 'at least ' : ''}${formatCount(schedule.missed)}`,
-          Refused: formatCount(schedule.refused),
-          'Unfinished jobs': formatCount(schedule.unfinished),
+          Fired: formatNumber(schedule.fired),
+          Skipped: formatNumber(schedule.skipped),
+          Missed: `${schedule.missedCount === 'atLeast' ? 'at least ' : ''}${formatNumber(schedule.missed)}`,
+          Refused: formatNumber(schedule.refused),
+          'Unfinished jobs': formatNumber(schedule.unfinished),
         }}
       />
       <div class="columns">
@@ -124,7 +124,7 @@ export function Outcome({ firing: { outcome } }: { readonly firing: FiringView }
 
 function jobOf({ outcome, job, count, error }: FiringView): VNode | string {
   if (error !== null) return <span title={error.message}>{error.message}</span>;
-  if (outcome === 'missed') return countOf(count, 'firing');
+  if (outcome === 'missed') return formatQuantity(count, 'firing');
   // The job of a buffered firing has an id before it exists.
   if (job === null || outcome !== 'fired') return 'the previous job had not ended';
   return (

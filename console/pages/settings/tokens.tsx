@@ -2,6 +2,7 @@ import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { CLUSTER_ROLES, ROLES } from '../../../src/access/grants.ts';
 import type { CreatedToken, TokenUsesView, TokenView } from '../../../src/api/views/token-view.ts';
+import { formatQuantity } from '../../../src/api/wording/format.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { currentUser } from '../../api/user.ts';
@@ -9,7 +10,6 @@ import { useParameters } from '../../routing/location.ts';
 import { Action } from '../../ui/action.tsx';
 import { Command, commandLine } from '../../ui/command.tsx';
 import { Filters } from '../../ui/filters.tsx';
-import { countOf } from '../../ui/format.ts';
 import { Empty, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -151,7 +151,7 @@ function expiryCell({ expiresAt }: TokenView): VNode {
 function describeRights({ scopes, grants = [], runners, workers }: TokenView): string {
   if (runners !== undefined) return 'gitlab-runner';
   if (workers !== undefined) {
-    const left = workers.uses === undefined ? '' : `, ${countOf(workers.uses - workers.used, 'use')} left`;
+    const left = workers.uses === undefined ? '' : `, ${formatQuantity(workers.uses - workers.used, 'use')} left`;
     return `workers of pool ${workers.pool} for ${workers.projects?.join(', ') ?? 'all projects'} (${workers.present} now${left})`;
   }
   const inProjects = grants.map(({ projects, scopes: granted, ...limits }) => {
@@ -228,6 +228,6 @@ function describeUses({ schedules, pipelines, gitlabConnections, runners }: Toke
     .filter(([, names]) => names.length > 0)
     .map(
       ([noun, names]) =>
-        `${countOf(names.length, noun)}: ${names.slice(0, NAMED_USES).join(', ')}${names.length > NAMED_USES ? ', …' : ''}`,
+        `${formatQuantity(names.length, noun)}: ${names.slice(0, NAMED_USES).join(', ')}${names.length > NAMED_USES ? ', …' : ''}`,
     );
 }

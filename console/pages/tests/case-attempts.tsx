@@ -1,10 +1,10 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { TestCaseView } from '../../../src/api/views/test-run-view.ts';
+import { formatDuration, formatQuantity } from '../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { qualifiedName } from '../../../src/testing/test.ts';
 import { pathTo } from '../../routing/location.ts';
-import { countOf, formatSpan } from '../../ui/format.ts';
 import { State } from '../../ui/state.tsx';
 import { Attachment } from './files.tsx';
 import type { RunProps } from './verdicts.tsx';
@@ -46,7 +46,7 @@ export function CaseAttempts({ run, one, title }: CaseProps & { readonly title: 
       ))}
       {attempts.length === 0 && <p class="muted">No attempt of this case has ended.</p>}
       {omittedAttempts !== undefined && (
-        <p class="muted">Not recorded: {countOf(omittedAttempts, 'further attempt')}.</p>
+        <p class="muted">Not recorded: {formatQuantity(omittedAttempts, 'further attempt')}.</p>
       )}
     </article>
   );
@@ -66,7 +66,7 @@ function Attempt({ run, attempt, number, startsOpen }: AttemptProps): VNode {
       <summary>
         Attempt {number} <State state={status} />{' '}
         <span class="muted">
-          after {formatSpan(ms)}
+          after {formatDuration(ms)}
           {machine !== undefined && ` on ${machine}`}
         </span>
       </summary>

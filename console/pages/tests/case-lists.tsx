@@ -1,9 +1,9 @@
 import type { VNode } from 'preact';
 import type { TestCaseView } from '../../../src/api/views/test-run-view.ts';
+import { formatDuration } from '../../../src/api/wording/format.ts';
 import { longestAttemptMs } from '../../../src/test-runs/test-run.ts';
 import { useParameters } from '../../routing/location.ts';
 import { Filters } from '../../ui/filters.tsx';
-import { formatSpan } from '../../ui/format.ts';
 import { Empty, Meter } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -102,7 +102,7 @@ function CaseTable({
         {
           title: 'Duration',
           kind: 'number',
-          cell: (one) => one.attempts.length > 0 && formatSpan(longestAttemptMs(one)),
+          cell: (one) => one.attempts.length > 0 && formatDuration(longestAttemptMs(one)),
         },
         {
           title: 'Relative',

@@ -1,11 +1,11 @@
 import type { VNode } from 'preact';
 import type { PastTestCaseView } from '../../../src/api/views/test-run-view.ts';
+import { formatDuration } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/api/wording/names.ts';
 import { longestAttemptMs } from '../../../src/test-runs/test-run.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { pathTo, useParameters } from '../../routing/location.ts';
-import { formatSpan } from '../../ui/format.ts';
 import { Empty, Meter, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -100,7 +100,11 @@ function History({ run, name, results }: NameProps & { readonly results: readonl
           title: 'Duration',
           isOptional: true,
           cell: (past) => (
-            <Meter used={longestAttemptMs(past.case)} total={longest} text={formatSpan(longestAttemptMs(past.case))} />
+            <Meter
+              used={longestAttemptMs(past.case)}
+              total={longest}
+              text={formatDuration(longestAttemptMs(past.case))}
+            />
           ),
         },
         { title: 'Started', kind: 'number', cell: ({ startedAt }) => <Ago time={startedAt} /> },

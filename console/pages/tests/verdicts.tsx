@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import type { TestRunView } from '../../../src/api/views/test-run-view.ts';
+import { formatNumber, inWords } from '../../../src/api/wording/format.ts';
 import type { Verdict } from '../../../src/testing/report.ts';
 import { pathTo } from '../../routing/location.ts';
-import { formatCount, inWords } from '../../ui/format.ts';
 import { State, type Tone, toneOf } from '../../ui/state.tsx';
 
 export interface RunProps {
@@ -32,7 +32,7 @@ interface Share {
 
 function sharesOf(run: TestRunView): readonly Share[] {
   const share = (verdict: Verdict | null, count: number, words: string, tone: Tone): Share[] =>
-    count === 0 ? [] : [{ verdict, count, text: `${formatCount(count)} ${words}`, tone }];
+    count === 0 ? [] : [{ verdict, count, text: `${formatNumber(count)} ${words}`, tone }];
   return [
     ...VERDICTS.flatMap((verdict) => share(verdict, run.counts[verdict], inWords(verdict), toneIn(run, verdict))),
     ...share(null, run.openTests ?? 0, run.state === 'running' ? 'to go' : 'without a result', 'waiting'),

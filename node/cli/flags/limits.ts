@@ -1,7 +1,7 @@
 import type { QueueLimitsView } from '../../../src/api/views/views.ts';
+import { formatCount, formatSize } from '../../../src/api/wording/format.ts';
 import { expandSizeUnit } from '../../../src/base/units.ts';
 import type { QueueLimitsRequest } from '../../../src/client/resources/scheduling-clients.ts';
-import { formatCount, formatSize } from '../../client/format.ts';
 import { omitUndefined } from './flag-values.ts';
 
 /** The limits of queues and projects, as flags and as text. */

@@ -1,6 +1,6 @@
+import { formatDuration } from '../../../src/api/wording/format.ts';
 import { RUNNER_LABEL } from '../../../src/resources/constraint.ts';
 import { JOB_STATES, type JobState } from '../../../src/jobs/job.ts';
-import { formatDuration } from '../../client/format.ts';
 
 export { formatShare } from '../../../src/api/wording/format.ts';
 

@@ -1,6 +1,6 @@
 import { readiness } from '../../../src/api/views/cluster-view.ts';
+import { formatDuration } from '../../../src/api/wording/format.ts';
 import { failureOf } from '../../../src/client/http/network-failure.ts';
-import { formatDuration } from '../../client/format.ts';
 import { validityOf } from '../../platform/net/tls-config.ts';
 import { KEY_REFUSED } from '../../server/readiness.ts';
 import { CLOCK_WRONG_FROM_MS } from '../../server/service/cluster/cluster-warnings.ts';

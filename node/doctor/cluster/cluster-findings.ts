@@ -1,8 +1,8 @@
 import type { BackupScheduleView, BackupsView } from '../../../src/api/views/backup-view.ts';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
 import type { ClusterView, NodeWarningView, RunnerView } from '../../../src/api/views/views.ts';
+import { formatCount, formatDuration } from '../../../src/api/wording/format.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
-import { formatCount, formatDuration } from '../../client/format.ts';
 import { type CheckName, type Finding, ok, problem, repair, skipped, warning, word } from '../report/finding.ts';
 import { forMember, START_OR_REMOVE, treatmentOf } from '../report/warning-repairs.ts';
 import type { ClusterFacts } from './reach-cluster.ts';

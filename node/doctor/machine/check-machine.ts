@@ -1,10 +1,10 @@
 import { mkdtemp, open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
+import { formatSize } from '../../../src/api/wording/format.ts';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { errorMessage } from '../../../src/base/errors.ts';
 import { type Isolation, ISOLATIONS } from '../../../src/jobs/isolation.ts';
-import { formatSize } from '../../client/format.ts';
 import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import { isFreeBelow, NEARLY_FULL, type Room, roomNow } from '../../platform/fs/disk-room.ts';
 import type { OfferedIsolations } from '../../runner/protocol/ports.ts';

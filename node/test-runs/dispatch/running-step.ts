@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { formatDuration } from '../../../src/api/wording/format.ts';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
-import { formatDuration } from '../../client/format.ts';
 import type { Step, StepResult } from '../frameworks/common/framework.ts';
 import type { FinishedStep, Workspace } from '../workers/workspace.ts';
 

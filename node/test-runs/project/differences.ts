@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { basename, delimiter, dirname, join, relative } from 'node:path';
+import { formatCommand } from '../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { quote } from '../../../src/base/text.ts';
 import type { CaseReport } from '../../../src/testing/report.ts';
-import { formatCommand } from '../../client/format.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { readTextOrEmpty } from '../../platform/fs/files.ts';
 import { nameSome } from '../results/describe-case.ts';

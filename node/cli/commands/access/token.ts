@@ -8,10 +8,10 @@ import {
   SCOPES,
 } from '../../../../src/access/grants.ts';
 import type { TokenView } from '../../../../src/api/views/views.ts';
+import { formatCount } from '../../../../src/api/wording/format.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { shownAddress } from '../../../../src/client/http/transport.ts';
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
-import { formatCount } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { nodeAddresses, connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';

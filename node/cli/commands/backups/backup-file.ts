@@ -1,9 +1,9 @@
 import { open, rename, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { formatCount, formatSize } from '../../../../src/api/wording/format.ts';
 import { errorCode, Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { type DownloadedState, downloadState } from '../../../backups/engine/take-state.ts';
-import { formatCount, formatSize } from '../../../client/format.ts';
 import { syncFolder } from '../../../platform/fs/files.ts';
 import type { Result } from '../../terminal/result.ts';
 

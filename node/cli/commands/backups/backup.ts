@@ -1,5 +1,6 @@
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
+import { formatCount, formatSize } from '../../../../src/api/wording/format.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
@@ -17,7 +18,6 @@ import { verifyBackup } from '../../../backups/restore/verify-backup.ts';
 import { type BackedUp, backUp } from '../../../backups/retention/back-up.ts';
 import { prune, pruneWithoutLock } from '../../../backups/retention/prune.ts';
 import { openTarget } from '../../../backups/targets/open-target.ts';
-import { formatCount, formatSize } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { fileSource } from '../../../server/recovery/restore.ts';
 import { connect } from '../../flags/connect.ts';

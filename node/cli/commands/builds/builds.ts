@@ -1,9 +1,9 @@
 import type { InvocationView } from '../../../../src/api/views/invocation-view.ts';
 import type { JobView } from '../../../../src/api/views/views.ts';
+import { formatCount, formatDuration, formatSize } from '../../../../src/api/wording/format.ts';
 import { shortId } from '../../../../src/api/wording/names.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { FinalState, JobState } from '../../../../src/jobs/job.ts';
-import { formatCount, formatDuration, formatSize } from '../../../client/format.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { resolveId } from '../../flags/resolve-id.ts';

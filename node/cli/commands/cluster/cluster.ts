@@ -1,8 +1,8 @@
 import type { ClusterView, MemberView } from '../../../../src/api/views/views.ts';
+import { formatCount } from '../../../../src/api/wording/format.ts';
 import { shortenIds } from '../../../../src/api/wording/names.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { readMachineNames } from '../../../../src/client/find-objects.ts';
-import { formatCount } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';

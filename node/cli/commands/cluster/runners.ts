@@ -1,11 +1,11 @@
 import type { RunnerView } from '../../../../src/api/views/views.ts';
+import { formatCount, formatSize } from '../../../../src/api/wording/format.ts';
 import { runnerName, shortId } from '../../../../src/api/wording/names.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { formatDuration } from '../../../../src/base/units.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError, UnreachableError } from '../../../../src/client/http/client-error.ts';
-import { formatCount, formatSize } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';

@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import { Readable } from 'node:stream';
+import { formatCount } from '../../../../src/api/wording/format.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { baseUrl } from '../../../../src/client/http/transport.ts';
-import { formatCount } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { writeWhole } from '../../../client/write-whole.ts';
 import type { ClusterAccess } from '../../../doctor/cluster/reach-cluster.ts';

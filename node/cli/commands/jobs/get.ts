@@ -1,12 +1,12 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { JobView, OutputItem } from '../../../../src/api/views/views.ts';
+import { formatSize } from '../../../../src/api/wording/format.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { isJobId } from '../../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { CallOptions } from '../../../../src/client/http/calls.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
-import { formatSize } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { modeOf, type Outputs, readOutput, writeOutputs } from '../../../client/write-tree.ts';
 import { writeWhole } from '../../../client/write-whole.ts';

@@ -1,7 +1,7 @@
 import type { AttemptView, JobView } from '../../../../src/api/views/views.ts';
+import { formatCommand, formatDuration } from '../../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { JobQuery } from '../../../../src/client/resources/jobs-client.ts';
-import { formatCommand, formatDuration } from '../../../client/format.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';

@@ -1,6 +1,6 @@
+import { formatDuration } from '../../../../src/api/wording/format.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { type Counts, type Folded, JOB_TREE_LIMITS, type TreeNode } from '../../../../src/client/job-tree/tree-node.ts';
-import { formatDuration } from '../../../client/format.ts';
 import { resolveTreeNode } from '../../flags/resolve-id.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { Result } from '../../terminal/result.ts';

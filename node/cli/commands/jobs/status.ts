@@ -1,7 +1,7 @@
 import { type AttemptView, isFinalView, type JobView } from '../../../../src/api/views/views.ts';
 import { describeWait } from '../../../../src/api/wording/describe-explanation.ts';
+import { formatCommand, formatCount, formatDuration, formatSize } from '../../../../src/api/wording/format.ts';
 import { unreachable } from '../../../../src/base/errors.ts';
-import { formatCommand, formatCount, formatDuration, formatSize } from '../../../client/format.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';

@@ -1,7 +1,7 @@
 import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
+import { formatCount } from '../../../../src/api/wording/format.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { JobState } from '../../../../src/jobs/job.ts';
-import { formatCount } from '../../../client/format.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
 import { awaitedJobs } from '../../../client/watch-waits.ts';
 import { connect } from '../../flags/connect.ts';

@@ -1,3 +1,4 @@
+import { formatCount, formatSize } from '../../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { quote } from '../../../../src/base/text.ts';
 import { CACHE_SPACE, IMAGE_SPACE } from '../../../../src/content/content-name.ts';
@@ -5,7 +6,6 @@ import type { Backup } from '../../../backups/format/manifest.ts';
 import { clustersOf, findBackups } from '../../../backups/format/repository.ts';
 import { backupSource } from '../../../backups/restore/backup-source.ts';
 import { openTarget } from '../../../backups/targets/open-target.ts';
-import { formatCount, formatSize } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { fileSource, restore as restoreBackup, type Restored } from '../../../server/recovery/restore.ts';
 import type { Settled } from '../../../server/recovery/settle-state.ts';

@@ -1,10 +1,10 @@
 import type { MachineView, PoolView } from '../../../../src/api/views/pool-view.ts';
 import type { Page } from '../../../../src/api/views/views.ts';
+import { formatCount, formatDuration, formatSize } from '../../../../src/api/wording/format.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { expandSizeUnit, parseSize } from '../../../../src/base/units.ts';
 import type { PoolRequest, PoolsClient } from '../../../../src/client/resources/machine-clients.ts';
-import { formatCount, formatDuration, formatSize } from '../../../client/format.ts';
 import { nameOf, readText } from '../../../client/read-input.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';

@@ -1,14 +1,13 @@
 import type { ProjectView } from '../../../../src/api/views/views.ts';
+import { formatShare, formatSize } from '../../../../src/api/wording/format.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { ProjectRequest } from '../../../../src/client/resources/scheduling-clients.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
-import { formatSize } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
 import { formatLimits, limitOf, limitsOf, sizeLimitOf } from '../../flags/limits.ts';
-import { formatShare } from '../../terminal/format-values.ts';
 import type { Result } from '../../terminal/result.ts';
 import { fields, pageResult } from '../../terminal/table.ts';
 import type { PROJECT } from './scheduling-commands.ts';

@@ -1,9 +1,9 @@
 import type { FiringView, ScheduleView } from '../../../../src/api/views/schedule-view.ts';
+import { formatCommand, formatCount } from '../../../../src/api/wording/format.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { missingInputsWarning } from '../../../../src/client/missing-inputs.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { formatCommand, formatCount } from '../../../client/format.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';

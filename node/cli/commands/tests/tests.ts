@@ -1,9 +1,9 @@
 import { realpath } from 'node:fs/promises';
 import type { TestCaseView, TestRunView } from '../../../../src/api/views/test-run-view.ts';
+import { formatCount, formatDuration } from '../../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { VERDICTS } from '../../../../src/test-runs/test-run.ts';
-import { formatCount, formatDuration } from '../../../client/format.ts';
 import type { BranchHistory } from '../../../test-runs/history/branch-history.ts';
 import { identifySuite, type SuiteIdentity } from '../../../test-runs/history/identify-suite.ts';
 import { importResults } from '../../../test-runs/history/import-results.ts';

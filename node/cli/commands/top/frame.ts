@@ -1,9 +1,8 @@
 import type { MemberView, QueueView, RunnerView, StatsView } from '../../../../src/api/views/views.ts';
-import { formatNumber, trimZero } from '../../../../src/api/wording/format.ts';
+import { formatDuration, formatNumber, formatShare, formatSize, trimZero } from '../../../../src/api/wording/format.ts';
 import { shortId } from '../../../../src/api/wording/names.ts';
 import { FINAL_STATES } from '../../../../src/jobs/job.ts';
-import { formatDuration, formatSize } from '../../../client/format.ts';
-import { formatAge, formatRunnerLabels, formatShare } from '../../terminal/format-values.ts';
+import { formatAge, formatRunnerLabels } from '../../terminal/format-values.ts';
 import type { Style } from '../../terminal/output.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { layOutTable } from '../../terminal/table.ts';

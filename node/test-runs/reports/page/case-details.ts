@@ -1,5 +1,5 @@
+import { formatDuration, formatQuantity } from '../../../../src/api/wording/format.ts';
 import type { Attempt, CaseReport, Report } from '../../../../src/testing/report.ts';
-import { formatCount, formatDuration } from '../../../client/format.ts';
 import { PROJECT } from '../../project/project-files.ts';
 import {
   clipOutput,
@@ -86,7 +86,7 @@ export class CaseDetails {
       return element('details', {}, [
         element('summary', {}, [
           element('b', {}, `Batch ${at + 1} on ${batch?.machine}`),
-          element('small', {}, formatCount(files.length, 'file')),
+          element('small', {}, formatQuantity(files.length, 'file')),
         ]),
         element('div', { id: `batch-${at + 1}` }, gallery(files)),
       ]);
@@ -113,7 +113,11 @@ export class CaseDetails {
       [
         element('summary', {}, [
           element('b', {}, caseTitle(one)),
-          element('small', {}, failed > 0 ? `${failed} of ${formatCount(attempts.length, 'attempt')} failed` : verdict),
+          element(
+            'small',
+            {},
+            failed > 0 ? `${failed} of ${formatQuantity(attempts.length, 'attempt')} failed` : verdict,
+          ),
           element('span', {}, failureReason(one)),
         ]),
         // Browsers expand the element for a link to its content, but not for a link to itself.
@@ -137,7 +141,7 @@ export class CaseDetails {
       gallery(safeAttachments(first)),
       others.length > 0 &&
         element('details', { class: 'folded' }, [
-          element('summary', {}, `${formatCount(equal.length - 1, 'more attempt')} ${first.status} in the same way`),
+          element('summary', {}, `${formatQuantity(equal.length - 1, 'more attempt')} ${first.status} in the same way`),
           repeats,
           leftOut(equal.length - 1 - others.length, 'attempt'),
         ]),

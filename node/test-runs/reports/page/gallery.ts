@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
+import { formatQuantity } from '../../../../src/api/wording/format.ts';
 import { inertMediaType } from '../../../../src/test-runs/results-tree.ts';
 import type { Attachment } from '../../../../src/testing/test.ts';
-import { formatCount } from '../../../client/format.ts';
 import { type Content, element, type Markup, startTag } from '../../results/markup.ts';
 import { REPORT_FILES } from '../../results/report-files.ts';
 
@@ -73,5 +73,5 @@ function relativeUrl({ path }: Attachment): string {
 
 /** Says where to find what the page has no room for. */
 export function leftOut(count: number, what: string): Content {
-  return count > 0 && element('p', {}, `${REPORT_FILES.json} has ${formatCount(count, `more ${what}`)}.`);
+  return count > 0 && element('p', {}, `${REPORT_FILES.json} has ${formatQuantity(count, `more ${what}`)}.`);
 }

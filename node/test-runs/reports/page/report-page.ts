@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
+import { formatCommand, formatDuration, formatQuantity } from '../../../../src/api/wording/format.ts';
 import { type CaseReport, countVerdicts, type Verdict } from '../../../../src/testing/report.ts';
-import { formatCommand, formatCount, formatDuration } from '../../../client/format.ts';
 import { caseDurationMs, caseTitle, VERDICT_WORDS } from '../../results/describe-case.ts';
 import { type Content, element, type Markup, startTag } from '../../results/markup.ts';
 import type { RunReport } from '../../results/run-report.ts';
@@ -60,7 +60,7 @@ function header(report: RunReport): Markup {
   const { suite, branch, result, command, cases, totalMs, startedAt } = report;
   const counts = countVerdicts(cases);
   const started = `${new Date(startedAt).toISOString().slice(0, 'YYYY-MM-DD hh:mm'.length).replace('T', ' ')} UTC`;
-  const facts = [`${formatCount(cases.length, 'test')} in ${formatDuration(totalMs)}`, branch, started];
+  const facts = [`${formatQuantity(cases.length, 'test')} in ${formatDuration(totalMs)}`, branch, started];
   const tiles = VERDICTS.map((verdict) =>
     element('div', { class: counts[verdict] > 0 ? verdict : undefined }, [
       element('dt', {}, VERDICT_WORDS[verdict]),

@@ -1,5 +1,5 @@
+import { formatDuration, formatQuantity } from '../../../../src/api/wording/format.ts';
 import type { BatchReport } from '../../../../src/testing/report.ts';
-import { formatCount, formatDuration } from '../../../client/format.ts';
 import { withPool } from '../../results/describe-case.ts';
 import { type Content, element, type Markup } from '../../results/markup.ts';
 import type { RunReport } from '../../results/run-report.ts';
@@ -29,10 +29,10 @@ export function timeline({ batches, totalMs, lowerBoundMs }: RunReport): Content
   const legend = Array.from(new Set(batches.map(kindOf)), (kind) =>
     element('span', {}, element('i', { class: kind }), KINDS[kind]),
   );
-  const workers = formatCount(new Set(batches.map(({ worker }) => worker)).size, 'worker');
+  const workers = formatQuantity(new Set(batches.map(({ worker }) => worker)).size, 'worker');
   return [
     element('p', {}, [
-      `${workers} on ${formatCount(machines.length, 'machine')} ran ${formatCount(batches.length, 'batch', 'batches')}. `,
+      `${workers} on ${formatQuantity(machines.length, 'machine')} ran ${formatQuantity(batches.length, 'batch', 'batches')}. `,
       `The run took ${formatDuration(totalMs)}; the lower bound for any schedule is ${formatDuration(lowerBoundMs)}.`,
     ]),
     machines,
@@ -56,7 +56,7 @@ function lane(worker: string, batches: readonly BatchReport[], spanMs: number): 
     return element('i', {
       class: kindOf(batch),
       style: `left:${percent(startMs)};width:${percent(endMs - startMs)}`,
-      title: `Worker ${worker}: ${formatCount(tests, 'test')} in ${formatDuration(endMs - startMs)}, ${outcome}`,
+      title: `Worker ${worker}: ${formatQuantity(tests, 'test')} in ${formatDuration(endMs - startMs)}, ${outcome}`,
     });
   });
   const kinds = Array.from(Map.groupBy(batches, kindOf), ([kind, { length }]) => `${length} ${KINDS[kind]}`);
