@@ -19,7 +19,7 @@ export const gitlab: Action<typeof GITLAB> = {
     const { url, project, queue, maxJobs, cpu, memory, isolation, access, json } = options;
     const host = URL.parse(url)?.hostname;
     if (host === undefined) throw new UsageError(`invalid URL: ${url}`, 'use the form https://gitlab.example');
-    const token = options.token === '-' ? await readValue(context, 'Runner token: ') : options.token;
+    const token = options.token === '-' ? (await readValue(context, 'Runner token: ')).trim() : options.token;
     const ca = options.ca === undefined ? undefined : await readText(options.ca, context.stdin, 'bodyBytes');
     const resources = cpu === undefined && memory === undefined ? undefined : omitUndefined({ cpu, memory });
     const job = omitUndefined({ project, queue, isolation: isolation as 'sandbox' | undefined, access, resources });

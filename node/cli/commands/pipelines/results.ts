@@ -90,18 +90,35 @@ export async function runResult(
 }
 
 export function listOfPipelines(page: Page<SummaryView>): Result {
-  const rowOf = (one: SummaryView): readonly string[] => [
-    one.id,
+  const factsOf = (one: SummaryView): readonly string[] => [
     one.commit === null || NO_COMMIT.test(one.commit) ? '' : one.commit.slice(0, COMMIT_CHARACTERS),
     one.ref ?? '',
     one.problem === null || one.finishedAt !== null ? one.status : 'stuck',
     one.createdAt,
     durationOf(one),
+  ];
+  const facts = ['COMMIT', 'REF', 'RESULT', 'STARTED', 'DURATION'];
+  const heading = ['ID', ...facts, 'PROJECT', 'NOTES'];
+  const rowOf = (one: SummaryView): readonly string[] => [
+    one.id,
+    ...factsOf(one),
     one.project,
     one.problem ?? one.name ?? '',
   ];
-  const heading = ['ID', 'COMMIT', 'REF', 'RESULT', 'STARTED', 'DURATION', 'PROJECT', 'NOTES'];
-  const result = pageResult(page, { heading, rowOf, optional: ['PROJECT', 'STARTED', 'NOTES'] });
+  const terminalRowOf = (one: SummaryView): readonly string[] => [
+    pipelineName(one) ?? `${shortId(one.id)} (${one.project})`,
+    ...factsOf(one),
+    one.title ?? one.name ?? '',
+  ];
+  const text = (columns: number | null): string => {
+    if (columns === null) return table(heading, page.items.map(rowOf));
+    const problems = page.items.flatMap((one) =>
+      one.problem === null ? [] : plain(`${pipelineName(one) ?? shortId(one.id)}: ${one.problem}`),
+    );
+    const rows = page.items.map(terminalRowOf);
+    return [table(['ID', ...facts, 'TITLE'], rows, columns, ['DURATION', 'COMMIT']), ...problems].join('\n');
+  };
+  const result = { ...pageResult(page, { heading, rowOf }), text };
   return page.items.length > 0
     ? result
     : { ...result, note: 'No pipelines found. For those from before an upgrade to level 3, see quorate group list' };
