@@ -9,7 +9,7 @@ import {
   TOKEN,
 } from './commands/access/access-commands.ts';
 import { BACKUP } from './commands/backups/backup-commands.ts';
-import { BUILDS } from './commands/builds/build-commands.ts';
+import { BUILD, BUILDS } from './commands/builds/build-commands.ts';
 import { CLUSTER, DRAIN, RUNNERS, UNDRAIN } from './commands/cluster/cluster-commands.ts';
 import { BLOB, CACHE } from './commands/content/content-commands.ts';
 import { DOCTOR } from './commands/doctor/doctor-commands.ts';
@@ -35,73 +35,141 @@ import { DEV, RECOVER, REJOIN, RESTORE, UP, WORKER } from './commands/node/node-
 import { GITLAB, PIPELINE } from './commands/pipelines/pipeline-commands.ts';
 import { POOL } from './commands/pools/pool-commands.ts';
 import { COMPLETION, SHOW_VERSION } from './commands/program/program-commands.ts';
-import { PROJECT, QUEUES, SCHEDULE } from './commands/scheduling/scheduling-commands.ts';
+import { PROJECT, QUEUE, SCHEDULE } from './commands/scheduling/scheduling-commands.ts';
 import { TEST, TESTS } from './commands/tests/test-commands.ts';
 import { TOP } from './commands/top/top-commands.ts';
-import { type LazyCommand, withAction } from './flags/define-command.ts';
+import { type LazyCommand, withAction, withVerbs } from './flags/define-command.ts';
+import { withAliases } from './flags/with-aliases.ts';
 
-/** All commands, under the headings and in the order of the help. An action is imported only when its command runs. */
-export const COMMANDS: Readonly<Record<string, readonly LazyCommand[]>> = {
-  'Nodes:': [
+const run = withAction(RUN, () => import('./commands/jobs/run.ts'));
+const submit = withAction(SUBMIT, () => import('./commands/jobs/submit.ts'));
+const batch = withAction(BATCH, () => import('./commands/jobs/batch.ts'));
+const status = withAction(STATUS, () => import('./commands/jobs/status.ts'));
+const explain = withAction(EXPLAIN, () => import('./commands/jobs/explain.ts'));
+const logs = withAction(LOGS, () => import('./commands/jobs/logs.ts'));
+const wait = withAction(WAIT, () => import('./commands/jobs/wait.ts'));
+const get = withAction(GET, () => import('./commands/jobs/get.ts'));
+const exec = withAction(EXEC, () => import('./commands/jobs/exec.ts'));
+const shell = withAction(SHELL, () => import('./commands/jobs/exec.ts'));
+
+const job = withVerbs('job', 'list, show, cancel, retry and delete jobs', {
+  list: withAction(JOBS, () => import('./commands/jobs/jobs.ts')),
+  show: status,
+  cancel: withAction(CANCEL, () => import('./commands/jobs/change-job.ts')),
+  retry: withAction(RETRY, () => import('./commands/jobs/change-job.ts')),
+  delete: withAction(DELETE, async () => ({ delete: (await import('./commands/jobs/change-job.ts')).deleteJob })),
+  run,
+  submit,
+  batch,
+  logs,
+  explain,
+  wait,
+  get,
+  exec,
+  shell,
+});
+
+const runner = withVerbs('runner', 'list and drain the machines that run jobs', {
+  list: withAction(RUNNERS, () => import('./commands/cluster/runners.ts')),
+  drain: withAction(DRAIN, () => import('./commands/cluster/runners.ts')),
+  undrain: withAction(UNDRAIN, () => import('./commands/cluster/runners.ts')),
+});
+
+type Sections = Readonly<Record<string, readonly LazyCommand[]>>;
+
+/** The help begins with these, and describes each. */
+export const MAIN_COMMANDS: Sections = {
+  'Get started': [
     withAction(DEV, () => import('./commands/node/up.ts')),
-    withAction(UP, () => import('./commands/node/up.ts')),
-    withAction(WORKER, () => import('./commands/node/worker.ts')),
-    withAction(DOCTOR, () => import('./commands/doctor/doctor.ts')),
-  ],
-  'Submitting:': [
-    withAction(RUN, () => import('./commands/jobs/run.ts')),
-    withAction(SUBMIT, () => import('./commands/jobs/submit.ts')),
-    withAction(BATCH, () => import('./commands/jobs/batch.ts')),
-  ],
-  'Jobs:': [
-    withAction(JOBS, () => import('./commands/jobs/jobs.ts')),
-    withAction(BUILDS, () => import('./commands/builds/builds.ts')),
-    withAction(STATUS, () => import('./commands/jobs/status.ts')),
-    withAction(EXPLAIN, () => import('./commands/jobs/explain.ts')),
-    withAction(WAIT, () => import('./commands/jobs/wait.ts')),
-    withAction(LOGS, () => import('./commands/jobs/logs.ts')),
-    withAction(EXEC, () => import('./commands/jobs/exec.ts')),
-    withAction(SHELL, () => import('./commands/jobs/exec.ts')),
-    withAction(EVENTS, () => import('./commands/jobs/events.ts')),
-    withAction(GET, () => import('./commands/jobs/get.ts')),
-    withAction(CANCEL, () => import('./commands/jobs/change-job.ts')),
-    withAction(RETRY, () => import('./commands/jobs/change-job.ts')),
-    withAction(DELETE, async () => ({ delete: (await import('./commands/jobs/change-job.ts')).deleteJob })),
-    withAction(GROUP, () => import('./commands/jobs/group.ts')),
-    withAction(QUEUES, () => import('./commands/scheduling/queues.ts')),
-    withAction(PROJECT, () => import('./commands/scheduling/projects.ts')),
-    withAction(SCHEDULE, () => import('./commands/scheduling/schedules.ts')),
-    withAction(SECRET, () => import('./commands/access/secrets.ts')),
-    withAction(CACHE, () => import('./commands/content/caches.ts')),
-    withAction(PIPELINE, () => import('./commands/pipelines/pipeline.ts')),
+    withAction(LOGIN, () => import('./commands/access/login.ts')),
+    run,
     withAction(TEST, () => import('./commands/tests/test.ts')),
+    withAction(PIPELINE, () => import('./commands/pipelines/pipeline.ts')),
+  ],
+  'See what happens': [
+    job,
+    logs,
+    explain,
     withAction(TESTS, () => import('./commands/tests/tests.ts')),
+    withAction(TOP, () => import('./commands/top/top.ts')),
+  ],
+};
+
+/** The help only names these. */
+export const MORE_COMMANDS: Sections = {
+  Jobs: [submit, batch, status, wait, get, exec, shell, withAction(EVENTS, () => import('./commands/jobs/events.ts'))],
+  Work: [
+    withAction(GROUP, () => import('./commands/jobs/group.ts')),
+    withAction(SCHEDULE, () => import('./commands/scheduling/schedules.ts')),
+    withAction(QUEUE, () => import('./commands/scheduling/queues.ts')),
+    withAction(PROJECT, () => import('./commands/scheduling/projects.ts')),
+    withAction(BUILD, () => import('./commands/builds/builds.ts')),
     withAction(GITLAB, () => import('./commands/pipelines/gitlab.ts')),
   ],
-  'Machines:': [
-    withAction(TOP, () => import('./commands/top/top.ts')),
-    withAction(RUNNERS, () => import('./commands/cluster/runners.ts')),
-    withAction(DRAIN, () => import('./commands/cluster/runners.ts')),
-    withAction(UNDRAIN, () => import('./commands/cluster/runners.ts')),
+  Data: [
+    withAction(SECRET, () => import('./commands/access/secrets.ts')),
+    withAction(CACHE, () => import('./commands/content/caches.ts')),
+    withAction(BLOB, () => import('./commands/content/blob.ts')),
+  ],
+  Machines: [
+    withAction(UP, () => import('./commands/node/up.ts')),
+    withAction(WORKER, () => import('./commands/node/worker.ts')),
+    runner,
     withAction(POOL, () => import('./commands/pools/pools.ts')),
     withAction(CLUSTER, () => import('./commands/cluster/cluster.ts')),
+    withAction(DOCTOR, () => import('./commands/doctor/doctor.ts')),
   ],
-  'More:': [
+  Access: [
     withAction(TOKEN, () => import('./commands/access/token.ts')),
     withAction(AUTH, () => import('./commands/access/token.ts')),
-    withAction(LOGIN, () => import('./commands/access/login.ts')),
     withAction(LOGOUT, () => import('./commands/access/login.ts')),
+    withAction(AUDIT, () => import('./commands/access/audit.ts')),
     withAction(IDENTITY_PROVIDER, () => import('./commands/access/identity-providers.ts')),
     withAction(IDENTITY_TOKEN, () => import('./commands/access/identity-providers.ts')),
-    withAction(AUDIT, () => import('./commands/access/audit.ts')),
-    withAction(BLOB, () => import('./commands/content/blob.ts')),
+  ],
+  Recovery: [
     withAction(BACKUP, () => import('./commands/backups/backup.ts')),
+    withAction(RESTORE, () => import('./commands/node/restore.ts')),
+    withAction(RECOVER, () => import('./commands/node/recover.ts')),
+    withAction(REJOIN, () => import('./commands/node/rejoin.ts')),
+  ],
+  Other: [
     withAction(COMPLETION, () => import('./commands/program/completion.ts')),
     withAction(SHOW_VERSION, () => import('./commands/program/version.ts')),
   ],
-  'Recovery:': [
-    withAction(RECOVER, () => import('./commands/node/recover.ts')),
-    withAction(REJOIN, () => import('./commands/node/rejoin.ts')),
-    withAction(RESTORE, () => import('./commands/node/restore.ts')),
-  ],
 };
+
+/** Scripts use these forms, so none is ever removed. The alias of a noun comes after those of its verbs. */
+const ALIASES: Readonly<Record<string, string>> = {
+  jobs: 'job list',
+  cancel: 'job cancel',
+  retry: 'job retry',
+  delete: 'job delete',
+  runners: 'runner list',
+  drain: 'runner drain',
+  undrain: 'runner undrain',
+  'queue reset': 'queue delete',
+  queues: 'queue',
+  'group status': 'group show',
+  'pipeline status': 'pipeline show',
+  'blob stat': 'blob show',
+  'tests runs': 'tests list',
+  'secret remove': 'secret delete',
+  'cache remove': 'cache delete',
+  'identity-provider remove': 'identity-provider delete',
+  // The common verbs also work where a more exact one is customary.
+  'job create': 'job submit',
+  'cluster show': 'cluster status',
+  'token delete': 'token revoke',
+  'gitlab set': 'gitlab connect',
+  'gitlab delete': 'gitlab disconnect',
+};
+
+/** All commands in all their forms. An action is imported only when its command runs. */
+export const COMMANDS: readonly LazyCommand[] = withAliases(
+  [
+    ...Object.values({ ...MAIN_COMMANDS, ...MORE_COMMANDS }).flat(),
+    withAction(BUILDS, () => import('./commands/builds/builds.ts')),
+  ],
+  ALIASES,
+);

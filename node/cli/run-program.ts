@@ -1,16 +1,20 @@
 import { Command, CommanderError, Option } from 'commander';
+import { UsageError } from '../client/usage-error.ts';
 import { COMMANDS } from './command-list.ts';
 import { COMPLETION } from './commands/program/program-commands.ts';
 import { addCommand, addFlags } from './flags/add-command.ts';
 import { hideTokens } from './flags/hide-tokens.ts';
 import { CONNECTION_FLAGS } from './flags/options.ts';
 import { expectUtf8Arguments } from './flags/raw-arguments.ts';
+import { selectCommand, type UnknownCommand } from './flags/select-command.ts';
+import { mainHelp } from './main-help.ts';
 import { type CommandContext, processContext } from './terminal/command-context.ts';
 import type { Output } from './terminal/output.ts';
 import { actionContext, EXIT } from './terminal/result.ts';
 
 /** The code of the CommanderError that `--version` ends the parsing with. */
 const VERSION_REQUESTED = 'quorate.version';
+const DECLARATIONS = COMMANDS.map(({ declaration }) => declaration);
 
 /** Runs the command that the arguments name, and ends the process with its exit code. */
 export async function runProgram(args: readonly string[]): Promise<never> {
@@ -28,12 +32,18 @@ export async function runCommand(context: CommandContext, args: readonly string[
   const onEnd = (ended: number): void => {
     code = ended;
   };
-  const program = buildProgram(context, onEnd, commandsFor(args));
+  const selected = selectCommand(DECLARATIONS, args);
+  const program = buildProgram(
+    context,
+    onEnd,
+    commandsFor(selected.kind === 'known' ? selected.name : selected.noun?.name),
+  );
   const format = asksForJson(args) ? 'json' : 'text';
   if (format === 'json') silence(program);
   try {
     expectUtf8Arguments(args);
-    await program.parseAsync(args, { from: 'user' });
+    if (selected.kind === 'unknown') await refuseUnlessOperand(context, selected);
+    await program.parseAsync(selected.kind === 'known' ? selected.args : args, { from: 'user' });
     return code;
   } catch (error) {
     if (error instanceof CommanderError && error.code === VERSION_REQUESTED) {
@@ -45,22 +55,34 @@ export async function runCommand(context: CommandContext, args: readonly string[
     const { reportError } = await import('./terminal/report-error.ts');
     if (!(error instanceof CommanderError)) return reportError(context.stderr, error, { format });
     if (format === 'json')
-      await reportError(context.stderr, await usageErrorOf(error, `${pathOf(program, args)} --help`), { format });
+      await reportError(context.stderr, usageErrorOf(error, `${pathOf(program, args)} --help`), { format });
     return EXIT.usage;
   }
 }
 
 /** Adding all flags to the parser takes long, so it gets only the command that comes first, if one does. */
-function commandsFor([first]: readonly string[]): typeof COMMANDS {
-  const named = Object.values(COMMANDS).flatMap((list) => list.filter(({ declaration }) => declaration.name === first));
-  return named.length === 0 || first === COMPLETION.name ? COMMANDS : { 'Commands:': named };
+function commandsFor(name: string | undefined): typeof COMMANDS {
+  if (name === undefined || name === COMPLETION.name) return COMMANDS;
+  return COMMANDS.filter(({ declaration }) => declaration.name === name);
+}
+
+/** A script may give its backup any name. At a terminal, `backup lst` is more likely a typo. */
+async function refuseUnlessOperand({ stdout }: CommandContext, unknown: UnknownCommand): Promise<void> {
+  const { word, noun, mayBeOperand } = unknown;
+  if (mayBeOperand && !(stdout.isTerminal && /^[a-z]+$/.test(word))) return;
+  const { describeUnknownCommand, suggestCommands } = await import('./flags/suggest-command.ts');
+  const meant = suggestCommands(DECLARATIONS, unknown);
+  if (mayBeOperand && meant.length === 0 && !['show', 'status', 'restore'].includes(word)) return;
+  const help = noun === null ? 'quorate --help' : `quorate ${noun.name} --help`;
+  throw new UsageError(
+    describeUnknownCommand(unknown, meant),
+    mayBeOperand ? `for a file of this name, write ./${word}` : help,
+  );
 }
 
 /** Builds the parser. It imports no action, so that the help and every command start quickly. */
 export function buildProgram(context: CommandContext, onEnd: (exitCode: number) => void, listed = COMMANDS): Command {
   const program = new Command('quorate')
-    .description('A job API on a peer-to-peer cluster: submit a job to any node, and the cluster runs it.')
-    .usage('COMMAND [OPTIONS]')
     .enablePositionalOptions()
     .exitOverride()
     .showSuggestionAfterError()
@@ -76,22 +98,9 @@ export function buildProgram(context: CommandContext, onEnd: (exitCode: number) 
   program.addOption(new Option('--version', 'print the version')).on('option:version', () => {
     throw new CommanderError(0, VERSION_REQUESTED, 'the version was requested');
   });
-  program.addHelpText(
-    'after',
-    `
-Environment:
-  QUORATE_URL    addresses of nodes, separated by commas (default: http://127.0.0.1:8750)
-  QUORATE_TOKEN  access token
-
-Exit codes: 0 success, 1 failure (run: the job's exit code), 2 invalid usage, 3 no node reachable, 4 refused.
-
-Start here:  quorate dev   then, in another terminal:   quorate run -- echo hi`,
-  );
-  const host = { program, context, onEnd };
-  for (const [heading, commands] of Object.entries(listed)) {
-    program.commandsGroup(heading);
-    for (const command of commands) addCommand(host, command);
-  }
+  for (const command of listed) addCommand({ program, context, onEnd }, command);
+  // Commands that were added later would inherit this.
+  program.configureHelp({ formatHelp: mainHelp });
   showHelpAfterErrors(program, 'quorate');
   return program;
 }
@@ -126,7 +135,7 @@ function silence(program: Command): void {
   }
 }
 
-/** The full name of the command that the arguments select, such as `quorate queues set`. */
+/** The full name of the command that the arguments select, such as `quorate queue set`. */
 function pathOf(program: Command, args: readonly string[]): string {
   let named: Command = program;
   const path = ['quorate'];
@@ -139,8 +148,7 @@ function pathOf(program: Command, args: readonly string[]): string {
   return path.join(' ');
 }
 
-async function usageErrorOf({ code, message }: CommanderError, next: string): Promise<Error> {
-  const { UsageError } = await import('../client/usage-error.ts');
+function usageErrorOf({ code, message }: CommanderError, next: string): Error {
   const what = message.replace(/^error: /, '').replace(/\n\(Did you mean (.*)\?\)$/, '; did you mean $1?');
   return new UsageError(code === 'commander.help' ? 'no command was given' : what, next);
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { areSimilar } from './are-similar.ts';
 import { Rejection } from './errors.ts';
 import { fieldPath } from './fields.ts';
 
@@ -105,18 +106,4 @@ function fieldsAt(schema: z.core.$ZodType | undefined, path: readonly PropertyKe
   if (!(schema instanceof z.ZodObject)) return [];
   const shape: z.core.$ZodShape = schema.shape;
   return first === undefined ? Object.keys(shape) : fieldsAt(shape[String(first)], rest);
-}
-
-/** Apart from case and separators, they differ in one short run of letters. */
-function areSimilar(known: string, given: string): boolean {
-  const [a, b] = [plain(known), plain(given)];
-  const shorter = Math.min(a.length, b.length);
-  let same = 0;
-  while (same < shorter && a[same] === b[same]) same += 1;
-  for (let back = 1; same < shorter && a.at(-back) === b.at(-back); back += 1) same += 1;
-  return Math.max(a.length, b.length) - same <= (shorter <= 3 ? 1 : Math.max(2, Math.floor(shorter / 2.5)));
-}
-
-function plain(name: string): string {
-  return name.toLowerCase().replaceAll(/[-_]/g, '');
 }

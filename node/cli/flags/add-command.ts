@@ -1,12 +1,9 @@
 import { Argument, type Command, Option } from 'commander';
 import type { CommandContext } from '../terminal/command-context.ts';
 import { actionContext, type ActionContext, EXIT, type Result } from '../terminal/result.ts';
-import type { LazyCommand, LeafAction, LeafDeclaration } from './define-command.ts';
+import type { LazyCommand, LeafDeclaration, LoadedAction, Values } from './define-command.ts';
 import { type Flag, type Flags, toFlag } from './define-flags.ts';
 import { CONNECTION_FLAGS } from './options.ts';
-
-type Values = Readonly<Record<string, unknown>>;
-type AnyAction = LeafAction<Values, Values>;
 
 /** A larger number without a unit was probably computed by a script. */
 const PLAUSIBLE_BYTES_MIN = 1024 * 1024;
@@ -19,15 +16,15 @@ export interface Host {
 }
 
 /** Adds a command with its subcommands to the parser. Its action is loaded when it runs. */
-export function addCommand(host: Host, { declaration, loadAction }: LazyCommand): void {
+export function addCommand(host: Host, { declaration, load }: LazyCommand): void {
   if (!('subcommands' in declaration)) {
-    addLeaf(host, host.program, declaration, loadAction as () => Promise<AnyAction>);
+    addLeaf(host, host.program, declaration, load);
     return;
   }
-  const parent = host.program.command(declaration.name).description(declaration.description);
+  const parent = addChild(host.program, declaration);
   if (declaration.epilog !== undefined) parent.addHelpText('after', declaration.epilog);
   for (const [name, leaf] of Object.entries(declaration.subcommands)) {
-    addLeaf(host, parent, { name, ...leaf }, async () => ((await loadAction()) as Values)[name] as AnyAction);
+    addLeaf(host, parent, { ...leaf, name }, () => load(name));
   }
 }
 
@@ -36,13 +33,20 @@ export function addFlags(command: Command, flags: Flags): Command {
   return command;
 }
 
+function addChild(parent: Command, child: LeafDeclaration & { readonly name: string }): Command {
+  const { name, description, aliasOf, isDefault = false } = child;
+  return parent
+    .command(name, { isDefault, hidden: aliasOf !== undefined })
+    .description(aliasOf === undefined ? description : `${description}\n\nAlias of: quorate ${aliasOf}`);
+}
+
 function addLeaf(
   { program, context, onEnd }: Host,
   parent: Command,
   leaf: LeafDeclaration & { readonly name: string },
-  loadAction: () => Promise<AnyAction>,
+  load: () => Promise<LoadedAction>,
 ): void {
-  const command = parent.command(leaf.name, { isDefault: leaf.isDefault === true }).description(leaf.description);
+  const command = addChild(parent, leaf);
   if (leaf.summary !== undefined) command.summary(leaf.summary);
   if (leaf.usage !== undefined) command.usage(leaf.usage);
   if (leaf.epilog !== undefined) command.addHelpText('after', leaf.epilog);
@@ -54,11 +58,10 @@ function addLeaf(
   }
   addFlags(command, { ...(leaf.connectionFlags !== false && CONNECTION_FLAGS), ...leaf.flags });
   command.action(async () => {
-    const action = await loadAction();
+    const { action, name } = await load();
     const options = { ...program.opts(), ...optionsOf(command) };
     const own = actionContext(context, options['json'] === true ? 'json' : 'text');
     for (const note of sizeWarnings(command)) await own.print({ note });
-    const name = (parent === program ? command : parent).name();
     onEnd(await runAction(own, name, () => action(own, operandsOf(command), options, program)));
   });
 }
@@ -99,7 +102,7 @@ function optionsOf(command: Command): Values {
   return Object.fromEntries(Object.entries(command.opts()).filter(([name, value]) => !isImplied(name, value)));
 }
 
-/** Prints the result or the error, and returns the exit code. @param command the first word after `quorate` */
+/** Prints the result or the error, and returns the exit code. @param command the name of its declaration */
 async function runAction(
   context: ActionContext,
   command: string,

@@ -18,7 +18,9 @@ export interface LeafDeclaration {
   /** Flags after the first operand are operands too, because they belong to another program. */
   readonly passThrough?: true;
   /** This subcommand runs if none is named. */
-  readonly isDefault?: true;
+  readonly isDefault?: boolean;
+  /** The command to use instead. Help and completion omit this one. */
+  readonly aliasOf?: string;
   /** Ends the help. It starts with a newline. */
   readonly epilog?: string;
 }
@@ -26,6 +28,7 @@ export interface LeafDeclaration {
 export interface ParentDeclaration {
   readonly description: string;
   readonly subcommands: Readonly<Record<string, LeafDeclaration>>;
+  readonly aliasOf?: string;
   /** Ends the help. It starts with a newline. */
   readonly epilog?: string;
 }
@@ -66,9 +69,17 @@ export type OptionsOf<D> = (D extends { readonly flags: infer F } ? FlagValues<F
 /** An entry of the list of commands. */
 export interface LazyCommand {
   readonly declaration: Declaration;
-  /** Returns an `Action` of the declaration. */
-  readonly loadAction: () => Promise<unknown>;
+  /** @param verb names the subcommand, if it has any */
+  readonly load: (verb?: string) => Promise<LoadedAction>;
 }
+
+export interface LoadedAction {
+  readonly action: LeafAction<Values, Values>;
+  /** The name of its declaration, whichever form was typed. It selects the advice after an error. */
+  readonly name: string;
+}
+
+export type Values = Readonly<Record<string, unknown>>;
 
 /** @param load imports the module that exports the action under the command's name, in camel case */
 export function withAction<D extends Declaration>(
@@ -76,7 +87,24 @@ export function withAction<D extends Declaration>(
   load: () => Promise<NoInfer<Record<CamelCase<D['name']>, Action<D>>>>,
 ): LazyCommand {
   const name = declaration.name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
-  return { declaration, loadAction: async () => (await load())[name as CamelCase<D['name']>] };
+  return {
+    declaration,
+    async load(verb) {
+      const exported: unknown = (await load())[name as CamelCase<D['name']>];
+      const action = verb === undefined ? exported : (exported as Values)[verb];
+      return { action: action as LoadedAction['action'], name: declaration.name };
+    },
+  };
+}
+
+/** Makes a noun of commands that are declared and loaded separately. */
+export function withVerbs(
+  name: string,
+  description: string,
+  verbs: Readonly<Record<string, LazyCommand>>,
+): LazyCommand {
+  const subcommands = Object.fromEntries(Object.entries(verbs).map(([verb, { declaration }]) => [verb, declaration]));
+  return { declaration: { name, description, subcommands }, load: (verb = '') => (verbs[verb] as LazyCommand).load() };
 }
 
 type OperandName<Syntax> = Syntax extends `${'<' | '['}${infer Name}${'>' | ']'}`

@@ -73,7 +73,7 @@ const JOB_COMMANDS: readonly string[] = [
 
 /**
  * @param code also one that this version does not know
- * @param command the first word after `quorate`
+ * @param command the name of its declaration
  */
 export function nextAfterResponse(code: string, command: string | null): string | null {
   const specific = command === null ? undefined : FOR_COMMAND[command]?.[code];

@@ -28,7 +28,7 @@ export interface ErrorReport {
 /**
  * Writes the error in one or two lines and returns the exit code. A bug is shown with its stack. In JSON, the error is
  * one line of problem details (RFC 9457).
- * @param command the first word after `quorate`, which determines what to do next
+ * @param command the name of its declaration, which determines what to do next
  */
 export function reportError(
   stderr: Output,

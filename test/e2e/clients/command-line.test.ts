@@ -165,6 +165,6 @@ describe('the command line', () => {
   it('prints its help without a node', async () => {
     const result = await runQuorate(['--help']);
     expect(result.code).toBe(0);
-    expect(result.stdout).toMatch(/\bdev\b[\s\S]*\bup\b[\s\S]*\brun\b/);
+    expect(result.stdout).toMatch(/\bdev\b[\s\S]*\brun\b[\s\S]*\bup\b/);
   });
 });

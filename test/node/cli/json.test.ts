@@ -7,6 +7,7 @@ import { EMPTY_BLOB, formatName } from '../../../src/content/cas/digest.ts';
 import { JOB_STATES } from '../../../src/jobs/job.ts';
 import { Output } from '../../../node/cli/terminal/output.ts';
 import { buildProgram } from '../../../node/cli/run-program.ts';
+import { listedCommands } from '../../support/command-line/listed-commands.ts';
 import {
   answerJson,
   answerProblem,
@@ -34,7 +35,7 @@ const program = buildProgram(
 );
 
 function leavesOf(command: Command, path: readonly string[] = []): readonly string[] {
-  return command.commands.flatMap((child) => {
+  return listedCommands(command).flatMap((child) => {
     const own = [...path, child.name()];
     return child.commands.length === 0 ? [own.join(' ')] : leavesOf(child, own);
   });
@@ -109,8 +110,8 @@ const CASES: Readonly<Record<string, Case>> = {
     answer: (_request, response) => response.end('{"id":"x"}\n'),
     printed: [{ id: 'x' }],
   },
-  jobs: listed(jobView({ id: 'a' }), jobView({ id: 'b' })),
-  builds: listed({ id: 'a' }, { id: 'b' }),
+  'job list': listed(jobView({ id: 'a' }), jobView({ id: 'b' })),
+  'build list': listed({ id: 'a' }, { id: 'b' }),
   status: job(),
   explain: changed({ state: 'running', runner: 'r', attempt: 1 }, JOB_ID),
   wait: job(),
@@ -119,16 +120,16 @@ const CASES: Readonly<Record<string, Case>> = {
     answer: logs,
     printed: [{ stream: 'stderr', at: expect.any(String), base64: btoa('hi'), attempt: 1 }],
   },
-  cancel: job(),
-  retry: job(),
-  delete: {
+  'job cancel': job(),
+  'job retry': job(),
+  'job delete': {
     args: [JOB_ID],
     answer: (_request, response) => response.writeHead(204).end(),
     printed: [{ id: JOB_ID, deleted: true }],
   },
   'group create': changed({ id: 'g' }),
   'group list': listed({ id: 'g' }, { id: 'h' }),
-  'group status': changed({ id: 'g' }, JOB_ID),
+  'group show': changed({ id: 'g' }, JOB_ID),
   'group close': changed({ id: 'g' }, JOB_ID),
   'group cancel': changed({ id: 'g' }, JOB_ID),
   'group wait': changed({ id: 'g', state: 'finished', counts: { ...NONE, succeeded: 1 } }, JOB_ID),
@@ -159,12 +160,12 @@ const CASES: Readonly<Record<string, Case>> = {
     answer: (_request, response) => response.writeHead(204).end(),
     printed: [{ name: 'x', deleted: true }],
   },
-  'queues list': listed(queueView('a'), queueView('b')),
-  'queues show': changed(queueView('a'), 'a'),
-  'queues set': changed(queueView('a'), 'a', '--weight', '2'),
-  'queues pause': changed(queueView('a'), 'a'),
-  'queues resume': changed(queueView('a'), 'a'),
-  'queues reset': changed(queueView('a'), 'a'),
+  'queue list': listed(queueView('a'), queueView('b')),
+  'queue show': changed(queueView('a'), 'a'),
+  'queue set': changed(queueView('a'), 'a', '--weight', '2'),
+  'queue pause': changed(queueView('a'), 'a'),
+  'queue resume': changed(queueView('a'), 'a'),
+  'queue delete': changed(queueView('a'), 'a'),
   'project list': listed(PROJECT, { ...PROJECT, name: 'team-b' }),
   'project show': changed(PROJECT, 'team-a'),
   'project set': changed(PROJECT, 'team-a', '--weight', '2'),
@@ -183,9 +184,9 @@ const CASES: Readonly<Record<string, Case>> = {
       },
     ],
   },
-  runners: listed(runnerView('r1', 1), runnerView('r2', 0)),
-  drain: changed(runnerView('r', 1), 'r'),
-  undrain: changed(runnerView('r', 1), 'r'),
+  'runner list': listed(runnerView('r1', 1), runnerView('r2', 0)),
+  'runner drain': changed(runnerView('r', 1), 'r'),
+  'runner undrain': changed(runnerView('r', 1), 'r'),
   'cluster status': changed(MEMBERS),
   'cluster add': changed({ token: 'qj1_x', uses: 1, expiresAt: 'then', command: 'quorate up' }),
   'cluster demote': changed(MEMBERS, 'n1'),
@@ -197,7 +198,7 @@ const CASES: Readonly<Record<string, Case>> = {
   'cluster set': changed(MEMBERS, '--voters', '3'),
   'secret set': { ...changed(SECRET, 'TOKEN'), stdin: 'long enough' },
   'secret list': listed(SECRET),
-  'secret remove': {
+  'secret delete': {
     args: ['TOKEN'],
     answer: (_request, response) => response.writeHead(204).end(),
     printed: [{ name: 'TOKEN', removed: true }],
@@ -205,7 +206,7 @@ const CASES: Readonly<Record<string, Case>> = {
   'cache put': { args: ['deps', 'FOLDER'], answer: cached, printed: [CACHE] },
   'cache get': { args: ['deps', '-o', 'FOLDER/out'], answer: cached, printed: [CACHE] },
   'cache list': listed(CACHE),
-  'cache remove': {
+  'cache delete': {
     args: ['deps'],
     answer: (_request, response) => response.writeHead(204).end(),
     printed: [{ name: 'deps', removed: true }],
@@ -222,7 +223,7 @@ const CASES: Readonly<Record<string, Case>> = {
     printed: [{ name: 'gitlab', rules: [] }],
   },
   'identity-provider list': listed({ name: 'gitlab', issuer: 'https://gitlab.example', audience: 'x', rules: [] }),
-  'identity-provider remove': {
+  'identity-provider delete': {
     args: ['gitlab'],
     answer: (_request, response) => response.writeHead(204).end(),
     printed: [{ name: 'gitlab', removed: true }],
@@ -260,7 +261,7 @@ const CASES: Readonly<Record<string, Case>> = {
     answer: (_request, response) => response.end('content'),
     printed: [{ hash: HASH, size: 7, file: expect.stringMatching(/out$/) }],
   },
-  'blob stat': {
+  'blob show': {
     args: [HASH],
     answer: (_request, response) => response.writeHead(200, { 'content-length': 7 }).end(),
     printed: [{ hash: HASH, size: 7 }],
@@ -273,6 +274,7 @@ const CASES: Readonly<Record<string, Case>> = {
 
 /** Those that no fake node can answer, with where they are seen to; and those without --json, with the reason. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
+  'build show': 'test/node/cli/commands/builds/builds.test.ts',
   'pipeline check': 'test/node/cli/commands/pipelines/pipeline.test.ts',
   'pipeline run': 'test/e2e/clients/pipelines.test.ts',
   'pipeline play': 'test/e2e/clients/pipelines.test.ts',
@@ -280,10 +282,10 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'pipeline retry': 'test/e2e/clients/pipelines.test.ts',
   'pipeline list': 'test/e2e/clients/pipelines.test.ts',
   'pipeline settings': 'test/e2e/clients/pipelines.test.ts',
-  'pipeline status': 'test/e2e/clients/pipelines.test.ts',
+  'pipeline show': 'test/e2e/clients/pipelines.test.ts',
   'pipeline cancel': 'test/e2e/clients/pipelines.test.ts',
   test: 'test/node/cli/commands/tests/test.test.ts',
-  'tests runs': 'test/e2e/clients/test-history.test.ts',
+  'tests list': 'test/e2e/clients/test-history.test.ts',
   'tests show': 'test/e2e/clients/test-history.test.ts',
   'tests cancel': 'test/e2e/clients/test-history.test.ts',
   'tests flaky': 'test/node/cli/commands/tests/tests.test.ts',
@@ -326,7 +328,8 @@ describe('--json', () => {
   const all = leavesOf(program);
 
   it('is covered for every command', () => {
-    expect(all.toSorted()).toEqual(
+    const alsoAtTop = new Set(['job show', ...all.map((path) => `job ${path}`)]);
+    expect(all.filter((path) => !alsoAtTop.has(path)).toSorted()).toEqual(
       [...Object.keys(CASES), ...Object.keys(ELSEWHERE), ...Object.keys(WITHOUT)].toSorted(),
     );
   });
@@ -349,7 +352,7 @@ describe('--json', () => {
     },
   );
 
-  it.each(['blob stat', 'blob get'])('%s reports the code of a refusal that has no body', async (path) => {
+  it.each(['blob show', 'blob get'])('%s reports the code of a refusal that has no body', async (path) => {
     cli.api.handler = (_request, response) => answerProblem(response, 403, 'forbidden');
     const words = [...path.split(' '), '--json', HASH];
     const args = path === 'blob get' ? [...words, '--output', `${cli.folder}/out`] : words;
@@ -359,7 +362,7 @@ describe('--json', () => {
   });
 
   const sendNoRequest = ['version'];
-  const sendHeadRequest = ['blob stat', 'blob get'];
+  const sendHeadRequest = ['blob show', 'blob get'];
   it.each(Object.entries(CASES).filter(([path]) => ![...sendNoRequest, ...sendHeadRequest].includes(path)))(
     '%s reports a refusal as problem details on standard error',
     async (path, { args = [], stdin = '' }) => {

@@ -3,6 +3,7 @@ import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { Output } from '../../../node/cli/terminal/output.ts';
 import { buildProgram } from '../../../node/cli/run-program.ts';
+import { listedCommands } from '../../support/command-line/listed-commands.ts';
 import { FLAG_OF } from '../../../node/server/config/settings.ts';
 
 const program = buildProgram(
@@ -18,7 +19,7 @@ const program = buildProgram(
 );
 
 function pathsOf(command: Command, path: readonly string[] = []): readonly (readonly [string, Command])[] {
-  return command.commands.flatMap((child) => {
+  return listedCommands(command).flatMap((child) => {
     const own = [...path, child.name()];
     return [[own.join(' '), child] as const, ...pathsOf(child, own)];
   });
@@ -31,12 +32,12 @@ describe('the commands', () => {
   it('are those of the contract', () => {
     expect(leaves.map(([path]) => path).sort()).toEqual(
       [
-        ['run', 'check', 'play', 'retry', 'resume', 'list', 'status', 'cancel', 'settings'].map(
+        ['run', 'check', 'play', 'retry', 'resume', 'list', 'show', 'cancel', 'settings'].map(
           (name) => `pipeline ${name}`,
         ),
         [
           'test',
-          'tests runs',
+          'tests list',
           'tests show',
           'tests cancel',
           'tests flaky',
@@ -54,29 +55,33 @@ describe('the commands', () => {
           'run',
           'submit',
           'batch',
-          'jobs',
-          'builds',
+          'job list',
+          'build list',
+          'build show',
           'status',
           'wait',
           'logs',
           'events',
           'get',
-          'cancel',
-          'retry',
-          'delete',
+          'job cancel',
+          'job retry',
+          'job delete',
           'exec',
           'shell',
         ],
-        ['explain', 'group create', 'group list', 'group status', 'group close', 'group cancel', 'group wait'],
-        ['list', 'show', 'set', 'pause', 'resume', 'reset'].map((name) => `queues ${name}`),
+        ['show', 'run', 'submit', 'batch', 'logs', 'explain', 'wait', 'get', 'exec', 'shell'].map(
+          (name) => `job ${name}`,
+        ),
+        ['explain', 'group create', 'group list', 'group show', 'group close', 'group cancel', 'group wait'],
+        ['list', 'show', 'set', 'pause', 'resume', 'delete'].map((name) => `queue ${name}`),
         ['list', 'show', 'set', 'delete'].map((name) => `project ${name}`),
         ['set', 'list', 'show', 'pause', 'resume', 'delete'].map((name) => `pool ${name}`),
         ['create', 'list', 'show', 'set', 'pause', 'resume', 'trigger', 'delete'].map((name) => `schedule ${name}`),
         [
           'top',
-          'runners',
-          'drain',
-          'undrain',
+          'runner list',
+          'runner drain',
+          'runner undrain',
           'cluster status',
           'cluster add',
           'cluster demote',
@@ -101,16 +106,16 @@ describe('the commands', () => {
           'audit verify',
           'blob put',
           'blob get',
-          'blob stat',
+          'blob show',
           'completion',
           'version',
         ],
-        ['get', 'list', 'put', 'remove'].map((name) => `cache ${name}`),
+        ['get', 'list', 'put', 'delete'].map((name) => `cache ${name}`),
         ['connect', 'disconnect', 'list'].map((name) => `gitlab ${name}`),
-        ['list', 'remove', 'set'].map((name) => `identity-provider ${name}`),
+        ['list', 'delete', 'set'].map((name) => `identity-provider ${name}`),
         [
           'secret list',
-          'secret remove',
+          'secret delete',
           'secret set',
           'backup create',
           'backup list',

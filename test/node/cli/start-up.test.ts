@@ -38,9 +38,9 @@ const ownFilesOutside = (files: readonly string[], allowed: readonly RegExp[]) =
 /** What every start loads: the parser, the declarations, and the constants that these refer to. */
 const PARSER = [
   /^node\/(main|platform\/threads\/code-cache)\.ts$/,
-  /^node\/cli\/(run-program|command-list)\.ts$/,
+  /^node\/cli\/(run-program|command-list|main-help)\.ts$/,
   /^node\/cli\/commands\/[\w-]+\/[\w-]+-commands?\.ts$/,
-  /^node\/cli\/flags\/(add-command|define-command|define-flags|hide-tokens|options|raw-arguments)\.ts$/,
+  /^node\/cli\/flags\/(add-command|define-command|define-flags|hide-tokens|options|raw-arguments|select-command|with-aliases)\.ts$/,
   /^node\/cli\/terminal\/(command-context|exit-codes|output|pipe-reader|result)\.ts$/,
   /^node\/(client\/usage-error|server\/config\/config)\.ts$/,
   /^src\/(api\/views\/event-view|jobs\/(job|queue-settings)|pipelines\/statuses|state\/cluster\/policies)\.ts$/,

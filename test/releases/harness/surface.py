@@ -31,7 +31,8 @@ def read_commands(program: str, command: str = "") -> dict[str, Json]:
     text = _help_text(program, command)
     commands = {command: _parse_help(text)}
     listed = text.partition("\nCommands:")[2].partition("\n\n")[0] if command else text
-    for name in re.findall(r"^  ([a-z][a-z-]*)(?: |$)", listed, re.M):
+    only_named = [name for row in re.findall(r"^  [A-Z][a-z]+: +(.+)", listed, re.M) for name in row.split(", ")]
+    for name in re.findall(r"^  ([a-z][a-z-]*)(?: |$)", listed, re.M) + only_named:
         if name != "help":
             commands |= read_commands(program, f"{command} {name}".strip())
     return commands

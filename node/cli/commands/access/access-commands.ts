@@ -87,7 +87,7 @@ export const TOKEN = defineCommand({
     list: { description: 'list the tokens; their secrets are not stored' },
     rotate: {
       description: 'replace a token and print the new one; its schedules, connections and runners continue',
-      operands: { '<ID>': 'ID of the token' },
+      operands: { '<ID>': 'ID or name of the token' },
       flags: {
         '--ttl <DURATION>': 'how long the new token is valid (default: until the old one would expire)',
         '--grace <DURATION>': 'how long the old token stays valid (default: it is revoked)',
@@ -95,7 +95,7 @@ export const TOKEN = defineCommand({
     },
     revoke: {
       description: 'revoke a token, and list the schedules, connections and runners that this stops',
-      operands: { '<ID>': 'ID of the token' },
+      operands: { '<ID>': 'ID or name of the token' },
       flags: {
         '--with-created': 'also revoke the tokens that were created with it',
         '--dry-run': 'only list what would stop',
@@ -160,7 +160,7 @@ export const IDENTITY_PROVIDER = defineCommand({
   }`,
     },
     list: { description: 'list the providers and their rules' },
-    remove: { description: 'remove a provider and revoke the tokens issued through it', operands: PROVIDER_OPERANDS },
+    delete: { description: 'delete a provider and revoke the tokens issued through it', operands: PROVIDER_OPERANDS },
   },
 });
 
@@ -189,8 +189,8 @@ export const SECRET = defineCommand({
       description: 'list the names of secrets; only jobs can read the values',
       flags: { '--project <NAME>': 'filter by project' },
     },
-    remove: {
-      description: 'remove a secret; jobs that need it and have not started will fail',
+    delete: {
+      description: 'delete a secret; jobs that need it and have not started will fail',
       operands: SECRET_OPERANDS,
       flags: SECRET_FLAGS,
     },

@@ -24,7 +24,7 @@ export const identityProvider: Action<typeof IDENTITY_PROVIDER> = {
     const page = await connect(context, options).call('GET /v1/identity-providers', {});
     return pageResult(page, { heading: ['NAME', 'ISSUER', 'AUDIENCE', 'RULES'], rowOf: providerRow });
   },
-  async remove(context, { name }, options) {
+  async delete(context, { name }, options) {
     await connect(context, options).call('DELETE /v1/identity-providers/:name', { params: { name } });
     return { value: { name, removed: true }, text: `${name} removed; the tokens issued through it are revoked` };
   },

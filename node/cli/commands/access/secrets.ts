@@ -16,7 +16,7 @@ export const secret: Action<typeof SECRET> = {
       rowOf: ({ name, project, state, changedAt }) => [name, project, state, changedAt],
     });
   },
-  async remove(context, { name }, { project, ...options }) {
+  async delete(context, { name }, { project, ...options }) {
     await connect(context, options).secrets.delete({ name, project });
     return { value: { name, removed: true }, text: `${name} removed` };
   },

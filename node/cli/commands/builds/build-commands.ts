@@ -3,6 +3,7 @@ import { atLeastOne } from '../../flags/options.ts';
 
 export const BUILDS = defineCommand({
   name: 'builds',
+  aliasOf: 'build',
   description: 'list builds, newest first, or show the timeline of one',
   operands: { '[ID]': "the build's Bazel invocation ID" },
   flags: {
@@ -12,4 +13,18 @@ export const BUILDS = defineCommand({
   epilog: `
 Bazel reports its builds, and prints their links in the console, with:
   --bes_backend=grpc://127.0.0.1:8752 --bes_results_url=http://127.0.0.1:8750/ui/builds/`,
+});
+
+export const BUILD = defineCommand({
+  name: 'build',
+  description: 'list and show the builds that Bazel has reported',
+  subcommands: {
+    list: { description: 'list builds, newest first', flags: BUILDS.flags },
+    show: {
+      description: 'show a build and its timeline',
+      operands: { '<ID>': BUILDS.operands['[ID]'] },
+      flags: BUILDS.flags,
+    },
+  },
+  epilog: BUILDS.epilog,
 });

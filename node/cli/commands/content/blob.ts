@@ -50,7 +50,7 @@ export const blob: Action<typeof BLOB> = {
     });
     return { value: { hash, size, file: output } };
   },
-  async stat(context, { hash }, options) {
+  async show(context, { hash }, options) {
     checkHash(hash);
     const { size } = await connect(context, options).blobs.stat(hash);
     return { value: { hash, size }, text: String(size) };

@@ -51,7 +51,7 @@ export const cache: Action<typeof CACHE> = {
     const items = await Array.fromAsync(connect(context, options).names.list({ space, project, prefix, limit: 1000 }));
     return listResult(items, { heading: HEADING, rowOf: cacheRow, optional: ['CHANGED', 'USED'] });
   },
-  async remove(context, { key: name }, { project, ...options }) {
+  async delete(context, { key: name }, { project, ...options }) {
     await connect(context, options).names.delete({ space, project, name });
     return { value: { name, removed: true }, text: `${plain(name)} removed` };
   },

@@ -15,7 +15,7 @@ export const BLOB = defineCommand({
       operands: BLOB_OPERANDS,
       flags: { '-o, --output <FILE>': 'file to write (default: standard output)' },
     },
-    stat: { description: 'show the size of a blob', operands: BLOB_OPERANDS },
+    show: { description: 'show the size of a blob', operands: BLOB_OPERANDS },
   },
 });
 
@@ -52,8 +52,8 @@ Prints the key that was found.
       operands: { '[PREFIX]': 'list only keys with this prefix' },
       flags: CACHE_FLAGS,
     },
-    remove: {
-      description: 'remove a cache; its space is reclaimed when needed',
+    delete: {
+      description: 'delete a cache; its space is reclaimed when needed',
       operands: CACHE_OPERANDS,
       flags: CACHE_FLAGS,
     },

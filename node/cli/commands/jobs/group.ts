@@ -31,7 +31,7 @@ export const group: Action<typeof GROUP> = {
       rowOf: groupRow,
     });
   },
-  status: (context, { id }, options) => callOnGroup(connect(context, options), 'get', id),
+  show: (context, { id }, options) => callOnGroup(connect(context, options), 'get', id),
   close: (context, { id }, options) => callOnGroup(connect(context, options), 'close', id),
   cancel: (context, { id }, options) => callOnGroup(connect(context, options), 'cancel', id),
   async wait(context, { id: text }, { close, quiet, timeout, ...options }) {

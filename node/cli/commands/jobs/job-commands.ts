@@ -3,8 +3,8 @@ import { JOB_STATES } from '../../../../src/jobs/job.ts';
 import { defineCommand } from '../../flags/define-command.ts';
 import { atLeastOne, FILE_FLAGS, QUIET_FLAG, SPEC_FLAGS, wholeNumber } from '../../flags/options.ts';
 
-const JOB = 'ID, unique ID prefix or name of the job';
-const JOB_LIST = 'IDs, unique ID prefixes or names of the jobs';
+const JOB = 'ID or name of the job';
+const JOB_LIST = 'IDs or names of the jobs';
 const COMMAND = 'command to run, after --';
 const ATTEMPT = { help: 'attempt number (default: the last attempt)', parse: atLeastOne };
 
@@ -178,7 +178,7 @@ export const RETRY = defineCommand({
   operands: { '<ID>': JOB },
 });
 
-const GROUP_OPERANDS = { '<ID>': 'ID, unique ID prefix or name of the group' };
+const GROUP_OPERANDS = { '<ID>': 'ID or name of the group' };
 
 export const GROUP = defineCommand({
   name: 'group',
@@ -201,7 +201,7 @@ export const GROUP = defineCommand({
       description: 'list groups, newest first',
       flags: { '--limit <N>': { help: 'maximum number of groups to list', parse: atLeastOne, default: 50 } },
     },
-    status: { description: 'show a group and the number of its jobs in each state', operands: GROUP_OPERANDS },
+    show: { description: 'show a group and the number of its jobs in each state', operands: GROUP_OPERANDS },
     close: { description: 'close a group, so that it accepts no more jobs', operands: GROUP_OPERANDS },
     cancel: { description: 'close a group and cancel its jobs', operands: GROUP_OPERANDS },
     wait: {

@@ -113,7 +113,7 @@ Exit codes: 0 the pipeline succeeded or waits for a manual job, 1 it failed, is 
         '--limit <N>': { help: 'maximum number of pipelines', parse: atLeastOne, default: 20 },
       },
     },
-    status: { description: 'show the jobs of a pipeline', operands: ID, flags: WORKING_COPY },
+    show: { description: 'show the jobs of a pipeline', operands: ID, flags: WORKING_COPY },
     cancel: { description: 'cancel a pipeline and all its jobs', operands: ID, flags: WORKING_COPY },
     settings: {
       description: 'show or change what all pipelines of a project get',

@@ -117,7 +117,7 @@ export const pipeline: Action<typeof PIPELINE> = {
     const query = { project, ref, commit, status: status && [...status], job, limit };
     return listOfPipelines(await atLevel3('pipeline list', client.pipelines.list(query)));
   },
-  async status(context, { id }, options) {
+  async show(context, { id }, options) {
     return statusResult(await openRun(context, id, options));
   },
   async cancel(context, { id }, options) {

@@ -9,11 +9,11 @@ import { formatLimits, limitsOf } from '../../flags/limits.ts';
 import { formatShare } from '../../terminal/format-values.ts';
 import type { Result } from '../../terminal/result.ts';
 import { fields, pageResult } from '../../terminal/table.ts';
-import type { QUEUES } from './scheduling-commands.ts';
+import type { QUEUE } from './scheduling-commands.ts';
 
 const HEADING = ['QUEUE', 'STATE', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE', 'STRATEGY', 'LIMITS'];
 
-export const queues: Action<typeof QUEUES> = {
+export const queue: Action<typeof QUEUE> = {
   async list(context, _, options) {
     const page = await connect(context, options).queues.list({ limit: options.limit });
     return pageResult(page, { heading: HEADING, rowOf: queueRow, optional: ['STRATEGY', 'WEIGHT'] });
@@ -31,12 +31,12 @@ export const queues: Action<typeof QUEUES> = {
   async resume(context, { name }, options) {
     return queueResult(await connect(context, options).queues.set(name, { paused: false }));
   },
-  async reset(context, { name }, options) {
+  async delete(context, { name }, options) {
     return queueResult(await connect(context, options).queues.reset(name));
   },
 };
 
-function requestOf(options: OptionsOf<typeof QUEUES.subcommands.set>): QueueRequest {
+function requestOf(options: OptionsOf<typeof QUEUE.subcommands.set>): QueueRequest {
   const { weight, strategy, preemption, memory, isolation } = options;
   const request = omitUndefined({
     weight,

@@ -45,8 +45,8 @@ export const PROJECT = defineCommand({
 
 const QUEUE_OPERANDS = { '<NAME>': 'name of the queue' };
 
-export const QUEUES = defineCommand({
-  name: 'queues',
+export const QUEUE = defineCommand({
+  name: 'queue',
   description: 'show queues and configure how their jobs are scheduled',
   subcommands: {
     list: {
@@ -80,7 +80,7 @@ export const QUEUES = defineCommand({
     },
     pause: { description: 'stop starting the jobs of a queue; running jobs continue', operands: QUEUE_OPERANDS },
     resume: { description: 'resume a paused queue', operands: QUEUE_OPERANDS },
-    reset: { description: 'restore the default settings of a queue; its jobs are kept', operands: QUEUE_OPERANDS },
+    delete: { description: 'delete the settings of a queue; its jobs are kept', operands: QUEUE_OPERANDS },
   },
 });
 

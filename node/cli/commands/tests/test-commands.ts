@@ -101,9 +101,9 @@ const RUN_OPERAND = { '<ID>': 'id of the test run' } as const;
 
 export const TESTS = defineCommand({
   name: 'tests',
-  description: 'show test runs and the history of a test suite, or import results',
+  description: 'show test runs, and flaky and slow tests',
   subcommands: {
-    runs: {
+    list: {
       description: 'list the test runs that the cluster has recorded, newest first',
       flags: defineFlags({
         '--project <NAME>': 'only those of this project',

@@ -55,7 +55,7 @@ export function secondsOfJob(cluster: TestCluster, host: string, spec: object): 
 export async function startWorker(cluster: TestCluster): Promise<string | null> {
   const { program } = cluster.node(0);
   const { stdout } = await runQuorate(['--help'], { program });
-  if (!/^\s+worker\b/m.test(stdout)) return null;
+  if (!/ worker\b/.test(stdout)) return null;
   const worker = await cluster.launchWorker({ program });
   await cluster.runnerOf(worker);
   return worker.name;

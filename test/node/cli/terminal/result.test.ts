@@ -109,7 +109,7 @@ describe('a misspelled word', () => {
 
   it('gets the closest match as a suggestion', async () => {
     const { stderr } = await cli.quorate(['jbos']);
-    expect(stderr).toBe("quorate: unknown command 'jbos'; did you mean jobs? (usage)\n  next: quorate --help\n");
+    expect(stderr).toBe("quorate: unknown command 'jbos'; did you mean job list? (usage)\n  next: quorate --help\n");
   });
 });
 

@@ -51,7 +51,7 @@ describe('quorate builds', () => {
       expect.stringMatching(/^10s +1s +1s +5s +runner-1 +succeeded +early +Genrule \/\/:early$/),
       expect.stringMatching(/^30s +1s +1s +10s +runner-1 +succeeded +late +/),
     ]);
-    const printed = JSON.parse((await cli.quorate(['builds', 'b-1', '--json'])).stdout);
+    const printed = JSON.parse((await cli.quorate(['build', 'show', 'b-1', '--json'])).stdout);
     expect(printed).toMatchObject({
       id: 'b-1',
       timeline: { jobs: 3, ranMs: 16_000, longest: [{ job: 'early' }, {}, {}] },

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { completionScript } from '../../../../../node/cli/commands/program/completion.ts';
 import { Output } from '../../../../../node/cli/terminal/output.ts';
 import { buildProgram } from '../../../../../node/cli/run-program.ts';
+import { listedCommands } from '../../../../support/command-line/listed-commands.ts';
 
 const streams = {
   stdin: new PassThrough(),
@@ -36,7 +37,7 @@ describe('completion in bash', () => {
       ['up', '--run'],
       ['--runner-lease', '--runner-lost-after'],
     ],
-    [['jobs', '--state', 'f'], ['failed']],
+    [['job', 'list', '--state', 'f'], ['failed']],
     [
       ['top', '--'],
       ['--once', '--interval', '--json'],
@@ -76,7 +77,7 @@ describe('completion in bash', () => {
 describe.each(['bash', 'zsh', 'fish'] as const)('the script for %s', (shell) => {
   it('knows every command and every long option', () => {
     const script = completionScript(shell, program);
-    for (const command of program.commands.flatMap((one) => [one, ...one.commands])) {
+    for (const command of listedCommands(program).flatMap((one) => [one, ...listedCommands(one)])) {
       expect(script).toContain(command.name());
       for (const { long } of command.options)
         expect(script).toContain(shell === 'fish' ? `-l ${long?.slice(2)}` : long);

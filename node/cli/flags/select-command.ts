@@ -1,0 +1,61 @@
+import type { Declaration, LeafDeclaration } from './define-command.ts';
+
+/** A word that stands where a command is expected, and is none. */
+export interface UnknownCommand {
+  readonly kind: 'unknown';
+  readonly word: string;
+  /** The word after it. */
+  readonly following: string | undefined;
+  /** The command that lacks this subcommand. */
+  readonly noun: Declaration | null;
+  /** The word is also a valid operand of the default subcommand, as in `backup FILE`. */
+  readonly mayBeOperand: boolean;
+}
+
+export type Selection =
+  | UnknownCommand
+  | { readonly kind: 'known'; readonly name: string | undefined; readonly args: readonly string[] };
+
+/**
+ * Finds the command before the parser is built. The parser would pass an unknown word on to the default subcommand, and
+ * report it as a wrong operand of that.
+ */
+export function selectCommand(declarations: readonly Declaration[], args: readonly string[]): Selection {
+  const nameAt = skipConnectionFlags(args, 0);
+  const name = wordAt(args, nameAt);
+  const verbAt = skipConnectionFlags(args, nameAt + 1);
+  const verb = wordAt(args, verbAt);
+  if (name === undefined) return { kind: 'known', name, args };
+  if (name === 'help') return selectHelp(declarations, [verb, wordAt(args, verbAt + 1)]);
+  const noun = declarations.find((declaration) => declaration.name === name);
+  if (noun === undefined) return { kind: 'unknown', word: name, following: verb, noun: null, mayBeOperand: false };
+  if (!('subcommands' in noun) || verb === undefined || verb === 'help') return { kind: 'known', name, args };
+
+  const hasOperands = Object.values(noun.subcommands).some(isDefaultWithOperands);
+  const following = wordAt(args, verbAt + 1);
+  const mayBeOperand = hasOperands && following === undefined;
+  if (!Object.hasOwn(noun.subcommands, verb)) return { kind: 'unknown', word: verb, following, noun, mayBeOperand };
+  // The parser accepts no flag between a noun and its verb.
+  return { kind: 'known', name, args: mayBeOperand ? args : args.toSpliced(verbAt, 1).toSpliced(nameAt + 1, 0, verb) };
+}
+
+/** `help NOUN VERB` means `NOUN VERB --help`. No other word is passed on: `run WORD --help` would start a job. */
+function selectHelp(declarations: readonly Declaration[], [name, verb]: readonly (string | undefined)[]): Selection {
+  if (name === undefined) return selectCommand(declarations, ['--help']);
+  const isNoun = declarations.some((declaration) => declaration.name === name && 'subcommands' in declaration);
+  return selectCommand(declarations, isNoun && verb !== undefined ? [name, verb, '--help'] : [name, '--help']);
+}
+
+function isDefaultWithOperands({ isDefault, operands }: LeafDeclaration): boolean {
+  return isDefault === true && operands !== undefined;
+}
+
+function skipConnectionFlags(args: readonly string[], start: number): number {
+  let at = start;
+  while (/^--(json$|(url|token)(=|$))/.test(args[at] ?? '')) at += /^--(url|token)$/.test(args[at] ?? '') ? 2 : 1;
+  return at;
+}
+
+function wordAt(args: readonly string[], at: number): string | undefined {
+  return args[at]?.startsWith('-') === false ? args[at] : undefined;
+}

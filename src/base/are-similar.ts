@@ -1,0 +1,13 @@
+/** Apart from case and separators, they differ in one short run of letters. */
+export function areSimilar(known: string, given: string): boolean {
+  const [a, b] = [plain(known), plain(given)];
+  const shorter = Math.min(a.length, b.length);
+  let same = 0;
+  while (same < shorter && a[same] === b[same]) same += 1;
+  for (let back = 1; same < shorter && a.at(-back) === b.at(-back); back += 1) same += 1;
+  return Math.max(a.length, b.length) - same <= (shorter <= 3 ? 1 : Math.max(2, Math.floor(shorter / 2.5)));
+}
+
+function plain(name: string): string {
+  return name.toLowerCase().replaceAll(/[-_]/g, '');
+}

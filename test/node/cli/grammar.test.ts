@@ -1,0 +1,103 @@
+import { PassThrough } from 'node:stream';
+import { describe, expect, it } from 'vitest';
+import { COMMANDS } from '../../../node/cli/command-list.ts';
+import { selectCommand } from '../../../node/cli/flags/select-command.ts';
+import { runCommand } from '../../../node/cli/run-program.ts';
+import { Output } from '../../../node/cli/terminal/output.ts';
+import { answerProblem } from '../../support/command-line/fake-api.ts';
+import { useCommandLine } from './use-command-line.ts';
+
+const cli = useCommandLine();
+const quorate = (line: string) => cli.quorate(line.split(' '));
+const declarations = COMMANDS.map(({ declaration }) => declaration);
+
+async function actionOf(path: string): Promise<unknown> {
+  const [name, verb] = path.split(' ');
+  return (await COMMANDS.find(({ declaration }) => declaration.name === name)?.load(verb))?.action;
+}
+
+describe('an alias', () => {
+  it.each([
+    ['jobs', 'job list'],
+    ['cancel', 'job cancel'],
+    ['retry', 'job retry'],
+    ['delete', 'job delete'],
+    ['builds', 'build show'],
+    ['runners', 'runner list'],
+    ['drain', 'runner drain'],
+    ['undrain', 'runner undrain'],
+    ['queues set', 'queue set'],
+    ['queues reset', 'queue delete'],
+    ['group status', 'group show'],
+    ['pipeline status', 'pipeline show'],
+    ['blob stat', 'blob show'],
+    ['tests runs', 'tests list'],
+    ['secret remove', 'secret delete'],
+    ['cache remove', 'cache delete'],
+    ['identity-provider remove', 'identity-provider delete'],
+    ['cluster show', 'cluster status'],
+    ['token delete', 'token revoke'],
+    ['gitlab set', 'gitlab connect'],
+    ['gitlab delete', 'gitlab disconnect'],
+  ])('%s has the action of %s, and its own help', async (alias, path) => {
+    expect(await actionOf(alias)).toBeTypeOf('function');
+    expect(await actionOf(alias)).toBe(await actionOf(path));
+    expect((await quorate(`${alias} --help`)).stdout).toContain(`Usage: quorate ${alias} `);
+  });
+
+  it('is not listed', async () => {
+    expect((await quorate('secret --help')).stdout).not.toContain('remove');
+  });
+});
+
+describe('an unknown command', () => {
+  it.each([
+    ['pool remove small', "'pool remove'; did you mean pool delete?"],
+    ['--token t pool --token=t lst', "'pool lst'; did you mean pool list?"],
+    ['pool constructor', "'pool constructor'; use one of: set, list, show, pause, resume, delete"],
+    ['cluster stauts --help', "'cluster stauts'; did you mean cluster status?"],
+    ['job view x', "'job view'; did you mean job show?"],
+    ['backup verfy file', "'backup verfy'; did you mean backup verify?"],
+    ['pools', "'pools'; did you mean pool?"],
+    ['list pools', "'list'; did you mean pool list?"],
+    ['kill x', "'kill'; did you mean job cancel?"],
+    ['help rnu', "'rnu'; did you mean run?"],
+    ['frob', "'frob'"],
+  ])('%s is named, and nothing is sent', async (line, message) => {
+    const { code, stderr } = await quorate(line);
+    expect([code, stderr.split('\n')[0]]).toEqual([2, `quorate: unknown command ${message} (usage)`]);
+    expect(cli.api.requests).toEqual([]);
+  });
+
+  it('is not taken for the file of a backup at a terminal', async () => {
+    cli.api.handler = (_request, response) => answerProblem(response, 403, 'forbidden');
+    const screen = Object.assign(new PassThrough(), { isTTY: true });
+    const streams = { stdin: new PassThrough(), stdout: new Output(screen), stderr: new Output(screen) };
+    const hooks = { onSignal: () => () => undefined, onExit: () => () => undefined };
+    expect(await runCommand({ env: { QUORATE_URL: cli.api.url }, ...streams, ...hooks }, ['backup', 'ls'])).toBe(2);
+    expect(String(screen.read())).toContain('did you mean backup list?');
+  });
+});
+
+it.each([
+  ['pool --url list show x', 'pool show --url list x'],
+  ['backup --json list', 'backup --json list'],
+  ['job run echo --json list', 'job run echo --json list'],
+  ['help pool set', 'pool set --help'],
+  ['help run reboot', 'run --help'],
+  ['help job run reboot', 'job run --help'],
+])('%s is parsed as %s', (typed, parsed) => {
+  expect(selectCommand(declarations, typed.split(' '))).toMatchObject({ args: parsed.split(' ') });
+});
+
+it('the help names every command within 40 lines of 80 columns', async () => {
+  const { stdout } = await quorate('--help');
+  for (const { name, aliasOf } of declarations) {
+    expect(
+      new RegExp(`(^  |: +|, )${name}(  |,|$)`, 'm').test(stdout.replaceAll(/(?<=^  [a-z]+  ).*/gm, '')),
+      name,
+    ).toBe(aliasOf === undefined);
+  }
+  expect(stdout.split('\n').length).toBeLessThanOrEqual(40);
+  expect(stdout).not.toMatch(/.{81}/);
+});
