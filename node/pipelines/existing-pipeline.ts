@@ -61,7 +61,7 @@ export async function handOver(run: StoredRun): Promise<Controller> {
   return resumed === null ? 'command' : 'cluster';
 }
 
-/** It has ended by itself, and then `quorate retry` has run one of its jobs again. */
+/** It has ended by itself, and then `quorate job retry` has run one of its jobs again. */
 function hasNewWork(run: StoredRun): boolean {
   if (run.group.state === 'open' || run.group.cancelledBy !== null) return false;
   return allJobs(run.state(run.decisions)).some(({ status }) => ['ready', 'running', 'manual'].includes(status));

@@ -43,23 +43,23 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
   },
   alreadyFinal: {
     meaning: 'The job has already ended.',
-    remedy: 'submit a new job; if it did not succeed, `quorate retry ID` runs it again',
+    remedy: 'submit a new job; if it did not succeed, `quorate job retry ID` runs it again',
   },
   wrongState: {
     meaning: 'The state of the job does not allow the operation.',
-    remedy: 'check its state: quorate status ID',
+    remedy: 'check its state: quorate job show ID',
   },
   staleAttempt: { meaning: 'The report is about an attempt that is no longer current.', remedy: null },
-  unknownRunner: { meaning: 'No runner has this id.', remedy: 'list the runners: quorate runners' },
+  unknownRunner: { meaning: 'No runner has this id.', remedy: 'list the runners: quorate runner list' },
   staleRunner: { meaning: 'The runner was lost or has restarted.', remedy: null },
   queueFull: {
     meaning: 'The cluster has reached the limit of jobs that are not final, or the project its limit of queued jobs.',
-    remedy: 'wait for jobs to finish: quorate jobs --state queued',
+    remedy: 'wait for jobs to finish: quorate job list --state queued',
   },
   storageFull: {
     meaning: 'The project has reached its limit for files or logs, or its share of the blob space.',
     remedy:
-      'free outputs and logs with `quorate delete ID`, cancel waiting jobs, remove caches or images, or ask for a higher limit: quorate project show',
+      'free outputs and logs with `quorate job delete ID`, cancel waiting jobs, remove caches or images, or ask for a higher limit: quorate project show',
   },
   tooManyRequests: {
     meaning: 'The node or the cluster has reached the limit that the message names.',
@@ -90,7 +90,7 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
   },
   unknownDependency: {
     meaning: 'A job in `dependsOn` does not exist or was purged.',
-    remedy: 'list the existing jobs: quorate jobs',
+    remedy: 'list the existing jobs: quorate job list',
   },
   unknownRef: { meaning: 'No earlier line of the batch has this `ref`.', remedy: 'refer to an earlier line' },
   dependencyRefused: {
@@ -99,11 +99,12 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
   },
   infeasible: {
     meaning: 'No known runner could ever run the job, and its `infeasible` is `refuse`.',
-    remedy: 'compare with the runners: quorate runners; without --refuse-infeasible the job waits for a suitable one',
+    remedy:
+      'compare with the runners: quorate runner list; without --refuse-infeasible the job waits for a suitable one',
   },
   unknownParent: {
     meaning: 'The parent job does not exist or has ended.',
-    remedy: 'use a job that has not ended: quorate jobs --state running',
+    remedy: 'use a job that has not ended: quorate job list --state running',
   },
   unknownGroup: {
     meaning: 'The group does not exist.',
@@ -178,7 +179,8 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
   overloaded: { meaning: 'The node or the cluster has no capacity for the request.', remedy: RETRY },
   timedOut: {
     meaning: 'The request did not finish in time. It may have taken effect or still do so.',
-    remedy: 'check its effect before you repeat it: quorate jobs; check the members: quorate cluster status --stale',
+    remedy:
+      'check its effect before you repeat it: quorate job list; check the members: quorate cluster status --stale',
   },
   peerUnreachable: { meaning: 'The node cannot reach another member that it needs.', remedy: SHOW_MEMBERS },
   providerUnreachable: {
@@ -187,7 +189,7 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
   },
   logUnavailable: {
     meaning: 'The output of the attempt is not available.',
-    remedy: 'check where it ran: quorate status ID, quorate runners',
+    remedy: 'check where it ran: quorate job show ID, quorate runner list',
   },
   blobUnavailable: {
     meaning: 'No reachable member has the blob, but members that may have it cannot be reached.',
@@ -195,7 +197,7 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
   },
   runnerUnavailable: {
     meaning: 'The runner process of the machine does not respond.',
-    remedy: 'check the runners: quorate runners',
+    remedy: 'check the runners: quorate runner list',
   },
   diskFull: { meaning: 'The disk, or the space for blobs, is full.', remedy: 'free space on that machine' },
   diskFailed: { meaning: 'The disk reported an error.', remedy: 'read the log of that node' },

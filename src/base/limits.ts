@@ -498,7 +498,7 @@ export const LIMITS = {
   runnerAttempts: 20_000,
   /** How long a node that has ended its jobs waits until the cluster has recorded that. Then it exits. */
   stopReportMs: 10_000,
-  /** How long `quorate drain --wait` waits for the jobs of a runner without `--timeout`. */
+  /** How long `quorate runner drain --wait` waits for the jobs of a runner without `--timeout`. */
   drainWaitMs: 60 * 60 * 1000,
   /** Commands and shells that clients run in the jobs of one machine at the same time. */
   execProcesses: 256,

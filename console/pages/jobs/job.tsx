@@ -99,7 +99,7 @@ function Definition({ job: { id, spec } }: { readonly job: JobView }): VNode {
     <>
       {command.length > 0 && <pre>{shellScript(command) ?? formatCommand(command)}</pre>}
       <pre>{JSON.stringify(spec, null, 2)}</pre>
-      <Command text={commandLine(['status', id, '--json'])} />
+      <Command text={commandLine(['job', 'show', id, '--json'])} />
     </>
   );
 }
@@ -134,18 +134,30 @@ function JobActions({ job }: { readonly job: JobView }): VNode | null {
   return (
     <>
       {finalAt !== null && state !== 'succeeded' && (
-        <Action label="Retry" kind="primary" command={commandLine(['retry', id])} run={retry}>
+        <Action label="Retry" kind="primary" command={commandLine(['job', 'retry', id])} run={retry}>
           <p>Starts another attempt of this job. The earlier attempts and their logs are kept.</p>
         </Action>
       )}
       <RunAgain job={job} />
       {finalAt === null && (
-        <Action label="Cancel" title="Cancel job" kind="danger" command={commandLine(['cancel', id])} run={cancel}>
+        <Action
+          label="Cancel"
+          title="Cancel job"
+          kind="danger"
+          command={commandLine(['job', 'cancel', id])}
+          run={cancel}
+        >
           <p>Stops this job and its children.</p>
         </Action>
       )}
       {finalAt !== null && (
-        <Action label="Delete" title="Delete job" kind="danger" command={commandLine(['delete', id])} run={remove}>
+        <Action
+          label="Delete"
+          title="Delete job"
+          kind="danger"
+          command={commandLine(['job', 'delete', id])}
+          run={remove}
+        >
           <p>Deletes this job with its logs and artifacts. This cannot be undone.</p>
         </Action>
       )}

@@ -69,7 +69,7 @@ function Drain({ id, state }: RunnerView): VNode {
     <Action
       key={verb}
       label={verb === 'drain' ? 'Drain' : 'Undrain'}
-      command={commandLine([verb, id])}
+      command={commandLine(['runner', verb, id])}
       run={async () => void (await client.call(`POST /v1/runners/:id/${verb}`, { params: { id } }))}
     >
       <p>{verb === 'drain' ? 'The machine finishes its jobs and gets no new ones.' : 'The machine gets jobs again.'}</p>

@@ -7,7 +7,7 @@ const GUIDE: Readonly<Record<string, ErrorGuide>> = ERROR_GUIDE;
 /** Errors of the client itself, which no node reported. */
 const CLIENT_ERRORS: Readonly<Record<string, string>> = {
   badAnswer: 'check that --url is the address of a Quorate node of this version, and the settings of any proxy',
-  outcomeUnknown: 'check whether the job exists before you submit it again: quorate jobs',
+  outcomeUnknown: 'check whether the job exists before you submit it again: quorate job list',
 };
 
 /** When a node cannot start, or this machine found the error, the remedy differs from that for a request. */
@@ -27,21 +27,23 @@ const ON_THIS_MACHINE: Partial<Record<RejectionCode | FaultCode, string | null>>
 
 /** Where the general remedy, which is about jobs, would mislead: by command and code. */
 const FOR_COMMAND: Readonly<Record<string, Partial<Record<string, string>>>> = {
-  status: { notFound: 'list the existing ones: quorate jobs; for a pipeline, group, test run or build, add --tree' },
+  status: {
+    notFound: 'list the existing ones: quorate job list; for a pipeline, group, test run or build, add --tree',
+  },
   tests: {
-    gone: 'a backup without content has no cases and reports; `quorate tests runs` still shows the result and the counts',
+    gone: 'a backup without content has no cases and reports; `quorate tests list` still shows the result and the counts',
   },
   pipeline: {
     alreadyFinal: 'if it did not succeed, `quorate pipeline retry ID` runs its failed jobs again',
-    wrongState: 'check its jobs: quorate pipeline status ID',
+    wrongState: 'check its jobs: quorate pipeline show ID',
     unknownGroup: 'list the existing ones: quorate pipeline list',
   },
 };
 
 /** For each command, the one that lists its objects. */
 const LISTS: Readonly<Record<string, string>> = {
-  drain: 'quorate runners',
-  undrain: 'quorate runners',
+  drain: 'quorate runner list',
+  undrain: 'quorate runner list',
   cluster: 'quorate cluster status',
   group: 'quorate group list',
   schedule: 'quorate schedule list',
@@ -49,7 +51,7 @@ const LISTS: Readonly<Record<string, string>> = {
   secret: 'quorate secret list',
   'identity-provider': 'quorate identity-provider list',
   cache: 'quorate cache list',
-  tests: 'quorate tests runs',
+  tests: 'quorate tests list',
 };
 /** Only these have the flag that the remedy for `gone` names. */
 const SUBMITTING_COMMANDS: readonly string[] = ['submit', 'batch'];
@@ -80,7 +82,7 @@ export function nextAfterResponse(code: string, command: string | null): string 
   if (specific !== undefined) return specific;
   if (code === 'gone' && command !== null && !SUBMITTING_COMMANDS.includes(command)) return null;
   if (code !== 'notFound' || command === null) return GUIDE[code]?.remedy ?? CLIENT_ERRORS[code] ?? null;
-  const list = JOB_COMMANDS.includes(command) ? 'quorate jobs' : LISTS[command];
+  const list = JOB_COMMANDS.includes(command) ? 'quorate job list' : LISTS[command];
   return list === undefined ? null : `list the existing ones: ${list}`;
 }
 

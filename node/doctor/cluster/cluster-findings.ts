@@ -107,7 +107,7 @@ function runnerFinding({ leader }: ClusterView, runners: readonly RunnerView[], 
   const remedy =
     drained === undefined
       ? repair('add a worker; this prints the command for its machine', 'quorate token create --worker --pool POOL')
-      : repair('return a drained one to service', `quorate undrain ${word(drained.id)}`);
+      : repair('return a drained one to service', `quorate runner undrain ${word(drained.id)}`);
   return problem('runners', 'no runner can get jobs, so all jobs wait', remedy);
 }
 

@@ -68,7 +68,10 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
       'adb devices',
     ),
   ],
-  runnerOutdated: ['warning', repair('let its jobs end', 'quorate drain --wait ID', 'quorate undrain ID')],
+  runnerOutdated: [
+    'warning',
+    repair('let its jobs end', 'quorate runner drain --wait ID', 'quorate runner undrain ID'),
+  ],
   commandLineMissing: ['warning', repair('check the disk of its machine', DOCTOR_THERE)],
   credentialsLeft: ['warning', repair(`remove the cause, and ${RESTART}`, START)],
   noLogReserve: ['problem', repair('free space on its disk', DOCTOR_THERE)],

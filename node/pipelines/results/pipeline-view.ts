@@ -11,7 +11,7 @@ import { allJobs, type JobState, type PipelineState } from '../run/pipeline-stat
 import type { PipelineRecord } from '../run/record.ts';
 import { startOrder, type Status } from '../run/status.ts';
 
-/** The format of `pipeline status --json`: docs/guides/pipelines.md. Fields with their default value are left out. */
+/** The format of `pipeline show --json`: docs/guides/pipelines.md. Fields with their default value are left out. */
 export interface PipelineView {
   readonly name?: string;
   readonly jobs: readonly PipelineJobView[];

@@ -154,7 +154,7 @@ describe('the command line', () => {
       [['submit', '--token', reading, '--', 'true'], /\(forbidden\)\n {2}next: .*quorate token create --scope/],
       [['jobs', '--token', 'qt_wrong'], /\(unauthenticated\)\n {2}next: .*QUORATE_TOKEN/],
       [['submit', '--group', group, '--', 'true'], /\(groupClosed\)\n {2}next: .*quorate group create/],
-      [['wait', '--timeout', '1s', 'nobody'], /\(notFound\)\n {2}next: .*quorate jobs/],
+      [['wait', '--timeout', '1s', 'nobody'], /\(notFound\)\n {2}next: .*quorate job list/],
     ];
     for (const [args, message] of refusals) {
       const { code, stderr } = await quorate(args);

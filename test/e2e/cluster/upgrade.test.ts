@@ -58,7 +58,7 @@ describe.each(releases)('a cluster of version $version', (release) => {
     });
     // The held job runs in the runner process of the release, which therefore cannot be replaced yet.
     const { stderr } = await runQuorate(['cluster', 'upgrade'], { env: await accessTo(cluster(), third) });
-    expect(stderr).toMatch(new RegExp(`${await idOf(third)} [^;]*quorate drain`));
+    expect(stderr).toMatch(new RegExp(`${await idOf(third)} [^;]*quorate runner drain`));
     await writeFile(go, '');
     expect(await first.api.waitFinal(held.id)).toMatchObject({ state: 'failed', exitCode: 5, attempts: [{}] });
     await raiseLevel(cluster(), LATEST_LEVEL);

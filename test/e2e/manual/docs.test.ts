@@ -64,10 +64,10 @@ const READERS: Readonly<Record<string, Reader>> = {
     replace: {
       'quorate shell ID': `
         RUNNING=$(quorate submit -- sleep 600)
-        until quorate status "$RUNNING" | grep -q running; do sleep 0.1; done
+        until quorate job show "$RUNNING" | grep -q running; do sleep 0.1; done
         quorate shell "$RUNNING" < /dev/null`,
       // The job was retried just before.
-      'quorate delete ID': 'quorate wait ID || quorate delete ID',
+      'quorate job delete ID': 'quorate wait ID || quorate job delete ID',
       'cancel ID': 'cancel "$RUNNING"',
       '${fpath[1]}': '$HOME',
     },

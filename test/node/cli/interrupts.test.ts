@@ -202,7 +202,7 @@ describe('an interrupt', () => {
     wait.interrupt();
     expect(await wait.exit).toEqual([130, null]);
     expect(await wait.stderr).toBe(
-      `quorate: stopped waiting for 1 job, which will continue (interrupted)\n  next: quorate wait ${slow}, or quorate cancel ${slow}\n`,
+      `quorate: stopped waiting for 1 job, which will continue (interrupted)\n  next: quorate wait ${slow}, or quorate job cancel ${slow}\n`,
     );
   });
 
@@ -226,7 +226,7 @@ describe('an interrupt', () => {
     batch.interrupt();
     expect(await batch.exit).toEqual([130, null]);
     expect(await batch.stderr).toMatch(
-      /stopped after submitting at least 1 job of the batch.*\(interrupted\)\n {2}next: .*quorate jobs/,
+      /stopped after submitting at least 1 job of the batch.*\(interrupted\)\n {2}next: .*quorate job list/,
     );
   });
 

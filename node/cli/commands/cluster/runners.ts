@@ -53,7 +53,7 @@ export const drain: Action<typeof DRAIN> = async (context, { id: text }, { wait,
   const timeoutMs = timeout === undefined ? LIMITS.drainWaitMs : readDurationFlag('--timeout', timeout);
   const endsAt = performance.now() + timeoutMs;
   const report = (what: string, code: string, exitCode: number): Promise<number> =>
-    printReport(context.stderr, { what, code, next: `quorate drain --wait ${id}`, exitCode }, context.format);
+    printReport(context.stderr, { what, code, next: `quorate runner drain --wait ${id}`, exitCode }, context.format);
   const work = async (signal: AbortSignal): Promise<number> => {
     const runner = await waitForJobs(client, await client.runners.drain(id, { signal }), { endsAt, signal });
     await context.print(runnerResult(runner));

@@ -73,7 +73,7 @@ class BatchSubmission {
     if (this.#state === 'waiting') return interruptedWait([...this.#unfinished], exitCode);
     const accepted = formatCount(this.#answered - this.#refused, 'job');
     const what = `stopped after submitting at least ${accepted} of the batch, which will continue`;
-    return { what, code: 'interrupted', next: 'list the accepted jobs: quorate jobs', exitCode };
+    return { what, code: 'interrupted', next: 'list the accepted jobs: quorate job list', exitCode };
   }
 
   async #submit(file: string, signal: AbortSignal): Promise<void> {
@@ -131,7 +131,7 @@ class BatchSubmission {
     progress.stop();
     if (this.#failed === 0) return;
     const what = `${this.#failed} of ${formatCount(ids.length, 'job')} did not succeed`;
-    const report = { what, code: 'jobsFailed', next: 'quorate status ID, quorate logs ID', exitCode: EXIT.failed };
+    const report = { what, code: 'jobsFailed', next: 'quorate job show ID, quorate logs ID', exitCode: EXIT.failed };
     await printReport(this.#context.stderr, report, this.#context.format);
   }
 

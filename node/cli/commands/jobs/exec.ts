@@ -92,7 +92,7 @@ export async function execInJob(
       signal.throwIfAborted();
       if (!(error instanceof UnreachableError)) throw error;
       const what = 'the connection to the job was lost, which ends the command';
-      const next = `quorate status ${id}, then start it again`;
+      const next = `quorate job show ${id}, then start it again`;
       const report = { exitCode: EXIT.unreachable, what, code: error.code, next };
       return await printReport(context.stderr, report, context.format);
     } finally {

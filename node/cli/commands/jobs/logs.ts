@@ -46,7 +46,7 @@ export const logs: Action<typeof LOGS> = async (context, { id: text }, options) 
     (signal) => untilClosed(context.stdout, signal, (either) => printLog(context, client, id, options, either)),
     async (exitCode) => {
       if (options.follow !== true) return exitCode;
-      const next = `quorate logs -f ${id}, quorate cancel ${id}`;
+      const next = `quorate logs -f ${id}, quorate job cancel ${id}`;
       const report = { what: `stopped following job ${id}, which continues`, code: 'interrupted', next, exitCode };
       return printReport(context.stderr, report, context.format);
     },

@@ -149,7 +149,7 @@ class ForegroundJob {
     const reason = this.#detach.signal.reason as Error;
     const report =
       id === null
-        ? { what: 'interrupted before the response; the job may have been submitted', next: 'quorate jobs' }
+        ? { what: 'interrupted before the response; the job may have been submitted', next: 'quorate job list' }
         : {
             what: isTemporary(reason)
               ? `could not cancel job ${id}, which may still be running: ${reason.message}`
@@ -164,7 +164,7 @@ class ForegroundJob {
 }
 
 function nextFor(id: string): string {
-  return `quorate status ${id}, quorate logs -f ${id}, quorate cancel ${id}`;
+  return `quorate job show ${id}, quorate logs -f ${id}, quorate job cancel ${id}`;
 }
 
 /** The command's own exit code needs no explanation, unless the machine has more to say, as of limits that did not hold. */

@@ -88,7 +88,7 @@ async function printJob({ print, stderr, format }: ActionContext, job: JobView):
 export function interruptedWait(unfinished: readonly string[], exitCode: number): ErrorReport {
   const named = unfinished.length <= NAMED_MAX ? unfinished.join(' ') : 'ID…';
   const what = `stopped waiting for ${formatCount(unfinished.length, 'job')}, which will continue`;
-  return { what, code: 'interrupted', next: `quorate wait ${named}, or quorate cancel ${named}`, exitCode };
+  return { what, code: 'interrupted', next: `quorate wait ${named}, or quorate job cancel ${named}`, exitCode };
 }
 
 /** Waits until every job has ended, or until the timeout. @throws the first error; the other waits end with it */

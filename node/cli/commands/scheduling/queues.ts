@@ -47,7 +47,7 @@ function requestOf(options: OptionsOf<typeof QUEUE.subcommands.set>): QueueReque
     memory,
     isolation: isolation?.includes('any') ? null : (isolation as Isolation[] | undefined),
   });
-  if (Object.keys(request).length === 0) throw new UsageError('no setting was given', 'quorate queues set --help');
+  if (Object.keys(request).length === 0) throw new UsageError('no setting was given', 'quorate queue set --help');
   return request;
 }
 

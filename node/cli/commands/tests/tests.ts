@@ -161,7 +161,7 @@ function describeRun(run: TestRunView): string {
     ['command', run.command],
     ['job', run.job],
     ['pipeline', run.pipeline],
-    ['workers', run.group && `quorate jobs --group ${run.group}`],
+    ['workers', run.group && `quorate job list --group ${run.group}`],
     ['started', run.startedAt],
     ['took', formatRunTime(run)],
     ['reports', run.reports.join(', ') || null],

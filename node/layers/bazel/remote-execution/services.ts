@@ -157,7 +157,7 @@ function operationsService(executions: Executions, core: CoreCalls): Handlers<ty
       return {};
     },
     async listOperations() {
-      throw new Rejection('notSupported', 'list jobs with `quorate jobs`, or GET /v1/jobs');
+      throw new Rejection('notSupported', 'list jobs with `quorate job list`, or GET /v1/jobs');
     },
   };
 }

@@ -29,7 +29,7 @@ export interface ActionRequest {
 }
 
 /**
- * The label of jobs that are actions. With the label `invocation`, `quorate jobs --label invocation=…` lists a build.
+ * The label of jobs that are actions. With the label `invocation`, `quorate job list --label invocation=…` lists a build.
  */
 export const ACTION_LABEL = 'action';
 

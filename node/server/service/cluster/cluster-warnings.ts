@@ -124,7 +124,7 @@ function runnerWarnings({ pausedRunners }: MemberPicture): WarningView[] {
     member: id,
   }));
   if (paused.length === named.length) return named;
-  const detail = `${paused.length} runners are paused in all: quorate runners lists them`;
+  const detail = `${paused.length} runners are paused in all: quorate runner list lists them`;
   return [...named, { code: 'runnerPaused', detail, member: null }];
 }
 

@@ -55,7 +55,7 @@ export class UpgradeService {
     const runner = runnerLevel();
     if (runner === 0) return 'is not connected to its runner process at the moment';
     if (runner < level) {
-      return 'still runs jobs in a runner process of its previous version: wait until they end, or use quorate drain';
+      return 'still runs jobs in a runner process of its previous version: wait until they end, or use quorate runner drain';
     }
     if (level > LATEST_LEVEL) return TOO_OLD;
     if (mode === 'prepare') await folder.prepareLevel(level);

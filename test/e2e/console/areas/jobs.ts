@@ -75,9 +75,9 @@ export const area: Area<Data> = {
       const id = await openedAfter(page, 'jobs');
       const spec = { command: ['make', 'report'], env: { MONTH: 'May' }, resources: { cpu: 512 } };
       expect(await site.team.jobs.get(id)).toMatchObject({ spec });
-      await act('Cancel', { command: `quorate cancel ${id}` });
+      await act('Cancel', { command: `quorate job cancel ${id}` });
       expect(await site.team.jobs.get(id)).toMatchObject({ state: 'cancelled' });
-      await act('Retry', { command: `quorate retry ${id}` });
+      await act('Retry', { command: `quorate job retry ${id}` });
       expect(await site.team.jobs.get(id)).toMatchObject({ state: 'queued' });
       await site.team.jobs.cancel(id);
     },
@@ -100,7 +100,7 @@ export const area: Area<Data> = {
       await page.getByText('expected 402 to be 200').first().waitFor();
       // A request of the page may still be under way when the job is deleted.
       allowErrors(new RegExp(`404.*/v1/jobs/${id}`));
-      await act('Delete', { command: `quorate delete ${id}` });
+      await act('Delete', { command: `quorate job delete ${id}` });
       await expect(site.team.jobs.get(id)).rejects.toMatchObject({ code: 'notFound' });
     },
   },

@@ -16,11 +16,11 @@ it.each([
 
 it.each([
   ['pipeline', 'alreadyFinal', 'quorate pipeline retry ID'],
-  ['pipeline', 'wrongState', 'quorate pipeline status ID'],
+  ['pipeline', 'wrongState', 'quorate pipeline show ID'],
   ['pipeline', 'unknownGroup', 'quorate pipeline list'],
-  ['tests', 'notFound', 'quorate tests runs'],
+  ['tests', 'notFound', 'quorate tests list'],
   ['status', 'notFound', '--tree'],
-  ['cancel', 'alreadyFinal', 'quorate retry ID'],
+  ['cancel', 'alreadyFinal', 'quorate job retry ID'],
 ])('after %s was refused with %s, the next step is %s', (command, code, next) => {
   expect(nextAfterResponse(code, command)).toContain(next);
 });
@@ -31,7 +31,7 @@ it('other conflicts are explained by their messages', () => {
 
 it('suggests another idempotency key only to commands that have one', () => {
   expect(nextAfterResponse('gone', 'submit')).toContain('--idempotency-key');
-  expect(nextAfterResponse('gone', 'tests')).toContain('quorate tests runs');
+  expect(nextAfterResponse('gone', 'tests')).toContain('quorate tests list');
   expect(nextAfterResponse('gone', 'get')).toBeNull();
 });
 

@@ -71,9 +71,9 @@ describe('the exit code', () => {
 
 describe('a refusal', () => {
   it.each([
-    ['status', ['status', 'x'], 'quorate jobs; for a pipeline, group, test run or build, add --tree'],
-    ['logs', ['logs', 'x'], 'quorate jobs'],
-    ['drain', ['drain', 'x'], 'quorate runners'],
+    ['status', ['status', 'x'], 'quorate job list; for a pipeline, group, test run or build, add --tree'],
+    ['logs', ['logs', 'x'], 'quorate job list'],
+    ['drain', ['drain', 'x'], 'quorate runner list'],
     ['group status', ['group', 'status', 'x'], 'quorate group list'],
     ['token revoke', ['token', 'revoke', 'x'], 'quorate token list'],
     ['cluster remove', ['cluster', 'remove', 'x'], 'quorate cluster status'],

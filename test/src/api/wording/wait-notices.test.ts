@@ -28,7 +28,7 @@ async function watch(explain: (id: string, check: number) => ExplanationView | n
 it.each<[string, ExplanationView]>([
   ['set up the isolation "sandbox"', BLOCKED],
   ['add a machine', queued()],
-  ['quorate queues resume q', { ...BUSY, reasons: [{ kind: 'paused', queue: 'q', runners: 1 }] }],
+  ['quorate queue resume q', { ...BUSY, reasons: [{ kind: 'paused', queue: 'q', runners: 1 }] }],
   ['raise the limit', limited(3000, 0)],
   ['undrain', { ...BUSY, reasons: [{ kind: 'draining', runners: 1 }] }],
   ['start a lost runner', queued({ runners: 2, able: 1, reasons: [{ kind: 'lost', runners: 1 }, NO_SANDBOX] })],

@@ -32,7 +32,7 @@ function ran(id: string, from: number, seconds: number) {
   return jobView({ id, spec, submittedAt: at(from - 2), attempts: [attemptView(times)] });
 }
 
-describe('quorate builds', () => {
+describe('quorate build list', () => {
   it('lists them with their durations', async () => {
     cli.api.handler = (_request, response) => answerJson(response, { items: [BUILD], nextCursor: null });
     const { stdout } = await cli.quorate(['builds']);
