@@ -1,7 +1,9 @@
+import type { PipelineView } from '../api/views/pipeline-view.ts';
 import type { Page } from '../api/views/views.ts';
 import { beginsId, endsId, isUuidEnd, type ObjectKind, runnerName } from '../api/wording/names.ts';
 import { isJobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
+import { parsePipelineNumber } from '../pipelines/pipeline-number.ts';
 import type { QuorateClient } from './client.ts';
 import type { CallOptions } from './http/calls.ts';
 import { ApiError } from './http/client-error.ts';
@@ -47,6 +49,22 @@ export async function findObjects(
   if (all.some(({ id }) => id === text)) return all.filter(({ id }) => id === text);
   // A dead member without a runner may have had the same name as its replacement.
   return all.some(({ name }) => name === text) ? [...all, ...nameless] : all;
+}
+
+/** The pipelines with a number such as `12` or `shop#12` that the caller may see. */
+export async function findNumbered(
+  { pipelines }: QuorateClient,
+  text: string,
+  call: CallOptions = {},
+): Promise<readonly PipelineView[]> {
+  const query = parsePipelineNumber(text);
+  if (query === null) return [];
+  try {
+    return (await pipelines.list(query, call)).items;
+  } catch (error) {
+    // Nodes of version 0.3 have no numbers.
+    return error instanceof ApiError && error.problem.status === 400 ? [] : noneIfUnlisted(error);
+  }
 }
 
 /** All objects of a kind; newest first, except machines and tokens. @param limit the size of a page */

@@ -1,9 +1,16 @@
 import { isGeneratedId, type ObjectKind } from '../../../src/api/wording/names.ts';
 import { isGroupId, isJobId } from '../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
-import { type Candidate, CANDIDATES_SHOWN, findObjects, noneIfUnlisted } from '../../../src/client/find-objects.ts';
+import {
+  type Candidate,
+  CANDIDATES_SHOWN,
+  findNumbered,
+  findObjects,
+  noneIfUnlisted,
+} from '../../../src/client/find-objects.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import type { TreeNode } from '../../../src/client/job-tree/tree-node.ts';
+import { pipelineName } from '../../../src/pipelines/pipeline-number.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { plain } from '../terminal/plain-text.ts';
 
@@ -23,7 +30,22 @@ export async function resolveJobId(client: QuorateClient, text: string): Promise
 /** The same for a group. @throws ApiError `unknownGroup` if no group matches */
 export async function resolveGroupId(client: QuorateClient, text: string): Promise<string> {
   if (isGroupId(text)) return text;
-  return atMostOne('group', text, await findObjects(client, 'group', text))?.id ?? throwNoMatch('group', text);
+  const named = await findObjects(client, 'group', text);
+  // Scripts name groups after their build, so digits alone must not select a pipeline.
+  const found = named.length === 0 && text.includes('#') ? await numbered(client, text) : named;
+  return atMostOne('group', text, found)?.id ?? throwNoMatch('group', text);
+}
+
+/** The same for a pipeline, which also has a number. Those of version 0.2 exist only as groups. */
+export async function resolvePipelineId(client: QuorateClient, text: string): Promise<string> {
+  if (isGroupId(text)) return text;
+  const all = await Promise.all([findObjects(client, 'group', text), numbered(client, text)]);
+  const found = [...new Map(all.flat().map((one) => [one.id, one])).values()];
+  return atMostOne('pipeline', text, found)?.id ?? throwNoMatch('pipeline', text);
+}
+
+async function numbered(client: QuorateClient, text: string): Promise<readonly Candidate[]> {
+  return (await findNumbered(client, text)).map((one) => ({ id: one.id, state: one.status, name: pipelineName(one) }));
 }
 
 /**
@@ -54,7 +76,7 @@ export async function resolveTreeNode(client: QuorateClient, text: string): Prom
     findObjects(client, 'test run', text).catch(noneIfUnlisted),
     findObjects(client, 'build', text).catch(noneIfUnlisted),
   ]);
-  const one = atMostOne('object', text, found.flat());
+  const one = atMostOne('object', text, found.flat()) ?? atMostOne('pipeline', text, await numbered(client, text));
   const node = one && (await client.jobTree.find(one.id, one.project === undefined ? {} : { project: one.project }));
   return node ?? throwNoMatch('pipeline, job, group, test run or build', text);
 }
@@ -82,7 +104,7 @@ function atMostOne(noun: string, text: string, found: readonly Candidate[]): Can
 
 /** The error of a node for an id that does not exist, so that `--json` prints the same fields. */
 function throwNoMatch(noun: string, text: string): never {
-  const code = noun === 'group' ? 'unknownGroup' : 'notFound';
+  const code = noun === 'group' || noun === 'pipeline' ? 'unknownGroup' : 'notFound';
   const detail = `no ${noun} has the ID or name ${text}`;
   throw new ApiError({ type: 'about:blank', title: 'Not Found', status: 404, code, detail }, '');
 }

@@ -27,7 +27,7 @@ import { type Controller, startPipeline } from '../../../pipelines/start-pipelin
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import type { ConnectionOptions } from '../../flags/options.ts';
-import { resolveGroupId, resolveJobId } from '../../flags/resolve-id.ts';
+import { resolveJobId, resolvePipelineId } from '../../flags/resolve-id.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
@@ -227,7 +227,7 @@ async function openRun(
 }
 
 async function pipelineIdOf(client: QuorateClient, id: string | undefined, directory = '.'): Promise<string> {
-  if (id !== undefined) return resolveGroupId(client, id);
+  if (id !== undefined) return resolvePipelineId(client, id);
   const last = await findLastPipeline(client, directory);
   if (last !== null) return last;
   throw new UsageError(

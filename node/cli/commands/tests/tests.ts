@@ -13,7 +13,7 @@ import type { StoredHistory } from '../../../test-runs/history/stored-history.ts
 import { caseTitle, VERDICT_WORDS, withPool } from '../../../test-runs/results/describe-case.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { resolveId, resolveGroupId, withIds } from '../../flags/resolve-id.ts';
+import { resolveId, resolvePipelineId, withIds } from '../../flags/resolve-id.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { printReport } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
@@ -40,7 +40,7 @@ export const tests: Action<typeof TESTS> = {
   async list(context, _, options) {
     const { project, suite, branch, job, limit } = options;
     const client = connect(context, options);
-    const pipeline = options.pipeline === undefined ? undefined : await resolveGroupId(client, options.pipeline);
+    const pipeline = options.pipeline === undefined ? undefined : await resolvePipelineId(client, options.pipeline);
     const page = await client.testRuns.list(await withIds(client, { project, suite, branch, job, pipeline, limit }));
     return pageResult(page, {
       heading: ['TEST RUN', 'STATE', 'STARTED', 'TOOK', 'CASES', 'BRANCH', 'SUITE'],
