@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { JobView } from '../../src/api/views/job-view.ts';
-import { describeExplanation } from '../../src/api/wording/describe-explanation.ts';
+import { describeExplanation, withShortIds } from '../../src/api/wording/describe-explanation.ts';
 import { type Remedy, remedyFor } from '../../src/api/wording/remedy.ts';
 import { client } from '../api/client.ts';
 import { useQuery } from '../api/use-query.ts';
@@ -26,7 +26,7 @@ function Explanation({ id }: { readonly id: string }): VNode {
   return (
     <Loaded query={query}>
       {(explanation) => {
-        const [summary = '', ...details] = describeExplanation(explanation);
+        const [summary = '', ...details] = describeExplanation(explanation).map(withShortIds);
         const remedy = remedyFor(explanation);
         return (
           <div class="notice waiting">

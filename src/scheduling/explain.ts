@@ -26,6 +26,7 @@ import { type Spared, sparedBecause } from '../state/placement/victims.ts';
 import { type Allocation, type ClusterState, isLive, projectSettingsOf, settingsOf } from '../state/tables/state.ts';
 import { Deadlocks } from './deadlocks.ts';
 import { explainPools, type PoolOutlook } from './explain-pools.ts';
+import { findObstacles, type Obstacle } from './obstacles.ts';
 import { isHeldByParents } from './parents.ts';
 
 /** Why a job is in its current state, as data. */
@@ -60,6 +61,7 @@ type StateExplanation =
       /** Runners where it fits now. */
       readonly fitting: number;
       readonly reasons: readonly Reason[];
+      readonly obstacles: readonly Obstacle[];
       /** Workers that are excluded as such. Absent: none. Programs of 0.2.0 fail on kinds of reasons that they do not know. */
       readonly workers?: { readonly otherProjects: number; readonly endingSoon: number; readonly precaution?: number };
       /** Absent: no pool serves its project. */
@@ -237,13 +239,8 @@ function explainQueued(state: ClusterState, job: QueuedJob, now: Timestamp): Exp
     ...resourceReasons(plan, ready),
     parentsReason(state, plan, ready),
   ].filter((reason) => reason.runners > 0 || held.includes(reason));
-  const fitting = ready.filter(
-    (allocation) =>
-      held.length === 0 &&
-      !isFull(allocation) &&
-      plan.constraints.every((constraint) => matches(constraint, allocation.record.labels)) &&
-      demandsByResource(plan).every(({ of, wanted }) => wanted <= of(allocation.free)),
-  ).length;
+  const obstacles = findObstacles(runners, plan, now);
+  const fitting = held.length > 0 ? 0 : obstacles.reduce((left, obstacle) => left - obstacle.runners, runners.length);
   const ahead = state.queue.ahead(job);
   const pools = explainPools(state, plan, held.length > 0 ? 'holds' : 'admits', now);
   return {
@@ -253,6 +250,7 @@ function explainQueued(state: ClusterState, job: QueuedJob, now: Timestamp): Exp
     able: runners.filter(({ record }) => couldHold(record, plan)).length,
     fitting,
     reasons,
+    obstacles,
     ...(ready.length < open.length && { workers }),
     ...(pools.length > 0 && { pools }),
     turn: explainTurn(state, plan),

@@ -1,4 +1,4 @@
-"""Recognises jobs that cannot start. It follows `isBlocked` in src/api/wording/remedy.ts, with shorter texts."""
+"""Recognises jobs that cannot start. It follows `isBlocked` in src/api/wording/wait-cause.ts, with shorter texts."""
 
 from __future__ import annotations
 

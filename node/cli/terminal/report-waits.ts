@@ -1,3 +1,4 @@
+import { withShortIds } from '../../../src/api/wording/describe-explanation.ts';
 import { describeNotice, LOG_PATIENCE_MS, type WaitNotice } from '../../../src/api/wording/wait-notices.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { type FindAwaited, watchWaits } from '../../client/watch-waits.ts';
@@ -35,10 +36,11 @@ export function printWaitNotice({ stderr, format }: ActionContext, notice: WaitN
   const { kind, lines, next } = notice;
   if (format === 'json' && kind === 'delayed') return;
   const what = lines.map((line) => line.trim()).join('; ');
+  const show = (line: string): string => plain(stderr.isTerminal ? withShortIds(line) : line);
   const written =
     format === 'json'
       ? printReport(stderr, { code: 'cannotStart', what, next, exitCode: EXIT.failed }, format)
-      : stderr.line(describeNotice(notice).map(plain).join('\n'));
+      : stderr.line(describeNotice(notice).map(show).join('\n'));
   // A failure of the stream is reported when it is flushed.
   written.catch(() => undefined);
 }

@@ -4,6 +4,7 @@ import { FINAL_STATES, isFinal, type Job, JOB_STATES } from '../../jobs/job.ts';
 import { PROBLEM_KINDS } from '../../pools/pool.ts';
 import { POOL_OUTLOOKS, type PoolOutlook } from '../../scheduling/explain-pools.ts';
 import { explain } from '../../scheduling/explain.ts';
+import { PLAIN_OBSTACLES } from '../../scheduling/obstacles.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { count, time } from '../fields/fields.ts';
 import { toTime, waitView } from './job-view.ts';
@@ -47,6 +48,18 @@ const reason = z.union([
   }),
 ]);
 
+const obstacle = z.union([
+  z.object({ kind: z.enum(PLAIN_OBSTACLES), runners: count }),
+  z.object({ kind: z.literal('constraint'), constraint: z.string(), runners: count }),
+  z.object({
+    kind: z.enum(['size', 'room']),
+    resource: z.string(),
+    wanted: z.number(),
+    most: z.number().describe('The largest total (`size`) or free amount (`room`) among these runners.'),
+    runners: count,
+  }),
+]);
+
 const preempted = z.object({ times: count, most: count }).describe('How often the job was preempted, and the maximum.');
 
 const deadlock = z
@@ -77,6 +90,11 @@ const queued = z.object({
   able: count.describe('Runners that could run it if they were idle. 0: it cannot start on any known runner.'),
   fitting: count.describe('Runners that have room for it now.'),
   reasons: z.array(reason),
+  obstacles: z
+    .exactOptional(z.array(obstacle))
+    .describe(
+      'Each runner that cannot take it now, counted once, for its most lasting obstacle. The last entry is closest to starting it. Absent before 0.4.0.',
+    ),
   workers: z
     .exactOptional(
       z.object({

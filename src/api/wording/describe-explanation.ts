@@ -1,7 +1,27 @@
 import { unreachable } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { ExplanationView, WaitView } from '../views/views.ts';
-import { formatCount, formatShare, formatSize } from './format.ts';
+import {
+  describeLack,
+  describeObstacle,
+  describeUnmet,
+  formatAmount,
+  nameAmount,
+  nameRequirement,
+} from './describe-obstacles.ts';
+import { formatCount, formatShare } from './format.ts';
+import { shortenIds } from './names.ts';
+import {
+  type Cause,
+  causeOf,
+  type Hold,
+  holdsOf,
+  isBlocked,
+  obstaclesOf,
+  type PoolOutlook,
+  type Queued,
+  unmetRequirements,
+} from './wait-cause.ts';
 
 const JOBS_NAMED = 10;
 
@@ -18,22 +38,35 @@ const OUTLOOKS: Readonly<Record<PoolOutlook['outlook'], string>> = {
 
 type Live = Extract<ExplanationView, { state: 'assigned' | 'running' }>;
 
-type Queued = Extract<ExplanationView, { state: 'queued' }>;
-type Reason = Queued['reasons'][number];
-
-type PoolOutlook = NonNullable<Queued['pools']>[number];
-
-/** A summary, followed by lines of details with two spaces of indentation for each level. */
+/** The state with its decisive reason, followed by details with two spaces of indentation for each level. */
 export function describeExplanation(explanation: ExplanationView): readonly string[] {
+  const lines = describeState(explanation);
+  if (!('deadlock' in explanation)) return lines;
+  const [summary = '', ...details] = lines;
+  return [`${explanation.state}: deadlock: ${explanation.deadlock}`, `  ${withoutState(summary)}`, ...details];
+}
+
+/** The reason in the first line of an explanation. */
+export function withoutState(summary: string): string {
+  return summary.replace(/^\w+: /, '');
+}
+
+/** For terminals and the console. Ids in constraints, and those of engines, stay whole. */
+export function withShortIds(line: string): string {
+  return line.replaceAll(/"[^"]*"|(?:job|runner|explain|for|start:|,) [\w-]{20,}/g, (part) =>
+    part.startsWith('"') ? part : shortenIds(part),
+  );
+}
+
+function describeState(explanation: ExplanationView): readonly string[] {
   switch (explanation.state) {
     case 'waiting':
       return [
         `waiting ${describeWait(explanation)}${describeTurn(explanation)}`,
         ...('reason' in explanation ? [`  last attempt: ${explanation.reason}`] : []),
-        ...describeDeadlock(explanation),
       ];
     case 'queued':
-      return [...describeQueued(explanation), ...describeDeadlock(explanation)];
+      return describeQueued(explanation);
     case 'assigned':
     case 'running':
       return describeLive(explanation);
@@ -62,10 +95,6 @@ export function describeWait(wait: WaitView): string {
   }
 }
 
-function describeDeadlock({ deadlock }: { readonly deadlock?: string }): readonly string[] {
-  return deadlock === undefined ? [] : [`  deadlock: ${deadlock}`];
-}
-
 function describeLive({
   state,
   attempt,
@@ -75,17 +104,18 @@ function describeLive({
   makesRoomFor,
   preempted,
 }: Live): readonly string[] {
-  const head = `${state}: attempt ${attempt} on runner ${runner}`;
+  const place = `attempt ${attempt} on runner ${runner}`;
+  const wait = waitsFor?.replace(/^its inputs:/, 'it waits for $&');
+  const head = wait === undefined ? [`${state}: ${place}`] : [`${state}: ${wait}`, `  ${place}`];
   const preempting =
     makesRoomFor === null
       ? []
       : [
           `  being preempted since ${makesRoomFor.since} by job ${makesRoomFor.job} with priority ${makesRoomFor.priority}`,
         ];
-  const waiting = waitsFor === undefined ? [] : [`  waits: ${waitsFor}`];
   const lending =
     lendsTo === 0 ? [] : [`  lends its processors until the end of ${formatCount(lendsTo, 'nested job')}`];
-  return [head, ...waiting, ...lending, ...preempting, ...describePreempted(preempted)];
+  return [...head, ...lending, ...preempting, ...describePreempted(preempted)];
 }
 
 function describePreempted({ times, most }: Live['preempted']): readonly string[] {
@@ -97,35 +127,64 @@ function describeTurn({ inside, ahead }: { readonly inside?: number; readonly ah
   return `; ${formatCount(inside, 'job')} queued or running, ${ahead} ahead of it`;
 }
 
-function describeQueued({ ahead, runners, able, fitting, reasons, turn, ...rest }: Queued): readonly string[] {
-  const head = `queued: ${formatCount(ahead, 'job')} ahead of it; ${fitting} of ${formatCount(runners, 'runner')} could run it now`;
-  const { pools = [] } = rest;
-  const hasPool = pools.some(({ outlook }) => outlook !== 'unsuitable');
-  const infeasible =
-    able > 0 || hasPool || runners + pools.length === 0 ? [] : ['  no runner of the cluster could ever run it'];
+function describeQueued(queued: Queued): readonly string[] {
+  const cause = causeOf(queued);
+  const otherHolds = holdsOf(queued).filter((hold) => hold !== cause);
   return [
-    head,
-    ...infeasible,
-    ...reasons.map((reason) => `  ${describeReason(reason)}`),
-    ...describeWorkers(rest.workers),
-    ...pools.flatMap(describePool),
-    ...describeClaim(rest.claim),
-    ...describeLower(rest.lower),
-    ...describePreempted(rest.preempted),
-    `  ${describeShares(turn)}`,
+    `queued: ${describeCause(cause, queued)}`,
+    ...[...otherHolds.map(describeHold), ...describeOtherUnmet(queued)].map((text) => `  also: ${text}`),
+    ...obstaclesOf(queued)
+      .toReversed()
+      .map((obstacle) => `  ${describeObstacle(obstacle)}`),
+    ...(queued.pools ?? []).flatMap(describePool),
+    ...describePreempted(queued.preempted),
+    ...(isBlocked(queued) ? [] : describeCompetition(queued)),
   ];
 }
 
-function describeWorkers({ otherProjects = 0, endingSoon = 0, precaution = 0 }: Partial<Queued['workers']> = {}) {
+function describeCause(cause: Cause, { runners, fitting, pools = [] }: Queued): string {
+  switch (cause.kind) {
+    case 'paused':
+    case 'limit':
+      return describeHold(cause);
+    case 'turn':
+      return `it waits for its turn; ${formatCount(fitting, 'runner has', 'runners have')} room, which may be reserved for other jobs`;
+    case 'claim':
+      return `preempting other jobs on runner ${cause.runner} since ${cause.since}: ${formatCount(cause.stopping, 'attempt')} still stopping`;
+    case 'parents':
+      return 'the runners are full of jobs with unfinished children, which is a deadlock if they wait for them';
+    case 'newMachine':
+      return `it waits for a new machine of pool ${cause.pool.name}`;
+    default: {
+      const lack = describeLack(cause, runners);
+      if (cause.pool !== undefined)
+        return `${describeStuckPool(cause.pool)}, and ${cause.kind === 'busy' ? 'the runners that suit it are busy' : 'no runner can take it'}`;
+      const lacksPool =
+        cause.kind !== 'busy' && pools.length > 0 && pools.every(({ outlook }) => outlook === 'unsuitable');
+      return lacksPool ? `${lack}; no pool suits it` : lack;
+    }
+  }
+}
+
+/** Otherwise the user would learn of each requirement only after meeting the previous one. */
+function describeOtherUnmet(queued: Queued): readonly string[] {
+  const shown = new Set(obstaclesOf(queued).map(nameRequirement));
+  const others = queued.able > 0 ? [] : unmetRequirements(queued).filter((one) => !shown.has(nameRequirement(one)));
+  return others.flatMap((one) => describeUnmet(one, 'ready runner') ?? []);
+}
+
+/** Other jobs matter only to a job that can start. */
+function describeCompetition({ ahead, lower, turn }: Queued): readonly string[] {
   return [
-    ...(otherProjects === 0 ? [] : [`  ${formatCount(otherProjects, 'worker')} only for other projects`]),
-    ...(endingSoon === 0 ? [] : [`  ${formatCount(endingSoon, 'worker')} with less time left than the job's timeout`]),
-    ...(precaution === 0
-      ? []
-      : [
-          `  ${formatCount(precaution, 'worker')} avoided, because this job or one there has ended with its machine before`,
-        ]),
+    ...(ahead === 0 ? [] : [`  ${formatCount(ahead, 'job')} ahead of it`]),
+    ...describeLower(lower),
+    ...(turn.queueShare === 0 ? [] : [`  ${describeShares(turn)}`]),
   ];
+}
+
+function describeStuckPool({ name, outlook, problem }: PoolOutlook): string {
+  if (outlook === 'unmanaged') return `no live member has the engine of pool ${name}`;
+  return `pool ${name} ${problem === undefined || outlook === 'paused' ? OUTLOOKS[outlook] : `has a problem (${problem.message})`}`;
 }
 
 function describePool({ name, outlook, reason, starting, problem }: PoolOutlook): readonly string[] {
@@ -139,13 +198,6 @@ function describePool({ name, outlook, reason, starting, problem }: PoolOutlook)
   }
   if (problem !== undefined) lines.push(`    problem since ${problem.since} (${problem.kind}): ${problem.message}`);
   return lines;
-}
-
-function describeClaim(claim: Queued['claim']): readonly string[] {
-  if (claim === null) return [];
-  return [
-    `  preempting other jobs on runner ${claim.runner} since ${claim.since}: ${formatCount(claim.stopping, 'attempt')} still stopping`,
-  ];
 }
 
 function describeLower({ preemptible, spared }: Queued['lower']): readonly string[] {
@@ -168,62 +220,13 @@ function describeShares({ queue, weight, queueShare, project, projectWeight, pro
   return `queue ${queue} (weight ${weight}) uses ${formatShare(queueShare)} of the cluster, and project ${project} in it uses ${formatShare(projectShare)}${weightNote}`;
 }
 
-function describeReason(reason: Reason): string {
-  switch (reason.kind) {
-    case 'paused':
-      return `queue ${reason.queue} is paused`;
-    case 'limit': {
-      const unit = resourceUnit(reason.limit);
-      if (reason.wanted > reason.most) {
-        return `the limit of ${reason.of} ${reason.name} is below what the job requests: ${unit.format(reason.most)} of ${unit.format(reason.wanted)} ${unit.name}; it cannot start until the limit is raised`;
-      }
-      const isRoundedUp =
-        reason.limit !== 'running' &&
-        reason.wanted <= (reason.limit === 'cpuMilli' ? LIMITS.countedCpuMilli : LIMITS.countedMemoryBytes);
-      return `${reason.of} ${reason.name} has ${unit.format(reason.used)} of at most ${unit.format(reason.most)} ${unit.name} in use${reason.queues === 'all' ? ' in all queues' : ''}, and the job ${isRoundedUp ? 'counts as' : 'requests'} ${unit.format(reason.wanted)}`;
-    }
-    default:
-      return `${formatCount(reason.runners, 'runner')} ${describeExclusion(reason)}`;
-  }
-}
-
-function describeExclusion(reason: Exclude<Reason, { readonly kind: 'paused' | 'limit' }>): string {
-  switch (reason.kind) {
-    case 'lost':
-      return 'lost';
-    case 'draining':
-      return 'draining or paused';
-    case 'executor':
-      return 'reserved for jobs with a constraint on the label "executor"';
-    case 'attempts':
-      return 'at the limit of concurrent attempts';
-    case 'parents':
-      return 'full of jobs with unfinished children, which is a deadlock if they wait for them; see docs/guides/fan-out.md';
-    case 'constraint':
-      return `not matching "${reason.constraint}"`;
-    case 'resource': {
-      const unit = resourceUnit(reason.resource);
-      return `with insufficient ${unit.name}: the job requests ${unit.format(reason.wanted)}, and no runner has more than ${unit.format(reason.mostFree)} of ${unit.format(reason.mostTotal)} free`;
-    }
-    default:
-      return unreachable(reason);
-  }
-}
-
-/** Amounts arrive in their stored units. */
-export function resourceUnit(resource: string): { readonly name: string; readonly format: (amount: number) => string } {
-  switch (resource) {
-    case 'running':
-      return { name: 'jobs', format: String };
-    case 'memoryBytes':
-      return { name: 'memory', format: formatSize };
-    case 'diskBytes':
-      return { name: 'disk', format: formatSize };
-    case 'gpu':
-      return { name: 'GPUs', format: String };
-    case 'cpuMilli':
-      return { name: 'CPUs', format: (milli) => String(milli / 1000) };
-    default:
-      return { name: resource, format: (milli) => String(milli / 1000) };
-  }
+function describeHold(hold: Hold): string {
+  if (hold.kind === 'paused') return `queue ${hold.queue} is paused`;
+  const { of, name, limit, wanted, used, most } = hold;
+  const isRoundedUp =
+    limit !== 'running' && wanted <= (limit === 'cpuMilli' ? LIMITS.countedCpuMilli : LIMITS.countedMemoryBytes);
+  const demand = `the job ${isRoundedUp ? 'counts as' : 'requests'} ${formatAmount(limit, wanted, 'up')}`;
+  const maximum = nameAmount(limit, most, 'down');
+  if (wanted > most) return `${of} ${name} is limited to ${maximum}, and ${demand}`;
+  return `${of} ${name} has ${formatAmount(limit, used, 'up')} of at most ${maximum} in use${hold.queues === 'all' ? ' in all queues' : ''}, and ${demand}`;
 }

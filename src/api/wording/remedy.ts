@@ -1,7 +1,8 @@
 import { HOW_TO_OFFER_PRIVILEGED } from '../../jobs/isolation.ts';
 import type { ExplanationView } from '../views/views.ts';
-import { resourceUnit } from './describe-explanation.ts';
+import { isolationIn, nameAmount } from './describe-obstacles.ts';
 import { formatCommand } from './format.ts';
+import { causeOf, type Hold, isProviding, type Lack, type PoolOutlook, type Queued } from './wait-cause.ts';
 
 /** The one change that would do most to start a job. */
 export interface Remedy {
@@ -12,10 +13,6 @@ export interface Remedy {
   /** What the change applies to. A null name: the list of that kind. */
   readonly subject?: { readonly kind: 'job' | 'queue' | 'project' | 'pool' | 'runner'; readonly name: string | null };
 }
-
-type Queued = Extract<ExplanationView, { state: 'queued' }>;
-type Reason = Queued['reasons'][number];
-type Pool = NonNullable<Queued['pools']>[number];
 
 const RUNNERS = { command: ['runners'], subject: { kind: 'runner', name: null } } as const;
 const MEBIBYTE = 2 ** 20;
@@ -30,55 +27,42 @@ export function remedyFor(explanation: ExplanationView): Remedy | null {
   return { text: 'check the job that it depends on', command: ['explain', name], subject: { kind: 'job', name } };
 }
 
-export function describeRemedy({ text, command }: Remedy): string {
-  return command === undefined ? text : `${text}: ${formatCommand(['quorate', ...command])}`;
+export function describeRemedy({ text, command, subject }: Remedy): string {
+  // The token of a team may not list the runners.
+  return command === undefined || subject?.kind === 'runner'
+    ? text
+    : `${text}: ${formatCommand(['quorate', ...command])}`;
 }
 
-/** Whether the job cannot start until something is changed, as opposed to waiting for its turn or for a new machine. */
-export function isBlocked(explanation: ExplanationView): boolean {
-  if ('deadlock' in explanation) return true;
-  if (explanation.state !== 'queued') return false;
-  const { reasons, fitting, pools = [] } = explanation;
-  if (reasons.some((one) => one.kind === 'paused' || (one.kind === 'limit' && one.wanted > one.most))) return true;
-  const isBusy = ({ outlook, problem }: Pool): boolean =>
-    problem === undefined && (outlook === 'full' || outlook === 'held');
-  return fitting === 0 && !pools.some((pool) => isProviding(pool) || isBusy(pool)) && suitsNoReadyRunner(explanation);
-}
-
-/** `able` alone does not show this, because it includes lost and draining runners. */
-function suitsNoReadyRunner({ runners, able, reasons, workers }: Queued): boolean {
-  const absent = reasons.filter(({ kind }) => kind === 'lost' || kind === 'draining' || kind === 'executor');
-  const excluded = (workers?.otherProjects ?? 0) + (workers?.endingSoon ?? 0);
-  const ready = absent.reduce((rest, reason) => rest - reason.runners, runners - excluded);
-  const lasts = (one: Reason): boolean =>
-    one.kind === 'constraint' || (one.kind === 'resource' && one.wanted > one.mostTotal);
-  return able === 0 || ready === 0 || reasons.some((reason) => lasts(reason) && reason.runners >= ready);
-}
-
-/** Pauses and limits come first, because no machine helps against them. */
 function forQueued(queued: Queued): Remedy | null {
-  const { reasons, pools = [], turn } = queued;
-  const paused = reasons.find((reason) => reason.kind === 'paused');
-  if (paused !== undefined) {
-    const { queue: name } = paused;
-    return { text: `resume queue ${name}`, command: ['queues', 'resume', name], subject: { kind: 'queue', name } };
+  const cause = causeOf(queued);
+  switch (cause.kind) {
+    case 'paused': {
+      const { queue: name } = cause;
+      return { text: `resume queue ${name}`, command: ['queues', 'resume', name], subject: { kind: 'queue', name } };
+    }
+    case 'limit':
+      return raise(cause, queued.turn.queue);
+    case 'parents':
+      return { text: 'add a machine, or see docs/guides/fan-out.md', ...RUNNERS };
+    case 'turn':
+    case 'claim':
+    case 'newMachine':
+      return null;
+    default:
+      if (queued.pools?.some(isProviding) === true) return null;
+      return cause.pool === undefined ? { text: forRunners(cause), ...RUNNERS } : forPool(cause.pool);
   }
-  const limits = reasons.filter((reason) => reason.kind === 'limit');
-  const limit = limits.find(({ wanted, most }) => wanted > most) ?? limits[0];
-  if (limit !== undefined) return raise(limit, turn.queue);
-  if (queued.fitting > 0 || queued.claim !== null || pools.some(isProviding)) return null;
-  return pools.map(forPool).find((remedy) => remedy !== null) ?? forRunners(queued);
 }
 
-function raise({ of, name, queues, limit, used, wanted }: Extract<Reason, { kind: 'limit' }>, queue: string): Remedy {
+function raise({ of, name, queues, limit, used, wanted }: Extract<Hold, { kind: 'limit' }>, queue: string): Remedy {
   const needed = used + wanted;
   const [flag, value] = {
     running: ['max-running', String(needed)] as const,
     cpuMilli: ['max-cpu', String(needed / 1000)] as const,
     memoryBytes: ['max-memory', `${Math.ceil(needed / MEBIBYTE)}MiB`] as const,
   }[limit];
-  const unit = resourceUnit(limit);
-  const text = `raise the limit of ${of} ${name} to ${unit.format(needed)} ${unit.name}`;
+  const text = `raise the limit of ${of} ${name} to ${nameAmount(limit, needed, 'up')}`;
   if (queues === 'all') {
     return { text, command: ['project', 'set', name, `--${flag}`, value], subject: { kind: 'project', name } };
   }
@@ -86,54 +70,46 @@ function raise({ of, name, queues, limit, used, wanted }: Extract<Reason, { kind
   return { text, command: ['queues', 'set', target, option, value], subject: { kind: 'queue', name: target } };
 }
 
-function isProviding({ outlook, starting, problem }: Pool): boolean {
-  if (outlook === 'unsuitable' || problem !== undefined) return false;
-  return outlook === 'open' || outlook === 'notNeeded' || starting !== undefined;
-}
-
-function forPool({ name, outlook, problem }: Pool): Remedy | null {
+function forPool({ name, outlook, problem }: PoolOutlook): Remedy {
   const remedy = (text: string, verb = 'show'): Remedy => ({
     text,
     command: ['pool', verb, name],
     subject: { kind: 'pool', name },
   });
-  if (outlook === 'unsuitable') return null;
   if (outlook === 'paused') return remedy(`resume pool ${name}`, 'resume');
   if (outlook === 'unmanaged') return remedy(`start a member that has the engine of pool ${name}`);
   if (problem !== undefined) return remedy(`solve the problem of pool ${name}`);
-  return outlook === 'full' ? remedy(`raise the maximum of pool ${name}`) : null;
+  return remedy(`raise the maximum of pool ${name}`);
 }
 
-function forRunners(queued: Queued): Remedy {
-  const { runners, able, reasons } = queued;
-  const isUnsuited = suitsNoReadyRunner(queued);
-  const excludesAll = (reason: Reason): boolean => reason.runners >= runners;
-  const unmatched = reasons.filter((reason) => reason.kind === 'constraint').find(excludesAll);
-  if (unmatched !== undefined) {
-    // This constraint follows from the job's isolation, which its token may require.
-    const isolation = /^isolation\.(\w+) /.exec(unmatched.constraint)?.[1];
-    if (isolation === 'privileged') return { text: HOW_TO_OFFER_PRIVILEGED, ...RUNNERS };
-    if (isolation !== undefined) {
-      return {
-        text: `set up the isolation "${isolation}" on a machine (docs/operations/isolation-setup.md), or add a machine that offers it`,
-        ...RUNNERS,
-      };
+function forRunners({ kind, obstacles }: Lack): string {
+  if (kind === 'busy') return 'wait until running jobs end, or add a machine';
+  const obstacle = obstacles.findLast((one) => one.kind !== 'endingSoon') ?? obstacles[0];
+  if (kind === 'unsuitable' && obstacles.length > 1) return 'add a machine that has all of these, or request less';
+  switch (obstacle?.kind) {
+    case 'constraint': {
+      const isolation = isolationIn(obstacle);
+      if (isolation === undefined)
+        return `add a machine that matches "${obstacle.constraint}", or remove this constraint`;
+      if (isolation === 'privileged') return HOW_TO_OFFER_PRIVILEGED;
+      return `set up the isolation "${isolation}" on a machine (docs/operations/isolation-setup.md)`;
     }
-    return { text: `add a machine that matches "${unmatched.constraint}", or remove this constraint`, ...RUNNERS };
+    case 'size': {
+      const { resource, wanted, most } = obstacle;
+      const less = most === 0 ? '' : `request at most ${nameAmount(resource, most, 'down')}, or `;
+      return `${less}add a machine with ${nameAmount(resource, wanted, 'up')}`;
+    }
+    case 'draining':
+    case 'drainingOrPaused':
+      return 'undrain a runner that suits the job, or add a machine';
+    case 'paused':
+      return 'repair the machine of a paused runner, or add a machine';
+    case 'lost':
+    case 'stopped':
+      return `start a ${obstacle.kind} runner again, or add a machine`;
+    case 'endingSoon':
+      return 'give the job a shorter timeout, or add a machine';
+    default:
+      return 'add a machine that suits the job';
   }
-  if (reasons.some(({ kind }) => kind === 'draining') && able > 0) {
-    return { text: 'undrain a runner that suits the job, or add a machine', ...RUNNERS };
-  }
-  if (reasons.some((reason) => reason.kind === 'lost' && (excludesAll(reason) || (able > 0 && isUnsuited)))) {
-    return { text: 'start a lost runner again, or add a machine', ...RUNNERS };
-  }
-  const short = reasons.filter((reason) => reason.kind === 'resource');
-  const tooLarge = able === 0 ? short.find(({ wanted, mostTotal }) => wanted > mostTotal) : undefined;
-  if (tooLarge !== undefined) {
-    const { name, format } = resourceUnit(tooLarge.resource);
-    const less = tooLarge.mostTotal === 0 ? '' : `request at most ${format(tooLarge.mostTotal)} ${name}, or `;
-    return { text: `${less}add a machine with ${format(tooLarge.wanted)} ${name}`, ...RUNNERS };
-  }
-  const text = isUnsuited ? 'add a machine that suits the job' : 'wait until running jobs end, or add a machine';
-  return { text, ...RUNNERS };
 }

@@ -1,6 +1,7 @@
 import type { ExplanationView } from '../views/views.ts';
-import { describeExplanation } from './describe-explanation.ts';
-import { describeRemedy, isBlocked, remedyFor } from './remedy.ts';
+import { describeExplanation, withoutState } from './describe-explanation.ts';
+import { describeRemedy, remedyFor } from './remedy.ts';
+import { isBlocked } from './wait-cause.ts';
 
 /** Shorter waits cause no request. */
 export const CHECK_EVERY_MS = 5_000;
@@ -105,9 +106,9 @@ export function describeNotice({ lines: [summary, ...details], next }: WaitNotic
   return [`quorate: ${summary}`, ...details, `  next: ${next}`];
 }
 
-/** Identifies a reason without the amounts that change while it lasts. Null: the job does not wait. */
+/** Identifies a reason without the amounts and plurals that change while it lasts. Null: the job does not wait. */
 function reasonOf(explanation: ExplanationView): string | null {
-  if (isBlocked(explanation)) return remedyFor(explanation)?.text.replaceAll(/ \d\S*/g, '') ?? 'blocked';
+  if (isBlocked(explanation)) return remedyFor(explanation)?.text.replaceAll(/ \d\S*|s\b/g, '') ?? 'blocked';
   if (explanation.state === 'waiting') return explanation.why;
   // An assigned job starts within milliseconds, unless it needs something first, such as its image.
   return explanation.state === 'queued' || 'waitsFor' in explanation ? explanation.state : null;
@@ -115,14 +116,15 @@ function reasonOf(explanation: ExplanationView): string | null {
 
 function noticeOf(job: string, subject: string, explanation: ExplanationView): WaitNotice {
   const kind = isBlocked(explanation) ? 'blocked' : 'delayed';
-  const [state, ...details] = describeExplanation(explanation);
+  const [summary = '', ...details] = describeExplanation(explanation);
   const remedy = remedyFor(explanation) ?? { text: 'wait' };
-  // The token of a team may not list the runners.
-  const change = remedy.subject?.kind === 'runner' ? remedy.text : describeRemedy(remedy);
   return {
     kind,
     job,
-    lines: [`${subject} ${kind === 'blocked' ? 'cannot start' : 'has not started yet'}; it is ${state}`, ...details],
-    next: `${change}; to check again: quorate explain ${job}`,
+    lines: [
+      `${subject} ${kind === 'blocked' ? 'cannot start' : 'has not started yet'}: ${withoutState(summary)}`,
+      ...details,
+    ],
+    next: `${describeRemedy(remedy)}; to check again: quorate explain ${job}`,
   };
 }

@@ -98,13 +98,13 @@ describe('quorate explain', () => {
         runners: 2,
         able: 1,
         reasons: [
-          { kind: 'resource', resource: 'cpuMilli', wanted: 8000, mostFree: 1500, mostTotal: 4000, runners: 2 },
+          { kind: 'resource', resource: 'cpuMilli', wanted: 3000, mostFree: 1500, mostTotal: 4000, runners: 2 },
           { kind: 'constraint', constraint: 'os == plan9', runners: 1 },
         ],
       }),
-      /3 jobs ahead of it; 0 of 2 runners[^]*requests 8, and no runner has more than 1\.5 of 4 free[^]*"os == plan9"/,
+      /^queued: it requests 3 CPUs, .* at most 1\.5 free\n[^]*"os == plan9"[^]*3 jobs ahead of it/,
     ],
-    [queuedExplanation({ runners: 2 }), /no runner of the cluster could ever run it/],
+    [queuedExplanation({ runners: 2 }), /^queued: no runner accepts such jobs/],
     [
       queuedExplanation({
         able: 2,

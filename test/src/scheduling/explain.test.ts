@@ -19,6 +19,7 @@ describe('explain', () => {
         { kind: 'resource', resource: 'cpuMilli', wanted: 2000, mostFree: 4000, mostTotal: 4000, runners: 1 },
         { kind: 'resource', resource: 'gpu', wanted: 4, mostFree: 2, mostTotal: 2, runners: 2 },
       ],
+      obstacles: [{ kind: 'constraint', constraint: 'zone == b', runners: 2 }],
       turn: { queue: 'default', weight: 1, queueShare: 0, project: 'default', projectWeight: 1, projectShare: 0 },
       claim: null,
       lower: { preemptible: 0, spared: { queue: 0, retryNever: 0, preemptions: 0, ending: 0 } },

@@ -1,5 +1,5 @@
 import type { ExplanationView } from '../../../../src/api/views/views.ts';
-import { describeExplanation } from '../../../../src/api/wording/describe-explanation.ts';
+import { describeExplanation, withShortIds } from '../../../../src/api/wording/describe-explanation.ts';
 import { describeRemedy, remedyFor } from '../../../../src/api/wording/remedy.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { connect } from '../../flags/connect.ts';
@@ -10,7 +10,8 @@ import type { EXPLAIN } from './job-commands.ts';
 export const explain: Action<typeof EXPLAIN> = async (context, { id }, options) => {
   const client = connect(context, options);
   const explanation = await client.jobs.explain(await resolveJobId(client, id));
-  return { value: explanation, text: () => linesOf(explanation).map(plain).join('\n') };
+  const show = (line: string): string => plain(context.stdout.isTerminal ? withShortIds(line) : line);
+  return { value: explanation, text: () => linesOf(explanation).map(show).join('\n') };
 };
 
 function linesOf(explanation: ExplanationView): readonly string[] {

@@ -62,7 +62,9 @@ it.each([
   const { stdout, stderr } = await waitInVain(
     line.split(' ').map((word) => ({ ID: JOB_ID, FILE: file })[word] ?? word),
   );
-  expect(stderr).toMatch(/^quorate: job \S+ cannot start; .*\n( {2}.*\n)* {2}next: add a machine.*\n$/);
+  expect(stderr).toMatch(
+    /^quorate: job \S+ cannot start: the cluster has no runners\n( {2}.*\n)* {2}next: add a machine.*\n$/,
+  );
   expect(stdout).not.toContain('cannot start');
 });
 

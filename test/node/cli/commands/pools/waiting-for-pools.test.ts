@@ -119,7 +119,8 @@ function waitingForPools(): TestReplica {
 
 it('explains what each pool of the project does for a job', () => {
   const replica = waitingForPools();
-  expect(describeExplanation(toExplanationView(replica.state, replica.job(1), START)!).slice(1, -1)).toEqual([
+  expect(describeExplanation(toExplanationView(replica.state, replica.job(1), START)!)).toEqual([
+    'queued: it waits for a new machine of pool a',
     '  pool a grows as far as such jobs need',
     '    1 machine starting since 2030-01-01T00:00:00.000Z: Pending',
     '  pool b requests no machines until 2030-01-01T00:00:01.000Z',

@@ -124,11 +124,15 @@ describe('quorate explain', () => {
     });
     cli.api.handler = (_request, response) => answerJson(response, explanation);
     const { stdout } = await cli.quorate(['explain', JOB_ID]);
-    expect(stdout).toMatch(/queue nightly is paused/);
+    expect(stdout).toMatch(/^queued: queue nightly is paused/);
     expect(stdout).toMatch(/next: resume queue nightly: quorate queues resume nightly\n$/);
     expect(stdout).toMatch(/project web has 1\.5 of at most 2 CPUs in use, and the job requests 1/);
     expect(stdout).toMatch(/project team-a has 5 of at most 5 jobs in use in all queues, and the job requests 1/);
-    expect(stdout).toMatch(/the limit of queue nightly is below what the job requests: 1 of 2 CPUs/);
-    expect(stdout).toMatch(/nightly \(weight 2\) uses 50\.0% of the cluster, and project web in it uses 12\.5%/);
+    expect(stdout).toMatch(/queue nightly is limited to 1 CPU, and the job requests 2/);
+    cli.api.handler = (_request, response) => answerJson(response, { ...explanation, fitting: 1, reasons: [] });
+    const waiting = await cli.quorate(['explain', JOB_ID]);
+    expect(waiting.stdout).toMatch(
+      /nightly \(weight 2\) uses 50\.0% of the cluster, and project web in it uses 12\.5%/,
+    );
   });
 });

@@ -1,0 +1,111 @@
+import { formatCount, formatSize } from './format.ts';
+import type { Lack, Obstacle } from './wait-cause.ts';
+
+const NAMES = new Map<string, readonly [one: string, many: string]>([
+  ['running', ['job', 'jobs']],
+  ['cpuMilli', ['CPU', 'CPUs']],
+  ['gpu', ['GPU', 'GPUs']],
+  ['memoryBytes', ['memory', 'memory']],
+  ['diskBytes', ['disk', 'disk']],
+]);
+
+/** Each continues "2 runners" and "every runner is". */
+const STATES = {
+  otherProjects: 'only for other projects',
+  executor: 'reserved for jobs with a constraint on the label "executor"',
+  lost: 'lost',
+  stopped: 'stopped',
+  draining: 'draining',
+  paused: 'paused by a failure of its machine',
+  drainingOrPaused: 'draining or paused',
+  endingSoon: "due to end before the job's timeout",
+  precaution: 'avoided, because this job or one there has ended with its machine before',
+  attempts: 'at the limit of concurrent attempts',
+} as const;
+
+/** One sentence that is true of all the runners of the cluster. */
+export function describeLack({ kind, obstacles }: Lack, runners: number): string {
+  if (runners === 0) return 'the cluster has no runners';
+  const only = obstacles.length === 1 ? obstacles[0] : undefined;
+  switch (kind) {
+    case 'unsuitable':
+      return (
+        describeUnmet(only, only?.runners === runners ? 'runner' : 'runner that it may use') ?? listUnmet(obstacles)
+      );
+    case 'unavailable':
+      return `every runner that suits it is ${obstacles.map(stateOf).join(' or ')}`;
+    case 'busy': {
+      if (only?.kind !== 'room')
+        return `every ready runner that suits it is ${only === undefined || only.kind === 'short' ? 'busy' : stateOf(only)}`;
+      const free = only.most === 0 ? 'none' : `at most ${formatAmount(only.resource, only.most, 'down')}`;
+      return `it requests ${nameAmount(only.resource, only.wanted, 'up')}, and the ready runners that suit it have ${free} free`;
+    }
+  }
+}
+
+/** Null: the obstacle is no requirement of the job. */
+export function describeUnmet(obstacle: Obstacle | undefined, runner: string): string | null {
+  if (obstacle?.kind === 'constraint')
+    return `no ${runner} ${isolationIn(obstacle) === undefined ? 'matches' : 'offers'} ${nameRequirement(obstacle)}`;
+  if (obstacle?.kind !== 'size') return null;
+  const most = obstacle.most === 0 ? 'any' : `more than ${formatAmount(obstacle.resource, obstacle.most, 'down')}`;
+  return `it requests ${nameRequirement(obstacle)}, and no ${runner} has ${most}`;
+}
+
+function listUnmet(obstacles: readonly Obstacle[]): string {
+  const names = obstacles.map(nameRequirement).filter((name) => name !== null);
+  return names.length === 0 ? 'no runner accepts such jobs' : `no runner that it may use has ${names.join(' and ')}`;
+}
+
+/** Null: the obstacle is no requirement of the job. */
+export function nameRequirement(obstacle: Obstacle): string | null {
+  if ('resource' in obstacle) return nameAmount(obstacle.resource, obstacle.wanted, 'up');
+  if (obstacle.kind !== 'constraint') return null;
+  const isolation = isolationIn(obstacle);
+  return isolation === undefined ? `"${obstacle.constraint}"` : `the isolation "${isolation}"`;
+}
+
+/** Such a constraint follows from the job's isolation, which its token may require. */
+export function isolationIn({ constraint }: { readonly constraint: string }): string | undefined {
+  return /^isolation\.(\w+) == yes$/.exec(constraint)?.[1];
+}
+
+export function describeObstacle(obstacle: Obstacle): string {
+  return `${formatCount(obstacle.runners, 'runner')} ${stateOf(obstacle)}`;
+}
+
+function stateOf(obstacle: Obstacle): string {
+  switch (obstacle.kind) {
+    case 'constraint':
+      return `${isolationIn(obstacle) === undefined ? 'not matching' : 'without'} ${nameRequirement(obstacle)}`;
+    case 'size':
+      return `too small: ${nameRequirement(obstacle)} requested, at most ${formatAmount(obstacle.resource, obstacle.most, 'down')} in total`;
+    case 'room':
+      return `busy: ${nameRequirement(obstacle)} requested, at most ${formatAmount(obstacle.resource, obstacle.most, 'down')} free`;
+    case 'short':
+      return `with less than ${nameRequirement(obstacle)} free`;
+    default:
+      return STATES[obstacle.kind];
+  }
+}
+
+/** For example "1 CPU" or "2GiB memory". */
+export function nameAmount(resource: string, amount: number, rounding: 'up' | 'down'): string {
+  const text = formatAmount(resource, amount, rounding);
+  return `${text} ${NAMES.get(resource)?.[text === '1' ? 0 : 1] ?? resource}`;
+}
+
+/**
+ * Demands are rounded up and capacity down, so that an amount that is too small never looks sufficient.
+ * @param amount in its stored unit
+ */
+export function formatAmount(resource: string, amount: number, rounding: 'up' | 'down'): string {
+  if (resource === 'running' || resource === 'gpu') return String(amount);
+  if (resource !== 'memoryBytes' && resource !== 'diskBytes') return String(amount / 1000);
+  if (amount < 1024) return formatSize(amount);
+  const unit = 1024 ** Math.floor(Math.log2(amount) / 10);
+  const sizeAt = (round: (tenths: number) => number): number => (round((10 * amount) / unit) * unit) / 10;
+  // A size such as 1.1GiB was rounded to whole bytes.
+  const isExact = Math.abs(sizeAt(Math.round) - amount) < 1;
+  return formatSize(isExact ? amount : sizeAt(rounding === 'up' ? Math.ceil : Math.floor));
+}

@@ -1,0 +1,146 @@
+import type { ExplanationView } from '../views/views.ts';
+
+export type Queued = Extract<ExplanationView, { state: 'queued' }>;
+export type PoolOutlook = NonNullable<Queued['pools']>[number];
+/** A pause or a limit, against which no machine helps. */
+export type Hold = Extract<Queued['reasons'][number], { kind: 'paused' | 'limit' }>;
+/** Clusters before 0.4.0 do not report the amounts of the runners that are `short`, and count paused ones as draining. */
+export type Obstacle =
+  | NonNullable<Queued['obstacles']>[number]
+  | { readonly kind: 'short'; readonly resource: string; readonly wanted: number; readonly runners: number }
+  | { readonly kind: 'drainingOrPaused'; readonly runners: number };
+
+/** The runners that are closest to starting a job, and what keeps them from it. */
+export interface Lack {
+  readonly kind: 'unsuitable' | 'unavailable' | 'busy';
+  readonly obstacles: readonly Obstacle[];
+}
+
+/** The decisive reason why a job is queued. Both the first line of an explanation and its advice follow from it. */
+export type Cause =
+  | Hold
+  | ({ readonly kind: 'claim' } & NonNullable<Queued['claim']>)
+  | { readonly kind: 'turn' | 'parents' }
+  | { readonly kind: 'newMachine'; readonly pool: PoolOutlook }
+  /** `pool` suits the job, but does not grow. */
+  | (Lack & { readonly pool: PoolOutlook | undefined });
+
+const LACKS: Readonly<Record<Obstacle['kind'], Lack['kind'] | 'closed'>> = {
+  otherProjects: 'closed',
+  executor: 'closed',
+  constraint: 'unsuitable',
+  size: 'unsuitable',
+  lost: 'unavailable',
+  stopped: 'unavailable',
+  draining: 'unavailable',
+  paused: 'unavailable',
+  drainingOrPaused: 'unavailable',
+  endingSoon: 'unavailable',
+  precaution: 'busy',
+  attempts: 'busy',
+  room: 'busy',
+  short: 'busy',
+};
+
+/** What lasts until something is changed comes before what passes by itself. */
+export function causeOf(queued: Queued): Cause {
+  const { claim, fitting, reasons, pools = [] } = queued;
+  const holds = holdsOf(queued);
+  const hold = holds.find(isLasting) ?? (isBlocked(queued) ? undefined : holds[0]);
+  if (hold !== undefined) return hold;
+  if (fitting > 0) return { kind: 'turn' };
+  const lack = lackOf(queued);
+  if (claim !== null && lack.kind === 'busy') return { kind: 'claim', ...claim };
+  const growing = pools.filter((pool) => isProviding(pool) && pool.outlook !== 'notNeeded');
+  const pool = growing.find(({ starting }) => starting !== undefined) ?? growing[0];
+  if (pool !== undefined) return { kind: 'newMachine', pool };
+  const stuck = pools.find(isStuck);
+  const isFullOfParents = reasons.some(({ kind, runners }) => kind === 'parents' && runners >= countReady(queued));
+  return lack.kind === 'busy' && isFullOfParents && stuck === undefined
+    ? { kind: 'parents' }
+    : { ...lack, pool: stuck };
+}
+
+/** Whether the job cannot start until something is changed, as opposed to waiting for its turn or for a new machine. */
+export function isBlocked(explanation: ExplanationView): boolean {
+  if ('deadlock' in explanation) return true;
+  if (explanation.state !== 'queued') return false;
+  if (holdsOf(explanation).some(isLasting)) return true;
+  const { fitting, pools = [] } = explanation;
+  const isBusy = ({ outlook, problem }: PoolOutlook): boolean =>
+    problem === undefined && (outlook === 'full' || outlook === 'held');
+  return (
+    fitting === 0 && !pools.some((pool) => isProviding(pool) || isBusy(pool)) && lackOf(explanation).kind !== 'busy'
+  );
+}
+
+export function holdsOf({ reasons }: Queued): readonly Hold[] {
+  return reasons.filter((reason) => reason.kind === 'paused' || reason.kind === 'limit');
+}
+
+function isLasting(hold: Hold): boolean {
+  return hold.kind === 'paused' || hold.wanted > hold.most;
+}
+
+export function isProviding({ outlook, starting, problem }: PoolOutlook): boolean {
+  if (outlook === 'unsuitable' || problem !== undefined) return false;
+  return outlook === 'open' || outlook === 'notNeeded' || starting !== undefined;
+}
+
+function isStuck({ outlook, problem }: PoolOutlook): boolean {
+  return problem !== undefined || outlook === 'paused' || outlook === 'unmanaged' || outlook === 'full';
+}
+
+function lackOf(queued: Queued): Lack {
+  const all = obstaclesOf(queued);
+  const of = (...kinds: string[]): readonly Obstacle[] => all.filter(({ kind }) => kinds.includes(LACKS[kind]));
+  if (queued.able === 0) return { kind: 'unsuitable', obstacles: of('unsuitable', 'busy') };
+  const hasReady = of('busy').length > 0 || of('unavailable').length === 0 || countRunners(all) < queued.runners;
+  const kind = hasReady ? 'busy' : 'unavailable';
+  return { kind, obstacles: of(kind) };
+}
+
+/** For a cluster before 0.4.0 they are derived from the reasons, and may count a runner several times. */
+export function obstaclesOf(queued: Queued): readonly Obstacle[] {
+  if (queued.obstacles !== undefined) return queued.obstacles;
+  const [unmet] = unmetRequirements(queued);
+  return [...absentRunners(queued), ...(unmet === undefined ? obstaclesOfReady(queued) : [unmet])];
+}
+
+/** Those that no ready runner meets. The obstacles contain only one of them. */
+export function unmetRequirements(queued: Queued): readonly Obstacle[] {
+  const ready = countReady(queued);
+  return obstaclesOfReady(queued).filter(({ kind, runners }) => LACKS[kind] === 'unsuitable' && runners >= ready);
+}
+
+function obstaclesOfReady(queued: Queued): readonly Obstacle[] {
+  return queued.reasons.flatMap((reason): Obstacle[] => {
+    if (reason.kind === 'constraint') return [reason];
+    if (reason.kind === 'attempts') return [{ kind: 'attempts', runners: reason.runners }];
+    if (reason.kind !== 'resource') return [];
+    const { mostTotal, mostFree, ...demand } = reason;
+    if (demand.wanted > mostTotal) return [{ ...demand, kind: 'size', most: mostTotal }];
+    return [demand.wanted > mostFree ? { ...demand, kind: 'room', most: mostFree } : { ...demand, kind: 'short' }];
+  });
+}
+
+function absentRunners({ reasons, workers }: Queued): readonly Obstacle[] {
+  const count = (kind: string): number => reasons.find((reason) => reason.kind === kind)?.runners ?? 0;
+  const all: readonly Obstacle[] = [
+    { kind: 'otherProjects', runners: workers?.otherProjects ?? 0 },
+    { kind: 'executor', runners: count('executor') },
+    { kind: 'lost', runners: count('lost') },
+    { kind: 'drainingOrPaused', runners: count('draining') },
+    { kind: 'endingSoon', runners: workers?.endingSoon ?? 0 },
+    { kind: 'precaution', runners: workers?.precaution ?? 0 },
+  ];
+  return all.filter(({ runners }) => runners > 0);
+}
+
+function countReady(queued: Queued): number {
+  return queued.runners - countRunners(absentRunners(queued));
+}
+
+function countRunners(obstacles: readonly Obstacle[]): number {
+  return obstacles.reduce((sum, { runners }) => sum + runners, 0);
+}
