@@ -54,7 +54,7 @@ const WORKING_COPY = defineFlags({
   '-C, --directory <DIR>': 'working copy of the pipeline (default: the current folder)',
 });
 
-const ID = { '[ID]': 'id of the pipeline (default: the last one started in this working copy)' };
+const ID = { '[ID]': 'number or id of the pipeline (default: the last one started in this working copy)' };
 
 export const PIPELINE = defineCommand({
   name: 'pipeline',
@@ -94,7 +94,7 @@ Exit codes: 0 the pipeline succeeded or waits for a manual job, 1 it failed, is 
     },
     retry: {
       description: 'run a job again, or all that failed or were cancelled, and then the later stages',
-      operands: { '[JOB]': 'name of the job; a full id alone stands for its pipeline', ...ID },
+      operands: { '[JOB]': 'name of the job; a number or id alone stands for its pipeline', ...ID },
       flags: { ...WORKING_COPY, ...SOURCE_FLAGS, ...FOLLOW_FLAGS },
     },
     resume: {

@@ -1,7 +1,9 @@
+import { isUuidEnd } from '../../../../src/api/wording/names.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { isGroupId } from '../../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { type ClientError, isClientError } from '../../../../src/client/http/client-error.ts';
+import { parsePipelineNumber } from '../../../../src/pipelines/pipeline-number.ts';
 import { formatCount } from '../../../client/format.ts';
 import { claimResultsFolder } from '../../../client/results-folder.ts';
 import { UsageError } from '../../../client/usage-error.ts';
@@ -21,6 +23,7 @@ import { forecastRun } from '../../../pipelines/results/forecast.ts';
 import { decideRetry, playableJobs } from '../../../pipelines/run/decisions.ts';
 import type { ActivePipeline } from '../../../pipelines/run/job-starter.ts';
 import { needsUpgrade, nullIfNeedsUpgrade } from '../../../pipelines/run/needs-upgrade.ts';
+import { allJobs, isNamed } from '../../../pipelines/run/pipeline-state.ts';
 import { findSummary } from '../../../pipelines/run/stop-pipeline.ts';
 import { StoredRun } from '../../../pipelines/run/stored-run.ts';
 import { type Controller, startPipeline } from '../../../pipelines/start-pipeline.ts';
@@ -97,7 +100,11 @@ export const pipeline: Action<typeof PIPELINE> = {
     });
   },
   async retry(context, { job, id }, options) {
-    const [name, which] = id === undefined && job !== undefined && isGroupId(job) ? [undefined, job] : [job, id];
+    const isAlone = id === undefined && job !== undefined;
+    const [name, which] =
+      isAlone && (await meansPipeline(connect(context, options), job, options.directory))
+        ? [undefined, job]
+        : [job, id];
     const run = await openRun(context, which, options);
     const jobs = name === undefined ? undefined : [name];
     // The node refuses the same requests, but without distinguishing a wrong name from a wrong state.
@@ -224,6 +231,14 @@ async function openRun(
 ): Promise<StoredRun> {
   const client = connect(context, options);
   return StoredRun.open(client, await pipelineIdOf(client, id, options.directory));
+}
+
+/** A number or short id stands for a pipeline, unless the last one of the working copy has a job of that name. */
+async function meansPipeline(client: QuorateClient, text: string, directory = '.'): Promise<boolean> {
+  if (isGroupId(text)) return true;
+  if (parsePipelineNumber(text) === null && !isUuidEnd(text)) return false;
+  const last = await findLastPipeline(client, directory);
+  return last === null || !allJobs((await StoredRun.open(client, last)).state()).some((job) => isNamed(job, text));
 }
 
 async function pipelineIdOf(client: QuorateClient, id: string | undefined, directory = '.'): Promise<string> {
