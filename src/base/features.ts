@@ -145,6 +145,8 @@ export const FEATURES = {
   memberSchemeCheck: 4,
   /** Outdated machines are current again when their settings return. */
   revertedPoolSettings: 4,
+  /** A pool keeps its settings as they were written. */
+  writtenPoolSettings: 4,
 
   // Access
 
@@ -224,6 +226,8 @@ export const FEATURES = {
   restoredState: 3,
   /** The S3 address of scheduled backups can have options. */
   s3Options: 4,
+  /** A change of settings can require that nobody has changed them since they were read. */
+  conditionalChanges: 4,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

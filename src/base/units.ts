@@ -59,6 +59,14 @@ export function formatDuration(ms: number): string {
   return text === '' ? '0s' : text;
 }
 
+/** In the largest binary unit that needs no fraction, so that an edit loses nothing. Null stays null. */
+export function exactSize(bytes: number | null): string | null {
+  if (bytes === null) return null;
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const power = bytes === 0 ? 0 : units.findLastIndex((_, at) => bytes % 1024 ** at === 0);
+  return `${bytes / 1024 ** power}${units[power] ?? ''}`;
+}
+
 /**
  * @param size bytes as a number, or text such as `512MiB`, `2GB` or `1024`
  * @returns bytes. @throws Rejection `invalidRequest`

@@ -16,6 +16,10 @@ export interface Pool {
   readonly settings: PoolSettings;
   /** Grows with each change of the settings. */
   readonly revision: number;
+  /** The JSON that the settings were made from. Absent if they were set without `writtenPoolSettings`. */
+  readonly written?: string;
+  /** Read it with `indexOfPool`. */
+  readonly index?: number;
   /** A paused pool starts no machines. A deleted one drains its machines, and is removed after the last. */
   readonly state: 'active' | 'paused' | 'deleting';
   /**
@@ -125,6 +129,14 @@ export interface PoolUse {
   readonly project: string | null;
   /** The time of their attempts, each multiplied by the largest share that it requested of a resource of its machine. */
   readonly machineMs: number;
+}
+
+/**
+ * The log index of the last change of its settings, which no later pool of that name repeats. A pool that was set
+ * without `conditionalChanges` has only its revision, which is below every later index.
+ */
+export function indexOfPool({ index, revision }: Pool): number {
+  return index ?? revision;
 }
 
 /** The time since the engine has accepted it. */

@@ -4,11 +4,13 @@ import type { PoolView } from '../../../src/api/views/pool-view.ts';
 import { errorMessage } from '../../../src/base/errors.ts';
 import type { PoolRequest } from '../../../src/client/resources/machine-clients.ts';
 import { client } from '../../api/client.ts';
+import { changeIfCurrent, isStaleChange } from '../../api/conditional-change.ts';
+import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { navigate, pathTo } from '../../routing/location.ts';
 import { Action, Field, type Values } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
-import { Problem } from '../../ui/problem.tsx';
+import { Loaded, Problem } from '../../ui/problem.tsx';
 
 /** As many as a cluster can have. */
 const POOLS = 256;
@@ -45,10 +47,7 @@ export function SetPool({ pool }: { readonly pool?: PoolView }): VNode {
   const nameOf = ({ name = '' }: Values): string => pool?.name ?? name;
   const run = async (values: Values): Promise<void> => {
     const name = nameOf(values);
-    if (pool === undefined && (await client.pools.list({ limit: POOLS })).items.some((one) => one.name === name)) {
-      throw new Error(`The pool ${name} exists already. Choose another name, or edit that pool on its page.`);
-    }
-    await client.pools.set(name, settingsOf(values));
+    await savePool(name, settingsOf(values), Number(values['index']));
     if (pool === undefined) navigate(pathTo(['pools', name]));
   };
   return (
@@ -64,18 +63,46 @@ export function SetPool({ pool }: { readonly pool?: PoolView }): VNode {
           <input name="name" required />
         </Field>
       )}
-      <SettingsField settings={pool?.settings ?? EXAMPLE} />
+      {pool === undefined ? <SettingsField settings={EXAMPLE} index={0} /> : <StoredSettings name={pool.name} />}
       <DryRun nameOf={nameOf} />
     </Action>
   );
 }
 
-/** Its text is that of the moment when the dialog opened. */
-function SettingsField({ settings }: { readonly settings: unknown }): VNode {
-  const [text] = useState(() => JSON.stringify(settings, null, 2));
+/** @param index of the settings that were edited; 0 for a new pool */
+async function savePool(name: string, body: PoolRequest, index: number): Promise<void> {
+  const conflict = new Error(
+    index === 0
+      ? `The pool ${name} exists already. Choose another name, or edit that pool on its page.`
+      : 'Someone else has changed this pool. Nothing was saved. Copy your changes, close this dialog and open it again.',
+  );
+  const { items } = await client.pools.list({ limit: POOLS });
+  if ((items.find((one) => one.name === name)?.index ?? 0) !== index) throw conflict;
+  try {
+    await changeIfCurrent(index, (query) => client.call('PUT /v1/pools/:name', { params: { name }, query, body }));
+  } catch (error) {
+    throw isStaleChange(error) ? conflict : error;
+  }
+}
+
+/** The page may not have the latest change yet, even if it is the user's own. */
+function StoredSettings({ name }: { readonly name: string }): VNode {
+  const query = useQuery([name], (signal) => client.call('GET /v1/pools/:name', { params: { name }, signal }));
+  return (
+    <Loaded query={query}>
+      {({ written, settings, index = 0 }) => <SettingsField settings={written ?? settings} index={index} />}
+    </Loaded>
+  );
+}
+
+/** Its text and index are those of the moment when the dialog opened. */
+function SettingsField(props: { readonly settings: unknown; readonly index: number }): VNode {
+  const [{ settings, index }] = useState(props);
+  const text = JSON.stringify(settings, null, 2);
   return (
     <Field title="Settings" hint="JSON. The command below reads the same text from settings.json.">
       <textarea name="settings" rows={14} required spellcheck={false} defaultValue={text} />
+      <input type="hidden" name="index" value={index} />
     </Field>
   );
 }

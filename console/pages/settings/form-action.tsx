@@ -1,9 +1,13 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { quote } from '../../../src/base/text.ts';
+import { changeIfCurrent, type Condition, isStaleChange } from '../../api/conditional-change.ts';
 import { Action, type ActionProps, Field, type Values } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
 import { flagsOf, type Given, type Setting } from './setting.ts';
+
+/** A change of another field, or the firing of a schedule, can come between reading and saving. */
+const SAVE_TRIES = 5;
 
 interface FormActionProps extends Pick<ActionProps, 'label' | 'title' | 'kind' | 'children'> {
   readonly settings: readonly Setting[];
@@ -12,8 +16,9 @@ interface FormActionProps extends Pick<ActionProps, 'label' | 'title' | 'kind' |
   /** The flag of the setting that the command reads from its standard input. */
   readonly input?: string;
   /** For editing: reads the settings again. Only the fields that the user changed are then given. */
-  readonly current?: () => Promise<readonly Setting[]>;
-  readonly run: (given: Given) => Promise<VNode | void>;
+  readonly current?: () => Promise<{ readonly settings: readonly Setting[]; readonly index: number | null }>;
+  /** The condition is that the object is as `current` has read it, or else that it is new. */
+  readonly run: (given: Given, condition: Condition) => Promise<VNode | void>;
 }
 
 /** An action whose fields and command both follow from a list of settings. */
@@ -35,10 +40,18 @@ export function FormAction({ settings, words, input, current, run, children, ...
   };
   const submit = async (values: Values): Promise<VNode | void> => {
     const given = givenIn(values);
-    if (current === undefined) return run(given);
+    const save = (condition: Condition): Promise<VNode | void> => run(given, condition);
+    if (current === undefined) return changeIfCurrent(null, save);
     if (Object.keys(given).length === 0) return undefined;
-    refuseConflict(seen.current, await current(), given);
-    return run(given);
+    for (let tries = 1; ; tries += 1) {
+      const now = await current();
+      refuseConflict(seen.current, now.settings, given);
+      try {
+        return await changeIfCurrent(now.index, save);
+      } catch (error) {
+        if (!isStaleChange(error) || tries === SAVE_TRIES) throw error;
+      }
+    }
   };
   return (
     <Action {...button} command={command} run={submit}>
@@ -48,7 +61,6 @@ export function FormAction({ settings, words, input, current, run, children, ...
   );
 }
 
-/** The API has no preconditions for settings, so this misses a change in the moment before the request. */
 function refuseConflict(seen: readonly Setting[], now: readonly Setting[], given: Given): void {
   const other = now.find(({ flag, value }, at) => flag in given && value !== seen[at]?.value && value !== given[flag]);
   if (other === undefined) return;

@@ -1,14 +1,12 @@
 import type { VNode } from 'preact';
 import type { QueueLimitsView } from '../../../src/api/views/queue-view.ts';
-import { expandSizeUnit } from '../../../src/base/units.ts';
+import { exactSize, expandSizeUnit } from '../../../src/base/units.ts';
 import type { QueueLimitsRequest } from '../../../src/client/resources/scheduling-clients.ts';
 import { formatCount } from '../../ui/format.ts';
 import { Meter } from '../../ui/page.tsx';
 import { defined, type Given, numberOf, type Setting } from './setting.ts';
 
 // The limits of queues and projects in forms and in requests, and how much of them is used.
-
-const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
 
 export const NO_LIMITS: QueueLimitsView = { running: null, cpu: null, memory: null };
 
@@ -39,13 +37,6 @@ export function readSizeLimit(text: string | undefined): string | null | undefin
 
 export function limitSetting(flag: string, title: string, value: number | string | null): Setting {
   return { flag, title, value: String(value ?? ''), placeholder: 'no limit', whenEmpty: 'none' };
-}
-
-/** In the largest unit that needs no rounding. */
-export function exactSize(bytes: number | null): string | null {
-  if (bytes === null) return null;
-  const power = bytes === 0 ? 0 : SIZE_UNITS.findLastIndex((_, at) => bytes % 1024 ** at === 0);
-  return `${bytes / 1024 ** power}${SIZE_UNITS[power] ?? ''}`;
 }
 
 interface UseProps {

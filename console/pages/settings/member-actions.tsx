@@ -15,7 +15,7 @@ export function ClusterActions({ cluster }: { readonly cluster: ClusterView }): 
         label="Settings"
         title="Save settings"
         settings={settingsOf(cluster)}
-        current={async () => settingsOf(await client.cluster.get())}
+        current={async () => ({ settings: settingsOf(await client.cluster.get()), index: null })}
         words={(flags) => ['cluster', 'set', ...flags]}
         run={async ({
           voters,

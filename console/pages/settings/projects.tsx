@@ -1,6 +1,8 @@
 import type { VNode } from 'preact';
 import type { ProjectView } from '../../../src/api/views/project-view.ts';
+import { exactSize } from '../../../src/base/units.ts';
 import { client } from '../../api/client.ts';
+import type { Condition } from '../../api/conditional-change.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
@@ -12,7 +14,6 @@ import { Loaded } from '../../ui/problem.tsx';
 import { Pager } from '../../ui/table.tsx';
 import { FormAction } from './form-action.tsx';
 import {
-  exactSize,
   formatShare,
   limitSetting,
   limitSettings,
@@ -36,7 +37,7 @@ export function ProjectsPage(): VNode {
       kind="primary"
       settings={[{ flag: 'name', title: 'Name', isRequired: true, isOperand: true }, ...settingsOf(DEFAULTS)]}
       words={(flags, { name = 'NAME' }) => ['project', 'set', name, ...flags]}
-      run={(given) => save(given['name'] ?? '', given)}
+      run={(given, condition) => save(given['name'] ?? '', given, condition)}
     />
   );
   return (
@@ -111,9 +112,9 @@ function ProjectActions({ project }: { readonly project: ProjectView }): VNode {
         label="Edit"
         title="Save project"
         settings={settingsOf(project)}
-        current={async () => settingsOf(await client.projects.get(name))}
+        current={() => client.projects.get(name).then((now) => ({ settings: settingsOf(now), index: now.index }))}
         words={(flags) => ['project', 'set', name, ...flags]}
-        run={(given) => save(name, given)}
+        run={(given, condition) => save(name, given, condition)}
       >
         <p>The limits apply to {name} and the projects below it together, in all queues.</p>
       </FormAction>
@@ -142,7 +143,7 @@ function settingsOf({ weight, limits }: Pick<ProjectView, 'weight' | 'limits'>):
   ];
 }
 
-async function save(name: string, given: Given): Promise<void> {
+async function save(name: string, given: Given, query: Condition): Promise<void> {
   const limits = defined({
     ...limitsIn('', given),
     queued: readNumberLimit(given['max-queued']),
@@ -150,5 +151,6 @@ async function save(name: string, given: Given): Promise<void> {
     logs: readSizeLimit(given['max-logs']),
     requests: readNumberLimit(given['max-requests']),
   });
-  await client.projects.set(name, defined({ weight: numberOf(given['weight']), limits }));
+  const body = defined({ weight: numberOf(given['weight']), limits });
+  await client.call('PUT /v1/projects/:name', { params: { name }, query, body });
 }

@@ -2,6 +2,7 @@ import type { VNode } from 'preact';
 import type { QueueView } from '../../../src/api/views/queue-view.ts';
 import type { QueueRequest } from '../../../src/client/resources/scheduling-clients.ts';
 import { client } from '../../api/client.ts';
+import type { Condition } from '../../api/conditional-change.ts';
 import { Action } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
 import { FormAction } from './form-action.tsx';
@@ -25,9 +26,9 @@ export function QueueActions({ queue }: { readonly queue: QueueView }): VNode {
         label="Edit"
         title="Save queue"
         settings={settingsOf(queue)}
-        current={async () => settingsOf(await client.queues.get(name))}
+        current={() => client.queues.get(name).then((now) => ({ settings: settingsOf(now), index: now.index }))}
         words={(flags) => ['queues', 'set', name, ...flags]}
-        run={async (given) => void (await client.queues.set(name, requestOf(given)))}
+        run={(given, condition) => save(name, given, condition)}
       />
       {queue.index !== null && (
         <Action
@@ -55,7 +56,7 @@ export function ConfigureQueue(): VNode {
         ...limitSettings('', NO_LIMITS),
       ]}
       words={(flags, { name = 'NAME' }) => ['queues', 'set', name, ...flags]}
-      run={async (given) => void (await client.queues.set(given['name'] ?? '', requestOf(given)))}
+      run={(given, condition) => save(given['name'] ?? '', given, condition)}
     />
   );
 }
@@ -102,6 +103,10 @@ function settingsOf({ weight, strategy, preemption, memory, isolation, limits, p
     ...limitSettings('', limits),
     ...limitSettings('project-', projectLimits).map((setting) => ({ ...setting, heading: 'Limits for each project' })),
   ];
+}
+
+async function save(name: string, given: Given, query: Condition): Promise<void> {
+  await client.call('PUT /v1/queues/:name', { params: { name }, query, body: requestOf(given) });
 }
 
 function requestOf(given: Given): QueueRequest {

@@ -3,6 +3,7 @@ import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import type { ScheduleView } from '../../../src/api/views/schedule-view.ts';
 import type { ScheduleChange } from '../../../src/client/resources/scheduling-clients.ts';
 import { client } from '../../api/client.ts';
+import type { Condition } from '../../api/conditional-change.ts';
 import { defaultProject } from '../../api/user.ts';
 import { navigate, pathTo } from '../../routing/location.ts';
 import { Action } from '../../ui/action.tsx';
@@ -77,9 +78,10 @@ export function ScheduleActions({ schedule }: { readonly schedule: ScheduleView 
     if (outcome === 'buffered') return <p>The job is submitted when the previous job has ended.</p>;
     throw new Error(`No job was submitted: ${error?.message ?? 'the previous job has not ended'}.`);
   };
-  const save = async (given: Given): Promise<void> => {
+  const save = async (given: Given, condition: Condition): Promise<void> => {
     const change = { ...changeOf(given), ...(given['file'] !== undefined && { spec: specOf(given['file']) }) };
-    const saved = await client.schedules.set(name, change, { project });
+    const query = { project, ...condition };
+    const saved = await client.call('PUT /v1/schedules/:name', { params: { name }, query, body: change });
     if (saved.project !== project) navigate(pathOfSchedule(saved), 'replace');
   };
   const remove = async (): Promise<void> => {
@@ -109,7 +111,9 @@ export function ScheduleActions({ schedule }: { readonly schedule: ScheduleView 
         label="Edit"
         title="Save schedule"
         settings={settingsOf(schedule)}
-        current={async () => settingsOf(await client.schedules.get(name, { project }))}
+        current={() =>
+          client.schedules.get(name, { project }).then((now) => ({ settings: settingsOf(now), index: now.index }))
+        }
         input="file"
         words={(flags, { file }) => [...wordsOf('set'), ...flags, ...fileFlag(file)]}
         run={save}

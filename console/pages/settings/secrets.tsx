@@ -21,7 +21,7 @@ export function SecretsPage(): VNode {
   const set = (
     <Action label="Set secret" kind="primary" command={(values) => commandOf('set', values)} run={store}>
       <div class="setting-fields">
-        <Field title="Name" hint="Of the environment variable.">
+        <Field title="Name" hint="Of the environment variable. A secret of this name is replaced.">
           <input name="name" required autocomplete="off" spellcheck={false} />
         </Field>
         <Field title="Project">

@@ -2,6 +2,7 @@ import type { z } from 'zod';
 import type { Identity } from '../../access/auth.ts';
 import type { Rights, Scope } from '../../access/grants.ts';
 import type { Secret } from '../../access/secret.ts';
+import type { Feature } from '../../base/features.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { Timestamp } from '../../base/time.ts';
@@ -44,8 +45,9 @@ export interface EndpointInput<Params, Query, Body> {
   readonly body: Body;
 }
 
-/** What a command needs that is neither in the request nor in the state. */
+/** What a command needs besides the request. */
 export interface CommandContext {
+  readonly clusterHas: (feature: Feature) => boolean;
   /** A new UUID, which sorts by its creation time. */
   readonly newId: () => string;
   /**

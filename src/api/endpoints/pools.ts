@@ -1,11 +1,12 @@
 import { z } from 'zod';
-import type { Rights } from '../../access/grants.ts';
+import { allows, type Rights } from '../../access/grants.ts';
 import { Rejection } from '../../base/errors.ts';
 import type { Pool } from '../../pools/pool.ts';
-import { checkPoolFile, poolFileSchema, poolName, toPoolSettings } from '../../pools/settings.ts';
+import { checkPoolFile, type PoolFile, poolFileSchema, poolName, toPoolSettings } from '../../pools/settings.ts';
+import { writtenSettingsOf } from '../../pools/written-settings.ts';
 import { machinesOf } from '../../state/cluster/machines.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
-import { namesQuery, pageSchema, paginateNames, readQuery } from '../fields/fields.ts';
+import { changeQuery, namesQuery, pageSchema, paginateNames, readQuery } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 import {
   busyMachineView,
@@ -19,7 +20,6 @@ import {
 import { endpoint, jsonBody, type StateMoment } from './endpoint.ts';
 
 const params = z.strictObject({ name: poolName });
-const body = jsonBody(poolFileSchema, { limit: 'specBytes', check: checkPoolFile });
 const pool = { 200: { description: 'The pool.', schema: poolView } };
 const NO_RIGHTS: Rights = { scopes: [] };
 
@@ -75,9 +75,17 @@ export const setPool = endpoint({
   scope: 'admin',
   summary: 'Create a pool, or replace all its settings',
   params,
-  body,
+  query: changeQuery,
+  // The command checks it, because it also needs the body without the defaults.
+  body: jsonBody(poolFileSchema, { limit: 'specBytes', check: (value) => value as PoolFile }),
   responses: { ...pool, 201: { description: 'The new pool.', schema: poolView } },
-  command: ({ params: { name }, body: file }) => ({ kind: 'setPool', name, settings: toPoolSettings(file) }),
+  command: ({ params: { name }, query: { ifIndex }, body }, { clusterHas }) => ({
+    kind: 'setPool',
+    name,
+    settings: toPoolSettings(checkPoolFile(body)),
+    ...(clusterHas('writtenPoolSettings') && { written: JSON.stringify(body) }),
+    ...(ifIndex !== undefined && { ifIndex }),
+  }),
   answer: changed,
 });
 
@@ -93,7 +101,7 @@ export const checkPool = endpoint({
   scope: 'admin',
   summary: 'Ask the engine whether it would accept a machine with these settings; nothing is changed or started',
   params,
-  body,
+  body: jsonBody(poolFileSchema, { limit: 'specBytes', check: checkPoolFile }),
   responses: { 200: { description: 'It would. Otherwise the error has its message.', schema: poolCheck } },
 });
 
@@ -155,5 +163,9 @@ function changed(
 
 function readPool(state: ClusterState, found: Pool, { rights = NO_RIGHTS, now = 0 }: StateMoment): PoolView {
   const view = toPoolView(found, machinesOf(state, found.name), rights, now);
-  return { ...view, projectHours: projectHoursOf(state, found.name, rights) };
+  return {
+    ...view,
+    projectHours: projectHoursOf(state, found.name, rights),
+    ...(allows(rights.scopes, 'admin') && { written: writtenSettingsOf(found) }),
+  };
 }

@@ -5,6 +5,7 @@ import { parseSize } from '../../base/units.ts';
 import { resourcesSchema } from '../../jobs/spec.ts';
 import type { ProjectLimits } from '../../projects/project-settings.ts';
 import {
+  changeQuery,
   limitsBody,
   nameParams,
   namesQuery,
@@ -73,14 +74,15 @@ export const setProject = endpoint({
   scope: 'cluster:write',
   summary: 'Change the weight and limits of a project; omitted fields are unchanged',
   params: nameParams,
+  query: changeQuery,
   body: jsonBody(projectBody),
   responses: project,
-  command({ params, body: { weight, limits } }) {
+  command({ params, query: { ifIndex }, body: { weight, limits } }) {
     const change = {
       ...(weight === undefined ? {} : { weight }),
       ...(limits === undefined ? {} : { limits: toProjectLimits(limits) }),
     };
-    return { kind: 'setProject', name: params.name, change };
+    return { kind: 'setProject', name: params.name, change, ...(ifIndex !== undefined && { ifIndex }) };
   },
   answer: (state, { params }) => toProjectView(state, params.name),
 });

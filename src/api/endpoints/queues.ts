@@ -3,6 +3,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { STRATEGIES } from '../../jobs/queue-settings.ts';
 import {
+  changeQuery,
   limitsBody,
   nameParams,
   namesQuery,
@@ -79,9 +80,14 @@ export const setQueue = endpoint({
   scope: 'cluster:write',
   summary: 'Change the settings of a queue; omitted fields are unchanged',
   params: nameParams,
+  query: changeQuery,
   body: jsonBody(queueBody),
   responses: queue,
-  command({ params, body: { weight, paused, strategy, preemption, limits, projectLimits, memory, isolation } }) {
+  command({
+    params,
+    query: { ifIndex },
+    body: { weight, paused, strategy, preemption, limits, projectLimits, memory, isolation },
+  }) {
     const change = {
       ...(weight === undefined ? {} : { weight }),
       ...(paused === undefined ? {} : { state: paused ? ('paused' as const) : ('open' as const) }),
@@ -92,7 +98,7 @@ export const setQueue = endpoint({
       ...(memory === undefined ? {} : { memory }),
       ...(isolation === undefined ? {} : { isolation }),
     };
-    return { kind: 'setQueue', name: params.name, change };
+    return { kind: 'setQueue', name: params.name, change, ...(ifIndex !== undefined && { ifIndex }) };
   },
   answer: (state, { params }) => toQueueView(state, params.name),
 });

@@ -7,6 +7,7 @@ import { checkJobSpec } from '../../jobs/check-spec.ts';
 import { type JobSpec, jobSpecSchema } from '../../jobs/spec.ts';
 import { OVERLAPS, type ScheduleSettings } from '../../schedules/schedule.ts';
 import {
+  changeQuery,
   durationMs,
   keyHeaders,
   nameParams,
@@ -101,7 +102,7 @@ export const setSchedule = endpoint({
   project: 'each',
   summary: 'Change, pause or resume a schedule; omitted fields are unchanged',
   params: nameParams,
-  query: projectQuery,
+  query: projectQuery.extend(changeQuery.shape),
   body: jsonBody(setBody, { limit: 'specBytes', check: (value) => checkWithSpec(setBody, value) }),
   responses: schedule,
 });

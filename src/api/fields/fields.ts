@@ -59,6 +59,14 @@ export function numberIn<Schema extends z.ZodType<unknown, number>>(schema: Sche
   return z.coerce.number<string | number>().pipe(schema);
 }
 
+export const changeQuery = z.strictObject({
+  ifIndex: numberIn(count)
+    .optional()
+    .describe(
+      'Refuse the change with `conflict` unless the object still has this `index`. 0: it must have no settings.',
+    ),
+});
+
 export const pageQuery = {
   limit: numberIn(z.int().min(1).max(LIMITS.listMax))
     .default(DEFAULT_LIST_LIMIT)

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { allows, allowsIn, isAmong, type Rights } from '../../access/grants.ts';
 import { type Machine, MACHINE_STATES } from '../../pools/machine.ts';
-import { machineAgeMs, DRIVER_KINDS, type Pool, PROBLEM_KINDS } from '../../pools/pool.ts';
+import { machineAgeMs, DRIVER_KINDS, indexOfPool, type Pool, PROBLEM_KINDS } from '../../pools/pool.ts';
 import { problemOf } from '../../pools/problem.ts';
 import { poolFileSchema, toPoolFile } from '../../pools/settings.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
@@ -44,6 +44,12 @@ export const poolView = z
       .describe(
         'As `PUT` accepts them. Only administrators get the options of the driver, `url` and `ca`; a token that is limited to projects gets only its own in `projects`.',
       ),
+    written: z
+      .exactOptional(z.record(z.string(), z.unknown()))
+      .describe(
+        'The settings as they were sent, without defaults. Only for administrators, and not in lists of pools.',
+      ),
+    index: z.exactOptional(count).describe('Identifies these settings, for `ifIndex`.'),
     machines: z.record(z.enum(MACHINE_STATES), count).describe('Their numbers by state.'),
     startMs: count.nullable().describe('The recent time from a request until the machine runs.'),
     machineHours: z.number().describe('Of all its machines ever, from their acceptance by the engine, busy or not.'),
@@ -108,6 +114,7 @@ export function toPoolView(pool: Pool, machines: readonly Machine[], rights: Rig
     settings: allows(rights.scopes, 'admin')
       ? (file as PoolView['settings'])
       : { driver: { kind, engine }, ...open, ...(projects && { projects: visibleOf(rights, projects) }) },
+    index: indexOfPool(pool),
     machines: counts,
     startMs: pool.startMs,
     machineHours: machines.reduce((sum, one) => sum + machineAgeMs(one, now), pool.endedMachineMs ?? 0) / HOUR_MS,

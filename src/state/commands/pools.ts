@@ -17,6 +17,7 @@ import {
   orNull,
   recordOf,
   shape,
+  textOf,
   where,
 } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
@@ -25,12 +26,14 @@ import { ISOLATIONS } from '../../jobs/isolation.ts';
 import {
   DRIVER_KINDS,
   type DriverSettings,
+  indexOfPool,
   type MachineSettings,
   type Pool,
   type PoolSettings,
   type SparePeriod,
 } from '../../pools/pool.ts';
 import { isJson, isLabels, isResources } from '../admission/field-checks.ts';
+import { refuseStaleChange } from '../admission/stale-change.ts';
 import { machinesOf, putMachine, updateMachineRunner } from '../cluster/machines.ts';
 import { hasEngine, refuseUnusable, withPlatform } from '../cluster/pool-members.ts';
 import { abandonMachines, removePoolIfDeleted } from '../cluster/removal.ts';
@@ -94,18 +97,34 @@ export const setPool = defineLogCommand({
   fields: {
     name: isKeyPart,
     settings: where<PoolSettings>(isPoolSettings, (settings) => isJson(settings, SETTINGS_DEPTH)),
+    written: optional(textOf(LIMITS.poolSettingsLength)),
+    ifIndex: optional(isCount),
   },
   feature: 'pools',
-  featuresOfFields: ({ settings }) => [settings.machine.declared?.privileged === true && 'spec.services.privileged'],
+  featuresOfFields: ({ settings, written, ifIndex }) => [
+    settings.machine.declared?.privileged === true && 'spec.services.privileged',
+    written !== undefined && 'writtenPoolSettings',
+    ifIndex !== undefined && 'conditionalChanges',
+  ],
   scope: 'admin',
   system: 'mayNot',
   audit: ({ name }) => ({ action: 'setPool', kind: 'pool', objects: [name] }),
-  apply(changes, { name, settings: given }) {
+  apply(changes, { name, settings: given, written, ifIndex }) {
     const { state } = changes;
     const refusal = refusePool(state, name, given);
     if (refusal !== null) return refusal;
     const settings = withPlatform(state, given);
     const known = state.pools.get(name);
+    const kept = known?.state === 'deleting' ? undefined : known;
+    // This comes before the condition, because a client repeats a request whose answer was lost.
+    if (kept !== undefined && kept.written === written && isSame(kept.settings, settings))
+      return { ok: true, existed: true };
+    const stale = refuseStaleChange(`the pool ${name}`, kept && indexOfPool(kept), ifIndex);
+    if (stale !== null) return stale;
+    const edit = {
+      ...(written !== undefined && { written }),
+      ...(clusterHas(state, 'conditionalChanges') && { index: changes.now.index }),
+    };
     if (known === undefined) {
       changes.put(state.pools, name, {
         name,
@@ -115,12 +134,14 @@ export const setPool = defineLogCommand({
         manager: null,
         problem: null,
         startMs: null,
+        ...edit,
       });
       return DONE;
     }
-    const pool: Pool = known.state === 'deleting' ? { ...known, state: 'active' } : known;
-    if (!isSame(known.settings, settings)) replaceSettings(changes, pool, settings);
-    else if (pool !== known) changes.put(state.pools, name, pool);
+    const { written: _, ...rest } = known;
+    const pool: Pool = { ...rest, ...edit, state: kept?.state ?? 'active' };
+    if (isSame(known.settings, settings)) changes.put(state.pools, name, pool);
+    else replaceSettings(changes, pool, settings);
     return { ok: true, existed: true };
   },
 });

@@ -5,6 +5,7 @@ import {
   isPositive,
   listOf,
   oneOf,
+  optional,
   orNull,
   partialShape,
   positiveUpTo,
@@ -15,6 +16,7 @@ import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { changeQueue, type QueueChange, type QueueLimits, STRATEGIES } from '../../jobs/queue-settings.ts';
 import { changeProject, type ProjectChange, type ProjectLimits } from '../../projects/project-settings.ts';
 import { refuseSimilarProjects } from '../access/projects.ts';
+import { refuseStaleChange } from '../admission/stale-change.ts';
 import { DONE } from '../tables/change-set.ts';
 import { projectSettingsOf, settingsOf } from '../tables/state.ts';
 import { defineLogCommand } from './definition.ts';
@@ -38,13 +40,19 @@ const isQueueChange = partialShape({
 /** Changes how the jobs of a queue are scheduled; what is left out stays as it is. */
 export const setQueue = defineLogCommand({
   kind: 'setQueue',
-  fields: { name: isName, change: isQueueChange },
-  featuresOfFields: ({ change }) => ['isolation' in change && 'queueIsolation', 'memory' in change && 'enforcedMemory'],
+  fields: { name: isName, change: isQueueChange, ifIndex: optional(isCount) },
+  featuresOfFields: ({ change, ifIndex }) => [
+    'isolation' in change && 'queueIsolation',
+    'memory' in change && 'enforcedMemory',
+    ifIndex !== undefined && 'conditionalChanges',
+  ],
   scope: 'cluster:write',
   system: 'mayNot',
   audit: ({ name }) => ({ action: 'setQueue', kind: 'queue', objects: [name] }),
-  apply(changes, { name, change }) {
+  apply(changes, { name, change, ifIndex }) {
     const { state, now } = changes;
+    const stale = refuseStaleChange(`the queue ${name}`, state.queues.get(name)?.index, ifIndex);
+    if (stale !== null) return stale;
     if (!state.queues.has(name) && state.queues.size >= LIMITS.queues) {
       return refuse(
         'tooManyRequests',
@@ -85,13 +93,16 @@ const isProjectChange = partialShape({
 /** Changes what a project may use; what is left out stays as it is. */
 export const setProject = defineLogCommand({
   kind: 'setProject',
-  fields: { name: isName, change: isProjectChange },
+  fields: { name: isName, change: isProjectChange, ifIndex: optional(isCount) },
   feature: 'projectSettings',
+  featuresOfFields: ({ ifIndex }) => [ifIndex !== undefined && 'conditionalChanges'],
   scope: 'cluster:write',
   system: 'mayNot',
   audit: ({ name }) => ({ action: 'setProject', kind: 'project', objects: [name] }),
-  apply(changes, { name, change }, caller) {
+  apply(changes, { name, change, ifIndex }, caller) {
     const { state, now } = changes;
+    const stale = refuseStaleChange(`the project ${name}`, state.projects.get(name)?.index, ifIndex);
+    if (stale !== null) return stale;
     if (name.split('/').length > LIMITS.projectLevels) {
       const message = `a project with settings can have at most ${LIMITS.projectLevels} levels (projectLevels)`;
       return refuse('invalidRequest', message, 'name');

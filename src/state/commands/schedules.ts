@@ -1,6 +1,7 @@
 import type { JobLimits } from '../../access/grants.ts';
 import {
   type ChecksOf,
+  isCount,
   isId,
   isName,
   oneOf,
@@ -30,6 +31,7 @@ import { refuseLogin } from '../access/tokens.ts';
 import { isSpec } from '../admission/field-checks.ts';
 import { limitJob, limitStoredJob } from '../admission/limited-jobs.ts';
 import { refuseOverShare } from '../admission/quotas.ts';
+import { refuseStaleChange } from '../admission/stale-change.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import { featuresOfName, nameAtLevel } from '../tables/project-table.ts';
@@ -89,8 +91,9 @@ function pickSettings({ cron, timeZone, spec, overlap, catchUpMs, mode }: Schedu
 /** Changes settings of a schedule; those left out stay as they are. */
 export const setSchedule = defineLogCommand({
   kind: 'setSchedule',
-  fields: { ...SCHEDULE_NAME_FIELDS, change: partialShape(SETTINGS_FIELDS) },
-  featuresOfFields: ({ change: { spec }, ...name }) => [
+  fields: { ...SCHEDULE_NAME_FIELDS, change: partialShape(SETTINGS_FIELDS), ifIndex: optional(isCount) },
+  featuresOfFields: ({ change: { spec }, ifIndex, ...name }) => [
+    ifIndex !== undefined && 'conditionalChanges',
     ...featuresOfName(name),
     ...(spec === undefined ? [] : featuresOfSpec(spec)),
   ],
@@ -101,9 +104,11 @@ export const setSchedule = defineLogCommand({
     ...(spec === undefined ? [] : [projectOfSpec(spec)]),
   ],
   audit: ({ name }) => ({ action: 'setSchedule', kind: 'schedule', objects: [name] }),
-  apply(changes, { change, ...name }, caller) {
+  apply(changes, { change, ifIndex, ...name }, caller) {
     const schedule = findSchedule(changes.state, name);
     if ('code' in schedule) return schedule;
+    const stale = refuseStaleChange(`the schedule ${name.name}`, schedule.index, ifIndex);
+    if (stale !== null) return stale;
     const isTakeover = takesOver(changes, schedule, change);
     const kept = change.spec === undefined ? schedule.limits : undefined;
     const limited = limitStoredJob(caller, change.spec ?? schedule.spec, isTakeover ? kept : undefined);

@@ -66,7 +66,7 @@ export function scheduleRoutes(core: Core): readonly Route[] {
       // A spec without a project means `default` only where nothing else names a project.
       const stays = query.project !== undefined || defaultProject(identity) !== DEFAULT_NAME;
       const spec = stays && body.spec && { spec: { project: name.project, ...body.spec } };
-      return json(await core.schedules.set(identity, name, toSettings({ ...body, ...spec })));
+      return json(await core.schedules.set(identity, name, toSettings({ ...body, ...spec }), query.ifIndex));
     }),
     handle(deleteSchedule, async (request) => {
       await core.schedules.delete(request.identity, await find(request, 'jobs:write'));

@@ -5,6 +5,8 @@ import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import { type ProjectView, withInputs } from '../../../../src/api/views/project-view.ts';
 import type { Page } from '../../../../src/api/views/views.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
+import { levelHas } from '../../../../src/base/features.ts';
+import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import { newId } from '../../../platform/new-id.ts';
 import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
@@ -28,7 +30,9 @@ export function stateRoute(core: Pick<Core, 'state' | 'sealer'>, endpoint: Endpo
           ),
         );
       }
+      const level = await core.state.read('stale', levelOf);
       const command = endpoint.command(input, {
+        clusterHas: (feature) => levelHas(level, feature),
         newId,
         idempotencyOf: (request) => idempotencyOf(headers, request),
         seal: (secret, value) => core.sealer.seal(secret, value),

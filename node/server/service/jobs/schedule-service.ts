@@ -86,13 +86,23 @@ export class ScheduleService {
   }
 
   /** Omitted settings keep their values. */
-  async set(identity: Identity, name: FullName, change: Partial<ScheduleSettings>): Promise<ScheduleView> {
+  async set(
+    identity: Identity,
+    name: FullName,
+    change: Partial<ScheduleSettings>,
+    ifIndex?: number,
+  ): Promise<ScheduleView> {
     const { lines, now } = this.#dependencies;
     if (change.cron !== undefined || change.timeZone !== undefined) {
       const { cron, timeZone } = { ...this.#find(name), ...change };
       lines.expectToFire(cron, timeZone, now());
     }
-    await this.#propose(identity, { kind: 'setSchedule', ...this.#inCommand(name), change });
+    await this.#propose(identity, {
+      kind: 'setSchedule',
+      ...this.#inCommand(name),
+      change,
+      ...(ifIndex !== undefined && { ifIndex }),
+    });
     return this.get(change.spec === undefined ? name : nameOfSchedule({ ...name, spec: change.spec }));
   }
 

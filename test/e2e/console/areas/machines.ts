@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import { type Area, HOSTILE } from '../../../support/console/area.ts';
+import { beforeSave } from '../../../support/console/before-save.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 const POOL = 'packaging';
@@ -69,6 +70,17 @@ export const area: Area<{ readonly runner: string }> = {
       expect(await names()).not.toContain('archive');
       await dialog.locator('[type=submit]').click();
       await page.getByRole('heading', { name: 'archive' }).waitFor();
+
+      allowErrors(/409/);
+      await page.getByRole('button', { name: 'Edit' }).click();
+      expect(JSON.stringify(JSON.parse(await dialog.getByLabel('Settings').inputValue()))).toBe(settingsWith(2));
+      await beforeSave(page, () => admin.pools.set('archive', JSON.parse(settingsWith(5))));
+      await dialog.getByLabel('Settings').fill(settingsWith(3));
+      await dialog.locator('[type=submit]').click();
+      await dialog.getByText('Someone else').waitFor();
+      expect(await dialog.getByLabel('Settings').inputValue()).toBe(settingsWith(3));
+      expect((await admin.pools.get('archive')).settings.max).toBe(5);
+      await dialog.getByRole('button', { name: 'Close' }).click();
 
       await act('Edit', { fields: { Settings: settingsWith(3) }, command: 'quorate pool set archive settings.json' });
       await act('Pause', { command: 'quorate pool pause archive' });

@@ -2,6 +2,7 @@ import { expect } from 'vitest';
 import { ROLES } from '../../../../src/access/grants.ts';
 import { QuorateClient } from '../../../../src/client/client.ts';
 import { type Area, HOSTILE, type Site, type Visit } from '../../../support/console/area.ts';
+import { beforeSave } from '../../../support/console/before-save.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 const project = 'shop';
@@ -97,7 +98,8 @@ export const area: Area<void> = {
     },
   },
   adminTests: {
-    async 'keeps the changes of others while a schedule is edited'({ site: { team }, page, open }) {
+    async 'keeps the changes of others while a schedule is edited'({ site: { team }, page, open, allowErrors }) {
+      allowErrors(/409/);
       await open('schedules/sitemap?project=shop');
       await page.getByRole('button', { name: 'Edit' }).click();
       await team.schedules.set('sitemap', { cron: '@daily', catchUp: '5m' });
@@ -108,12 +110,18 @@ export const area: Area<void> = {
       await page.getByRole('alert').getByText('Someone else').waitFor();
       await page.getByLabel('Cron expression').fill('@hourly');
       await page.getByLabel('Job in JSON').fill('{"command": ["false"]}');
+      await page.getByLabel('Time zone').fill('Europe/Oslo');
+      await beforeSave(page, () => team.schedules.set('sitemap', { timeZone: 'Asia/Tokyo' }));
+      await save.click();
+      await page.getByRole('alert').getByText('has changed "Time zone"').waitFor();
+      await page.getByLabel('Time zone').fill('Asia/Tokyo');
+      await beforeSave(page, () => team.schedules.set('sitemap', { overlap: 'allowAll' }));
       await save.click();
       await save.waitFor({ state: 'detached' });
-      const kept = { cron: '@daily', catchUp: '5m', project, spec: { command: ['false'] } };
+      const kept = { overlap: 'allowAll', cron: '@daily', catchUp: '5m', project, spec: { command: ['false'] } };
       expect(await team.schedules.get('sitemap')).toMatchObject(kept);
     },
-    async 'changes queues and projects'({ site: { admin }, page, open, act }) {
+    async 'changes queues and projects'({ site: { admin }, page, open, act, allowErrors }) {
       await open('queues/reports');
       await act('Edit', { fields: { 'Maximum CPUs': 'many' }, staysOpen: true });
       await page.getByRole('alert').getByText('is not a number').waitFor();
@@ -143,6 +151,13 @@ export const area: Area<void> = {
       await open('projects');
       await act('Configure a project', { fields: { Name: 'research', 'Maximum CPUs': '3' } });
       expect((await admin.projects.get('research')).limits.cpu).toBe(3);
+
+      allowErrors(/409/);
+      for (const [kind, Name] of Object.entries({ queue: 'exports', project: 'research' })) {
+        await open(`${kind}s`);
+        await act(`Configure a ${kind}`, { fields: { Name }, staysOpen: true });
+        await page.getByRole('alert').getByText('exists already').waitFor();
+      }
     },
     async 'creates, rotates and revokes tokens'({ site, page, open, act }) {
       const shown = (text: string) => page.locator(`:text("${text}") + .command code`).innerText();

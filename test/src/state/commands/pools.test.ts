@@ -90,6 +90,39 @@ function withMachine(some: object = {}): TestReplica {
 }
 
 describe('a pool', () => {
+  it('accepts one of two edits of the same settings, also if it is repeated, and none for a deleted pool', () => {
+    const replica = withPool();
+    const editor = () => {
+      const ifIndex = replica.state.pools.get('ci')?.index;
+      return (max: number) => ({ ...setPool({ max }), ifIndex }) as Command;
+    };
+    const edit = editor();
+    expect(codesOf(replica.local(edit(7), edit(8), edit(7)))).toEqual(['ok', 'conflict', 'ok']);
+    const late = editor();
+    change(replica, to('request'));
+    expect(codesOf(replica.local({ kind: 'deletePool', name: 'ci' }, late(8)))).toEqual(['ok', 'conflict']);
+    replica.local({ kind: 'deletePool', name: 'ci', force: true }, setPool());
+    expect(codesOf(replica.local(edit(8), late(8)))).toEqual(['conflict', 'conflict']);
+  });
+
+  it('shows only administrators how it was written, and never the text of earlier settings', () => {
+    const replica = withPool();
+    const read = (scope: string) =>
+      getPool.answer?.(replica.state, { params: { name: 'ci' } } as never, { rights: { scopes: [scope] } } as never)
+        .written;
+    const file = {
+      driver: { kind: 'local' },
+      machine: { cpu: 1, memory: '2048MiB' },
+      max: 2,
+      idleTime: '90s',
+      spareFactor: 0,
+    };
+    replica.local({ ...setPool(file), written: JSON.stringify(file) } as Command);
+    expect([read('admin'), read('jobs:read')]).toEqual([file, undefined]);
+    replica.local(setPool({ ...file, max: 3 }));
+    expect(read('admin')).toEqual({ ...file, machine: { cpu: 1, memory: '2GiB' }, max: 3, idleTime: '1m30s' });
+  });
+
   it('is refused if no member has its engine, or workers could not reach one', () => {
     const replica = withPool();
     replica.system(announceEngines(R1, 'http://0.0.0.0:8750'), announceEngines(R2, 'http://127.0.0.1:8750'));
