@@ -1,6 +1,7 @@
 import { EVENT_KINDS, type EventKind, type EventView } from '../../src/api/views/event-view.ts';
 import { client } from './client.ts';
-import { can } from './user.ts';
+import { followShared } from './shared-stream.ts';
+import { can, currentUser } from './user.ts';
 
 /** Null: anything may have changed. */
 type Listener = (event: EventView | null) => void;
@@ -18,11 +19,20 @@ export function refreshAll(): void {
   for (const listener of listeners) listener(null);
 }
 
-/** Follows the events after a log index, until the signal aborts or the stream fails. */
-export async function followChanges(index: number, signal: AbortSignal): Promise<void> {
-  for await (const item of client.events.follow({ kinds: EVENT_KINDS.filter(mayRead), after: String(index), signal })) {
-    for (const listener of listeners) listener(item.kind === 'event' ? item.event : null);
-  }
+/** Follows the events after a log index, until the signal aborts or the stream is lost. */
+export function followChanges(index: number, until: AbortSignal): Promise<void> {
+  const kinds = EVENT_KINDS.filter(mayRead);
+  return followShared(
+    {
+      name: JSON.stringify(['quorate.events', currentUser().id, kinds]),
+      open: (signal) => client.events.follow({ kinds, after: String(index), signal }),
+      onItem(item) {
+        for (const listener of listeners) listener(item.kind === 'event' ? item.event : null);
+      },
+      onHandover: refreshAll,
+    },
+    until,
+  );
 }
 
 function mayRead(kind: EventKind): boolean {

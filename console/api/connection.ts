@@ -24,7 +24,7 @@ export async function checkSession(): Promise<Check> {
 }
 
 /**
- * Keeps the one event stream of this tab open while the tab is visible, and asks the node now and then how it is.
+ * Follows the events while the tab is visible, and asks the node now and then how it is.
  * A stream starts at an index from before the reads of the pages, so they miss no change.
  * @param first from before the first page was shown
  */
@@ -49,7 +49,7 @@ export async function stayConnected(first: SessionView, report: (check: Check) =
 function openStream({ index }: SessionView): AbortController {
   const stream = new AbortController();
   if (document.hidden) stream.abort();
-  else if (canSomewhere('jobs:read')) followChanges(index, stream.signal).catch(() => stream.abort());
+  else if (canSomewhere('jobs:read')) void followChanges(index, stream.signal).finally(() => stream.abort());
   return stream;
 }
 
