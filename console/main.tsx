@@ -4,7 +4,7 @@ import { acceptHandover } from './api/failover.ts';
 import { finishSingleSignOn, isBackFromProvider } from './api/login.ts';
 import { onKeyChange } from './api/session-key.ts';
 import { setUser } from './api/user.ts';
-import { followLinks, pathSegments } from './routing/location.ts';
+import { followLinks, hasPathPrefix, pathSegments } from './routing/location.ts';
 import { App } from './shell/app.tsx';
 import { LoginPage, WaitingPage } from './shell/login.tsx';
 import { AREAS } from './shell/pages.ts';
@@ -17,6 +17,10 @@ function show(page: VNode): void {
 }
 
 async function start(): Promise<void> {
+  const notice = document.querySelector('#not-loaded');
+  // The API at the root of this host may be that of another cluster.
+  if (hasPathPrefix()) return notice?.removeAttribute('id');
+  notice?.remove();
   if (isBackFromProvider()) return finishSingleSignOn().catch((error: unknown) => show(<LoginPage error={error} />));
   if (await acceptHandover()) return location.reload();
   const check = await checkSession();

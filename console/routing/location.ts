@@ -41,6 +41,11 @@ export function useLocation(): URL {
   return new URL(location.href);
 }
 
+/** Whether a proxy serves this page at another path than the node does. */
+export function hasPathPrefix(): boolean {
+  return !location.pathname.startsWith(ROOT);
+}
+
 /** The decoded parts of the path after `/ui/`; null if it is malformed. */
 export function pathSegments({ pathname }: URL): readonly string[] | null {
   try {

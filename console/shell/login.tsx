@@ -57,6 +57,9 @@ export function WaitingPage(): VNode {
       <div class="panel stack" role="status">
         <h1>Waiting for the node</h1>
         <p>{location.host} does not answer, or has not found its cluster yet. This page continues when it does.</p>
+        <p class="muted">
+          A proxy in front of the node must also forward <code>/v1/</code>.
+        </p>
       </div>
     </main>
   );

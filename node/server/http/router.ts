@@ -6,7 +6,7 @@ import { HttpError } from './requests/problem.ts';
 import type { Route, RouteProtocol } from './requests/route.ts';
 import type { Exchange, Serving } from './requests/serve.ts';
 import { ConsoleFiles } from './routes/console-files.ts';
-import { consoleRoutes, ENTRANCE, isAtEntrance } from './routes/console.ts';
+import { consoleRoutes, ENTRANCE, isAtEntrance, refusePathPrefix } from './routes/console.ts';
 
 const MAX_PARAM_LENGTH = 512;
 /** A type and a subtype, before any parameters (RFC 9110, 8.3.1). */
@@ -30,7 +30,7 @@ export function createRouter(ofApis: readonly Route[], serving: Serving): Reques
       refuse(new Rejection('notFound', 'there is no such path: a segment is too long'), raw, response),
     defaultRoute(raw, response) {
       if (isAtEntrance(raw)) void serving.serve(ENTRANCE, exchangeOf(raw, response));
-      else refuse(unknownPath(routes, raw.url ?? ''), raw, response);
+      else refuse(unknownPath(routes, raw), raw, response);
     },
   });
   for (const route of routes) {
@@ -61,10 +61,10 @@ function pathOf(url: string): string {
   return url.split('?', 1)[0] ?? '';
 }
 
-function unknownPath(routes: readonly Route[], url: string): Error {
-  const path = pathOf(url);
+function unknownPath(routes: readonly Route[], raw: IncomingMessage): Error {
+  const path = pathOf(raw.url ?? '');
   const methods = routes.filter((route) => matches(route.path, path)).map((route) => route.method);
-  if (methods.length === 0) return new Rejection('notFound', 'there is no such path');
+  if (methods.length === 0) return refusePathPrefix(raw) ?? new Rejection('notFound', 'there is no such path');
   const allow = methods.toSorted().join(', ');
   return new HttpError('methodNotAllowed', `this path allows only ${allow}`, { allow });
 }

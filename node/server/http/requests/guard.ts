@@ -75,7 +75,8 @@ export function createGuard(options: GuardOptions): Guard {
       }
       const host = headers.host?.toLowerCase() ?? '';
       if (!hostAllowed(host)) {
-        throw new Rejection('forbidden', 'the Host header names a host that this node does not serve', {
+        const remedy = 'the name must be in --allow-host, and a proxy must pass it on';
+        throw new Rejection('forbidden', `the Host header names a host that this node does not serve: ${remedy}`, {
           field: 'Host',
         });
       }
@@ -102,7 +103,10 @@ export function expectOwnOrigin(headers: IncomingHttpHeaders): void {
 function checkOrigin(headers: IncomingHttpHeaders, host: string): void {
   const origin = headers.origin;
   if (origin !== undefined && originHost(origin) !== host) {
-    throw new Rejection('forbidden', 'the request comes from a page of another origin', { field: 'Origin' });
+    const proxy = 'through a proxy that does not pass on the Host header with its port';
+    throw new Rejection('forbidden', `the request comes from a page of another origin, or ${proxy}`, {
+      field: 'Origin',
+    });
   }
   const site = headers['sec-fetch-site'];
   if (site !== undefined && site !== 'same-origin' && site !== 'none') {

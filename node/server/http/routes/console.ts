@@ -32,12 +32,22 @@ const STATIC = {
 export const ENTRANCE: Route = {
   ...STATIC,
   path: '/',
-  handle: async () => ({ kind: 'empty', status: 302, headers: { location: ROOT } }),
+  // It is relative, so that a browser below the path prefix of a proxy reaches the page that explains the problem.
+  handle: async () => ({ kind: 'empty', status: 302, headers: { location: `.${ROOT}` } }),
 };
 
 /** Whether a browser has opened the address of the node. */
 export function isAtEntrance({ method, url = '', headers }: IncomingMessage): boolean {
   return method === 'GET' && /^\/(?:\?|$)/.test(url) && headers.accept?.includes('text/html') === true;
+}
+
+/** For a path without a route. Null unless a browser may have come through a proxy that keeps its path prefix. */
+export function refusePathPrefix({ method, url = '', headers }: IncomingMessage): Rejection | null {
+  if (method !== 'GET' || /^\/v\d\//.test(url) || headers.accept?.includes('text/html') !== true) return null;
+  return new Rejection(
+    'notFound',
+    `there is no such path: the console is at ${ROOT}, and does not work below a path prefix of a proxy`,
+  );
 }
 
 export function consoleRoutes(files: Pick<ConsoleFiles, 'read'>): readonly Route[] {

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, request as forward } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { Page } from 'playwright-core';
@@ -9,6 +9,7 @@ import { faultsOf, logIn, NARROW, openTab, type Tab } from '../../../support/con
 import { startIdentityProvider } from '../../../support/identity-provider.ts';
 
 const NO_PAGE = 'nowhere?kept=1';
+const CONNECTIONS_PER_HOST = 6;
 
 /** A visitor who is not logged in. */
 async function newVisitor(page: Page): Promise<Tab> {
@@ -97,6 +98,53 @@ export const area: Area<{ readonly job: string }> = {
       await site.admin.jobs.wait((await submit(site, 'check-hidden')).id);
       await setHidden(page, false);
       await page.getByText('check-hidden').first().waitFor();
+    },
+
+    async 'more visible tabs than connections stay current, also when the newest closes'({ site, page }) {
+      const context = await page
+        .context()
+        .browser()
+        ?.newContext({ storageState: await page.context().storageState() });
+      if (context === undefined) throw new Error('the page has no browser');
+      onTestFinished(() => context.close());
+      await submit(site, 'tabs-first');
+      for (let opened = 0; opened <= CONNECTIONS_PER_HOST; opened += 1) {
+        const tab = await context.newPage();
+        await tab.goto(`${site.url}/ui/jobs?search=tabs-`);
+        await tab.getByText('tabs-first').first().waitFor();
+      }
+      for (const name of ['tabs-shared', 'tabs-taken-over']) {
+        await submit(site, name);
+        for (const tab of context.pages()) await tab.getByText(name).first().waitFor();
+        await context.pages().at(-1)?.close();
+      }
+    },
+
+    async 'a proxy with a path prefix or without the Host header is named as the cause'({ site, page: other }) {
+      const { page } = await newVisitor(other);
+      let prefix = '/ci/';
+      const proxy = createServer((request, response) => {
+        const {
+          url = '',
+          method,
+          headers: { host: _, ...headers },
+        } = request;
+        if (!url.startsWith(prefix)) return void response.writeHead(404).end();
+        const onward = forward(`${site.url}/${url.slice(prefix.length)}`, { method, headers }, (answer) =>
+          answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
+        );
+        request.pipe(onward).on('error', () => response.destroy());
+      }).listen(0, '127.0.0.1');
+      onTestFinished(() => proxy.close().closeAllConnections());
+      await once(proxy, 'listening');
+      const origin = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+      await page.goto(origin + prefix);
+      await page.getByText('below a path prefix').waitFor();
+      prefix = '/';
+      await page.goto(origin);
+      await page.getByLabel('Token').fill(site.tokens.team);
+      await page.getByRole('button', { name: 'Log in' }).click();
+      await page.getByRole('alert').getByText('does not pass on the Host header').waitFor();
     },
 
     async 'a link to the API is downloaded with the login'({ page, open, data }) {

@@ -51,10 +51,11 @@ describe('the console', () => {
   it('is where the address of the node leads browsers, but not other clients', async () => {
     const { ask } = await serve();
     for (const path of ['/', '/?from=mail', '/ui']) {
-      expect(await ask('GET', path, BROWSER)).toMatchObject({ status: 302, headers: { location: '/ui/' } });
+      expect(await ask('GET', path, BROWSER)).toMatchObject({ status: 302, headers: { location: './ui/' } });
     }
     const others = [await ask('GET', '/'), await ask('POST', '/', BROWSER), await ask('GET', '/v1/x', BROWSER)];
     expect(others.map((answer) => answer.problem().code)).toEqual(['notFound', 'notFound', 'notFound']);
+    expect((await ask('GET', '/ci/ui/', BROWSER)).problem().detail).toContain('path prefix');
   });
 
   it.each(['/', '/ui/', '/ui/assets/main.js'])(
