@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import type { QueueLimitsView } from '../../../src/api/views/queue-view.ts';
+import { formatNumber } from '../../../src/api/wording/format.ts';
 import { exactSize, expandSizeUnit } from '../../../src/base/units.ts';
 import type { QueueLimitsRequest } from '../../../src/client/resources/scheduling-clients.ts';
-import { formatCount } from '../../ui/format.ts';
 import { Meter } from '../../ui/page.tsx';
 import { defined, type Given, numberOf, type Setting } from './setting.ts';
 
@@ -46,7 +46,7 @@ interface UseProps {
 }
 
 /** An amount, and how much of its limit that is. */
-export function Use({ used, limit, format = formatCount }: UseProps): VNode {
+export function Use({ used, limit, format = formatNumber }: UseProps): VNode {
   if (limit === null) return <span class={used === 0 ? 'muted' : undefined}>{format(used)}</span>;
   return <Meter used={used} total={limit} text={`${format(used)} of ${format(limit)}`} />;
 }

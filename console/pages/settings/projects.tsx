@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import type { ProjectView } from '../../../src/api/views/project-view.ts';
+import { formatShare, formatSize } from '../../../src/api/wording/format.ts';
 import { exactSize } from '../../../src/base/units.ts';
 import { client } from '../../api/client.ts';
 import type { Condition } from '../../api/conditional-change.ts';
@@ -8,13 +9,11 @@ import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
 import { Action } from '../../ui/action.tsx';
 import { Command, commandLine } from '../../ui/command.tsx';
-import { formatBytes } from '../../ui/format.ts';
 import { Empty, Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Pager } from '../../ui/table.tsx';
 import { FormAction } from './form-action.tsx';
 import {
-  formatShare,
   limitSetting,
   limitSettings,
   limitsIn,
@@ -91,9 +90,9 @@ function Project({ project }: { readonly project: ProjectView }): VNode {
             'Running jobs': <Use used={project.running} limit={limits.running} />,
             'Waiting jobs': <Use used={project.queued} limit={limits.queued} />,
             CPUs: <Use used={used.cpu} limit={limits.cpu} />,
-            Memory: <Use used={used.memory} limit={limits.memory} format={formatBytes} />,
-            Files: <Use used={stored.files} limit={limits.storage} format={formatBytes} />,
-            Logs: <Use used={stored.logs} limit={limits.logs} format={formatBytes} />,
+            Memory: <Use used={used.memory} limit={limits.memory} format={formatSize} />,
+            Files: <Use used={stored.files} limit={limits.storage} format={formatSize} />,
+            Logs: <Use used={stored.logs} limit={limits.logs} format={formatSize} />,
             'Share of cluster': `${formatShare(project.share)}, weight ${project.weight}`,
             'Requests per second':
               limits.requests === null ? <span class="muted">no limit</span> : `at most ${limits.requests}`,

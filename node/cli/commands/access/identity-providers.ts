@@ -1,5 +1,5 @@
 import type { IdentityProviderView } from '../../../../src/api/views/identity-provider-view.ts';
-import { formatCount } from '../../../client/format.ts';
+import { formatCount } from '../../../../src/api/wording/format.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { readJson } from '../../flags/read-spec.ts';

@@ -1,9 +1,9 @@
 import type { ContentNameView } from '../../../../src/api/views/content-name-view.ts';
+import { formatSize } from '../../../../src/api/wording/format.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
 import { CACHE_SPACE, CACHE_TTL } from '../../../../src/content/content-name.ts';
-import { formatSize } from '../../../client/format.ts';
 import { StoredFolder } from '../../../client/stored-folder.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';

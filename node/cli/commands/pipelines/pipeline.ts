@@ -1,10 +1,10 @@
+import { formatCount } from '../../../../src/api/wording/format.ts';
 import { isUuidEnd } from '../../../../src/api/wording/names.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { isGroupId } from '../../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { type ClientError, isClientError } from '../../../../src/client/http/client-error.ts';
 import { parsePipelineNumber } from '../../../../src/pipelines/pipeline-number.ts';
-import { formatCount } from '../../../client/format.ts';
 import { claimResultsFolder } from '../../../client/results-folder.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { awaitedHere } from '../../../client/waiting-job.ts';

@@ -1,4 +1,5 @@
 import type { QueueView } from '../../../../src/api/views/views.ts';
+import { formatShare } from '../../../../src/api/wording/format.ts';
 import type { QueueRequest } from '../../../../src/client/resources/scheduling-clients.ts';
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
 import { UsageError } from '../../../client/usage-error.ts';
@@ -6,7 +7,6 @@ import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
 import { formatLimits, limitsOf } from '../../flags/limits.ts';
-import { formatShare } from '../../terminal/format-values.ts';
 import type { Result } from '../../terminal/result.ts';
 import { fields, pageResult } from '../../terminal/table.ts';
 import type { QUEUE } from './scheduling-commands.ts';
