@@ -2,8 +2,14 @@ import type { Scope } from '../../src/access/grants.ts';
 import { inWords } from '../../src/api/wording/format.ts';
 import { isUuidEnd, type ObjectKind, shortId } from '../../src/api/wording/names.ts';
 import { sleep } from '../../src/async/sleep.ts';
-import { type Candidate, CANDIDATES_SHOWN, findObjects } from '../../src/client/find-objects.ts';
-import { parsePipelineNumber, pipelineLabel } from '../../src/pipelines/pipeline-number.ts';
+import {
+  type Candidate,
+  CANDIDATES_SHOWN,
+  findNumbered,
+  findNumbered,
+  findObjects,
+} from '../../src/client/find-objects.ts';
+import { pipelineLabel } from '../../src/pipelines/pipeline-number.ts';
 import { client } from '../api/client.ts';
 import { can, canSomewhere } from '../api/user.ts';
 import { pathTo } from '../routing/location.ts';
@@ -33,14 +39,15 @@ export async function findLinks(text: string, signal: AbortSignal): Promise<read
   const found = places.map(async ({ kind, noun, hrefOf }) =>
     (await findObjects(client, kind, text, { signal }))
       .slice(0, CANDIDATES_SHOWN)
-      .map((one): Link => [`${noun} ${shortId(one.id)} ${one.name ?? ''} (${inWords(one.state)})`, hrefOf(one)]),
+      .map((one): Link => [
+        `${noun} ${shortId(one.id)} ${one.name ?? ''} (${one.state.replace(/^\w+$/, inWords)})`,
+        hrefOf(one),
+      ]),
   );
-  return (await Promise.all([findNumbered(text, signal), ...found])).flat();
-}
-
-async function findNumbered(text: string, signal: AbortSignal): Promise<readonly Link[]> {
-  const query = parsePipelineNumber(text);
-  if (query === null || !canSomewhere('jobs:read')) return [];
-  const { items } = await client.pipelines.list(query, { signal });
-  return items.map((one) => [`Pipeline ${pipelineLabel(one)} (${one.project})`, pathTo(['pipelines', one.id])]);
+  const [numbered, ...others] = await Promise.all([
+    canSomewhere('jobs:read') ? findNumbered(client, text, { signal }) : [],
+    ...found,
+  ]);
+  const pipelines = numbered.map((one): Link => [`Pipeline ${pipelineLabel(one)}`, pathTo(['pipelines', one.id])]);
+  return [...pipelines, ...others.flat().filter(([, href]) => !pipelines.some((one) => one[1] === href))];
 }

@@ -11,6 +11,7 @@ import { flatten, type PipelineView } from '../../../node/pipelines/results/pipe
 import type { PipelineEvent } from '../../../node/pipelines/run/pipeline-event.ts';
 import { StoredRun } from '../../../node/pipelines/run/stored-run.ts';
 import { startPipeline } from '../../../node/pipelines/start-pipeline.ts';
+import { ROLES } from '../../../src/access/grants.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { comparable, EXAMPLES, type ExpectedJob } from '../../support/workloads/example-pipelines.ts';
@@ -280,6 +281,27 @@ describe('a pipeline', () => {
     await Promise.all([play('--variable', 'TARGET=a'), play('--variable', 'TARGET=b', '--token', token)]);
     expect(readFileSync(join(path, 'deployed'), 'utf8')).toMatch(/^[ab]\n$/);
     expect(await client.groups.get(id)).toMatchObject({ state: 'finished', counts: { succeeded: 2 } });
+  });
+
+  it('is found by its number', async () => {
+    const { run, path } = await project("'1': {script: exit 1}");
+    const start = async (name: string) => {
+      const flags = ['--project', name, '--variable', 'CI_COMMIT_MESSAGE=Add cards\n\nWhy', '--json'];
+      return JSON.parse((await run(...flags).ended).stdout).pipeline;
+    };
+    const [first, other, last] = [await start('shop'), await start('bank'), await start('shop')];
+    expect([first, other, last]).toMatchObject([{ number: 1, title: 'Add cards' }, { number: 1 }, { number: 2 }]);
+    const grants = [{ projects: ['shop'], scopes: [...ROLES.submitter] }];
+    const { token } = await client.tokens.create({ name: 'shop', grants });
+    for (const text of ['1', '#1', 'shop#1'])
+      expect(idIn((await pipeline('status', text, '--token', token).ended).stdout)).toBe(first.id);
+    expect(await pipeline('cancel', 'bank#1', '--token', token).ended).toMatchObject({ code: 4 });
+    expect(await pipeline('cancel', '1').ended).toMatchObject({ code: 2, stderr: expect.stringContaining('bank#1') });
+    const retried = async (text: string) =>
+      idIn((await pipeline('retry', text, '-C', path, '--token', token).ended).stdout);
+    expect(await retried('shop#1')).toBe(first.id);
+    // Here it is the name of a job.
+    expect(await retried('1')).toBe(last.id);
   });
 
   it('answers in JSON when it is resumed, played and cancelled', async () => {

@@ -34,11 +34,11 @@ const WITH_CHILD = {
 };
 
 const WITH_GATE = `
-migrate: { stage: build, when: manual, allow_failure: false, script: ['exit $CODE'] }
+migrate: { stage: build, when: manual, manual_confirmation: <b>Sure?</b>, allow_failure: false, script: ['exit $CODE'] }
 release: { stage: deploy, script: ['true'] }
 `;
 
-async function start(
+export async function start(
   { url, tokens }: Site,
   files: Readonly<Record<string, string>>,
   token = tokens.team,
@@ -90,6 +90,9 @@ export const area: Area<{ readonly shop: string; readonly parent: string }> = {
       await page.getByRole('button', { name: 'Retry', exact: true }).first().waitFor();
       await site.team.pipelines.resume(id, { reopen: true });
       const command = `quorate pipeline play migrate ${id} --detach --variable CODE=7`;
+      await page.getByRole('button', { name: 'Play', exact: true }).click();
+      await page.getByRole('dialog').getByText('<b>Sure?</b>').waitFor();
+      await page.keyboard.press('Escape');
       await act('Play', { fields: { Variables: 'CODE=7' }, command });
       await page.getByText('failed with exit code 7').waitFor();
       for (const button of ['Retry', 'Retry failed jobs']) {

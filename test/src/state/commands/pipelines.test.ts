@@ -94,6 +94,36 @@ function retry(replica: TestReplica, n: number): Command {
   return { kind: 'retry', job: jobId(n), record: replica.job(n) as FinalJob, outcomes: [], readAt: replica.index };
 }
 
+describe('the number of a pipeline', () => {
+  it('does not exist below level 4, and neither does its title', () => {
+    const replica = cluster();
+    expect(replica.propose(ANN, [{ ...create(1), title: 'Fix' }])).toEqual(refused('needsUpgrade'));
+    replica.propose(ANN, [create(1)]);
+    expect(pipelineOf(replica, 1)).not.toHaveProperty('number');
+  });
+
+  it('counts in its project, and is not used again', () => {
+    const replica = cluster();
+    replica.system({ kind: 'raiseLevel', level: 4 });
+    replica.propose(ADMIN, [create(1), create(2, { project: 'b' }), create(3)]);
+    expect([1, 2, 3].map((n) => pipelineOf(replica, n).number)).toEqual([1, 1, 2]);
+    replica.pass(LIMITS.pipelineTtlMs);
+    replica.reload();
+    expect(replica.state.pipelines.size).toBe(0);
+    replica.propose(ANN, [create(4)]);
+    expect(pipelineOf(replica, 4).number).toBe(3);
+  });
+
+  it('is missing only in the team that has used up the counters', () => {
+    lower('pipelineCounters', 20);
+    const replica = cluster();
+    replica.system({ kind: 'raiseLevel', level: 4 });
+    for (let n = 1; n <= 40; n += 1) replica.propose(ADMIN, [create(n, { project: `a/${n}` })]);
+    replica.propose(ADMIN, [create(41, { project: 'a/1' }), create(42, { project: 'b' })]);
+    expect([40, 41, 42].map((n) => pipelineOf(replica, n).number)).toEqual([undefined, 2, 1]);
+  });
+});
+
 describe('creating a pipeline', () => {
   it('creates its group and its secrets, which count towards neither limit, and needs no secrets:write', () => {
     const replica = withPipeline();

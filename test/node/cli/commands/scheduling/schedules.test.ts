@@ -75,6 +75,19 @@ describe('quorate schedule', () => {
     expect(JSON.parse(cli.api.requests[0]?.body ?? '')).toMatchObject({ spec: { outputs: ['out/*'] } });
   });
 
+  it.each([
+    ['create', 'x', '--cron', '@daily', '--', 'true'],
+    ['set', 'x', '--cron', '@daily'],
+  ])('warns of missing inputs after %s', async (...words) => {
+    const rootDigest = `sha256:${'1'.repeat(64)}`;
+    const view = scheduleView({ spec: { command: ['true'], inputs: { rootDigest } } });
+    answer({ ...view, missing: [rootDigest] });
+    const stderr = expect.stringContaining(`warning: the inputs ${rootDigest} do not exist`);
+    expect(await cli.quorate(['schedule', ...words])).toMatchObject({ code: 0, stderr });
+    answer({ ...view, missing: [] });
+    expect(await cli.quorate(['schedule', ...words])).toMatchObject({ code: 0, stderr: '' });
+  });
+
   it('shows one with its times, its firings and its last error', async () => {
     answer(scheduleView({ buffered: { due: null, job: JOB_ID } }));
     const { stdout } = await cli.quorate(['schedule', 'show', 'nightly']);

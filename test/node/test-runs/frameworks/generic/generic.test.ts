@@ -64,6 +64,15 @@ test('fails a test whose JUnit XML is missing', async () => {
   expect((await run(': {test} {junit}', 'a')).summary).toEqual(['failed a#a']);
 });
 
+test.each([
+  ['a \t\nb c \r\n\r\n', ['a', 'b c']],
+  ['\uFEFFa\rb\r\r\nc\r', ['a', 'b', 'c']],
+  ['a\na \n', ['a', 'a ']],
+])('reads the list %j', async (names, ids) => {
+  const suite = await suiteOf({ names }, ['true'], { list: 'cat names' });
+  expect((await suite.list()).map(({ id }) => id)).toEqual(ids);
+});
+
 test('rejects the list of a command that fails', async () => {
   await expect((await suiteOf({}, ['true'], { list: 'echo a; exit 2' })).list()).rejects.toThrow('exit code 2');
 });
