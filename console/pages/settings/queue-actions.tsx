@@ -17,7 +17,7 @@ export function QueueActions({ queue }: { readonly queue: QueueView }): VNode {
       <Action
         label={verb}
         title={`${verb} queue`}
-        command={commandLine(['queues', verb.toLowerCase(), name])}
+        command={commandLine(['queue', verb.toLowerCase(), name])}
         run={async () => void (await client.queues.set(name, { paused: !paused }))}
       >
         <p>{paused ? `The jobs of ${name} start again.` : `No job of ${name} starts. Running jobs continue.`}</p>
@@ -27,7 +27,7 @@ export function QueueActions({ queue }: { readonly queue: QueueView }): VNode {
         title="Save queue"
         settings={settingsOf(queue)}
         current={() => client.queues.get(name).then((now) => ({ settings: settingsOf(now), index: now.index }))}
-        words={(flags) => ['queues', 'set', name, ...flags]}
+        words={(flags) => ['queue', 'set', name, ...flags]}
         run={(given, condition) => save(name, given, condition)}
       />
       {queue.index !== null && (
@@ -35,7 +35,7 @@ export function QueueActions({ queue }: { readonly queue: QueueView }): VNode {
           label="Reset"
           title="Reset queue"
           kind="danger"
-          command={commandLine(['queues', 'reset', name])}
+          command={commandLine(['queue', 'delete', name])}
           run={async () => void (await client.queues.reset(name))}
         >
           <p>The queue {name} gets the default settings: it is open and has no limits. Its jobs are kept.</p>
@@ -55,7 +55,7 @@ export function ConfigureQueue(): VNode {
         { flag: 'weight', title: 'Weight', value: '1', isRequired: true },
         ...limitSettings('', NO_LIMITS),
       ]}
-      words={(flags, { name = 'NAME' }) => ['queues', 'set', name, ...flags]}
+      words={(flags, { name = 'NAME' }) => ['queue', 'set', name, ...flags]}
       run={(given, condition) => save(given['name'] ?? '', given, condition)}
     />
   );

@@ -98,7 +98,7 @@ function SecretActions({ secret: { name, project } }: { readonly secret: SecretV
         label="Delete"
         title="Delete secret"
         kind="danger"
-        command={commandOf('remove', { name, project })}
+        command={commandOf('delete', { name, project })}
         run={() => client.secrets.delete({ name, project })}
       >
         <p>

@@ -14,7 +14,7 @@ export interface Remedy {
   readonly subject?: { readonly kind: 'job' | 'queue' | 'project' | 'pool' | 'runner'; readonly name: string | null };
 }
 
-const RUNNERS = { command: ['runners'], subject: { kind: 'runner', name: null } } as const;
+const RUNNERS = { command: ['runner', 'list'], subject: { kind: 'runner', name: null } } as const;
 const MEBIBYTE = 2 ** 20;
 
 /** Null: the job does not wait, or nothing has to change for it to start. */
@@ -39,7 +39,7 @@ function forQueued(queued: Queued): Remedy | null {
   switch (cause.kind) {
     case 'paused': {
       const { queue: name } = cause;
-      return { text: `resume queue ${name}`, command: ['queues', 'resume', name], subject: { kind: 'queue', name } };
+      return { text: `resume queue ${name}`, command: ['queue', 'resume', name], subject: { kind: 'queue', name } };
     }
     case 'limit':
       return raise(cause, queued.turn.queue);
@@ -67,7 +67,7 @@ function raise({ of, name, queues, limit, used, wanted }: Extract<Hold, { kind: 
     return { text, command: ['project', 'set', name, `--${flag}`, value], subject: { kind: 'project', name } };
   }
   const [target, option] = of === 'queue' ? [name, `--${flag}`] : [queue, `--project-${flag}`];
-  return { text, command: ['queues', 'set', target, option, value], subject: { kind: 'queue', name: target } };
+  return { text, command: ['queue', 'set', target, option, value], subject: { kind: 'queue', name: target } };
 }
 
 function forPool({ name, outlook, problem }: PoolOutlook): Remedy {

@@ -43,11 +43,11 @@ export const area: Area<{ readonly runner: string }> = {
         (await site.admin.call('GET /v1/runners', { query: { id: data.runner } })).items[0]?.state;
       await open('machines');
       await page.locator(`[data-id="${data.runner}"]`).click();
-      await act('Drain', { command: `quorate drain ${data.runner}` });
+      await act('Drain', { command: `quorate runner drain ${data.runner}` });
       expect(await stateOf()).toBe('draining');
       await open('machines?state=draining');
       await page.getByRole('region', { name: 'Machines' }).getByRole('link').click();
-      await act('Undrain', { command: `quorate undrain ${data.runner}` });
+      await act('Undrain', { command: `quorate runner undrain ${data.runner}` });
       expect(await stateOf()).toBe('ready');
     },
     async 'creates, checks, edits, pauses, resumes and deletes a pool'({

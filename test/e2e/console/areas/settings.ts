@@ -128,7 +128,7 @@ export const area: Area<void> = {
       await close(page);
       await act('Edit', {
         fields: { 'Maximum CPUs': '', 'Maximum memory': '2G' },
-        command: 'quorate queues set reports --max-cpu none --max-memory 2G',
+        command: 'quorate queue set reports --max-cpu none --max-memory 2G',
       });
       await act('Pause');
       const limits = { limits: { cpu: null, memory: 2e9 }, projectLimits: { running: 2 } };

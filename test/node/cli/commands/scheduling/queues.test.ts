@@ -125,7 +125,7 @@ describe('quorate explain', () => {
     cli.api.handler = (_request, response) => answerJson(response, explanation);
     const { stdout } = await cli.quorate(['explain', JOB_ID]);
     expect(stdout).toMatch(/^queued: queue nightly is paused/);
-    expect(stdout).toMatch(/next: resume queue nightly: quorate queues resume nightly\n$/);
+    expect(stdout).toMatch(/next: resume queue nightly: quorate queue resume nightly\n$/);
     expect(stdout).toMatch(/project web has 1\.5 of at most 2 CPUs in use, and the job requests 1/);
     expect(stdout).toMatch(/project team-a has 5 of at most 5 jobs in use in all queues, and the job requests 1/);
     expect(stdout).toMatch(/queue nightly is limited to 1 CPU, and the job requests 2/);

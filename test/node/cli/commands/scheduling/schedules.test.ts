@@ -210,7 +210,7 @@ describe('quorate schedule', () => {
   });
 });
 
-describe('quorate jobs', () => {
+describe('quorate job list', () => {
   it('lists those of a schedule', async () => {
     answer({ items: [], nextCursor: null });
     await cli.quorate(['jobs', '--schedule', 'nightly']);
