@@ -3,7 +3,7 @@ import type { Page } from '../api/views/views.ts';
 import { beginsId, endsId, isUuidEnd, type ObjectKind, runnerName } from '../api/wording/names.ts';
 import { isJobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
-import { parsePipelineNumber } from '../pipelines/pipeline-number.ts';
+import { parsePipelineNumber, pipelineName } from '../pipelines/pipeline-number.ts';
 import type { QuorateClient } from './client.ts';
 import type { CallOptions } from './http/calls.ts';
 import { ApiError } from './http/client-error.ts';
@@ -16,10 +16,8 @@ export interface Candidate {
   readonly name: string | null;
   /** The id of a build is unique only in its project. */
   readonly project?: string;
-  /** Of a pipeline. */
-  readonly number?: number | undefined;
-  /** A pool's name for the machine of a worker. */
-  readonly machine?: string | undefined;
+  /** A pool's name for the machine of a worker, or the name of a pipeline's group. */
+  readonly alias?: string | null | undefined;
 }
 
 /** A search for jobs ends when it has found more. */
@@ -36,8 +34,8 @@ export async function findObjects(
   call: CallOptions = {},
 ): Promise<readonly Candidate[]> {
   if (text === '' || text.length > LIMITS.nameLength) return [];
-  const matches = ({ id, name, machine }: Candidate): boolean =>
-    name === text || machine === text || endsId(id, text) || (FOUND_BY_PREFIX.has(kind) && beginsId(id, text));
+  const matches = ({ id, name, alias }: Candidate): boolean =>
+    name === text || alias === text || endsId(id, text) || (FOUND_BY_PREFIX.has(kind) && beginsId(id, text));
   const found = new Map<string, Candidate>();
   const nameless: Candidate[] = [];
   for await (const one of kind === 'job' ? likelyJobs(client, text, call) : listObjects(client, kind, call)) {
@@ -88,8 +86,8 @@ export async function* listObjects(
         yield { id, state, name };
       return;
     case 'pipeline':
-      for await (const { id, status, name, number } of all((query) => client.pipelines.list(query, call)))
-        yield { id, state: status, name, number };
+      for await (const one of all((query) => client.pipelines.list(query, call)))
+        yield { id: one.id, state: one.status, name: pipelineName(one) ?? one.name, alias: one.name };
       return;
     case 'test run':
       for await (const { id, state } of all((query) => client.testRuns.list(query, call)))
@@ -101,7 +99,7 @@ export async function* listObjects(
       return;
     case 'runner':
       for (const one of await client.runners.list(call))
-        yield { id: one.id, state: one.state, name: runnerName(one), machine: one.worker?.machine };
+        yield { id: one.id, state: one.state, name: runnerName(one), alias: one.worker?.machine };
       return;
     case 'member': {
       const [{ members }, names] = await Promise.all([client.cluster.get(call), readMachineNames(client, call)]);
@@ -109,7 +107,7 @@ export async function* listObjects(
     }
     case 'token':
       for (const { id, name, createdAt } of await client.tokens.list(call))
-        yield { id, name, state: `created ${createdAt.slice(0, 'YYYY-MM-DD'.length)}` };
+        yield { id, name, state: `created ${createdAt}` };
   }
 }
 

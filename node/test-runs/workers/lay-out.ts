@@ -1,5 +1,6 @@
 import type { PlatformView } from '../../../src/api/views/runner-view.ts';
 import type { RunnerView } from '../../../src/api/views/views.ts';
+import { runnerName, shortId } from '../../../src/api/wording/names.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { expandSizeUnit, parseSize } from '../../../src/base/units.ts';
@@ -170,9 +171,9 @@ function noRunner(labels: readonly string[]): Rejection {
   );
 }
 
-/** The display name of a runner: its host, plus the end of its id if several runners share that host. */
+/** The name of a runner, or its short id if several runners have that name. */
 export function machineName(runners: readonly RunnerView[], id: string): string {
-  const host = runners.find((runner) => runner.id === id)?.labels['host'];
-  const isUnique = runners.filter(({ labels }) => labels['host'] === host).length === 1;
-  return host !== undefined && isUnique ? host : `${host ?? 'runner'}-${id.slice(-6)}`;
+  const [name = null] = runners.filter((runner) => runner.id === id).map(runnerName);
+  const isUnique = runners.filter((runner) => runnerName(runner) === name).length === 1;
+  return name !== null && isUnique ? name : shortId(id);
 }

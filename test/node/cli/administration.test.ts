@@ -7,6 +7,7 @@ import { answerJson, JOB_ID } from '../../support/command-line/fake-api.ts';
 import { useCommandLine } from './use-command-line.ts';
 
 const cli = useCommandLine();
+const N3 = '12D3KooW'.padEnd(52, '3');
 
 describe('quorate runners, cluster, token, blob', () => {
   const resources = { cpu: 4, memory: 2 ** 33, gpu: 0, disk: 0, custom: {} };
@@ -48,7 +49,7 @@ describe('quorate runners, cluster, token, blob', () => {
     cli.api.handler = ({ method }, response) => answerJson(response, method === 'GET' ? { items: [runner] } : runner);
     expect((await cli.quorate(['runners'])).stdout).toMatch(/r1 +draining +1 +1\.5 of 4 +8GiB of 8GiB +os=linux/);
     expect((await cli.quorate(['drain', 'r1'])).stdout).toBe('r1 draining, 1 job running\n');
-    expect(cli.api.requests[1]).toMatchObject({ method: 'POST', path: '/v1/runners/r1/drain' });
+    expect(cli.api.requests.at(-1)).toMatchObject({ method: 'POST', path: '/v1/runners/r1/drain' });
   });
 
   it.each([
@@ -76,17 +77,17 @@ describe('quorate runners, cluster, token, blob', () => {
   });
 
   it.each([
-    [['add', 'n3'], 'POST', '/v1/cluster/members', { id: 'n3', role: 'voter' }],
-    [['demote', 'n3'], 'POST', '/v1/cluster/members', { id: 'n3', role: 'learner', force: false }],
-    [['demote', 'n3', '--force'], 'POST', '/v1/cluster/members', { id: 'n3', role: 'learner', force: true }],
-    [['release', 'n3'], 'POST', '/v1/cluster/members', { id: 'n3', role: 'automatic' }],
-    [['remove', 'n3'], 'DELETE', '/v1/cluster/members/n3', null],
+    [['add', N3], 'POST', '/v1/cluster/members', { id: N3, role: 'voter' }],
+    [['demote', N3], 'POST', '/v1/cluster/members', { id: N3, role: 'learner', force: false }],
+    [['demote', N3, '--force'], 'POST', '/v1/cluster/members', { id: N3, role: 'learner', force: true }],
+    [['release', N3], 'POST', '/v1/cluster/members', { id: N3, role: 'automatic' }],
+    [['remove', N3], 'DELETE', `/v1/cluster/members/${N3}`, null],
     [['set', '--voters', '5'], 'PUT', '/v1/cluster/settings', { voters: 5 }],
     [['set', '--replace-dead-after', '10m'], 'PUT', '/v1/cluster/settings', { replaceDeadAfter: '10m' }],
     [['set', '--upgrade-after', 'never'], 'PUT', '/v1/cluster/settings', { upgradeAfter: 'never' }],
     [['set', '--issuer-url', 'none'], 'PUT', '/v1/cluster/settings', { issuerUrl: null }],
     [['upgrade'], 'POST', '/v1/cluster/upgrade', null],
-    [['transfer', 'n3'], 'POST', '/v1/cluster/transfer', { to: 'n3' }],
+    [['transfer', N3], 'POST', '/v1/cluster/transfer', { to: N3 }],
   ] as const)('cluster %j asks for it', async (args, method, path, body) => {
     cli.api.handler = (_request, response) => answerJson(response, cluster);
     expect((await cli.quorate(['cluster', ...args])).code).toBe(0);
@@ -94,7 +95,8 @@ describe('quorate runners, cluster, token, blob', () => {
   });
 
   it('names the other nodes when the contacted one is removed', async () => {
-    cli.api.handler = (_request, response) => answerJson(response, { ...cluster, node: 'n2' });
+    cli.api.handler = ({ path }, response) =>
+      answerJson(response, path === '/v1/runners' ? { items: [] } : { ...cluster, node: 'n2' });
     const stderr = expect.stringContaining('Use another: --url http://a');
     expect(await cli.quorate(['cluster', 'remove', 'n2'])).toEqual({ code: 0, stdout: '', stderr });
     expect(JSON.parse((await cli.quorate(['cluster', 'remove', 'n2', '--json'])).stdout)).toMatchObject({ node: 'n2' });
@@ -103,8 +105,8 @@ describe('quorate runners, cluster, token, blob', () => {
 
   it('forces a removal only with --force', async () => {
     cli.api.handler = (_request, response) => answerJson(response, cluster);
-    await cli.quorate(['cluster', 'remove', 'n3']);
-    await cli.quorate(['cluster', 'remove', 'n3', '--force']);
+    await cli.quorate(['cluster', 'remove', N3]);
+    await cli.quorate(['cluster', 'remove', N3, '--force']);
     expect(cli.api.requests.map(({ query }) => query.get('force'))).toEqual([null, 'true']);
   });
 
@@ -121,7 +123,7 @@ describe('quorate runners, cluster, token, blob', () => {
   it.each([
     ['an even number of voters', ['set', '--voters', '4']],
     ['nothing to set', ['set']],
-    ['a --ttl for a member', ['add', 'n3', '--ttl', '1h']],
+    ['a --ttl for a member', ['add', N3, '--ttl', '1h']],
   ])('cluster rejects %s', async (_what, args) => {
     expect((await cli.quorate(['cluster', ...args])).code).toBe(2);
     expect(cli.api.requests).toHaveLength(0);
@@ -132,7 +134,7 @@ describe('quorate runners, cluster, token, blob', () => {
     async (code) => {
       const problem = { type: 'about:blank', title: 'Conflict', status: 409, code, detail: 'no' };
       cli.api.handler = (_request, response) => answerJson(response, problem, 409);
-      const refused = await cli.quorate(['cluster', 'transfer', 'n3']);
+      const refused = await cli.quorate(['cluster', 'transfer', N3]);
       expect(refused).toMatchObject({ code: 4, stderr: expect.stringMatching(/next: .*quorate cluster/) });
     },
   );
@@ -240,23 +242,26 @@ describe('quorate runners, cluster, token, blob', () => {
   });
 
   it('lists and revokes tokens', async () => {
-    const token = { id: 't1', name: 'ci', scopes: ['jobs:read'], expiresAt: null };
+    const token = { id: '0123456789abcdef', name: 'ci', scopes: ['jobs:read'], expiresAt: null };
     cli.api.handler = ({ method }, response) =>
       method === 'GET' ? answerJson(response, { items: [token], nextCursor: null }) : response.writeHead(204).end();
-    expect((await cli.quorate(['token', 'list'])).stdout).toMatch(/t1 +ci +never +jobs:read/);
-    expect(await cli.quorate(['token', 'revoke', 't1'])).toMatchObject({ code: 0, stdout: 't1 revoked\n' });
+    expect((await cli.quorate(['token', 'list'])).stdout).toMatch(/0123456789abcdef +ci +never +jobs:read/);
+    expect(await cli.quorate(['token', 'revoke', '0123456789abcdef'])).toMatchObject({
+      code: 0,
+      stdout: '0123456789abcdef revoked\n',
+    });
   });
 
   it('warns about what a revocation stops, or only lists it', async () => {
     const stops = { schedules: [{ project: 'a', name: 'nightly' }], gitlabConnections: ['gitlab'], runners: [] };
     cli.api.handler = ({ method }, response) =>
       method === 'GET' ? answerJson(response, stops) : response.writeHead(204).end();
-    expect((await cli.quorate(['token', 'revoke', 't1', '--dry-run'])).stdout).toBe(
+    expect((await cli.quorate(['token', 'revoke', '0123456789abcdef', '--dry-run'])).stdout).toBe(
       'the schedule nightly of project a would stop\nthe connection gitlab to GitLab would stop\n',
     );
     expect(cli.api.requests.map(({ method }) => method)).toEqual(['GET']);
-    const { stdout, stderr } = await cli.quorate(['token', 'revoke', 't1']);
-    expect(stdout).toBe('t1 revoked\n');
+    const { stdout, stderr } = await cli.quorate(['token', 'revoke', '0123456789abcdef']);
+    expect(stdout).toBe('0123456789abcdef revoked\n');
     expect(stderr).toMatch(/warning: the schedule nightly of project a has stopped.*\n.*connection gitlab/);
   });
 

@@ -42,6 +42,7 @@ function leavesOf(command: Command, path: readonly string[] = []): readonly stri
 }
 
 const HASH = createHash('sha256').update('content').digest('hex');
+const PEER_ID = '12D3KooW'.padEnd(52, 'a');
 const MEMBERS = clusterView([memberView('n1')]);
 const NONE = Object.fromEntries(JOB_STATES.map((state) => [state, 0]));
 const SECRET = { name: 'TOKEN', project: 'default', state: 'set', createdAt: 'then', changedAt: 'now' };
@@ -185,14 +186,14 @@ const CASES: Readonly<Record<string, Case>> = {
     ],
   },
   'runner list': listed(runnerView('r1', 1), runnerView('r2', 0)),
-  'runner drain': changed(runnerView('r', 1), 'r'),
-  'runner undrain': changed(runnerView('r', 1), 'r'),
+  'runner drain': changed(runnerView('r', 1), PEER_ID),
+  'runner undrain': changed(runnerView('r', 1), PEER_ID),
   'cluster status': changed(MEMBERS),
   'cluster add': changed({ token: 'qj1_x', uses: 1, expiresAt: 'then', command: 'quorate up' }),
-  'cluster demote': changed(MEMBERS, 'n1'),
-  'cluster release': changed(MEMBERS, 'n1'),
-  'cluster remove': changed(MEMBERS, 'n1'),
-  'cluster transfer': changed(MEMBERS, 'n1'),
+  'cluster demote': changed(MEMBERS, PEER_ID),
+  'cluster release': changed(MEMBERS, PEER_ID),
+  'cluster remove': changed(MEMBERS, PEER_ID),
+  'cluster transfer': changed(MEMBERS, PEER_ID),
   'cluster rotate-key': changed({ keyId: 'k', members: ['n1'] }),
   'cluster upgrade': changed(MEMBERS),
   'cluster set': changed(MEMBERS, '--voters', '3'),
@@ -248,7 +249,7 @@ const CASES: Readonly<Record<string, Case>> = {
     answer: always({ items: [], nextCursor: null, ends: NO_AUDIT }),
     printed: [{ checked: ofEachChain(() => 0), faults: [] }],
   },
-  'token rotate': changed({ id: 'u', token: 'qt_x' }, 't'),
+  'token rotate': changed({ id: 'u', token: 'qt_x' }, '0123456789abcdef'),
   'token revoke': {
     args: ['t'],
     answer: ({ method }, response) => response.writeHead(method === 'GET' ? 404 : 204).end(),

@@ -17,6 +17,8 @@ interface Node {
   readonly description: string;
   readonly flags: readonly Flag[];
   readonly children: readonly Node[];
+  /** They are not offered, but what follows them is. */
+  readonly aliases: readonly Node[];
   /** Words that its first operand is chosen from. */
   readonly choices: readonly string[];
   /** Of the objects whose ids it accepts. */
@@ -66,17 +68,17 @@ function nodeOf(command: Command, path: readonly string[]): Node {
     choices: option.argChoices ?? [],
     kind: kindOfFlag(option),
   }));
-  const children = help
-    .visibleCommands(command)
-    .filter((child) => child.name() !== 'help')
-    .map((child) => nodeOf(child, [...path, child.name()]));
+  const visible = help.visibleCommands(command);
+  const nodeOfChild = (child: Command): Node => nodeOf(child, [...path, child.name()]);
+  const children = visible.filter((child) => child.name() !== 'help').map(nodeOfChild);
+  const aliases = command.commands.filter((child) => !visible.includes(child)).map(nodeOfChild);
   const choices = command.registeredArguments[0]?.argChoices ?? [];
   const [kind] = command.registeredArguments.map(kindOfOperand);
-  return { path, description: command.summary() || command.description(), flags, children, choices, kind };
+  return { path, description: command.summary() || command.description(), flags, children, aliases, choices, kind };
 }
 
 function flatten(node: Node): readonly Node[] {
-  return [node, ...node.children.flatMap(flatten)];
+  return [node, ...[...node.children, ...node.aliases].flatMap(flatten)];
 }
 
 /** What may follow a command's own words. */

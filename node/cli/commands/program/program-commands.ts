@@ -1,4 +1,3 @@
-import { OBJECT_KINDS } from '../../../../src/api/wording/names.ts';
 import { defineCommand } from '../../flags/define-command.ts';
 import { JSON_FLAG } from '../../flags/options.ts';
 
@@ -7,7 +6,7 @@ export const COMPLETION = defineCommand({
   description: 'print a shell completion script',
   operands: { '<SHELL>': { help: 'shell to generate the script for', choices: ['bash', 'zsh', 'fish'] } },
   connectionFlags: false,
-  flags: { '--ids <KIND>': { help: 'print the IDs and names that the script offers', choices: OBJECT_KINDS } },
+  flags: { '--ids <KIND>': 'print the IDs and names that the script offers, e.g. for job' },
   epilog: `
   bash   echo 'source <(quorate completion bash)' >> ~/.bashrc
   zsh    quorate completion zsh > "\${fpath[1]}/_quorate"

@@ -40,7 +40,7 @@ function answerLists(): FakeHandler {
 }
 
 describe('a job on the command line', () => {
-  it.each(['build', '019b2', BUILD.id.slice(0, -1)])('may be named as %s', async (text) => {
+  it.each(['build', BUILD.id.slice(4), '019b2', BUILD.id.slice(0, -1)])('may be named as %s', async (text) => {
     answerLists();
     const { stdout, code } = await cli.quorate(['status', '--json', text]);
     expect([code, JSON.parse(stdout)]).toEqual([0, BUILD]);
@@ -97,6 +97,47 @@ describe('a group on the command line', () => {
     const { code, stderr } = await cli.quorate(['group', 'cancel', text]);
     expect(code).toBe(2);
     expect(stderr).toContain('several groups match');
+  });
+});
+
+describe('a machine on the command line', () => {
+  const [WORKER, LIVE, DEAD] = ['w-12345678901234567890', '12D3KooW'.padEnd(52, 'a'), '12D3KooW'.padEnd(52, 'b')];
+  const HOSTED = 'gitlab-0123456789abcdef-s_1-kubernetes';
+  const items = [
+    { id: WORKER, labels: {}, worker: { name: 'twin', machine: 'spot-x7' } },
+    { id: HOSTED, labels: {}, hosted: { name: 'twin' } },
+    { id: LIVE, labels: { host: 'anvil' } },
+  ];
+  const members = [
+    { id: LIVE, health: 'alive' },
+    { id: DEAD, health: 'unreachable' },
+  ];
+
+  async function changesOf(...args: string[]) {
+    cli.api.handler = ({ method }, response) =>
+      method === 'GET' ? answerJson(response, { items, members }) : answerProblem(response, 404, 'notFound');
+    const { stderr } = await cli.quorate(args);
+    return { stderr, paths: cli.api.requests.flatMap(({ method, path }) => (method === 'GET' ? [] : path)) };
+  }
+
+  it.each([
+    ['spot-x7', WORKER],
+    ['cdef-s_1-kubernetes', HOSTED],
+    ['kubernetes', 'kubernetes'],
+    ['w-12', 'w-12'],
+  ])('%s is sent as %s', async (text, id) => {
+    expect((await changesOf('drain', text)).paths).toEqual([`/v1/runners/${id}/drain`]);
+  });
+
+  it('is never guessed, also if a dead member may have had the name', async () => {
+    expect(await changesOf('drain', 'twin')).toEqual({ paths: [], stderr: expect.stringContaining(HOSTED) });
+    expect(await changesOf('cluster', 'remove', 'anvil')).toEqual({ paths: [], stderr: expect.stringContaining(DEAD) });
+  });
+
+  it('is completed only with a name that means nothing to a shell', async () => {
+    const named = ['$(id)', '--force', 'a b', '*', 'anvil'].map((host) => ({ id: LIVE, labels: { host } }));
+    cli.api.handler = (_request, response) => answerJson(response, { items: named });
+    expect((await cli.quorate(['completion', 'bash', '--ids', 'runner'])).stdout).toBe('aaaaaaaa\nanvil\n');
   });
 });
 

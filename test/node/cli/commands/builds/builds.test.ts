@@ -42,7 +42,10 @@ describe('quorate build list', () => {
   it('shows the timeline of one: what ran when, where, for how long, and what it waited for', async () => {
     const jobs = [ran('late', 30, 10), ran('short', 20, 1), ran('early', 10, 5)];
     cli.api.handler = ({ path }, response) =>
-      answerJson(response, path === '/v1/jobs' ? { items: jobs, nextCursor: null } : BUILD);
+      answerJson(
+        response,
+        path.endsWith('/b-1') ? BUILD : { items: path === '/v1/jobs' ? jobs : [BUILD], nextCursor: null },
+      );
     const { stdout } = await cli.quorate(['builds', 'b-1', '--limit', '2']);
     expect(cli.api.requests.at(-1)?.query.get('label')).toBe('invocation=b-1');
     expect(stdout).toContain('3 jobs on 1 machine, 16s of work');

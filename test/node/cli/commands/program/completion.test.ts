@@ -19,12 +19,20 @@ const program = buildProgram(
 /** What bash offers when the last word is completed. */
 function inBash(...words: readonly string[]): readonly string[] {
   const script = `${completionScript('bash', program)}
+quorate() { echo "id-of-$4"; }
 COMP_WORDS=(quorate "$@"); COMP_CWORD=$#; _quorate; printf '%s\\n' "\${COMPREPLY[@]}"`;
   const stdout = execFileSync('bash', ['-c', script, 'bash', ...words], { encoding: 'utf8', cwd: import.meta.dirname });
   return stdout.split('\n').filter((word) => word !== '');
 }
 
 describe('completion in bash', () => {
+  it('offers the ids of the right kind, but not those of another cluster', () => {
+    expect(inBash('logs', 'id-o')).toEqual(['id-of-job']);
+    expect(inBash('logs', '--group', 'id-o')).toEqual(['id-of-group']);
+    expect(inBash('drain', 'id-o')).toEqual(['id-of-runner']);
+    expect(inBash('logs', '--url', 'other', 'id-o')).toEqual([]);
+  });
+
   it.each([
     [[''], ['dev', 'up', 'run', 'cluster', '--url']],
     [['cl'], ['cluster']],
