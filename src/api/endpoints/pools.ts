@@ -166,6 +166,6 @@ function readPool(state: ClusterState, found: Pool, { rights = NO_RIGHTS, now = 
   return {
     ...view,
     projectHours: projectHoursOf(state, found.name, rights),
-    ...(allows(rights.scopes, 'admin') && { written: writtenSettingsOf(found) }),
+    ...(allows(rights.scopes, 'admin') && { written: writtenSettingsOf(found) as NonNullable<PoolView['written']> }),
   };
 }
