@@ -42,7 +42,7 @@ export function MachineTable({ machines, isShort = false, empty }: MachineTableP
           cell: (one) => <a href={pathTo(['machines', one.id])}>{machineName(one)}</a>,
         },
         { title: 'State', cell: ({ condition }) => <State state={condition} tone={CONDITION_TONES[condition]} /> },
-        !isShort && { title: 'Id', isOptional: true, cell: ({ id }) => <code>{shortId(id)}</code> },
+        !isShort && { title: 'ID', isOptional: true, cell: ({ id }) => <code>{shortId(id)}</code> },
         !isShort && { title: 'Pool', isOptional: true, cell: ({ pool }) => pool },
         { title: 'Jobs', kind: 'number', cell: ({ jobs }) => formatNumber(jobs) },
         {

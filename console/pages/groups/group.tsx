@@ -63,7 +63,7 @@ function GroupFacts({ group }: { readonly group: GroupView }): VNode {
         'After a failure': group.failFast && 'cancels the other jobs',
         'Cancelled by': group.cancelledBy,
         Labels: labels.length > 0 && <span class="row">{labels}</span>,
-        ID: <code>{group.id}</code>,
+        ID: <code title={group.id}>{shortId(group.id)}</code>,
       }}
     />
   );

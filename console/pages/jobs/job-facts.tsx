@@ -47,6 +47,7 @@ export function JobFacts({ job }: { readonly job: JobView }): VNode {
         Pipeline: pipeline && <PipelineLink id={pipeline} />,
         Tests: runs.length > 0 && <TestRunLinks runs={runs} job={job} />,
         Group: group !== null && inPipeline === undefined && link('groups', group),
+        ID: <code title={job.id}>{shortId(job.id)}</code>,
         Parent: parent && link('jobs', parent),
         Build: invocation && <a href={pathTo(['builds', invocation], { project })}>{shortId(invocation)}</a>,
         Schedule: schedule && <a href={pathTo(['schedules', schedule.name], { project })}>{schedule.name}</a>,

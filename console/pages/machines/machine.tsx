@@ -2,6 +2,7 @@ import type { VNode } from 'preact';
 import type { Condition } from '../../../src/api/views/runner-summary.ts';
 import type { RunnerView } from '../../../src/api/views/runner-view.ts';
 import { formatNumber, formatSize } from '../../../src/api/wording/format.ts';
+import { shortId } from '../../../src/api/wording/names.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
@@ -107,7 +108,7 @@ function Machine(runner: RunnerView): VNode {
           'Free disk space': load && formatSize(load.diskFree),
           'Jobs left': worker?.jobsLeft,
           Ends: worker?.endsAt && <Ago time={worker.endsAt} />,
-          Id: <code>{id}</code>,
+          ID: <code title={id}>{shortId(id)}</code>,
         }}
       />
       {hosted?.resources !== 'uncounted' && (

@@ -76,6 +76,7 @@ function Run({ run }: RunProps): VNode {
       <VerdictCounts run={run} />
       <Facts
         facts={{
+          ID: <code title={run.id}>{shortId(run.id)}</code>,
           Started: <Ago time={run.startedAt} />,
           Duration: <Duration of={run} />,
           Project: run.project,
