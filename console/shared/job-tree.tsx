@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { formatNumber, inWords } from '../../src/api/wording/format.ts';
+import { formatStateCounts, inWords } from '../../src/api/wording/format.ts';
 import { shortId } from '../../src/api/wording/names.ts';
 import {
   groupNode,
@@ -77,7 +77,7 @@ function Branch({ node, isRoot = false }: { readonly node: TreeNode; readonly is
           </a>
         )}
         {kind !== 'job' && <span class="tag optional">{inWords(kind)}</span>}
-        <small class="tree-name optional">{[detail, describe(counts)].filter(Boolean).join(', ')}</small>
+        <small class="tree-name optional">{[detail, formatStateCounts(counts)].filter(Boolean).join(', ')}</small>
         <small class="actions">{startedAt !== null && <Span from={startedAt} to={finishedAt} />}</small>
       </div>
       {isOpen && !isLeaf && (children === null ? <LoadedLevel node={node} /> : <Level level={children} />)}
@@ -104,16 +104,12 @@ function Level({ level: { nodes, folded } }: { readonly level: TreeLevel }): VNo
       {folded !== null && (
         <li class="tree-note">
           Not shown:{' '}
-          {[describe(folded.counts), folded.more && 'more that were not counted'].filter(Boolean).join(', and ')}
+          {[formatStateCounts(folded.counts), folded.more && 'more that were not counted']
+            .filter(Boolean)
+            .join(', and ')}
         </li>
       )}
       {nodes.length === 0 && folded === null && <li class="tree-note">It has started nothing.</li>}
     </ul>
   );
-}
-
-function describe(counts: TreeNode['counts']): string {
-  return Object.entries(counts)
-    .map(([name, count]) => `${formatNumber(count)} ${inWords(name)}`)
-    .join(', ');
 }

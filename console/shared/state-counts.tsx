@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { formatNumber, inWords } from '../../src/api/wording/format.ts';
+import { formatStateCounts } from '../../src/api/wording/format.ts';
 import { toneOf } from '../ui/state.tsx';
 
 /** The shares of the states as one bar, and their numbers in words. Zeros are left out. */
@@ -12,7 +12,7 @@ export function StateCounts({ counts }: { readonly counts: Readonly<Record<strin
           <span class={toneOf(state)} style={{ flexGrow: String(count) }} />
         ))}
       </span>
-      {shown.map(([state, count]) => `${formatNumber(count)} ${inWords(state)}`).join(', ') || 'none'}
+      {formatStateCounts(counts) || 'none'}
     </span>
   );
 }

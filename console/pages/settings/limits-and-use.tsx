@@ -50,7 +50,3 @@ export function Use({ used, limit, format = formatNumber }: UseProps): VNode {
   if (limit === null) return <span class={used === 0 ? 'muted' : undefined}>{format(used)}</span>;
   return <Meter used={used} total={limit} text={`${format(used)} of ${format(limit)}`} />;
 }
-
-export function formatShare(share: number): string {
-  return `${Math.round(100 * share)}%`;
-}

@@ -66,9 +66,18 @@ function addLeaf(
   });
 }
 
+/** A choice such as `timedOut` is also accepted as it is shown: `timed out`. */
+function addChoices(option: Option, choices: readonly string[]): void {
+  const check = option.choices(choices).parseArg;
+  option.argParser((text, previous: unknown) => {
+    const joined = text.replaceAll(/ ([a-z])/g, (_, letter: string) => letter.toUpperCase());
+    return check?.(joined, previous);
+  });
+}
+
 function toOption(syntax: string, flag: Flag): Option {
   const option = new Option(syntax, flag.repeatable ? `${flag.help} (repeatable)` : flag.help);
-  if (flag.choices !== undefined) option.choices(flag.choices);
+  if (flag.choices !== undefined) addChoices(option, flag.choices);
   // Commander checks the choices in the parser that `argParser` replaces.
   const parse = (flag.parse ?? option.parseArg) as ((text: string, previous?: unknown) => unknown) | undefined;
   if (flag.repeatable) option.argParser((text, previous?: unknown[]) => [...(previous ?? []), parse?.(text) ?? text]);

@@ -2,8 +2,6 @@ import { formatDuration } from '../../../src/api/wording/format.ts';
 import { RUNNER_LABEL } from '../../../src/resources/constraint.ts';
 import { JOB_STATES, type JobState } from '../../../src/jobs/job.ts';
 
-export { formatShare } from '../../../src/api/wording/format.ts';
-
 export function formatLabels(labels: Readonly<Record<string, string>>): string {
   return Object.entries(labels)
     .map(([name, value]) => `${name}=${value}`)

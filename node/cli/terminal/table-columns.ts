@@ -28,7 +28,7 @@ export function overflowOf(heading: string): Overflow {
 export function readableCell(heading: string, cell: string, now: number): string {
   if (IDS.includes(heading)) return cell.replace(/^\S+(?=$| \()/, shortId);
   if (STATES.includes(heading)) return cell.replace(/^[a-z]\w*$/, inWords);
-  if (COUNTS.includes(heading)) return cell.replace(/^\d+$/, (digits) => formatNumber(Number(digits)));
+  if (COUNTS.includes(heading)) return inWords(cell).replaceAll(/\d{4,}/g, (digits) => formatNumber(Number(digits)));
   if (RELATIVE_TIMES.includes(heading) && TIME.test(cell)) return formatRelativeTime(cell, now);
   return EXACT_TIMES.includes(heading) && TIME.test(cell) ? cell.replace(/\.\d+/, '') : cell;
 }

@@ -2,7 +2,7 @@ import { quote } from '../../base/text.ts';
 
 // How the console, the command line and reports show values. Scripts read these texts from the command line.
 
-export const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const;
+const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const;
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
 
 /** `512B`, `1.5GiB` */

@@ -61,7 +61,7 @@ describe('a client command', () => {
     const files = await loadedBy(['status', JOB_ID]);
     expect(files).toContain('src/client/client.ts');
     expect([...packagesIn(files)]).toEqual(['commander']);
-    const shared = /^src\/|^node\/cli\/(flags|terminal)\/|^node\/client\/(format|job-exit|light-fetch)\.ts$/;
+    const shared = /^src\/|^node\/cli\/(flags|terminal)\/|^node\/client\/(job-exit|light-fetch)\.ts$/;
     expect(ownFilesOutside(files, [...PARSER, shared]).toSorted()).toEqual(['node/cli/commands/jobs/status.ts']);
   });
 });

@@ -1,6 +1,6 @@
 import { type AttemptView, isFinalView, type JobView } from '../../../../src/api/views/views.ts';
 import { describeWait } from '../../../../src/api/wording/describe-explanation.ts';
-import { formatCommand, formatCount, formatDuration, formatSize } from '../../../../src/api/wording/format.ts';
+import { formatCommand, formatCount, formatDuration, formatSize, inWords } from '../../../../src/api/wording/format.ts';
 import { unreachable } from '../../../../src/base/errors.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
 import { connect } from '../../flags/connect.ts';
@@ -20,9 +20,10 @@ export const status: Action<typeof STATUS> = async (context, { id }, options) =>
 /** @param columns of the terminal; null for no limit */
 function describeJob(job: JobView, now: number, columns: number | null): string {
   const { spec } = job;
+  const state = isFinalView(job) ? describeEnd(job) : job.state;
   const head = fields([
     ['job', job.id],
-    ['state', isFinalView(job) ? describeEnd(job) : job.state],
+    ['state', columns === null ? state : state.replace(/^\w+/, inWords)],
     ['why', whyNotEnded(job)],
     ['name', spec.name ?? null],
     ['command', formatCommand(spec.command)],

@@ -119,7 +119,7 @@ describe('a table', () => {
     ['JOB', `deploy ${id}`, /^deploy .{36}$/],
     ['STATE', 'timedOut', /^timed out$/],
     ['STATE', '2KiB', /^2KiB$/],
-    ['QUEUED', '20000', /^20,000$/],
+    ['JOBS', '20000 timedOut', /^20,000 timed out$/],
     ['STARTED', '2020-01-01T10:20:30.000Z', /^\d+d ago$/],
     ['NAME', 'myName', /^myName$/],
   ])('shows %s %s unchanged in a pipe, and as %s on a terminal', (name, cell, readable) => {

@@ -83,6 +83,12 @@ describe('quorate jobs, status, wait', () => {
     expect(context.terminal.lines[1]).toMatch(new RegExp(`^${JOB_ID.slice(-8)}  failed`));
   });
 
+  it('filters by a state as a terminal shows it', async () => {
+    cli.api.handler = (_request, response) => answerJson(response, { items: [], nextCursor: null });
+    await cli.quorate(['jobs', '--state', 'timed out']);
+    expect(cli.api.requests.at(-1)?.query.get('state')).toBe('timedOut');
+  });
+
   it('prints the job itself with --json', async () => {
     cli.api.handler = (_request, response) => answerJson(response, jobView());
     expect(JSON.parse((await cli.quorate(['status', '--json', JOB_ID])).stdout)).toEqual(jobView());

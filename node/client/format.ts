@@ -1,1 +1,0 @@
-export { formatCommand, formatCount, formatDuration, formatSize } from '../../src/api/wording/format.ts';
