@@ -1,23 +1,50 @@
 import { type DestinationStream, levels } from 'pino';
+import { formatDuration, formatSize } from '../../../../src/api/wording/format.ts';
+import { isGeneratedId, shortId } from '../../../../src/api/wording/names.ts';
 import { plain } from '../../terminal/plain-text.ts';
+
+type Field = readonly [name: string, value: unknown];
+
+/** The first of these fields continues the message. */
+const CAUSES = new Set(['detail', 'reason', 'err']);
+const OWN_IDS = /^(job|pipeline|runner|worker|member|node|nodeId|leader|manager|peer|from|to)s?$/;
 
 /** Formats the JSON lines of the node's logger as readable text for a terminal. */
 export function textLog(terminal: DestinationStream): DestinationStream {
   return { write: (line) => terminal.write(`${textOf(line)}\n`) };
 }
 
-/** Time of day, level, message and fields: `08:15:30 warn  a member is away  member=12D3 forMs=500`. */
+/** Time of day, level, message and fields: `08:15:30 warn  a member is away: no answer  member=ttwQBR2K for=500ms`. */
 function textOf(line: string): string {
   const { time, level, msg = '', ...fields } = JSON.parse(line) as Readonly<Record<string, unknown>>;
   const at = new Date(String(time)).toTimeString().slice(0, 8);
   const label = levels.labels[Number(level)] ?? String(level);
-  const shown = Object.entries(fields).map(([name, value]) => `${name}=${valueOf(value)}`);
-  return plain([`${at} ${label.padEnd(5)} ${String(msg)}`, shown.join(' ')].join('  ').trimEnd());
+  const entries = Object.entries(fields).flatMap(([name, value]) => flatten(name, value));
+  const cause = entries.find(([name, value]) => CAUSES.has(name) && typeof value === 'string');
+  const message = cause === undefined ? String(msg) : `${String(msg)}: ${String(cause[1])}`;
+  const shown = entries.filter((entry) => entry !== cause).map(formatField);
+  return plain(`${at} ${label.padEnd(5)} ${message}  ${shown.join(' ')}`.replaceAll('\n', ' ').trimEnd());
 }
 
-/** Uses JSON unless the value is a single word. Only the JSON log contains the stack of an error. */
-function valueOf(value: unknown): string {
-  const isError = typeof value === 'object' && value !== null && 'stack' in value && 'message' in value;
-  const text = isError ? value.message : value;
-  return typeof text === 'string' && /^[^\s"=]+$/.test(text) ? text : JSON.stringify(text);
+/** Only the JSON log contains the stack of an error. */
+function flatten(name: string, value: unknown): readonly Field[] {
+  if (value === null) return [];
+  if (typeof value !== 'object' || Array.isArray(value)) return [[name, value]];
+  if ('stack' in value && 'message' in value) return [[name, value.message]];
+  return Object.entries(value).flatMap(([key, inner]) => flatten(`${name}.${key}`, inner));
+}
+
+function formatField([name, value]: Field): string {
+  if (typeof value === 'number' && value >= 0) {
+    if (name.endsWith('Ms')) return `${name.slice(0, -'Ms'.length)}=${formatDuration(value)}`;
+    if (name.endsWith('Bytes')) return `${name.slice(0, -'Bytes'.length)}=${formatSize(value)}`;
+  }
+  // The ids of an engine must stay whole.
+  const shorten = (one: unknown): unknown =>
+    OWN_IDS.test(name) && typeof one === 'string' && isGeneratedId(one) ? shortId(one) : one;
+  return `${name}=${[value].flat().map(shorten).map(quoteUnlessWord).join(',')}`;
+}
+
+function quoteUnlessWord(value: unknown): string {
+  return typeof value === 'string' && /^[^\s"=,]+$/.test(value) ? value : JSON.stringify(value);
 }
