@@ -201,8 +201,10 @@ export class Leases {
       if (lease !== undefined) this.#losses.set(runner, this.#lossOf(runner, lease));
       this.#forget(runner);
     }
-    const runners = expired.slice(0, NAMED_LOSSES).map(({ key }) => key);
-    this.#logger.warn({ count: expired.length, runners }, 'runners are lost: they did not renew their leases');
+    const ids = expired.map(({ key }) => key);
+    const level = ids.every((id) => this.#replica.state.runners.get(id)?.stopped !== undefined) ? 'info' : 'warn';
+    const fields = { count: ids.length, runners: ids.slice(0, NAMED_LOSSES) };
+    this.#logger[level](fields, 'runners are lost: they did not renew their leases');
     return 'decided';
   }
 

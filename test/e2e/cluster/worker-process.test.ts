@@ -77,6 +77,19 @@ describe('the process of a worker', () => {
     expect(await worker.ended()).toBe(0);
   });
 
+  it('does not warn when a signal follows its removal, as in a scale-down', async () => {
+    const { tokens } = await cluster().client(cluster().node(0));
+    const { token, id } = await tokens.create({ name: 'down', workers: { pool: 'down' } });
+    const worker = await cluster().launchWorker({ urls: await cluster().urls(), token });
+    const log = () => readFileSync(join(worker.folder, 'worker.log'), 'utf8');
+    await waitUntil('the worker to be up', () => log().includes('is up') || null);
+    process.kill(worker.pid, 'SIGSTOP');
+    await tokens.revoke(id);
+    for (const signal of ['SIGTERM', 'SIGCONT']) process.kill(worker.pid, signal);
+    await worker.ended();
+    expect(log()).not.toContain('could not leave');
+  });
+
   it('leaves the cluster at the notice of a spot machine, and prints its id as JSON', async () => {
     const metadata = await listen(createHttpServer((_, response) => response.end('TRUE')));
     const [url = ''] = await cluster().urls();

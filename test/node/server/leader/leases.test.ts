@@ -27,7 +27,9 @@ function setUp() {
     proposed.push(...commands);
     return commands.map(() => ({ ok: true as const }));
   };
-  const leases = new Leases({ state, propose }, pino({ level: 'silent' }), { lostAfterMs: LOST_AFTER_MS });
+  const warnings: string[] = [];
+  const logger = pino({ level: 'warn' }, { write: (line) => void warnings.push(line) });
+  const leases = new Leases({ state, propose }, logger, { lostAfterMs: LOST_AFTER_MS });
   const register = (incarnation: Incarnation, more: Partial<RunnerRecord> = {}): void => {
     const runner = recordOf(incarnation, more);
     state.runners.set(runner.id, runner);
@@ -38,7 +40,7 @@ function setUp() {
     vi.advanceTimersByTime(ms);
     await leases.review();
   };
-  return { leases, register, proposed, pass };
+  return { leases, register, proposed, pass, warnings };
 }
 
 describe('Leases', () => {
@@ -50,6 +52,17 @@ describe('Leases', () => {
     expect(proposed).toEqual([]);
     await pass(2);
     expect(proposed).toEqual([{ kind: 'loseRunner', runner: RUNNER, incarnation: FIRST }]);
+  });
+
+  it.each([
+    [{}, 1],
+    [{ stopped: { since: 0 } }, 0],
+  ])('warns of a loss unless the runner has stopped as planned: %j', async (more, count) => {
+    const { leases, register, proposed, pass, warnings } = setUp();
+    register(FIRST, more);
+    leases.start();
+    for (const ms of [0, LOST_AFTER_MS - 1, 2]) await pass(ms);
+    expect([proposed.length, warnings.length]).toEqual([1, count]);
   });
 
   it('keeps a runner that renews', async () => {
