@@ -16,7 +16,7 @@ const STATES = {
   lost: 'lost',
   stopped: 'stopped',
   draining: 'draining',
-  paused: 'paused by a failure of its machine',
+  paused: 'paused by a failure of the machine',
   drainingOrPaused: 'draining or paused',
   endingSoon: "due to end before the job's timeout",
   precaution: 'avoided, because this job or one there has ended with its machine before',
@@ -37,8 +37,7 @@ export function describeLack({ kind, obstacles }: Lack, runners: number): string
     case 'busy': {
       if (only?.kind !== 'room')
         return `every ready runner that suits it is ${only === undefined || only.kind === 'short' ? 'busy' : stateOf(only)}`;
-      const free = only.most === 0 ? 'none' : `at most ${formatAmount(only.resource, only.most, 'down')}`;
-      return `it requests ${nameAmount(only.resource, only.wanted, 'up')}, and the ready runners that suit it have ${free} free`;
+      return `it requests ${nameAmount(only.resource, only.wanted, 'up')}, and the ready runners that suit it have ${formatMost(only)} free`;
     }
   }
 }
@@ -79,14 +78,18 @@ function stateOf(obstacle: Obstacle): string {
     case 'constraint':
       return `${isolationIn(obstacle) === undefined ? 'not matching' : 'without'} ${nameRequirement(obstacle)}`;
     case 'size':
-      return `too small: ${nameRequirement(obstacle)} requested, at most ${formatAmount(obstacle.resource, obstacle.most, 'down')} in total`;
+      return `too small: ${nameRequirement(obstacle)} requested, ${formatMost(obstacle)} in total`;
     case 'room':
-      return `busy: ${nameRequirement(obstacle)} requested, at most ${formatAmount(obstacle.resource, obstacle.most, 'down')} free`;
+      return `busy: ${nameRequirement(obstacle)} requested, ${formatMost(obstacle)} free`;
     case 'short':
       return `with less than ${nameRequirement(obstacle)} free`;
     default:
       return STATES[obstacle.kind];
   }
+}
+
+function formatMost({ resource, most }: { readonly resource: string; readonly most: number }): string {
+  return most === 0 ? 'none' : `at most ${formatAmount(resource, most, 'down')}`;
 }
 
 /** For example "1 CPU" or "2GiB memory". */
