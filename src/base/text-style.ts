@@ -42,8 +42,9 @@ export function styleAfter(before: string, text: string): string {
   if (!text.includes('\x1b')) return before;
   const style: TextStyle = new Map();
   applyStyleCode(style, before);
-  for (const [, parameters = ''] of text.slice(Math.max(0, text.lastIndexOf(RESET))).matchAll(STYLE_CODE))
-    applyStyleCode(style, parameters);
+  const codes = text.slice(Math.max(0, text.lastIndexOf(RESET))).match(STYLE_CODE) ?? [];
+  // A log repeats a few codes, and only the last use of each has an effect.
+  for (const code of [...new Set(codes.toReversed())].toReversed()) applyStyleCode(style, code.slice(2, -1));
   return [...style.values()].join(';');
 }
 
