@@ -125,7 +125,7 @@ async function create(
     .create({ ...request, title }, once)
     .catch((error: unknown) => {
       // Level 3 has no titles, and version 0.3 does not know the field.
-      if (!(error instanceof ApiError) || !['needsUpgrade', 'invalidRequest'].includes(error.code)) throw error;
+      if (!(error instanceof ApiError) || (error.code !== 'needsUpgrade' && error.status !== 400)) throw error;
       return client.pipelines.create(request, once);
     })
     .catch(nullIfNeedsUpgrade);

@@ -2,7 +2,7 @@ import type { PipelineView as SummaryView } from '../../../../src/api/views/pipe
 import type { JobView, Page } from '../../../../src/api/views/views.ts';
 import { formatCommand, formatDuration } from '../../../../src/api/wording/format.ts';
 import { shortId } from '../../../../src/api/wording/names.ts';
-import { pipelineLabel, pipelineName } from '../../../../src/pipelines/pipeline-number.ts';
+import { pipelineName } from '../../../../src/pipelines/pipeline-number.ts';
 import { formatProblem, type Problem } from '../../../pipelines/config/problem.ts';
 import type { Planned } from '../../../pipelines/plan/plan.ts';
 import {
@@ -48,7 +48,7 @@ export async function runResult(
   const coverage = await readCoverage(run.client, state);
   const text = (columns: number | null): string => {
     const id = columns === null ? run.group.id : ((summary && pipelineName(summary)) ?? shortId(run.group.id));
-    const label = columns !== null && summary?.number !== undefined ? plain(pipelineLabel(summary)) : id;
+    const titleLines = columns === null || title === undefined ? [] : [`  title: ${plain(title)}`];
     const jobs = allJobs(state);
     const rows = jobs.map((job) => [
       fullName(job),
@@ -67,7 +67,8 @@ export async function runResult(
     const status = state.status === 'manual' ? 'waits for a manual job' : state.status;
     return [
       table(['JOB', 'STAGE', 'STATUS', 'TIME', 'ID', 'NOTES'], rows, columns, ['ID', 'STAGE']),
-      `\npipeline ${label}: ${problem === null ? status : `cannot advance: ${plain(problem)}`}`,
+      `\npipeline ${id}: ${problem === null ? status : `cannot advance: ${plain(problem)}`}`,
+      ...titleLines,
       ...next.map((words) => `  next: quorate ${plain(formatCommand(words))}`),
       ...(lacksRight ? ['  next: start a new pipeline with a token that was created with --privileged'] : []),
     ].join('\n');
