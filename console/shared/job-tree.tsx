@@ -51,7 +51,7 @@ export function JobTree({ id, kind = 'job' }: { readonly id: string; readonly ki
 function Branch({ node, isRoot = false }: { readonly node: TreeNode; readonly isRoot?: boolean }): VNode {
   const { kind, id, project, state, detail, counts, startedAt, finishedAt, children } = node;
   const [isOpen, setOpen] = useState(isRoot || children !== null);
-  const name = node.name ?? shortId(id ?? '');
+  const name = node.label ?? node.name ?? shortId(id ?? '');
   const area = AREAS[kind];
   const isLeaf = children?.nodes.length === 0;
   return (

@@ -2,6 +2,7 @@ import type { InvocationView } from '../../api/views/invocation-view.ts';
 import type { PipelineView } from '../../api/views/pipeline-view.ts';
 import type { TestRunView } from '../../api/views/test-run-view.ts';
 import type { GroupView, JobView } from '../../api/views/views.ts';
+import { pipelineLabel } from '../../pipelines/pipeline-number.ts';
 
 /** One line of the job tree, as plain data. Its texts come from users. */
 export interface TreeNode {
@@ -10,6 +11,8 @@ export interface TreeNode {
   readonly id: string | null;
   readonly project: string;
   readonly name: string | null;
+  /** The number and the title of a pipeline, to show instead of its name. */
+  readonly label?: string;
   /** As the API has it for this kind. A job of a pipeline that waits in the cluster is `pending`. */
   readonly state: string;
   /** Why it has failed or cannot advance, and the like. */
@@ -117,6 +120,7 @@ export function pipelineNode(pipeline: PipelineView): TreeNode {
     project,
     finishedAt,
     name: name ?? ref,
+    ...(pipeline.number !== undefined && { label: pipelineLabel(pipeline) }),
     state: status,
     detail: problem,
     startedAt: createdAt,

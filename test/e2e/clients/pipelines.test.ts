@@ -13,6 +13,7 @@ import { StoredRun } from '../../../node/pipelines/run/stored-run.ts';
 import { startPipeline } from '../../../node/pipelines/start-pipeline.ts';
 import { ROLES } from '../../../src/access/grants.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { comparable, EXAMPLES, type ExpectedJob } from '../../support/workloads/example-pipelines.ts';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
@@ -589,12 +590,24 @@ describe('with nodes that do not run pipelines, the library', () => {
     return { events, abort, states, signal: abort.signal, onEvent: (event: PipelineEvent) => void events.push(event) };
   }
 
-  async function start(directory: string, options: ReturnType<typeof listener>) {
+  async function start(directory: string, options: ReturnType<typeof listener>, through = old) {
     const source = await openProject({ directory }, {});
     onTestFinished(() => source[Symbol.asyncDispose]());
     const { plan, played } = await planRun(source);
-    return startPipeline(old, source, { plan: plan!, played, settings }, options);
+    return startPipeline(through, source, { plan: plan!, played, settings }, options);
   }
+
+  it.each([
+    ['unknownField', 400],
+    ['needsUpgrade', 409],
+  ] as const)('is left to a cluster that refuses only its title with %s', async (code, status) => {
+    const { path } = await project('workflow: {name: Cards}\na: {script: echo}');
+    const earlier = new QuorateClient({ urls: env['QUORATE_URL']!.split(','), token: env['QUORATE_TOKEN']! });
+    const refusal = new ApiError({ type: 'about:blank', title: '', status, code, detail: '' }, '');
+    earlier.pipelines.create = (request) =>
+      request.title === undefined ? client.pipelines.create(request) : Promise.reject(refusal);
+    expect((await start(path, listener(), earlier)).controller).toBe('cluster');
+  });
 
   it('reports each state until a manual job, and continues after it is played', async () => {
     const { path } = await project('a: {script: echo}\nb: {stage: deploy, script: test $GO, when: manual}');

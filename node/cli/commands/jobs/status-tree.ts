@@ -27,7 +27,8 @@ export function describeTree(root: TreeNode, now: number, columns: number | null
       return rowsOf(child, `${indent}${isLast ? '└─' : '├─'} `, `${indent}${isLast ? '  ' : '│ '} `);
     });
     const rest = folded === null ? [] : [[`${indent}└─ …`, '', '', '', '', describeFolded(folded)]];
-    return [treeRow(node, branch, now), ...below, ...rest];
+    const name = columns === null ? node.name : (node.label ?? node.name);
+    return [treeRow({ ...node, name }, branch, now), ...below, ...rest];
   }
   return table(HEADING, rowsOf(root, '', ''), columns, OPTIONAL);
 }
