@@ -258,11 +258,9 @@ async function leave({ joined, folder, logger }: Parts): Promise<void> {
   const leaving = joined.reports.leave().then(() => 'left');
   const outcome = await withTimeout(leaving, LEAVE_MS).catch((error: unknown) => error);
   joined.session.close();
+  if (outcome === 'left') return folder.forget();
   // A pool ends the credential of an idle worker, and then its engine sends the signal.
-  const isRemoved = [outcome, await joined.session.ended].some(
-    (end) => end instanceof Rejection && end.code === 'unauthenticated',
-  );
-  if (outcome === 'left' || isRemoved) return folder.forget();
+  if (joined.session.isRemoved || (outcome instanceof Rejection && outcome.code === 'unauthenticated')) return;
   const reason = outcome instanceof Error ? outcome.message : 'no answer in time';
   logger.warn({ reason }, 'the worker could not leave the cluster, which will declare it lost');
 }

@@ -52,6 +52,7 @@ export class MemberSession {
   /** It includes the time before the answer to `hello`. */
   #open: Connection | null = null;
   #current: Connection | null = null;
+  #isRemoved = false;
   #lastFailure = '';
   #connectedAt = performance.now();
   #unansweredHellos = 0;
@@ -64,6 +65,11 @@ export class MemberSession {
   /** Resolves with Rejection `unauthenticated` or `conflict`, Fault `peerUnreachable`, or the reason that `close` was given. */
   get ended(): Promise<Failure> {
     return this.#ended.promise;
+  }
+
+  /** The latest answer of a member is that the credential has ended. `ended` waits until a new connection confirms that. */
+  get isRemoved(): boolean {
+    return this.#isRemoved;
   }
 
   /** Null between two connections. */
@@ -115,8 +121,10 @@ export class MemberSession {
       const [connection, url] = [this.#open, addresses.current.base];
       try {
         await this.#greet(connection, url);
+        this.#isRemoved = false;
         const since = performance.now();
         const { code, message } = await this.#serve(connection);
+        this.#isRemoved = code === 'unauthenticated';
         replacements = code === 'conflict' && !dialer.hasOthers ? replacements + 1 : 0;
         if (replacements === REPLACEMENTS_MAX)
           this.close(new Rejection('conflict', 'another worker uses a copy of this data folder'));
@@ -136,7 +144,10 @@ export class MemberSession {
     if (this.#open?.signal.aborted === false) return;
     const { unreachableMs } = this.#options;
     const withoutMemberMs = performance.now() - this.#connectedAt;
-    if (error.code === 'unauthenticated') return this.close(error);
+    if (error.code === 'unauthenticated') {
+      this.#isRemoved = true;
+      return this.close(error);
+    }
     if (withoutMemberMs >= unreachableMs) {
       const time = `${Math.round(withoutMemberMs / 1000)}s`;
       return this.close(
