@@ -9,6 +9,8 @@ import type { Bar } from '../pictures/bar.ts';
 import { pathTo } from '../routing/location.ts';
 import { afterEvent, jobSpans } from './job-times.ts';
 
+/** The first page is shown while the others are read, so it is short. */
+const FIRST_PAGE_JOBS = 200;
 const PAGE_JOBS = 1000;
 export const MOST_JOBS = 50_000;
 /** With more events between two reads, as in a hidden page, all is read again instead. */
@@ -105,7 +107,8 @@ class FollowedJobs {
     const jobs: JobTimesView[] = [];
     let cursor: string | undefined;
     do {
-      const query = { ...this.#filter, limit: PAGE_JOBS, cursor };
+      const limit = cursor === undefined ? FIRST_PAGE_JOBS : Math.min(PAGE_JOBS, MOST_JOBS - jobs.length);
+      const query = { ...this.#filter, limit, cursor };
       const page = await client.call('GET /v1/job-times', { query, signal });
       jobs.push(...page.items);
       cursor = page.nextCursor ?? undefined;
