@@ -106,8 +106,8 @@ export async function* listObjects(
       return yield* members.map(({ id, health }) => ({ id, state: health, name: names.get(id) ?? null }));
     }
     case 'token':
-      for (const { id, name, createdAt } of await client.tokens.list(call))
-        yield { id, name, state: `created ${createdAt}` };
+      for (const { id, name, expiresAt } of await client.tokens.list(call))
+        yield { id, name, state: `expires ${expiresAt ?? 'never'}` };
   }
 }
 
