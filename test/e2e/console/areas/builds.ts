@@ -38,7 +38,12 @@ function end(code: number, hits: number): readonly Uint8Array[] {
 }
 
 /** @param first the number of the first of these events */
-async function publish(site: Site, invocationId: string, events: readonly Uint8Array[], first = 1): Promise<void> {
+export async function publish(
+  site: Site,
+  invocationId: string,
+  events: readonly Uint8Array[],
+  first = 1,
+): Promise<void> {
   async function* requests() {
     for (const [at, value] of events.entries()) {
       const event = { case: 'bazelEvent', value: { typeUrl: 'type/build_event_stream.BuildEvent', value } } as const;
