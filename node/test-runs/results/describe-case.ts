@@ -1,23 +1,13 @@
 import { stripVTControlCharacters } from 'node:util';
 import { formatCommand } from '../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import type { Attempt, CaseReport, Verdict } from '../../../src/testing/report.ts';
+import type { Attempt, CaseReport } from '../../../src/testing/report.ts';
 import { qualifiedName } from '../../../src/testing/test.ts';
 
 export const NOT_RUN_MESSAGE = 'not run: the run ended before this test had a result';
 
 const REASON_LENGTH = 200;
 const UNPRINTABLE = /[\p{C}\u2028\u2029]/u;
-
-/** Those that need attention come first. */
-export const VERDICT_WORDS: Readonly<Record<Verdict, string>> = {
-  failed: 'failed',
-  notRun: 'not run',
-  flaky: 'flaky',
-  quarantined: 'quarantined',
-  passed: 'passed',
-  skipped: 'skipped',
-};
 
 const GAP = '\n[… output left out …]\n';
 

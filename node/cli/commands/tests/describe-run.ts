@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import { formatCount, formatDuration } from '../../../../src/api/wording/format.ts';
+import { formatCount, formatDuration, inWords } from '../../../../src/api/wording/format.ts';
 import { NEEDS_NEIGHBOURS } from '../../../../src/testing/batch-outcome.ts';
 import { countVerdicts, type CaseReport, type Verdict } from '../../../../src/testing/report.ts';
 import type { Attachment, CaseResult } from '../../../../src/testing/test.ts';
@@ -9,7 +9,6 @@ import {
   failedAttempts,
   ownAttempts,
   plainAttemptText,
-  VERDICT_WORDS,
 } from '../../../test-runs/results/describe-case.ts';
 import type { CoverageEvent, RunReport, TestRunEvent } from '../../../test-runs/results/run-report.ts';
 import type { Output, Style } from '../../terminal/output.ts';
@@ -65,7 +64,7 @@ export function summaryOf(
   const { cases, batches, totalMs, result } = report;
   const counts = Object.entries(countVerdicts(cases))
     .filter(([verdict, count]) => count > 0 || verdict === 'passed')
-    .map(([verdict, count]) => `${count} ${VERDICT_WORDS[verdict as Verdict]}`);
+    .map(([verdict, count]) => `${count} ${inWords(verdict)}`);
   const distinct = (field: 'worker' | 'machine'): string =>
     formatCount(new Set(batches.map((batch) => batch[field])).size, field);
   return [
@@ -96,7 +95,7 @@ function listOf(
     return [title, ...attachmentLines(failedAttempts(one)[0]?.attachments ?? [], folder)];
   });
   if (all.length > SHOWN.names) lines.push(`  and ${all.length - SHOWN.names} more`);
-  return all.length === 0 ? [] : ['', `${VERDICT_WORDS[verdict]} tests:`, ...lines];
+  return all.length === 0 ? [] : ['', `${inWords(verdict)} tests:`, ...lines];
 }
 
 /** @param folder that of the reports */

@@ -1,6 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import type { TestCaseView, TestRunView } from '../../../../src/api/views/test-run-view.ts';
-import { formatCount, formatDuration } from '../../../../src/api/wording/format.ts';
+import { formatCount, formatDuration, inWords } from '../../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { VERDICTS } from '../../../../src/test-runs/test-run.ts';
@@ -10,7 +10,7 @@ import { importResults } from '../../../test-runs/history/import-results.ts';
 import { locateHistory } from '../../../test-runs/history/open-history.ts';
 import { flakyTests, resultsOfTest, slowestTests } from '../../../test-runs/history/queries.ts';
 import type { StoredHistory } from '../../../test-runs/history/stored-history.ts';
-import { caseTitle, VERDICT_WORDS, withPool } from '../../../test-runs/results/describe-case.ts';
+import { caseTitle, withPool } from '../../../test-runs/results/describe-case.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { resolveId, resolvePipelineId, withIds } from '../../flags/resolve-id.ts';
@@ -171,7 +171,7 @@ function describeRun(run: TestRunView): string {
 /** The verdict and title of a case, with the output and the files of its first failure. */
 function caseLines(one: TestCaseView, folder = ''): readonly string[] {
   const failure = one.attempts.find(({ status }) => status === 'failed');
-  const title = `${VERDICT_WORDS[one.verdict]}: ${plain(caseTitle(one))}`;
+  const title = `${inWords(one.verdict)}: ${plain(caseTitle(one))}`;
   const details = (failure?.output ?? failure?.message ?? '').trimEnd();
   const lines = details === '' ? [title] : ['', title, ...details.split('\n').map((line) => `    ${plain(line)}`)];
   return [...lines, ...attachmentLines(failure?.attachments ?? [], folder)];
@@ -179,7 +179,7 @@ function caseLines(one: TestCaseView, folder = ''): readonly string[] {
 
 function formatVerdicts({ counts }: TestRunView): string {
   const found = VERDICTS.filter((verdict) => counts[verdict] > 0);
-  return found.map((verdict) => `${counts[verdict]} ${VERDICT_WORDS[verdict]}`).join(', ') || 'none';
+  return found.map((verdict) => `${counts[verdict]} ${inWords(verdict)}`).join(', ') || 'none';
 }
 
 function formatRunTime({ durationMs, startedAt }: TestRunView): string {

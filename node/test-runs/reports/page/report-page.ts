@@ -1,7 +1,8 @@
 import { hash } from 'node:crypto';
-import { formatCommand, formatDuration, formatQuantity } from '../../../../src/api/wording/format.ts';
-import { type CaseReport, countVerdicts, type Verdict } from '../../../../src/testing/report.ts';
-import { caseDurationMs, caseTitle, VERDICT_WORDS } from '../../results/describe-case.ts';
+import { formatCommand, formatDuration, formatQuantity, inWords } from '../../../../src/api/wording/format.ts';
+import { VERDICTS } from '../../../../src/test-runs/test-run.ts';
+import { type CaseReport, countVerdicts } from '../../../../src/testing/report.ts';
+import { caseDurationMs, caseTitle } from '../../results/describe-case.ts';
 import { type Content, element, type Markup, startTag } from '../../results/markup.ts';
 import type { RunReport } from '../../results/run-report.ts';
 import { CaseDetails } from './case-details.ts';
@@ -10,7 +11,7 @@ import { STYLE } from './style.ts';
 import { timeline } from './timeline.ts';
 
 const SLOWEST_SHOWN = 10;
-const VERDICTS = Object.keys(VERDICT_WORDS) as readonly Verdict[];
+const VERDICT_WORDS = Object.fromEntries(VERDICTS.map((verdict) => [verdict, inWords(verdict)]));
 const SCRIPT = `(${searchTests.toString()})(document, ${JSON.stringify(VERDICT_WORDS)});`;
 
 /** One HTML file that loads nothing but attached images and videos. Only the list of all tests needs its script. */
@@ -63,7 +64,7 @@ function header(report: RunReport): Markup {
   const facts = [`${formatQuantity(cases.length, 'test')} in ${formatDuration(totalMs)}`, branch, started];
   const tiles = VERDICTS.map((verdict) =>
     element('div', { class: counts[verdict] > 0 ? verdict : undefined }, [
-      element('dt', {}, VERDICT_WORDS[verdict]),
+      element('dt', {}, inWords(verdict)),
       element('dd', {}, counts[verdict]),
     ]),
   );
@@ -98,7 +99,7 @@ function slowest(cases: readonly CaseReport[]): Content {
 }
 
 function searchForm(): Content {
-  const options = VERDICTS.map((value) => element('option', { value }, VERDICT_WORDS[value]));
+  const options = VERDICTS.map((value) => element('option', { value }, inWords(value)));
   return [
     element('search', {}, [
       startTag('input', { id: 'query', type: 'search', placeholder: 'Search tests', 'aria-label': 'Search tests' }),
