@@ -61,7 +61,10 @@ export async function resolveId(
 ): Promise<string> {
   if (kind === 'token' ? TOKEN_ID.test(text) : isGeneratedId(text)) return text;
   const all = await findObjects(client, kind, text).catch(noneIfUnlisted);
-  const found = all.filter((one) => project === undefined || one.project === project);
+  const found = all
+    .filter((one) => project === undefined || one.project === project)
+    // Users may choose the ids of builds, and `nightly-1` does not stand for `nightly-12`.
+    .filter(({ id }) => kind !== 'build' || id === text || isGeneratedId(id));
   // Among builds with the same id, the node chooses.
   return atMostOne(kind, text, [...new Map(found.map((one) => [one.id, one])).values()])?.id ?? text;
 }

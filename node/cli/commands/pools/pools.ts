@@ -1,6 +1,7 @@
 import type { MachineView, PoolView } from '../../../../src/api/views/pool-view.ts';
 import type { Page } from '../../../../src/api/views/views.ts';
 import { formatCount, formatDuration, formatSize } from '../../../../src/api/wording/format.ts';
+import { shortId } from '../../../../src/api/wording/names.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { expandSizeUnit, parseSize } from '../../../../src/base/units.ts';
@@ -39,8 +40,8 @@ export const pool: Action<typeof POOL> = {
     const machineList = await readAllPages((query) => pools.machines(name, query));
     const text = (columns: number | null): string =>
       machineList.length === 0
-        ? describePool(view)
-        : `${describePool(view)}\n\n${table(MACHINE_HEADING, machineList.map(machineRow), columns, ['WORKER', 'ID'])}`;
+        ? describePool(view, columns)
+        : `${describePool(view, columns)}\n\n${table(MACHINE_HEADING, machineList.map(machineRow), columns, ['WORKER', 'ID'])}`;
     return { value: { ...view, machineList }, text };
   },
   async pause(context, { name }, options) {
@@ -85,10 +86,11 @@ async function readAllPages<Item>(
 }
 
 function poolResult(view: PoolView): Result {
-  return { value: view, text: () => describePool(view) };
+  return { value: view, text: (columns) => describePool(view, columns) };
 }
 
-function describePool(view: PoolView): string {
+function describePool(view: PoolView, columns: number | null): string {
+  const manager = view.manager === null || columns === null ? view.manager : shortId(view.manager);
   const { settings, problem, projectHours } = view;
   const { driver, machine, min = 0, max, spare = 0, periods = [], jobsPerMachine } = settings;
   const counts = Object.entries(view.machines).flatMap(([state, count]) => (count === 0 ? [] : [`${count} ${state}`]));
@@ -97,7 +99,7 @@ function describePool(view: PoolView): string {
     ['pool', view.name],
     ['state', view.state],
     ['engine', (driver.engine ?? driver.kind) === driver.kind ? driver.kind : `${driver.engine} (${driver.kind})`],
-    ['manager', view.manager ?? 'none: it needs a live member with the engine'],
+    ['manager', manager ?? 'none: it needs a live member with the engine'],
     ['machine', sizeOf(view)],
     ['labels', machine.labels === undefined ? null : formatLabels(machine.labels)],
     ['isolation', machine.isolation?.join(', ') ?? 'process'],

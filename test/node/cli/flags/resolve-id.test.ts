@@ -141,6 +141,15 @@ describe('a machine on the command line', () => {
   });
 });
 
+it('does not take the id that a user gave a build for the beginning of another', async () => {
+  cli.api.handler = ({ path }, response) =>
+    path === '/v1/invocations'
+      ? answerJson(response, { items: [{ id: 'nightly-12' }], nextCursor: null })
+      : answerProblem(response, 404, 'notFound');
+  await cli.quorate(['builds', 'nightly-1']);
+  expect(cli.api.requests.at(-1)?.path).toBe('/v1/invocations/nightly-1');
+});
+
 describe('the root of a tree', () => {
   const LISTS: Readonly<Record<string, readonly object[]>> = {
     'test-runs': [
