@@ -166,6 +166,10 @@ describe('the console', { meta: { hasStuckJobs: true }, ...needs('chromium') }, 
     const { page, errors } = await openTab(browser);
     await logIn(page, (await old.urls())[0] ?? '', await old.adminToken());
     await page.getByRole('heading', { name: 'Overview' }).waitFor();
+    await page.getByRole('link', { name: 'Queues', exact: true }).click();
+    await act(page, 'Configure a queue', { fields: { Name: 'unconditional' } });
+    await page.getByRole('link', { name: 'unconditional' }).waitFor();
+    expect(errors.splice(0)).toEqual([expect.stringContaining('ifIndex=0')]);
     await page.getByRole('link', { name: 'Members', exact: true }).click();
     await act(page, 'Raise the level', { command: 'quorate cluster upgrade' });
     expect((await old.node(0).api.cluster()).level).toBe(LATEST_LEVEL);
