@@ -122,8 +122,6 @@ export function isolationLabel(isolation: Isolation | 'privileged'): string {
 
 export const OFFERED = 'yes';
 
-export const HOW_TO_OFFER_PRIVILEGED = 'start a worker as root with --privileged, or set machine.privileged of a pool';
-
 /** Met by the runners that offer the isolation. */
 export function isolationConstraint(isolation: Isolation | 'privileged'): Constraint {
   return { label: isolationLabel(isolation), operator: 'in', values: [OFFERED] };

@@ -1,10 +1,13 @@
-import { HOW_TO_OFFER_PRIVILEGED, ISOLATIONS, isolationLabel } from '../jobs/isolation.ts';
+import type { Feature } from '../base/features.ts';
+import { ISOLATIONS, isolationLabel } from '../jobs/isolation.ts';
 import type { Pool } from '../pools/pool.ts';
 import { formatConstraint, matches } from '../resources/constraint.ts';
 import { resourceBounds, type Capacity, couldHold, demandsByResource, isOpenTo } from './feasibility.ts';
 import { EXECUTOR_LABEL } from './hosted-runner.ts';
 import { declaredBy, LIFETIME_MARGIN_MS, outlasts, poolsServing, type WantedOfPool } from './pool-fit.ts';
 import { POOL_LABEL, servesProject } from './worker.ts';
+
+const HOW_TO_OFFER_PRIVILEGED = 'start a worker as root with --privileged, or set machine.privileged of a pool';
 
 /** The reason why no known runner could run a job, even an idle one, and no machine that a pool could add. */
 export interface Infeasible {
@@ -15,15 +18,17 @@ export interface Infeasible {
 
 /**
  * The message says nothing about pools that do not serve the job's project.
- * @param marginMs with 0, as at earlier levels, the existing machines of a pool also fit any timeout
+ * @param clusterHas needed by the state machine, whose results must equal those of older members
  * @returns null if some runner or pool could run the job
  */
 export function whyInfeasible(
   known: Iterable<Capacity>,
   wanted: WantedOfPool,
   allPools: Iterable<Pool> = [],
-  marginMs = LIFETIME_MARGIN_MS,
+  clusterHas: (feature: Feature) => boolean = () => true,
 ): Infeasible | null {
+  // Without a margin, the existing machines of a pool also fit any timeout.
+  const marginMs = clusterHas('lifetimeMargin') ? LIFETIME_MARGIN_MS : 0;
   const { project } = wanted;
   const pools = poolsServing(allPools, project);
   const fitting = pools.filter((pool) => couldHold(declaredBy(pool), wanted));
@@ -55,7 +60,7 @@ export function whyInfeasible(
   const none = noneOf(runners.length - pools.length, pools.length) + whose;
   for (const [i, constraint] of wanted.constraints.entries()) {
     if (runners.some(({ labels }) => matches(constraint, labels))) continue;
-    if (constraint.label === isolationLabel('privileged')) {
+    if (constraint.label === isolationLabel('privileged') && clusterHas('spec.services.privileged')) {
       const message = `${none} allows privileged services such as docker:dind: ${HOW_TO_OFFER_PRIVILEGED}`;
       return { message, field: 'services' };
     }

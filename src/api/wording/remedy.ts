@@ -1,4 +1,3 @@
-import { HOW_TO_OFFER_PRIVILEGED } from '../../jobs/isolation.ts';
 import type { ExplanationView } from '../views/views.ts';
 import { isolationIn, nameAmount } from './describe-obstacles.ts';
 import { formatCommand } from './format.ts';
@@ -91,7 +90,8 @@ function forRunners({ kind, obstacles }: Lack): string {
       const isolation = isolationIn(obstacle);
       if (isolation === undefined)
         return `add a machine that matches "${obstacle.constraint}", or remove this constraint`;
-      if (isolation === 'privileged') return HOW_TO_OFFER_PRIVILEGED;
+      if (isolation === 'privileged')
+        return 'start a worker as root with --privileged, or set machine.privileged of a pool';
       return `set up the isolation "${isolation}" on a machine (docs/operations/isolation-setup.md)`;
     }
     case 'size': {

@@ -11,7 +11,7 @@ import type { QueueLimits } from '../../jobs/queue-settings.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { couldHold, takesJobs, type Wanted } from '../../matching/feasibility.ts';
 import { type Infeasible, whyInfeasible } from '../../matching/infeasible.ts';
-import { LIFETIME_MARGIN_MS, outlasts } from '../../matching/pool-fit.ts';
+import { outlasts } from '../../matching/pool-fit.ts';
 import { limitInTheWay, NO_USE } from '../../queue/use.ts';
 import { formatConstraint, RUNNER_LABEL } from '../../resources/constraint.ts';
 import { findAbove } from '../placement/project-limits.ts';
@@ -130,11 +130,10 @@ function isValidPlan(plan: JobPlan): boolean {
 }
 
 function whyNoMachine(state: ClusterState, plan: JobPlan, now: Timestamp): Infeasible | null {
-  const marginMs = clusterHas(state, 'lifetimeMargin') ? LIFETIME_MARGIN_MS : 0;
-  const isInTime = marginMs === 0 || state.pools.values().every((pool) => outlasts(pool, plan));
+  const isInTime = !clusterHas(state, 'lifetimeMargin') || state.pools.values().every((pool) => outlasts(pool, plan));
   if (isInTime && someRunnerCouldHold(state, plan)) return null;
   if (restartingWorkers(state.cluster, now).some((worker) => couldHold(worker, plan))) return null;
-  return whyInfeasible(state.runners.values(), plan, state.pools.values(), marginMs);
+  return whyInfeasible(state.runners.values(), plan, state.pools.values(), (feature) => clusterHas(state, feature));
 }
 
 /** Up to this many runners are simply compared, and this many that were found among more are remembered. */

@@ -65,6 +65,16 @@ it.each([
   expect(replica.job(1).past).toMatchObject([{ outcome: 'lost', reason }]);
 });
 
+it.each([
+  [3, 'none of the 1 runners meets isolation.privileged'],
+  [4, 'none of the 1 runners allows privileged services'],
+])('refuses a constraint on the label of privileged runners in the wording of level %i', (level, text) => {
+  const replica = atLevel(level);
+  replica.system(register(R1, I1));
+  const spec = { command: ['true'], constraints: ['isolation.privileged == yes'], infeasible: 'refuse' as const };
+  expect(replica.local(submit(1, { spec }))).toMatchObject([{ message: expect.stringContaining(text) }]);
+});
+
 /**
  * The logs of the releases do not contain every refusal that a schedule can store. If you reword one of these texts,
  * add its earlier wording to stored-text.ts before you update the snapshot with `vitest --update`.
