@@ -1,3 +1,4 @@
+import type { LogLine } from '../../src/api/views/log-view.ts';
 import type { Span } from './ansi.ts';
 
 /** Further URLs in a line stay text. */
@@ -11,11 +12,13 @@ export interface LinePart {
 }
 
 /** Splits a line at its http and https URLs, whose style may change in the middle. */
-export function splitAtLinks(spans: readonly Span[]): LinePart[] {
+export function splitAtLinks(spans: readonly Span[], { isCut }: Pick<LogLine, 'isCut'> = {}): LinePart[] {
   const line = spans.map(({ text }) => text).join('');
   const parts: LinePart[] = [];
   let from = 0;
   for (const { 0: candidate, index } of [...line.matchAll(CANDIDATE)].slice(0, LINKS_MAX)) {
+    // The beginning of a URL may be the address of something else.
+    if (isCut && index + candidate.length === line.length) break;
     const href = withoutPunctuation(candidate);
     // A user name can make one host look like another.
     if (!URL.canParse(href) || /^\w+:\/+[^/?#]*@/.test(href)) continue;

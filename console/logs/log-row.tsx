@@ -32,7 +32,7 @@ export function LogRow(props: LogRowProps): VNode {
     const draw = (span: Span): VNode => <span class={span.classes}>{withMarks(span.text, searched)}</span>;
     // A title is a button, which cannot contain links.
     if (isTitle) return spansOf(source).map(draw);
-    return splitAtLinks(spansOf(source, content?.style)).map(({ href, spans }) =>
+    return splitAtLinks(spansOf(source, content?.style), content).map(({ href, spans }) =>
       href === undefined ? (
         spans.map(draw)
       ) : (
@@ -41,7 +41,7 @@ export function LogRow(props: LogRowProps): VNode {
         </a>
       ),
     );
-  }, [source, content?.style, isTitle, searched]);
+  }, [source, content?.style, content?.isCut, isTitle, searched]);
   const link = (event: MouseEvent): void => {
     if (event.metaKey || event.ctrlKey || event.shiftKey) return;
     event.preventDefault();

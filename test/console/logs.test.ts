@@ -38,6 +38,11 @@ it.for([
   expect(texts.join('')).toBe(stripVTControlCharacters(line));
 });
 
+it.for(['https://b.example/12', 'https://b.example.'])('does not link %s at the end of a line that was cut', (end) => {
+  const parts = splitAtLinks(spansOf(`https://a.example ${end}`), { isCut: true });
+  expect(parts.flatMap(({ href }) => href ?? [])).toEqual(['https://a.example']);
+});
+
 it('leaves out the lines of folded sections, also of nested and open ones', () => {
   const folds = new Folds(12, [
     { firstLine: 2, lastLine: 6 },

@@ -22,6 +22,7 @@ export const logLine = z.object({
     .string()
     .optional()
     .describe('The SGR parameters, such as `1;31`, that earlier output of its stream has left in effect.'),
+  isCut: z.boolean().optional().describe('It has the greatest length, and any rest is in the next line of its stream.'),
 });
 export type LogLine = Wire<typeof logLine>;
 

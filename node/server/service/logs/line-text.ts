@@ -26,6 +26,11 @@ export function lineEnds(bytes: Uint8Array): number[] {
   }
 }
 
+/** Whether a line ends because it has reached the greatest length. */
+export function isCut(line: string): boolean {
+  return !line.endsWith('\n') && Buffer.byteLength(line) >= LINE_BYTES - UTF8_CONTINUATIONS_MAX;
+}
+
 function characterStart(bytes: Uint8Array, at: number): number {
   let start = at;
   while (at - start < UTF8_CONTINUATIONS_MAX && ((bytes[start] ?? 0) & 0xc0) === 0x80) start -= 1;

@@ -6,7 +6,7 @@ import { Fault } from '../../../../src/base/errors.ts';
 import { styleAfter } from '../../../../src/base/text-style.ts';
 import { FairTurns } from '../../../platform/fair-turns.ts';
 import { type Block, LineIndex } from './line-index.ts';
-import { overwrittenText, plainText, shownText, withoutEscapes } from './line-text.ts';
+import { isCut, overwrittenText, plainText, shownText, withoutEscapes } from './line-text.ts';
 import type { AttemptLog } from './log-service.ts';
 import { ChangedLog, linesOf, readBlocks } from './read-blocks.ts';
 
@@ -76,7 +76,8 @@ export class LogLines {
         for (const line of numbersIn(block, first, last)) {
           const raw = textOf(line);
           const style = styleAfter(inherited, overwrittenText(raw));
-          items.push({ line, stream, at, text: shownText(raw), ...(style !== '' && { style }) });
+          const optional = { ...(style !== '' && { style }), ...(isCut(raw) && { isCut: true }) };
+          items.push({ line, stream, at, text: shownText(raw), ...optional });
           inherited = styleAfter(inherited, raw);
         }
       }

@@ -141,6 +141,12 @@ describe('the lines of a log', () => {
     expect(texts.join('')).toBe(long);
   });
 
+  it('marks the lines that continue in the next one', async () => {
+    const log = new FakeLog().write(`${'a'.repeat(LINE_BYTES)}\n${'€'.repeat(3000)}`).write('\nlast');
+    const { items } = await new LogLines().range(log.end(), ALL, signal);
+    expect(items.map(({ isCut }) => isCut)).toEqual([undefined, true, undefined, undefined]);
+  });
+
   it('keeps colours and removes other controls, also for a search', async () => {
     const log = new FakeLog()
       .write('old\r\x1b[2K\x1b]0;title\x07\x1b[31mr\x1b[0med\0 .*\r\n')
