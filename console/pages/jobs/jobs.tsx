@@ -1,5 +1,9 @@
 import type { VNode } from 'preact';
+import { isGeneratedId } from '../../../src/api/wording/names.ts';
+import { CANDIDATES_SHOWN, findObjects, noneIfUnlisted } from '../../../src/client/find-objects.ts';
 import { JOB_STATES } from '../../../src/jobs/job.ts';
+import { client } from '../../api/client.ts';
+import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { pathTo, useLocation } from '../../routing/location.ts';
 import { JobList } from '../../shared/job-table.tsx';
@@ -7,6 +11,7 @@ import { SubmitJob } from '../../shared/submit-job.tsx';
 import type { JobFilter } from '../../shared/use-jobs.ts';
 import { Command } from '../../ui/command.tsx';
 import { type Filter, Filters } from '../../ui/filters.tsx';
+import { Loaded } from '../../ui/problem.tsx';
 import { Empty, Page } from '../../ui/page.tsx';
 
 const FILTERS: readonly Filter[] = [
@@ -26,6 +31,12 @@ const LINKED_FILTERS: readonly Filter[] = [
   { name: 'name', title: 'Exact name' },
 ];
 
+const OBJECT_FILTERS = [
+  ['runner', 'runner'],
+  ['group', 'group'],
+  ['parent', 'job'],
+] as const;
+
 export function JobsPage(): VNode {
   const { searchParams } = useLocation();
   const isSet = ({ name }: Filter): boolean => Boolean(searchParams.get(name));
@@ -36,9 +47,24 @@ export function JobsPage(): VNode {
   return (
     <Page title="Jobs" actions={<SubmitJob />}>
       <Filters filters={FILTERS} further={LINKED_FILTERS} />
-      <JobList filter={filter} empty={given.length === 0 ? <FirstJob /> : <NoMatch />} />
+      <Loaded query={useQuery([filter], (signal) => withIds(filter, signal))}>
+        {(exact) => <JobList filter={exact} empty={given.length === 0 ? <FirstJob /> : <NoMatch />} />}
+      </Loaded>
     </Page>
   );
+}
+
+/** Replaces names and short ids. The node judges a text without a match. */
+async function withIds(filter: JobFilter, signal: AbortSignal): Promise<JobFilter> {
+  const exact = { ...filter };
+  for (const [name, kind] of OBJECT_FILTERS) {
+    const text = filter[name];
+    if (text === undefined || isGeneratedId(text)) continue;
+    const ids = (await findObjects(client, kind, text, { signal }).catch(noneIfUnlisted)).map(({ id }) => id);
+    if (ids.length > 1) throw new Error(`Several ${kind}s match ${text}: ${ids.slice(0, CANDIDATES_SHOWN).join(', ')}`);
+    exact[name] = ids[0] ?? text;
+  }
+  return exact;
 }
 
 function NoMatch(): VNode {

@@ -163,6 +163,16 @@ describe('whatever is shown can be typed', needs('chromium'), () => {
     await pages.team.waitForURL(`**/groups/${id}`);
   });
 
+  it('filters the jobs of the console by the name and the short id of a group', async () => {
+    const [group] = objects.group;
+    await site.team.jobs.submit({ project: 'shop', group, name: 'in-the-group', command: ['true'] });
+    for (const text of ['nightly', group.slice(-8)]) {
+      await pages.team.goto(`${site.url}/ui/jobs?group=${text}`);
+      await pages.team.getByText('in-the-group').waitFor();
+      expect(await pages.team.getByText('compile').count()).toBe(0);
+    }
+  });
+
   it('finds nothing of other projects, and filters by a runner that the team cannot list', async () => {
     const env = { QUORATE_URL: site.url, QUORATE_TOKEN: site.tokens.team };
     const { id } = await site.admin.jobs.submit({ project: 'other', name: 'compile', command: ['true'] });
@@ -171,6 +181,7 @@ describe('whatever is shown can be typed', needs('chromium'), () => {
     const job = await site.team.jobs.get(objects.job[0]);
     const listed = await startHere(['jobs', '--runner', job.attempts[0]?.runner.slice(-8) ?? ''], env).ended;
     expect(listed.stdout).toContain(job.id);
+    expect((await startHere(['jobs', '--runner', 'anvil'], env).ended).stderr).toContain('--runner takes an ID');
     expect((await site.admin.audit.list({ object: objects.runner[0].slice(-8) })).items).not.toEqual([]);
   });
 });

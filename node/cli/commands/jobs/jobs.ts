@@ -22,7 +22,8 @@ export const jobs: Action<typeof JOBS> = async (context, _, options) => {
   const limit = options.all ? Infinity : options.limit;
   const found: JobView[] = [];
   let hasMore = false;
-  for await (const job of client.jobs.all(await withIds(client, queryOf(options, limit)))) {
+  const query = await withIds(client, queryOf(options, limit));
+  for await (const job of client.jobs.all(query)) {
     hasMore = found.length === limit;
     if (hasMore) break;
     await context.print({ value: job });
@@ -30,6 +31,8 @@ export const jobs: Action<typeof JOBS> = async (context, _, options) => {
     found.push(job);
   }
   const now = Date.now();
+  const isUnknown = found.length === 0 && query.runner !== undefined && query.runner === options.runner;
+  const unknown = isUnknown ? 'No job matches. --runner takes an ID, or a name from quorate runner list' : undefined;
   return {
     text: (columns) =>
       table(
@@ -38,7 +41,7 @@ export const jobs: Action<typeof JOBS> = async (context, _, options) => {
         columns,
         OPTIONAL,
       ),
-    note: hasMore ? `Showing the first ${limit}; use --limit N or --all to see more` : undefined,
+    note: hasMore ? `Showing the first ${limit}; use --limit N or --all to see more` : unknown,
   };
 };
 
