@@ -305,6 +305,27 @@ describe('a pipeline', () => {
     expect(await retried('1')).toBe(last.id);
   });
 
+  it('is not cancelled in place of another', async () => {
+    const config = 'a: {script: echo, rules: [when: manual]}';
+    const [mine, theirs] = [await project(config), await project(config)];
+    await mine.run('--project', 'mine').ended;
+    await theirs.run('--project', 'theirs').ended;
+    const last = idIn((await theirs.run('--project', 'theirs').ended).stdout);
+    const grants = [{ projects: ['mine', 'theirs'], scopes: [...ROLES.submitter] }];
+    const { token } = await client.tokens.create({ name: 'both', grants });
+    const refusal = { code: 2, stderr: expect.stringContaining('theirs#2') };
+    expect.soft(await pipeline('cancel', '2', '-C', mine.path, '--token', token).ended).toMatchObject(refusal);
+
+    // This is what a shell leaves of `cancel #1`.
+    const cancel = (path: string, typed: string) => startHere(['pipeline', 'cancel', '-C', path], env, typed).ended;
+    for (const typed of ['', '\n']) expect(await cancel(theirs.path, typed)).toMatchObject(refusal);
+    expect(await client.pipelines.get(last)).toMatchObject({ status: 'manual' });
+    expect(await cancel(theirs.path, 'y\n')).toMatchObject({ code: 0 });
+    expect(await client.groups.get(last)).toMatchObject({ state: 'finished' });
+    expect(await cancel(mine.path, '')).toMatchObject({ code: 0, stderr: '' });
+    expect(await pipeline('cancel', '-C', theirs.path).ended).toMatchObject({ code: 0, stderr: '' });
+  });
+
   it('answers in JSON when it is resumed, played and cancelled', async () => {
     const { run } = await project('a: {script: echo, when: manual}\nb: {script: echo, rules: [when: manual]}');
     const { id } = JSON.parse((await run('--json').ended).stdout).pipeline;

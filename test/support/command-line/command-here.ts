@@ -12,22 +12,33 @@ export interface CommandHere {
   interrupt(): void;
 }
 
-/** Starts `quorate` within the process of the test, which saves the time that a program needs to start. */
-export function startHere(args: readonly string[], env: Readonly<Record<string, string>> = {}): CommandHere {
+/**
+ * Starts `quorate` within the process of the test, which saves the time that a program needs to start.
+ * @param typed the input at a terminal of 100 columns; without it, there is no terminal
+ */
+export function startHere(
+  args: readonly string[],
+  env: Readonly<Record<string, string>> = {},
+  typed?: string,
+): CommandHere {
+  const terminal = typed === undefined ? {} : { isTTY: true, columns: 100 };
   const written = { stdout: '', stderr: '' };
   const output = (name: keyof typeof written) =>
     new Output(
-      new Writable({
-        write(chunk, _encoding, done) {
-          written[name] += String(chunk);
-          done();
-        },
-      }),
+      Object.assign(
+        new Writable({
+          write(chunk, _encoding, done) {
+            written[name] += String(chunk);
+            done();
+          },
+        }),
+        terminal,
+      ),
     );
   const listeners = new Set<(signal: StopSignal) => void>();
   const context = {
     env,
-    stdin: Readable.from([]),
+    stdin: Object.assign(Readable.from(typed ?? []), terminal),
     stdout: output('stdout'),
     stderr: output('stderr'),
     onSignal(listener: (signal: StopSignal) => void) {

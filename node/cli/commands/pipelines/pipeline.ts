@@ -4,7 +4,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { isGroupId } from '../../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { type ClientError, isClientError } from '../../../../src/client/http/client-error.ts';
-import { parsePipelineNumber } from '../../../../src/pipelines/pipeline-number.ts';
+import { parsePipelineNumber, pipelineName } from '../../../../src/pipelines/pipeline-number.ts';
 import { claimResultsFolder } from '../../../client/results-folder.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { awaitedHere } from '../../../client/waiting-job.ts';
@@ -35,7 +35,7 @@ import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import { checkDaemons } from './check-daemons.ts';
-import { confirmPlay } from './confirm-play.ts';
+import { confirmCancelOfLast, confirmPlay } from './confirm.ts';
 import { canStartJobs, eventPrinter, follow, ignoringHangups, NEEDS_LEVEL } from './follow.ts';
 import type { PIPELINE } from './pipeline-commands.ts';
 import {
@@ -130,6 +130,7 @@ export const pipeline: Action<typeof PIPELINE> = {
   async cancel(context, { id }, options) {
     const client = connect(context, options);
     const found = await pipelineIdOf(client, id, options.directory);
+    if (id === undefined) await confirmCancelOfLast(context, client, found);
     const run = await cancelPipeline(client, found);
     if (run !== null) return statusResult(run);
     const { status } = await client.pipelines.get(found);
@@ -241,8 +242,24 @@ async function meansPipeline(client: QuorateClient, text: string, directory = '.
   return last === null || !allJobs((await StoredRun.open(client, last)).state()).some((job) => isNamed(job, text));
 }
 
+/** Only another project may still have a pipeline 12, and that is hardly the one meant. */
+async function resolveInWorkingCopy(client: QuorateClient, text: string, directory: string): Promise<string> {
+  const id = await resolvePipelineId(client, text);
+  const typed = parsePipelineNumber(text);
+  if (typed === null || typed.project !== undefined) return id;
+  const [found, last] = await Promise.all([findSummary(client, id), findLastPipeline(client, directory)]);
+  if (last === null || found?.number !== typed.number) return id;
+  const { project } = await client.groups.get(last);
+  if (project === found.project) return id;
+  throw new UsageError(
+    `this working copy last used the project ${project}, which has no pipeline ${typed.number}`,
+    `if you mean ${pipelineName(found)}, write that`,
+    'ambiguous',
+  );
+}
+
 async function pipelineIdOf(client: QuorateClient, id: string | undefined, directory = '.'): Promise<string> {
-  if (id !== undefined) return resolvePipelineId(client, id);
+  if (id !== undefined) return resolveInWorkingCopy(client, id, directory);
   const last = await findLastPipeline(client, directory);
   if (last !== null) return last;
   throw new UsageError(
