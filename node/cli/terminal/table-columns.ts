@@ -11,6 +11,8 @@ const EXPLANATIONS = ['REASON', 'WHY', 'PROBLEM', 'MESSAGE', 'NOTES', 'DETAILS']
 const LISTS = ['LABELS', 'SCOPES', 'RULES', 'LIMITS', 'ADDRESSES', 'JOBS', 'CASES', 'WHO', 'OBJECT'];
 
 const IDS = ['ID', 'JOB', 'RUNNER', 'WORKER', 'MEMBER', 'BUILD', 'TEST RUN'];
+/** Beside a stage, a job is a name. Beside the machine of a pool, an id is that of its engine. */
+const WHOLE_BESIDE: Readonly<Record<string, string>> = { JOB: 'STAGE', ID: 'MACHINE' };
 const STATES = ['STATE', 'STATUS', 'RESULT'];
 const COUNTS = ['JOBS', 'QUEUED', 'RUNNING', 'ACTIONS', 'CACHED', 'RUNS', 'FIRED', 'SKIPPED', 'MISSED', 'REFUSED'];
 const RELATIVE_TIMES = ['STARTED', 'CHANGED', 'USED', 'EXPIRES', 'LAST RUN'];
@@ -25,7 +27,9 @@ export function overflowOf(heading: string): Overflow {
 }
 
 /** Converts a cell from the form that scripts read to that of the console. */
-export function readableCell(heading: string, cell: string, now: number): string {
+export function readableCell(headings: readonly string[], at: number, cell: string, now: number): string {
+  const heading = headings[at] ?? '';
+  if (headings.some((other) => other === WHOLE_BESIDE[heading])) return cell;
   if (IDS.includes(heading)) return cell.replace(/^\S+(?=$| \()/, shortId);
   if (STATES.includes(heading)) return cell.replace(/^[a-z]\w*$/, inWords);
   if (COUNTS.includes(heading)) return inWords(cell).replaceAll(/\d{4,}/g, (digits) => formatNumber(Number(digits)));

@@ -48,7 +48,7 @@ export function layOutTable(
 ): { readonly lines: readonly (readonly string[])[]; readonly omitted: readonly string[] } {
   const now = Date.now();
   const cells = rows.map((row) =>
-    row.map((cell, at) => (columns === null ? plain(cell) : readableCell(heading[at] ?? '', plain(cell), now))),
+    row.map((cell, at) => (columns === null ? plain(cell) : readableCell(heading, at, plain(cell), now))),
   );
   // A terminal whose size was never set has 0 columns.
   const room = columns || Infinity;

@@ -9,7 +9,7 @@ const SHORT_ID_LENGTH = 8;
 const PREFIX_MIN = 4;
 const GENERATED_IDS = /\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|12D3KooW\w{8,44}|w-[0-9a-f]{20})\b/g;
 /** The id of a hosted runner consists of those of its token, system and executor, and each may distinguish it. */
-const HOSTED_BEGINNING = /^gitlab-[0-9a-f]{12}/;
+const HOSTED_BEGINNING = /^gitlab-[0-9a-f]{12}(?=[0-9a-f]{4}-)/;
 
 /** Whether the text is a UUID, or the id of a member or worker. */
 export function isGeneratedId(text: string): boolean {

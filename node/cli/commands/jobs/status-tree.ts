@@ -10,7 +10,8 @@ import { cut } from '../../terminal/text-width.ts';
 const HEADING = ['WHAT', 'STATE', 'STARTED', 'TOOK', 'ID', 'DETAILS'];
 const OPTIONAL = ['STARTED', 'TOOK'];
 /** A table never cuts its first column. */
-const NAME_COLUMNS = 50;
+const NAME_COLUMNS_MIN = 50;
+const COLUMNS_BESIDE_NAME = 50;
 
 export async function statusTree(client: QuorateClient, text: string): Promise<Result> {
   const root = await client.jobTree.load(await resolveTreeNode(client, text));
@@ -27,7 +28,8 @@ export function describeTree(root: TreeNode, now: number, columns: number | null
       return rowsOf(child, `${indent}${isLast ? '└─' : '├─'} `, `${indent}${isLast ? '  ' : '│ '} `);
     });
     const rest = folded === null ? [] : [[`${indent}└─ …`, '', '', '', '', describeFolded(folded)]];
-    const name = columns === null ? node.name : (node.label ?? node.name);
+    const room = Math.max(NAME_COLUMNS_MIN, (columns ?? 0) - COLUMNS_BESIDE_NAME);
+    const name = columns === null ? node.name : cut(plain(node.label ?? node.name ?? ''), room);
     return [treeRow({ ...node, name }, branch, now), ...below, ...rest];
   }
   return table(HEADING, rowsOf(root, '', ''), columns, OPTIONAL);
@@ -35,7 +37,7 @@ export function describeTree(root: TreeNode, now: number, columns: number | null
 
 function treeRow(node: TreeNode, branch: string, now: number): string[] {
   const { kind, id, name, state, detail, counts, startedAt, finishedAt, children } = node;
-  const what = `${kind === 'testRun' ? 'test run' : kind} ${cut(plain(name ?? ''), NAME_COLUMNS)}`;
+  const what = `${kind === 'testRun' ? 'test run' : kind} ${name ?? ''}`;
   const end = finishedAt === null ? now : Date.parse(finishedAt);
   const unloaded = children === null ? 'children not loaded: the tree is too large' : null;
   return [

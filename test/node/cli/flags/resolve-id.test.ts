@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { startHere } from '../../../support/command-line/command-here.ts';
 import {
   answerJson,
   answerProblem,
@@ -132,6 +133,27 @@ describe('a machine on the command line', () => {
   it('is never guessed, also if a dead member may have had the name', async () => {
     expect(await changesOf('drain', 'twin')).toEqual({ paths: [], stderr: expect.stringContaining(HOSTED) });
     expect(await changesOf('cluster', 'remove', 'anvil')).toEqual({ paths: [], stderr: expect.stringContaining(DEAD) });
+  });
+
+  it('is named by explain at a terminal, if the token may list it', async () => {
+    const explain = async (mayList: boolean, typed?: string) => {
+      cli.api.handler = ({ path }, response) => {
+        if (path !== '/v1/runners')
+          return answerJson(response, {
+            state: 'running',
+            attempt: 1,
+            runner: LIVE,
+            makesRoomFor: null,
+            preempted: { times: 0 },
+          });
+        return mayList ? answerJson(response, { items }) : answerProblem(response, 403, 'forbidden');
+      };
+      const env = { QUORATE_URL: cli.api.url, QUORATE_TOKEN: 'qt_test' };
+      return (await startHere(['explain', JOB_ID], env, typed).ended).stdout;
+    };
+    expect(await explain(true, '')).toContain('on runner aaaaaaaa (anvil)\n');
+    expect(await explain(false, '')).toContain('on runner aaaaaaaa\n');
+    expect(await explain(true)).toContain(`on runner ${LIVE}\n`);
   });
 
   it('is completed only with a name that means nothing to a shell', async () => {

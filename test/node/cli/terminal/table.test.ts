@@ -137,3 +137,11 @@ describe('a table', () => {
     ).toBe('a     x y\nlong  z');
   });
 });
+
+it.each([
+  [['MACHINE', 'ID'], '019b2222-0000-7000-8000-000000000001'],
+  [['STAGE', 'JOB'], '019b2222-0000-7000-8000-000000000001'],
+  [['STATE', 'BUILD'], 'gitlab-0123456789abcdef0123'],
+])('keeps whole what cannot be typed short under %j', (heading, cell) => {
+  expect(table(heading, [['a', cell]], 100)).toContain(cell);
+});

@@ -28,3 +28,9 @@ it('prints no escapes or line breaks of users', () => {
   expect(printed.split('\n')).toHaveLength(2);
   expect(printed.replace('\n', '')).not.toMatch(/[\p{Cc}\u202e]/u);
 });
+
+it('cuts a name only where there is no room for it', () => {
+  const name = 'n'.repeat(80);
+  const isWhole = (columns: number | null) => describeTree(node(name, { id: 'a' }), 0, columns).includes(name);
+  expect([100, 140, null].map(isWhole)).toEqual([false, true, true]);
+});
