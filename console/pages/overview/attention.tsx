@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import { formatDuration, formatQuantity } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/api/wording/names.ts';
+import { pipelineName } from '../../../src/pipelines/pipeline-number.ts';
 import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
 import { Section } from '../../ui/page.tsx';
@@ -92,8 +93,8 @@ function* ofWork({ load: { pausedQueues, oldestQueued }, pipelines }: Situation,
     if (newest === undefined || now - Date.parse(newest.createdAt) > RECENT_MS) continue;
     const { id, name, ref, status, problem } = newest;
     const text = problem ?? (status === 'failed' ? `failed${ref === null ? '' : ` on ${ref}`}` : null);
-    if (text !== null)
-      yield { tone: 'bad', subject: `Pipeline ${name ?? shortId(id)}`, text, href: pathTo(['pipelines', id]) };
+    const subject = `Pipeline ${pipelineName(newest) ?? name ?? shortId(id)}`;
+    if (text !== null) yield { tone: 'bad', subject, text, href: pathTo(['pipelines', id]) };
   }
 }
 

@@ -3,6 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { LoadHistoryView } from '../../../src/api/views/load-view.ts';
 import { formatDuration, formatNumber, formatQuantity } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/api/wording/names.ts';
+import { pipelineLabel } from '../../../src/pipelines/pipeline-number.ts';
 import { canSomewhere } from '../../api/user.ts';
 import { Chart, type Series } from '../../pictures/chart.tsx';
 import { pathTo } from '../../routing/location.ts';
@@ -113,7 +114,7 @@ function Pipelines({ pipelines }: Situation): VNode {
           {
             title: 'Pipeline',
             kind: 'main',
-            cell: ({ id, name }) => <a href={pathTo(['pipelines', id])}>{name ?? shortId(id)}</a>,
+            cell: (one) => <a href={pathTo(['pipelines', one.id])}>{pipelineLabel(one) || shortId(one.id)}</a>,
           },
           { title: 'Status', cell: ({ status }) => <State state={status} /> },
           { title: 'Ref', isOptional: true, cell: ({ ref }) => ref },
