@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
-import { useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useErrorBoundary, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { SessionView } from '../../src/api/endpoints/sessions.ts';
+import type { ObjectKind } from '../../src/api/wording/names.ts';
 import { can, canSomewhere } from '../api/user.ts';
 import { pathSegments, useLocation } from '../routing/location.ts';
 import { Empty, Page } from '../ui/page.tsx';
@@ -8,15 +9,25 @@ import { Problem } from '../ui/problem.tsx';
 import { JumpDialog, KeysDialog } from './dialogs.tsx';
 import { followKeys } from './keys.ts';
 import { ConnectionNotice, DownloadNotice } from './notices.tsx';
-import { AREAS, type LoadPage, type PageComponent } from './pages.ts';
+import { type Area, AREAS, type LoadPage, type PageComponent } from './pages.ts';
 import { Sidebar } from './sidebar.tsx';
+
+const SHORT_UUID = /^[0-9a-f]{8}$/;
+/** The areas in which every id is a UUID. Users may choose the ids of builds. */
+const KINDS: Readonly<Record<string, ObjectKind>> = {
+  jobs: 'job',
+  groups: 'group',
+  pipelines: 'pipeline',
+  tests: 'test run',
+};
 
 export function App({ session }: { readonly session: SessionView }): VNode {
   const url = useLocation();
   const [path = '', id = '', ...rest] = pathSegments(url) ?? ['?'];
   const areas = AREAS.filter(({ scope, isOfCluster }) => (isOfCluster ? can(scope) : canSomewhere(scope)));
   const area = areas.find((one) => one.path === path);
-  const load = rest.length > 0 ? undefined : id === '' ? area?.list : area?.detail;
+  const page = useMemo(() => area && pageOf(area, id), [area, id]);
+  const load = rest.length > 0 ? undefined : page;
   const [dialog, setDialog] = useState<'jump' | 'keys' | null>(null);
   useLayoutEffect(() => followKeys(areas, setDialog), []);
 
@@ -47,6 +58,16 @@ export function App({ session }: { readonly session: SessionView }): VNode {
       {dialog === 'keys' && <KeysDialog areas={areas} onClose={() => setDialog(null)} />}
     </div>
   );
+}
+
+function pageOf({ path, list, detail }: Area, id: string): LoadPage | undefined {
+  if (id === '') return list;
+  const kind = KINDS[path];
+  if (kind === undefined || !SHORT_UUID.test(id)) return detail;
+  return async () => {
+    const { ShortAddress } = await import('./short-address.tsx');
+    return () => <ShortAddress area={path} kind={kind} id={id} />;
+  };
 }
 
 function LazyPage({ load, id }: { readonly load: LoadPage; readonly id: string }): VNode | null {

@@ -155,6 +155,19 @@ describe('whatever is shown can be typed', needs('chromium'), () => {
     }
   });
 
+  it('opens an address with a short id, and keeps its parameters', async () => {
+    const [id] = objects.job;
+    await pages.team.goto(`${site.url}/ui/jobs/${id.slice(-8)}?tab=definition`);
+    await pages.team.waitForURL(`${site.url}/ui/jobs/${id}?tab=definition`);
+    await pages.team.goto(`${site.url}/ui/groups/${id.slice(-8)}`);
+    await pages.team.getByText('No group has this ID').waitFor();
+  });
+
+  it('shows the number of a pipeline on the overview', async () => {
+    await pages.team.goto(`${site.url}/ui/`);
+    await pages.team.getByRole('link', { name: /^shop#1/ }).waitFor();
+  });
+
   it('opens a short id also if Enter comes before the result', async () => {
     const [id] = objects.group;
     await pages.team.goto(`${site.url}/ui/`);
