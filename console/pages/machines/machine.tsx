@@ -64,7 +64,7 @@ function machineCondition({ state, paused, stopped, running }: RunnerView): Cond
   return running.length === 0 ? 'idle' : 'busy';
 }
 
-function Drain({ id, state }: RunnerView): VNode {
+function Drain({ id, state, worker }: RunnerView): VNode {
   const verb = state === 'draining' ? 'undrain' : 'drain';
   return (
     <Action
@@ -74,6 +74,7 @@ function Drain({ id, state }: RunnerView): VNode {
       run={async () => void (await client.call(`POST /v1/runners/:id/${verb}`, { params: { id } }))}
     >
       <p>{verb === 'drain' ? 'The machine finishes its jobs and gets no new ones.' : 'The machine gets jobs again.'}</p>
+      {verb === 'drain' && worker !== undefined && <p>Its worker then exits, and leaves the list of machines.</p>}
     </Action>
   );
 }

@@ -107,7 +107,12 @@ export const undrain: Action<typeof UNDRAIN> = async (context, { id }, options) 
 function runnerResult(runner: RunnerView): Result {
   const name = `${shortId(runner.id)} ${plain(runnerName(runner) ?? '')}`.trim();
   const state = `${runner.state}, ${formatCount(runner.running.length, 'job')} running`;
-  return { value: runner, text: (columns) => `${columns === null ? runner.id : name} ${state}` };
+  const outlook =
+    runner.worker !== undefined && runner.state === 'draining' ? '; the worker exits once it is idle' : '';
+  return {
+    value: runner,
+    text: (columns) => (columns === null ? `${runner.id} ${state}` : `${name} ${state}${outlook}`),
+  };
 }
 
 function stateOf({ state, paused, stopped }: RunnerView): string {

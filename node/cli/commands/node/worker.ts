@@ -1,4 +1,6 @@
 import { flushCompileCache } from 'node:module';
+import { inWords } from '../../../../src/api/wording/format.ts';
+import { shortId } from '../../../../src/api/wording/names.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { unencryptedToken } from '../../../../src/client/http/unencrypted-token.ts';
 import { FAIL_IF_INTERRUPTED_VARIABLE } from '../../../../src/pools/machine.ts';
@@ -35,10 +37,13 @@ export const worker: Action<typeof WORKER> = async (context, _, options) => {
       countBuffersWithHeap();
       const { dataDir, name } = config;
       const value = { workerId: id, name, dataDir, pids: { worker: process.pid, runner: runnerPid } };
-      await context.print({ value, text: `The worker ${id} is up\n  data  ${dataDir}` });
+      const shown = context.stdout.isTerminal ? shortId(id) : id;
+      await context.print({ value, text: `The worker ${shown} is up\n  data  ${dataDir}` });
     };
     const reason = await runWorker({ logger, signal: stopping.signal, ready }, config);
     logger.info({ reason }, 'the worker has ended');
+    if (context.stderr.isTerminal && !logger.isLevelEnabled('info'))
+      stderr.write(`The worker has ended: ${inWords(reason)}\n`);
     const fails = reason === 'interrupted' && context.env[FAIL_IF_INTERRUPTED_VARIABLE] === 'true';
     return fails ? interruptExitCode('SIGTERM') : EXIT.done;
   } catch (error) {
