@@ -30,6 +30,9 @@ const FOR_COMMAND: Readonly<Record<string, Partial<Record<string, string>>>> = {
   status: {
     notFound: 'list the existing ones: quorate job list; for a pipeline, group, test run or build, add --tree',
   },
+  logs: {
+    notFound: 'list the existing ones: quorate job list; for a pipeline or group, use --group ID',
+  },
   tests: {
     gone: 'a backup without content has no cases and reports; `quorate tests list` still shows the result and the counts',
   },

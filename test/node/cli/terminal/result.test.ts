@@ -71,8 +71,8 @@ describe('the exit code', () => {
 
 describe('a refusal', () => {
   it.each([
+    ['logs', ['logs', 'x'], 'quorate job list; for a pipeline or group, use --group ID'],
     ['status', ['status', 'x'], 'quorate job list; for a pipeline, group, test run or build, add --tree'],
-    ['logs', ['logs', 'x'], 'quorate job list'],
     ['drain', ['drain', 'x'], 'quorate runner list'],
     ['group status', ['group', 'status', 'x'], 'quorate group list'],
     ['token revoke', ['token', 'revoke', 'x'], 'quorate token list'],
