@@ -1,6 +1,7 @@
 import { type AttemptView, isFinalView, type JobView } from '../../../../src/api/views/views.ts';
 import { describeWait } from '../../../../src/api/wording/describe-explanation.ts';
 import { formatCommand, formatCount, formatDuration, formatSize, inWords } from '../../../../src/api/wording/format.ts';
+import { shortId } from '../../../../src/api/wording/names.ts';
 import { unreachable } from '../../../../src/base/errors.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
 import { connect } from '../../flags/connect.ts';
@@ -21,7 +22,7 @@ export const status: Action<typeof STATUS> = async (context, { id }, options) =>
 function describeJob(job: JobView, now: number, columns: number | null): string {
   const { spec } = job;
   const state = isFinalView(job) ? describeEnd(job) : job.state;
-  const head = fields([
+  const facts: readonly (readonly [name: string, value: string | null])[] = [
     ['job', job.id],
     ['state', columns === null ? state : state.replace(/^\w+/, inWords)],
     ['why', whyNotEnded(job)],
@@ -29,7 +30,7 @@ function describeJob(job: JobView, now: number, columns: number | null): string 
     ['command', formatCommand(spec.command)],
     ['project', job.project],
     ['queue', job.queue],
-    ['group', job.group],
+    ['group', columns === null || job.group === null ? job.group : shortId(job.group)],
     ['schedule', job.schedule === null ? null : `${job.schedule.name}, ${job.schedule.due ?? 'triggered manually'}`],
     ['labels', spec.labels === undefined ? null : formatLabels(spec.labels)],
     ['resources', spec.resources === undefined ? null : JSON.stringify(spec.resources)],
@@ -39,7 +40,9 @@ function describeJob(job: JobView, now: number, columns: number | null): string 
     ['constraints', spec.constraints === undefined ? null : spec.constraints.join(', ')],
     ['submitted', `${job.submittedAt} by ${job.submittedBy}, ${formatDuration(now - Date.parse(job.submittedAt))} ago`],
     ['ended', job.finalAt],
-  ]);
+  ];
+  // Jobs of pipelines have empty lists and objects in their specs.
+  const head = fields(columns === null ? facts : facts.filter(([, value]) => value !== '' && value !== '{}'));
   if (job.attempts.length === 0) return head;
   return `${head}\n\n${table(
     HEADING,
