@@ -36,7 +36,7 @@ export function selectCommand(declarations: readonly Declaration[], args: readon
   const mayBeOperand = hasOperands && following === undefined;
   if (!Object.hasOwn(noun.subcommands, verb)) return { kind: 'unknown', word: verb, following, noun, mayBeOperand };
   // The parser accepts no flag between a noun and its verb.
-  return { kind: 'known', name, args: mayBeOperand ? args : args.toSpliced(verbAt, 1).toSpliced(nameAt + 1, 0, verb) };
+  return { kind: 'known', name, args: args.toSpliced(verbAt, 1).toSpliced(nameAt + 1, 0, verb) };
 }
 
 /** `help NOUN VERB` means `NOUN VERB --help`. No other word is passed on: `run WORD --help` would start a job. */

@@ -315,15 +315,7 @@ describe('a pipeline', () => {
     const { token } = await client.tokens.create({ name: 'both', grants });
     const refusal = { code: 2, stderr: expect.stringContaining('theirs#2') };
     expect.soft(await pipeline('cancel', '2', '-C', mine.path, '--token', token).ended).toMatchObject(refusal);
-
-    // This is what a shell leaves of `cancel #1`.
-    const cancel = (path: string, typed: string) => startHere(['pipeline', 'cancel', '-C', path], env, typed).ended;
-    for (const typed of ['', '\n']) expect(await cancel(theirs.path, typed)).toMatchObject(refusal);
     expect(await client.pipelines.get(last)).toMatchObject({ status: 'manual' });
-    expect(await cancel(theirs.path, 'y\n')).toMatchObject({ code: 0 });
-    expect(await client.groups.get(last)).toMatchObject({ state: 'finished' });
-    expect(await cancel(mine.path, '')).toMatchObject({ code: 0, stderr: '' });
-    expect(await pipeline('cancel', '-C', theirs.path).ended).toMatchObject({ code: 0, stderr: '' });
   });
 
   it('answers in JSON when it is resumed, played and cancelled', async () => {

@@ -81,7 +81,7 @@ describe('an unknown command', () => {
 
 it.each([
   ['pool --url list show x', 'pool show --url list x'],
-  ['backup --json list', 'backup --json list'],
+  ['backup --json list', 'backup list --json'],
   ['job run echo --json list', 'job run echo --json list'],
   ['help pool set', 'pool set --help'],
   ['help run reboot', 'run --help'],

@@ -35,7 +35,7 @@ import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import { checkDaemons } from './check-daemons.ts';
-import { confirmCancelOfLast, confirmPlay } from './confirm.ts';
+import { confirmPlay } from './confirm-play.ts';
 import { canStartJobs, eventPrinter, follow, ignoringHangups, NEEDS_LEVEL } from './follow.ts';
 import type { PIPELINE } from './pipeline-commands.ts';
 import {
@@ -130,7 +130,6 @@ export const pipeline: Action<typeof PIPELINE> = {
   async cancel(context, { id }, options) {
     const client = connect(context, options);
     const found = await pipelineIdOf(client, id, options.directory);
-    if (id === undefined) await confirmCancelOfLast(context, client, found);
     const run = await cancelPipeline(client, found);
     if (run !== null) return statusResult(run);
     const { status } = await client.pipelines.get(found);
