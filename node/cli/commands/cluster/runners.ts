@@ -108,7 +108,9 @@ function runnerResult(runner: RunnerView): Result {
   const name = `${shortId(runner.id)} ${plain(runnerName(runner) ?? '')}`.trim();
   const state = `${runner.state}, ${formatCount(runner.running.length, 'job')} running`;
   const outlook =
-    runner.worker !== undefined && runner.state === 'draining' ? '; the worker exits once it is idle' : '';
+    runner.worker !== undefined && runner.state === 'draining'
+      ? '; the worker exits once it is idle; a restart undoes the drain'
+      : '';
   return {
     value: runner,
     text: (columns) => (columns === null ? `${runner.id} ${state}` : `${name} ${state}${outlook}`),
