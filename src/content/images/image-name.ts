@@ -2,8 +2,11 @@ import { canonicalName, type Repository, repositoryOf } from './repository.ts';
 
 const DEFAULT_TAG = 'latest';
 
-/** Stands for the cluster's registry, whose address differs between machines. The domain is reserved (RFC 2606). */
-export const REGISTRY_PLACEHOLDER = 'registry.quorate.invalid';
+/**
+ * Stands for the cluster's registry, whose address differs between machines. The domain is reserved (RFC 2606). Members
+ * below level 4 refuse this spelling, so they never put it into the log, where newer ones would judge it differently.
+ */
+export const REGISTRY_PLACEHOLDER = 'QUORATE_REGISTRY.invalid';
 
 /** Whether the name can only mean an image of this cluster. `team/app` may also be one of Docker Hub. */
 export function isClusterOnly(image: string): boolean {

@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { REGISTRY_PLACEHOLDER } from '../../../src/content/images/image-name.ts';
 import { checkBatchLine, checkJobSpec } from '../../../src/jobs/check-spec.ts';
 
 const refusal = (code: string, field?: string) =>
@@ -168,4 +170,12 @@ describe('checkBatchLine', () => {
     expect(() => checkJobSpec(spec)).toThrow(refusal('unknownField', field));
     expect(() => checkJobSpec(spec)).toThrow(/use the id of a job/);
   });
+});
+
+it("accepts the name of the cluster's registry, which a member of 0.3.0 keeps out of the log", () => {
+  const image = `${REGISTRY_PLACEHOLDER}/team/app:1`;
+  expect(checkJobSpec({ command: ['x'], image })).toMatchObject({ image });
+  const released = readFileSync(new URL('../../releases/aca5f1d3/surface/openapi.json', import.meta.url), 'utf8');
+  const pattern = new RegExp(JSON.parse(/"pattern": (".*@sha256.*")/.exec(released)![1]!));
+  expect([pattern.test('example.com/team/app:1'), pattern.test(image)]).toEqual([true, false]);
 });
