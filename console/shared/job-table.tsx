@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import type { AttemptView, JobView } from '../../src/api/views/job-view.ts';
 import { formatCommand } from '../../src/api/wording/format.ts';
-import { shortId } from '../../src/api/wording/names.ts';
+import { shortId } from '../../src/base/object-names.ts';
 import { can } from '../api/user.ts';
 import { pathTo, useLocation } from '../routing/location.ts';
 import { Empty } from '../ui/page.tsx';

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { formatStateCounts, inWords } from '../../src/api/wording/format.ts';
-import { shortId } from '../../src/api/wording/names.ts';
+import { shortId } from '../../src/base/object-names.ts';
 import {
   groupNode,
   jobNode,

@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import type { Condition, RunnerSummary } from '../../src/api/views/runner-summary.ts';
 import { formatNumber, formatSize } from '../../src/api/wording/format.ts';
-import { shortId } from '../../src/api/wording/names.ts';
+import { shortId } from '../../src/base/object-names.ts';
 import { pathTo } from '../routing/location.ts';
 import { Command } from '../ui/command.tsx';
 import { Meter } from '../ui/page.tsx';

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import { useErrorBoundary, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { SessionView } from '../../src/api/endpoints/sessions.ts';
-import type { ObjectKind } from '../../src/api/wording/names.ts';
+import type { ObjectKind } from '../../src/base/object-names.ts';
 import { can, canSomewhere } from '../api/user.ts';
 import { pathSegments, useLocation } from '../routing/location.ts';
 import { Empty, Page } from '../ui/page.tsx';

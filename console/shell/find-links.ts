@@ -1,6 +1,6 @@
 import type { Scope } from '../../src/access/grants.ts';
 import { inWords } from '../../src/api/wording/format.ts';
-import { isUuidEnd, type ObjectKind, shortId } from '../../src/api/wording/names.ts';
+import { isUuidEnd, type ObjectKind, shortId } from '../../src/base/object-names.ts';
 import { sleep } from '../../src/async/sleep.ts';
 import { type Candidate, CANDIDATES_SHOWN, findNumbered, findObjects } from '../../src/client/find-objects.ts';
 import { pipelineLabel } from '../../src/pipelines/pipeline-number.ts';

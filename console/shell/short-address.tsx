@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
-import type { ObjectKind } from '../../src/api/wording/names.ts';
+import type { ObjectKind } from '../../src/base/object-names.ts';
 import { findObjects } from '../../src/client/find-objects.ts';
 import { client } from '../api/client.ts';
 import { useQuery } from '../api/use-query.ts';

@@ -1,6 +1,6 @@
 import type { PipelineView } from '../api/views/pipeline-view.ts';
 import type { Page } from '../api/views/views.ts';
-import { beginsId, endsId, isUuidEnd, type ObjectKind, runnerName } from '../api/wording/names.ts';
+import { beginsId, endsId, isUuidEnd, type ObjectKind, runnerName } from '../base/object-names.ts';
 import { isJobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import { parsePipelineNumber, pipelineName } from '../pipelines/pipeline-number.ts';

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { GroupView } from '../../../src/api/views/group-view.ts';
-import { shortId } from '../../../src/api/wording/names.ts';
+import { shortId } from '../../../src/base/object-names.ts';
 import { JOB_STATES } from '../../../src/jobs/job.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import type { AttemptView, JobView } from '../../../src/api/views/job-view.ts';
 import { formatDuration, formatQuantity, formatSize } from '../../../src/api/wording/format.ts';
 import { withoutTies } from '../../../src/api/wording/job-form.ts';
-import { runnerName, shortId } from '../../../src/api/wording/names.ts';
+import { runnerName, shortId } from '../../../src/base/object-names.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';

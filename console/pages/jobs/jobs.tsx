@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { isGeneratedId } from '../../../src/api/wording/names.ts';
+import { isGeneratedId } from '../../../src/base/object-names.ts';
 import { CANDIDATES_SHOWN, findObjects, noneIfUnlisted } from '../../../src/client/find-objects.ts';
 import { JOB_STATES } from '../../../src/jobs/job.ts';
 import { client } from '../../api/client.ts';

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import type { Condition } from '../../../src/api/views/runner-summary.ts';
 import type { RunnerView } from '../../../src/api/views/runner-view.ts';
 import { formatNumber, formatSize } from '../../../src/api/wording/format.ts';
-import { shortId } from '../../../src/api/wording/names.ts';
+import { shortId } from '../../../src/base/object-names.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';

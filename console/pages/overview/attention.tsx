@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { formatDuration, formatQuantity } from '../../../src/api/wording/format.ts';
-import { shortId } from '../../../src/api/wording/names.ts';
+import { shortId } from '../../../src/base/object-names.ts';
 import { pipelineName } from '../../../src/pipelines/pipeline-number.ts';
 import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';

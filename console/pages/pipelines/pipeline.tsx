@@ -4,7 +4,7 @@ import type { EventView } from '../../../src/api/views/event-view.ts';
 import type { PipelineJobView, PipelineView } from '../../../src/api/views/pipeline-view.ts';
 import type { TestRunView } from '../../../src/api/views/test-run-view.ts';
 import { formatNumber } from '../../../src/api/wording/format.ts';
-import { shortId } from '../../../src/api/wording/names.ts';
+import { shortId } from '../../../src/base/object-names.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { ClusterView, MemberView } from '../../../src/api/views/cluster-view.ts';
 import { formatNumber, formatQuantity } from '../../../src/api/wording/format.ts';
-import { shortenIds, shortId } from '../../../src/api/wording/names.ts';
+import { shortenIds, shortId } from '../../../src/base/object-names.ts';
 import { readMachineNames } from '../../../src/client/find-objects.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';

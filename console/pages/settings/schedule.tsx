@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { FiringView, ScheduleView } from '../../../src/api/views/schedule-view.ts';
 import { formatNumber, formatQuantity } from '../../../src/api/wording/format.ts';
-import { shortId } from '../../../src/api/wording/names.ts';
+import { shortId } from '../../../src/base/object-names.ts';
 import { missingInputsWarning } from '../../../src/client/missing-inputs.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';

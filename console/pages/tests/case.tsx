@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { PastTestCaseView } from '../../../src/api/views/test-run-view.ts';
 import { formatDuration } from '../../../src/api/wording/format.ts';
-import { shortId } from '../../../src/api/wording/names.ts';
+import { shortId } from '../../../src/base/object-names.ts';
 import { longestAttemptMs } from '../../../src/test-runs/test-run.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';

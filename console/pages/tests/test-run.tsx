@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { shortId } from '../../../src/api/wording/names.ts';
+import { shortId } from '../../../src/base/object-names.ts';
 import type { TestRunState } from '../../../src/test-runs/test-run.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';

@@ -1,4 +1,4 @@
-import { isGeneratedId, type ObjectKind } from '../../../src/api/wording/names.ts';
+import { isGeneratedId, type ObjectKind } from '../../../src/base/object-names.ts';
 import { isGroupId, isJobId } from '../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import {

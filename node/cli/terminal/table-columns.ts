@@ -1,5 +1,5 @@
 import { formatNumber, formatRelativeTime, inWords } from '../../../src/api/wording/format.ts';
-import { shortId } from '../../../src/api/wording/names.ts';
+import { shortId } from '../../../src/base/object-names.ts';
 
 // A heading has one meaning in all tables, so it decides how a terminal shows the cells below it.
 

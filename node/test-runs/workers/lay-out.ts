@@ -1,6 +1,6 @@
 import type { PlatformView } from '../../../src/api/views/runner-view.ts';
 import type { RunnerView } from '../../../src/api/views/views.ts';
-import { runnerName, shortId } from '../../../src/api/wording/names.ts';
+import { runnerName, shortId } from '../../../src/base/object-names.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { expandSizeUnit, parseSize } from '../../../src/base/units.ts';

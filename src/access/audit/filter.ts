@@ -1,4 +1,4 @@
-import { endsId, isUuidEnd } from '../../api/wording/names.ts';
+import { endsId, isUuidEnd } from '../../base/object-names.ts';
 import { isLaterLine } from '../../base/ids.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { type AuditEntry, type AuditKind, canonicalKind } from './entry.ts';

@@ -5,7 +5,7 @@ import type { RunnerRecord } from '../../state/tables/records.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { count } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
-import { runnerName } from '../wording/names.ts';
+import { runnerName } from '../../base/object-names.ts';
 
 export const CONDITIONS = ['busy', 'idle', 'draining', 'stopped', 'paused', 'lost'] as const;
 export type Condition = (typeof CONDITIONS)[number];

@@ -10,7 +10,7 @@ import {
   nameRequirement,
 } from './describe-obstacles.ts';
 import { formatCount, formatShare } from './format.ts';
-import { shortenIds } from './names.ts';
+import { shortenIds } from '../../base/object-names.ts';
 import {
   type Cause,
   causeOf,

@@ -9,7 +9,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { kindOfFlag, kindOfOperand } from '../../../node/cli/commands/program/id-words.ts';
 import { buildProgram, runCommand } from '../../../node/cli/run-program.ts';
-import { OBJECT_KINDS, type ObjectKind } from '../../../src/api/wording/names.ts';
+import { OBJECT_KINDS, type ObjectKind } from '../../../src/base/object-names.ts';
 import { targetEvent } from '../../src/invocations/result-events.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { answerProblem } from '../../support/command-line/fake-api.ts';

@@ -1,7 +1,7 @@
 import type { InvocationView } from '../../../../src/api/views/invocation-view.ts';
 import type { JobView } from '../../../../src/api/views/views.ts';
 import { formatCount, formatDuration, formatSize } from '../../../../src/api/wording/format.ts';
-import { shortId } from '../../../../src/api/wording/names.ts';
+import { shortId } from '../../../../src/base/object-names.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { FinalState, JobState } from '../../../../src/jobs/job.ts';
 import { connect } from '../../flags/connect.ts';

@@ -1,6 +1,6 @@
 import type { ClusterView, MemberView } from '../../../../src/api/views/views.ts';
 import { formatCount } from '../../../../src/api/wording/format.ts';
-import { shortenIds } from '../../../../src/api/wording/names.ts';
+import { shortenIds } from '../../../../src/base/object-names.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { readMachineNames } from '../../../../src/client/find-objects.ts';
 import { UsageError } from '../../../client/usage-error.ts';

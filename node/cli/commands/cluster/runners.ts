@@ -1,6 +1,6 @@
 import type { RunnerView } from '../../../../src/api/views/views.ts';
 import { formatCount, formatSize } from '../../../../src/api/wording/format.ts';
-import { runnerName, shortId } from '../../../../src/api/wording/names.ts';
+import { runnerName, shortId } from '../../../../src/base/object-names.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { formatDuration } from '../../../../src/base/units.ts';

@@ -1,7 +1,7 @@
 import { type AttemptView, isFinalView, type JobView } from '../../../../src/api/views/views.ts';
 import { describeWait } from '../../../../src/api/wording/describe-explanation.ts';
 import { formatCommand, formatCount, formatDuration, formatSize, inWords } from '../../../../src/api/wording/format.ts';
-import { shortId } from '../../../../src/api/wording/names.ts';
+import { shortId } from '../../../../src/base/object-names.ts';
 import { unreachable } from '../../../../src/base/errors.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
 import { connect } from '../../flags/connect.ts';

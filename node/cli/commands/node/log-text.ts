@@ -1,6 +1,6 @@
 import { type DestinationStream, levels } from 'pino';
 import { formatDuration, formatSize } from '../../../../src/api/wording/format.ts';
-import { isGeneratedId, shortId } from '../../../../src/api/wording/names.ts';
+import { isGeneratedId, shortId } from '../../../../src/base/object-names.ts';
 import { plain } from '../../terminal/plain-text.ts';
 
 type Field = readonly [name: string, value: unknown];

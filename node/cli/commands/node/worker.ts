@@ -1,6 +1,6 @@
 import { flushCompileCache } from 'node:module';
 import { inWords } from '../../../../src/api/wording/format.ts';
-import { shortId } from '../../../../src/api/wording/names.ts';
+import { shortId } from '../../../../src/base/object-names.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { unencryptedToken } from '../../../../src/client/http/unencrypted-token.ts';
 import { FAIL_IF_INTERRUPTED_VARIABLE } from '../../../../src/pools/machine.ts';

@@ -1,5 +1,5 @@
 import { formatCount } from '../../../../src/api/wording/format.ts';
-import { isUuidEnd } from '../../../../src/api/wording/names.ts';
+import { isUuidEnd } from '../../../../src/base/object-names.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { isGroupId } from '../../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';

@@ -1,7 +1,7 @@
 import type { PipelineView as SummaryView } from '../../../../src/api/views/pipeline-view.ts';
 import type { JobView, Page } from '../../../../src/api/views/views.ts';
 import { formatCommand, formatDuration } from '../../../../src/api/wording/format.ts';
-import { shortId } from '../../../../src/api/wording/names.ts';
+import { shortId } from '../../../../src/base/object-names.ts';
 import { pipelineName } from '../../../../src/pipelines/pipeline-number.ts';
 import { formatProblem, type Problem } from '../../../pipelines/config/problem.ts';
 import type { Planned } from '../../../pipelines/plan/plan.ts';

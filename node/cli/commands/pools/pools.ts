@@ -1,7 +1,7 @@
 import type { MachineView, PoolView } from '../../../../src/api/views/pool-view.ts';
 import type { Page } from '../../../../src/api/views/views.ts';
 import { formatCount, formatDuration, formatSize } from '../../../../src/api/wording/format.ts';
-import { shortId } from '../../../../src/api/wording/names.ts';
+import { shortId } from '../../../../src/base/object-names.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { expandSizeUnit, parseSize } from '../../../../src/base/units.ts';

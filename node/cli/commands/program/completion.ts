@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { ObjectKind } from '../../../../src/api/wording/names.ts';
+import type { ObjectKind } from '../../../../src/base/object-names.ts';
 import { unreachable } from '../../../../src/base/errors.ts';
 import { quote } from '../../../../src/base/text.ts';
 import { connect } from '../../flags/connect.ts';

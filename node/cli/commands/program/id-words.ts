@@ -1,5 +1,5 @@
 import type { Argument, Option } from 'commander';
-import { OBJECT_KINDS, type ObjectKind, shortId } from '../../../../src/api/wording/names.ts';
+import { OBJECT_KINDS, type ObjectKind, shortId } from '../../../../src/base/object-names.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { listObjects } from '../../../../src/client/find-objects.ts';
 import { UsageError } from '../../../client/usage-error.ts';

@@ -1,6 +1,6 @@
 import type { MemberView, QueueView, RunnerView, StatsView } from '../../../../src/api/views/views.ts';
 import { formatDuration, formatNumber, formatShare, formatSize, trimZero } from '../../../../src/api/wording/format.ts';
-import { shortId } from '../../../../src/api/wording/names.ts';
+import { shortId } from '../../../../src/base/object-names.ts';
 import { FINAL_STATES } from '../../../../src/jobs/job.ts';
 import { formatAge, formatRunnerLabels } from '../../terminal/format-values.ts';
 import type { Style } from '../../terminal/output.ts';

@@ -1,7 +1,7 @@
 import TinyQueue from 'tinyqueue';
 import type { Sees } from '../../../../src/access/grants.ts';
 import type { JobFilter } from '../../../../src/api/endpoints/jobs.ts';
-import { endsId } from '../../../../src/api/wording/names.ts';
+import { endsId } from '../../../../src/base/object-names.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { isFinalState, isUnmet, type Job } from '../../../../src/jobs/job.ts';

@@ -29,21 +29,21 @@ const OVER = { ...LIMIT, wanted: 2000, used: 3000, most: 4000 };
 
 describe('remedyFor', () => {
   it.each<[Partial<Queued>, string, string]>([
-    [{ reasons: [CPU, { kind: 'paused', queue: 'ci', runners: 2 }] }, 'resume queue ci', 'queues resume ci'],
-    [{ reasons: [OVER] }, 'to 5 CPUs', 'queues set ci --project-max-cpu 5'],
+    [{ reasons: [CPU, { kind: 'paused', queue: 'ci', runners: 2 }] }, 'resume queue ci', 'queue resume ci'],
+    [{ reasons: [OVER] }, 'to 5 CPUs', 'queue set ci --project-max-cpu 5'],
     [{ reasons: [{ ...OVER, queues: 'all' }] }, 'to 5 CPUs', 'project set shop --max-cpu 5'],
-    [{ reasons: [{ ...OVER, of: 'queue', name: 'ci' }] }, 'of queue ci', 'queues set ci --max-cpu 5'],
+    [{ reasons: [{ ...OVER, of: 'queue', name: 'ci' }] }, 'of queue ci', 'queue set ci --max-cpu 5'],
     [{ pools: [{ name: 'spot', outlook: 'paused' }] }, 'resume pool spot', 'pool resume spot'],
     [{ pools: [{ name: 'spot', outlook: 'full' }] }, 'raise the maximum', 'pool show spot'],
-    [{ able: 0, reasons: [CPU] }, 'request at most 8 CPUs, or add a machine with 16 CPUs', 'runners'],
-    [{ able: 0, reasons: [{ kind: 'constraint', constraint: 'os == mac', runners: 2 }] }, '"os == mac"', 'runners'],
+    [{ able: 0, reasons: [CPU] }, 'request at most 8 CPUs, or add a machine with 16 CPUs', 'runner list'],
+    [{ able: 0, reasons: [{ kind: 'constraint', constraint: 'os == mac', runners: 2 }] }, '"os == mac"', 'runner list'],
     [
       { able: 0, reasons: [{ kind: 'constraint', constraint: 'isolation.sandbox == yes', runners: 2 }] },
       'set up the isolation "sandbox"',
-      'runners',
+      'runner list',
     ],
-    [{ reasons: [{ kind: 'draining', runners: 2 }] }, 'undrain', 'runners'],
-    [{ reasons: [{ ...CPU, wanted: 1000 }] }, 'wait until running jobs end', 'runners'],
+    [{ reasons: [{ kind: 'draining', runners: 2 }] }, 'undrain', 'runner list'],
+    [{ reasons: [{ ...CPU, wanted: 1000 }] }, 'wait until running jobs end', 'runner list'],
   ])('advises on %j', (fields, text, command) => {
     expect(remedyFor({ ...QUEUED, ...fields })).toMatchObject({
       text: expect.stringContaining(text),
