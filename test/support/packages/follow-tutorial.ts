@@ -29,7 +29,7 @@ export async function followTutorial(program: string, folder: string): Promise<v
     const { stdout, stderr, failed } = await runShell(typed, { folder, env: { PATH, QUORATE_URL: `http://${http}` } });
     expect(failed, stderr).toEqual(["quorate test --list 'ls tests/*.sh' -- sh {test}", 'quorate pipeline run']);
     const inOrder = [
-      '0 of 0 runners',
+      '^queued: the cluster has no runners$',
       '^hello$',
       '^machines +1 running$',
       '^42$',
