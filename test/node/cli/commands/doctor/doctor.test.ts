@@ -245,9 +245,10 @@ describe('a broken machine', () => {
 
 describe('beside a running node', () => {
   beforeEach(async () => {
-    const node = spawn('sh', ['-c', 'read line', 'up']);
+    const node = spawn('sh', ['-c', 'echo; read line', 'up']);
     onTestFinished(() => void node.kill());
-    await once(node, 'spawn');
+    // At the event `spawn`, its command line may still be empty.
+    await once(node.stdout, 'data');
     const address = hostOf(cli.api.url);
     const file = { nodeId: 'n1', http: address, p2p: address, grpc: null, pids: { node: node.pid, runner: null } };
     writeMember({ 'lock.pid': `${node.pid}`, 'node.json': JSON.stringify(file), 'admin.token': 'qt_revoked' });
