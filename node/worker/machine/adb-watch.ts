@@ -183,7 +183,7 @@ function withoutDuplicates(devices: readonly Device[]): Device[] {
   );
 }
 
-/** A phone rarely has two addresses, so these are probably several devices that cannot be told apart. */
+/** A phone rarely has two addresses, so these are probably several devices with one serial number. */
 function describeLookalikes(devices: readonly Device[]): readonly string[] {
   return [...Map.groupBy(devices, ({ hardware }) => hardware).values()]
     .map((same) => same.map(({ env }) => env['ANDROID_SERIAL'] ?? '').filter((serial) => parseAddress(serial) !== null))
