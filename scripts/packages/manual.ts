@@ -4,7 +4,7 @@ import { dirname, join, relative } from 'node:path';
 
 const ROOT = join(import.meta.dirname, '../..');
 
-/** The manual, and the files that it tells readers to use. package.json lists the same for npm. */
+/** The manual and the files that its instructions use. package.json lists the same for npm. */
 export const MANUAL_SOURCES: readonly string[] = ['docs', 'deploy', 'examples', 'CHANGELOG.md', 'CONTRIBUTING.md'];
 
 /** Writes the contents of `docs/` into a folder, and the other sources beside them. */
