@@ -150,6 +150,7 @@ async function startRunner(
       ...options,
       processes: groups === null ? 'search' : 'groups',
       folder: layout.attempts,
+      deviceRecords: layout.deviceRecords,
       incarnation: own.incarnation,
     },
   );

@@ -17,6 +17,8 @@ export interface RunnerLayout {
   readonly silentList: string;
   /** See `outcome-slots.ts`. */
   readonly outcomes: string;
+  /** A folder; see `device-handover.ts`. */
+  readonly deviceRecords: string;
   /** Files and folders that are waiting to be removed. */
   readonly removed: string;
 }
@@ -56,6 +58,7 @@ export function runnerLayout(root: string): RunnerLayout {
     attempts: join(root, 'attempts'),
     silentList: join(root, 'silent'),
     outcomes: join(root, 'outcomes'),
+    deviceRecords: join(root, 'devices'),
     removed: join(root, 'removed'),
   };
 }

@@ -1,5 +1,7 @@
 import { BoundSocket, createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
 import type { Logger } from 'pino';
+import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { type Device, DEVICE_SET_UP } from '../../../src/resources/devices.ts';
 import { CLEAN_UP_COMMAND, CLEANED_UP } from '../../platform/android-clean-up.ts';
 import { AdbConnection, AdbFailure } from '../../platform/net/adb-connection.ts';
@@ -13,6 +15,7 @@ import {
   isRemoteDevice,
   LOOPBACK,
 } from './adb-variables.ts';
+import { beginUse, type EndUse } from './device-handover.ts';
 import { findExposure } from './find-exposure.ts';
 
 /** Further ones are closed at once, since each needs descriptors of this process and of the shared server. */
@@ -22,8 +25,11 @@ const CLEAN_UP_MS = 30_000;
 export interface AdbRelay {
   /** With `adbPort`, and the variables that lead there. */
   readonly assignment: Assignment;
-  /** Also ends all connections, so that nothing of the attempt keeps its devices. */
-  close(): void;
+  /**
+   * Also ends all connections, so that nothing of the attempt keeps its devices.
+   * @param done called once the next attempt may have them
+   */
+  close(done?: () => void): void;
 }
 
 /**
@@ -31,23 +37,35 @@ export interface AdbRelay {
  * @returns null if the attempt needs none
  * @throws a system error
  */
-export function openAdbRelay({ logger }: { readonly logger: Logger }, assignment: Assignment): AdbRelay | null {
+export function openAdbRelay(
+  { logger }: { readonly logger: Logger },
+  assignment: Assignment,
+  recordFolder: string,
+): AdbRelay | null {
   const { android, spec, isolation = 'process' } = assignment;
   if (!android?.some((device) => needsRelay(assignment, device))) return null;
   const closed = new AbortController();
   const cleanUps = new Map<AndroidDevice, Promise<void>>();
+  const uses: (readonly [AndroidDevice, EndUse])[] = [];
   const prepare = async (device: AndroidDevice): Promise<void> => {
     if (isolation !== 'process') await requireGuarded(android);
     await removeReverses(device);
     await removeApps(device, closed.signal);
+    if (isolation === 'process') return;
+    const recordFile = join(recordFolder, `${encodeURIComponent(device.hardware)}.json`);
+    const use = { device, project: spec.project ?? DEFAULT_NAME, recordFile };
+    uses.push([device, await beginUse(use, closed.signal)]);
   };
   const access: AdbAccess = {
-    devices: android.map(({ env }) => ({ serial: env['ANDROID_SERIAL'] ?? '', server: adbServerOf(env) })),
+    devices: android.map(toAndroidDevice),
     network: isolation === 'process' ? 'machine' : 'job',
     prepare(device) {
       const cleanUp = cleanUps.get(device) ?? prepare(device);
       cleanUps.set(device, cleanUp);
-      cleanUp.catch(() => cleanUps.delete(device));
+      cleanUp.catch((err: unknown) => {
+        if (cleanUps.delete(device) && !closed.signal.aborted)
+          logger.warn({ err }, 'a job cannot use its Android device');
+      });
       return cleanUp;
     },
   };
@@ -64,12 +82,30 @@ export function openAdbRelay({ logger }: { readonly logger: Logger }, assignment
   const env = { ...spec.env, ...adbVariables(access.network === 'job' ? DEFAULT_ADB_PORT : adbPort) };
   return {
     assignment: { ...assignment, adbPort, spec: { ...spec, env } },
-    close() {
+    close(done = () => {}) {
       closed.abort();
       server.close();
       for (const client of clients) client.destroy();
+      void Promise.allSettled(cleanUps.values())
+        .then(() => Promise.all(uses.splice(0).map((use) => giveBack(logger, ...use))))
+        .finally(done);
     },
   };
+}
+
+function toAndroidDevice({ env, hardware }: Device): AndroidDevice {
+  const [serial, server] = [env['ANDROID_SERIAL'] ?? '', adbServerOf(env)];
+  return { serial, server, hardware: hardware ?? `${serial}@${server}` };
+}
+
+async function giveBack(logger: Logger, device: AndroidDevice, endUse: EndUse): Promise<void> {
+  try {
+    // The apps of a cancelled test run may still be writing files.
+    await removeApps(device, AbortSignal.timeout(CLEAN_UP_MS));
+    await endUse(AbortSignal.timeout(CLEAN_UP_MS));
+  } catch (err) {
+    logger.warn({ err, serial: device.serial }, 'the apps and files that a job has left on a device are unknown');
+  }
 }
 
 /** A job that can reach a declared device by itself may use `adb connect` or its own server, which a relay would prevent. */

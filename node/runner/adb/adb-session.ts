@@ -8,6 +8,8 @@ import { connectOptions } from './adb-variables.ts';
 
 export interface AndroidDevice {
   readonly serial: string;
+  /** Identifies it, however it is connected. */
+  readonly hardware: string;
   /** A result of `adbServerOf`. */
   readonly server: string;
 }
@@ -24,7 +26,7 @@ const REFUSAL = 'Quorate refuses this request, because it could reach more than 
 /** Clients would use these instead of the requests that the relay knows. */
 const HIDDEN_FEATURES = new Set(['devicetracker_proto_format', 'server_status', 'track_mdns']);
 /** The largest packet of devices before Android 7, which lack the feature `shell_v2`. */
-const OLD_PACKET_BYTES = 4096;
+export const OLD_PACKET_BYTES = 4096;
 const TRANSPORT_ID_BYTES = 8;
 /** The serial numbers of emulators and of devices in the network. */
 const NOT_USB = /^emulator-|:|\._tcp/;

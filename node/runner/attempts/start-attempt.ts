@@ -31,6 +31,8 @@ export interface StartOptions extends Pick<JobProcessLimits, 'signalOrder'> {
   readonly graceMs: number;
   /** How long processes of a job may write output after its first process has ended. */
   readonly openOutputMs: number;
+  /** As in `RunnerLayout`. */
+  readonly deviceRecords: string;
 }
 
 export interface AttemptResult {
@@ -89,7 +91,7 @@ export function startAttempt(
   const startedAt = performance.now();
   let relay: AdbRelay | null;
   try {
-    relay = openAdbRelay(dependencies, assignment);
+    relay = openAdbRelay(dependencies, assignment, options.deviceRecords);
   } catch (error) {
     return refused(machineUnable('this machine could not open a port for its Android devices', error));
   }
@@ -112,9 +114,12 @@ export function startAttempt(
     { timeoutMs: assignment.timeoutMs, graceMs, openOutputMs, signalOrder },
     (ended) => {
       const result = release(dependencies, acquired, ended);
-      relay?.close();
-      if (isolation.settle === undefined || ended.kind !== 'exited') listener.ended(result);
-      else isolation.settle(() => listener.ended(result));
+      const report = (): void => {
+        if (isolation.settle === undefined || ended.kind !== 'exited') listener.ended(result);
+        else isolation.settle(() => listener.ended(result));
+      };
+      if (relay === null) report();
+      else relay.close(report);
     },
   );
   output.opened();

@@ -12,7 +12,8 @@ import { type AttemptResult, startAttempt, type StartDependencies } from './star
 /** Long enough for a machine that is starting and has much else to do. */
 const TRIAL_MS = 90_000;
 const KEY = { job: '00000000-0000-7000-8000-000000000000' as JobId, attempt: 1 };
-const START = { path: null, graceMs: 0, openOutputMs: 1_000 };
+/** A trial has no devices. */
+const START = { path: null, graceMs: 0, openOutputMs: 1_000, deviceRecords: '' };
 
 export interface TrialDependencies extends Omit<StartDependencies, 'enclosures'> {
   readonly remover: Pick<Remover, 'remove'>;

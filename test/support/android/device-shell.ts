@@ -10,10 +10,11 @@ import { readBytes, readText, serveSocket } from './socket-reader.ts';
 /** The packets of adb's shell_protocol.h. */
 const PACKET = { stdin: 0, stdout: 1, stderr: 2, exit: 3, closeStdin: 4 } as const;
 /** The programs of this machine that a device has too. */
-const REAL_PROGRAMS = ['cat', 'date', 'grep', 'head', 'sh', 'sleep', 'tail'];
+const REAL_PROGRAMS = ['cat', 'date', 'find', 'grep', 'head', 'rmdir', 'sh', 'sleep', 'tail'];
 const WITH_REAL_PATH = '#!/bin/bash\nPATH=/usr/bin:/bin LC_ALL=C\n';
-/** Sends its arguments to the test's process, and obeys the answers. */
-const STAND_IN = `${WITH_REAL_PATH}exec 3<>"/dev/tcp/127.0.0.1/$MOCK_PORT"
+/** Sends its arguments to the test's process, and obeys the answers. Only the shared storage has real files. */
+const STAND_IN = `${WITH_REAL_PATH}case "\${0##*/} $2" in "rm $ANDROID_DATA"/*) exec rm "$@" ;; esac
+exec 3<>"/dev/tcp/127.0.0.1/$MOCK_PORT"
 for text in "$MOCK_DEVICE" "\${0##*/}" $# "$@"; do printf '%08x%s' "\${#text}" "$text"; done >&3
 while read -r action number <&3; do
   case $action in
@@ -45,7 +46,8 @@ export async function startDeviceShell(): Promise<DeviceShell> {
       const number = String(devices.indexOf(device));
       const home = join(folder.path, number);
       installPrograms(home, device);
-      const env = { PATH: home, MOCK_PORT: String(port), MOCK_DEVICE: number };
+      const storage = { ANDROID_DATA: join(home, 'data'), EXTERNAL_STORAGE: join(home, 'data/media') };
+      const env = { ...storage, PATH: home, MOCK_PORT: String(port), MOCK_DEVICE: number };
       const shell = spawn('/bin/sh', command === '' ? [] : ['-c', command], { cwd: home, env, detached: true });
       const send = (id: number, bytes: Buffer): void => {
         if (socket.writable) socket.write(protocol === 'raw' ? bytes : packet(id, bytes));
@@ -74,7 +76,7 @@ export async function startDeviceShell(): Promise<DeviceShell> {
 }
 
 function installPrograms(folder: string, { programs }: MockDevice): void {
-  mkdirSync(folder, { recursive: true });
+  for (const path of ['data/media/Android', 'data/local/tmp']) mkdirSync(join(folder, path), { recursive: true });
   for (const name of [...Object.keys(programs), ...REAL_PROGRAMS]) {
     const script = name in programs ? STAND_IN : `#!/bin/sh\nexec "$(command -pv ${name})" "$@"\n`;
     if (!existsSync(join(folder, name))) writeFileSync(join(folder, name), script, { mode: 0o755 });

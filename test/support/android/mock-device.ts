@@ -56,6 +56,8 @@ export class MockDevice {
   /** The name and arguments of each program that was started. */
   readonly calls: string[][] = [];
   readonly installs: Installation[] = [];
+  /** What `pm list packages` prints. */
+  readonly packages = new Set(['android']);
   /** What `adb push` writes and `adb pull` reads, by path. */
   readonly files = new Map<string, Buffer>();
   /** The lines that `logcat` prints. */
@@ -127,13 +129,16 @@ export class MockDevice {
         return write(`Success: streamed ${size} bytes\n`);
       case 'install-commit':
         return commit(this.#sessions[Number(options[0]) - 1]!);
-      case 'install-abandon':
       case 'uninstall':
+        this.packages.delete(options[0]!);
+        return write('Success\n');
+      case 'install-abandon':
       case 'clear':
         return write('Success\n');
       case 'grant':
         return 0;
       case 'list':
+        if (options[0] === 'packages') return write(Array.from(this.packages, (name) => `package:${name}\n`).join(''));
         if (options[0] !== 'instrumentation') return 0;
         return write(this.instrumentations.map((line) => `instrumentation:${line}\n`).join(''));
       default:

@@ -9,7 +9,7 @@ import { adbServerOf, connectOptions } from '../../../../node/runner/adb/adb-var
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
 import { type AdbServer, startAdbServer } from '../../../support/android/adb-server.ts';
 import { FILE_PROGRAMS } from '../../../support/android/mock-device.ts';
-import { randomJob, runs, silent } from '../support.ts';
+import { randomJob, runs, silent, tempDataDir } from '../support.ts';
 
 const job = { job: randomJob(), attempt: 1, spec: { command: [] }, timeoutMs: null, idleTimeoutMs: null, env: {} };
 
@@ -28,8 +28,8 @@ function relayTo(held: Readonly<Record<string, Pick<AdbServer, 'env'>>>, isolati
     env: { ...env, ANDROID_SERIAL: serial },
     hardware: serial,
   }));
-  const relay = openAdbRelay({ logger: silent }, { ...job, isolation, android })!;
-  const close = () => relay.close();
+  const relay = openAdbRelay({ logger: silent }, { ...job, isolation, android }, tempDataDir())!;
+  const close = () => new Promise<void>((resolve) => relay.close(resolve));
   onTestFinished(close);
   const dial = () => connect(relay.assignment.adbPort!, '127.0.0.1');
   return {
@@ -132,7 +132,7 @@ it('removes the reverses of a holder that has crashed, once, before the next one
   await relayTo({ mine: adb }, 'process').ask('host:transport-any', 'reverse:forward:tcp:1;tcp:2');
   const next = relayTo({ mine: adb });
   await Promise.all([1, 2].map(() => next.ask('host:transport-any', 'shell:true')));
-  expect(adb.requests.filter((sent) => !sent.startsWith('host:') && !sent.includes(CLEAN_UP_SCRIPT))).toEqual([
+  expect(adb.requests.filter((sent) => !/^(?:host|exec):/.test(sent) && !sent.includes(CLEAN_UP_SCRIPT))).toEqual([
     'reverse:killforward-all',
     'reverse:forward:tcp:1;tcp:2',
     'reverse:killforward-all',
@@ -152,7 +152,7 @@ it.each([
   ['image', {}, { env: { ANDROID_ADB_SERVER_ADDRESS: 'lab.invalid' } }, false],
 ] as const)('relays a declared device only if it is out of reach: %s, %j, %j', (isolation, env, spec, isRelayed) => {
   const android = [{ kind: 'android', labels: {}, env: { ANDROID_SERIAL: 'mine', ...env } }];
-  const relay = openAdbRelay({ logger: silent }, { ...job, spec: { command: [], ...spec }, isolation, android });
+  const relay = openAdbRelay({ logger: silent }, { ...job, spec: { command: [], ...spec }, isolation, android }, '');
   relay?.close();
   expect(relay !== null).toBe(isRelayed);
 });
@@ -161,19 +161,24 @@ it('gives a job its device only after the apps of an earlier run are gone, and l
   const adb = await serverWith();
   const device = adb.plug('mine', { programs: FILE_PROGRAMS });
   const relay = relayTo({ mine: adb });
-  const ask = () => relay.ask('host:transport-any', 'shell:pm list');
+  const ask = () => relay.ask('host:transport-any', 'shell:pm grant');
   device.files.set(CLEAN_UP_SCRIPT, Buffer.from('exit'));
   expect(await ask()).toContain('cannot be removed');
   expect(await relay.ask('host:transport-any', 'reboot:')).not.toContain('cannot be removed');
   device.files.set(CLEAN_UP_SCRIPT, Buffer.from('pm uninstall app'));
   await ask().then(ask);
-  expect(device.calls.flatMap(([name, verb]) => (name === 'pm' ? verb : []))).toEqual(['uninstall', 'list', 'list']);
+  expect(device.calls.flatMap(([name, verb]) => (name === 'pm' ? verb : []))).toEqual([
+    'uninstall',
+    'list',
+    'grant',
+    'grant',
+  ]);
 });
 
 it('gives an isolated job no shell on a declared emulator', async () => {
   const { env } = await serverWith('emulator-5554');
   const android = [{ kind: 'android', labels: {}, env: { ...env, ANDROID_SERIAL: 'emulator-5554' } }];
-  const relay = openAdbRelay({ logger: silent }, { ...job, isolation: 'sandbox', android })!;
+  const relay = openAdbRelay({ logger: silent }, { ...job, isolation: 'sandbox', android }, '')!;
   onTestFinished(() => relay.close());
   const connection = new AdbConnection(connect(relay.assignment.adbPort!, '127.0.0.1'));
   await connection.request('host:transport-any');
@@ -186,7 +191,7 @@ it.each(['the job', 'the relay'])('ends a command on the device when %s closes',
   const shell = await relay.open('host:transport-any', 'shell:printf "%10d" $$; exec sleep 600');
   const pid = Number(await shell.read(10));
   if (who === 'the job') shell.socket.destroy();
-  else relay.close();
+  else await relay.close();
   await expect.poll(() => runs(pid)).toBe(false);
 });
 

@@ -30,7 +30,7 @@ async function start(enclose: Enclose) {
       makePipe: await chooseMakePipe(),
       processes: { create: () => PROCESSES },
     },
-    { path: null, graceMs: 0, openOutputMs: 0 },
+    { path: null, graceMs: 0, openOutputMs: 0, deviceRecords: '' },
     { job: randomJob(), attempt: 1, spec: { command: ['x'] }, timeoutMs: null, idleTimeoutMs: null, env: {} },
     layout,
     { exited: () => undefined, ended: (result) => void results.push(result) },

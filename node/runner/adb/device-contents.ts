@@ -1,0 +1,76 @@
+// Lists and removes the apps and shared files of an Android device. Each character of a name stands for one byte.
+import { quote } from '../../../src/base/text.ts';
+import { AdbFailure } from '../../platform/net/adb-connection.ts';
+import { readAtMost } from '../../platform/streams/byte-reader.ts';
+import { type AndroidDevice, OLD_PACKET_BYTES, requestFrom } from './adb-session.ts';
+
+/** Has `package:NAME` for each app, and the path of each file and folder. That of a folder ends with a slash. */
+export type Contents = ReadonlySet<string>;
+
+const APP = 'package:';
+const LISTING_BYTES = 8 * 2 ** 20;
+/** `find` fails if a folder disappears meanwhile. */
+const LISTING_TRIES = 3;
+const COMMAND_BYTES = OLD_PACKET_BYTES - 'exec:\0'.length;
+/** No path contains two slashes in a row. */
+const SECTION = '//QUORATE//';
+
+/**
+ * Without the folder Android, the storage is not mounted yet. The system removes Android/data with each app.
+ * `-u` adds apps of which only the data is left, and the shell may not list the apps of a work profile.
+ */
+const LIST = `storage=\${EXTERNAL_STORAGE:-/sdcard}/
+list() {
+  find "$storage" "\${ANDROID_DATA:-/data}/local/tmp" -path "$storage"Android/data -prune -o "$@" -print0 && echo ${SECTION}
+}
+[ -d "$storage"Android ] && pm list packages -u --user 0 && echo ${SECTION} && list -type d && list ! -type d`;
+
+export function isFolder(name: string): boolean {
+  return name.endsWith('/');
+}
+
+/** @returns null if there is no complete list, for any reason */
+export async function listContents(device: AndroidDevice, signal: AbortSignal): Promise<Contents | null> {
+  const pathsIn = (section: string): string[] => section.split('\0').slice(0, -1);
+  for (let tries = 0; tries < LISTING_TRIES; tries++) {
+    const output = await run(device, LIST, signal).catch(() => '');
+    const [packages = '', folders = '', files = '', end] = output.split(`${SECTION}\n`);
+    const apps: readonly string[] = packages.match(/^package:\S+$/gm) ?? [];
+    if (end === '' && apps.includes(`${APP}android`))
+      return new Set([...apps, ...pathsIn(folders).map((path) => `${path}/`), ...pathsIn(files)]);
+  }
+  return null;
+}
+
+/** Also clears logcat. A folder is removed only if it is then empty. Failures show in the next list. */
+export async function removeContents(
+  device: AndroidDevice,
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  let script = 'logcat -c; logcat -b all -c\n';
+  // This order has apps first, so that they write no more, and each folder after its files.
+  for (const name of names.toSorted().toReversed()) {
+    const command = name.startsWith(APP)
+      ? `pm uninstall ${quote(name.slice(APP.length))}\n`
+      : `${isFolder(name) ? 'rmdir' : 'rm -f'} ${quote(name)}\n`;
+    if (command.length > COMMAND_BYTES) continue;
+    if (script.length + command.length > COMMAND_BYTES) {
+      await run(device, script, signal);
+      script = '';
+    }
+    script += command;
+  }
+  await run(device, script, signal);
+}
+
+async function run({ server, serial }: AndroidDevice, script: string, signal: AbortSignal): Promise<string> {
+  const connection = await requestFrom(server, `host:transport:${serial}`, signal);
+  try {
+    await connection.request(`exec:${script}`);
+    const tooLarge = (): Error => new AdbFailure('too much output');
+    return (await readAtMost(connection.bytes.rest(), LISTING_BYTES, tooLarge)).toString('latin1');
+  } finally {
+    connection.socket.destroy();
+  }
+}

@@ -1,0 +1,100 @@
+import { readFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { expect, it, onTestFinished } from 'vitest';
+import { AdbConnection } from '../../../../node/platform/net/adb-connection.ts';
+import { openAdbRelay } from '../../../../node/runner/adb/adb-relay.ts';
+import { startAdbServer } from '../../../support/android/adb-server.ts';
+import { randomJob, silent, tempDataDir } from '../support.ts';
+
+const REFUSAL = 'may still have apps or files of another project';
+const LIST = 'find . ../local/tmp -mindepth 1 ! -name Android';
+
+async function shell(port: number, script: string): Promise<string[]> {
+  const connection = new AdbConnection(connect(port, '127.0.0.1'));
+  await connection.request('host:transport-any');
+  await connection.request(`shell:cd "$EXTERNAL_STORAGE" || exit; ${script}`);
+  return (await text(connection.bytes.rest())).split('\n').slice(0, -1).toSorted();
+}
+
+async function sharedDevice() {
+  const adb = await startAdbServer();
+  onTestFinished(() => adb.close());
+  const records = tempDataDir();
+  const android = [{ kind: 'android', labels: {}, env: { ...adb.env, ANDROID_SERIAL: 'one' }, hardware: 'one' }];
+  function start(project: string) {
+    const job = { job: randomJob(), attempt: 1, timeoutMs: null, idleTimeoutMs: null, env: {}, android };
+    const spec = { command: [], project };
+    const relay = openAdbRelay({ logger: silent }, { ...job, spec, isolation: 'sandbox' }, records)!;
+    const end = () => new Promise<void>((resolve) => relay.close(resolve));
+    onTestFinished(end);
+    return { run: (script: string) => shell(relay.assignment.adbPort!, script), end };
+  }
+  return {
+    device: adb.plug('one'),
+    start,
+    operator: (script: string) => shell(adb.port, script),
+    record: () => JSON.parse(readFileSync(join(records, 'one.json'), 'utf8')),
+    job(this: void, project: string, script: string) {
+      const { run, end } = start(project);
+      return run(script).finally(end);
+    },
+  };
+}
+
+it("removes a project's files for the next project, and keeps those of the operator", async () => {
+  const { job, operator } = await sharedDevice();
+  await operator('/bin/mkdir d; : >d/before');
+  await job('shop', `/bin/mkdir -p e f/g; : >f/g/a >'d/*' >'d/before\nb' >"it's \xff" >.hidden >../local/tmp/t`);
+  await job('shop', '/bin/ln -s d link; for n in $(/usr/bin/seq 60); do : >many-$n; done');
+  await operator(': >e/between');
+  expect(await job('shop', 'echo more >>f/g/a; cat f/g/a .hidden')).toEqual(['more']);
+  await operator(': >after');
+  expect(await job('bank', LIST)).toEqual(['./after', './d', './d/before', './e', './e/between']);
+});
+
+it('removes its apps, and refuses the next project until that succeeds', async () => {
+  const { device, start, job } = await sharedDevice();
+  const shop = start('shop');
+  await shop.run(':');
+  device.packages.add('com.shop');
+  await shop.end();
+  device.packages.add('com.operator');
+  const pm = device.programs['pm']!;
+  device.programs['pm'] = (call) => (call.args[0] === 'uninstall' ? 1 : pm(call));
+  await expect(job('bank', ':')).rejects.toThrow(REFUSAL);
+  device.programs['pm'] = pm;
+  expect(await job('bank', 'pm list packages')).toEqual(['package:android', 'package:com.operator']);
+});
+
+it('neither removes nor shows a file whose owner is unclear after a crash of the runner', async () => {
+  const shared = await sharedDevice();
+  await shared.start('shop').run('echo b >f');
+  for (const round of [1, 2]) {
+    await expect(shared.job('bank', ':'), `round ${round}`).rejects.toThrow(REFUSAL);
+    expect(shared.record().unclear).toEqual([expect.stringMatching(/\/f$/)]);
+    expect(await shared.job('shop', 'cat f')).toEqual(['b']);
+  }
+  await shared.operator('/bin/rm f');
+  expect(await shared.job('bank', LIST)).toEqual([]);
+});
+
+it('hands over a device that a crash has left unchanged', async () => {
+  const { start, job } = await sharedDevice();
+  await start('shop').run(':');
+  expect(await job('bank', LIST)).toEqual([]);
+});
+
+it('removes nothing after a job that began without a complete list', async () => {
+  const { device, start, job, operator } = await sharedDevice();
+  const pm = device.programs['pm']!;
+  device.programs['pm'] = () => 0;
+  const shop = start('shop');
+  await shop.run(':');
+  device.programs['pm'] = pm;
+  await operator(': >photo');
+  await shop.end();
+  await expect(job('bank', ':')).rejects.toThrow(REFUSAL);
+  expect(await operator(LIST)).toEqual(['./photo']);
+});
