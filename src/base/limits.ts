@@ -238,7 +238,7 @@ export const LIMITS = {
   testFileBytes: 8 * 1024 * 1024,
   /** The manifest or one dex file of an APK. */
   testApkEntryBytes: 256 * 1024 * 1024,
-  /** The code of a project that is searched for the variables and paths that workers lack. */
+  /** A file of a project that is searched for the variables and paths that workers lack. */
   testScannedBytes: 16 * 1024 * 1024,
   /** Test runs that the cluster remembers. Above it, the project with most loses its oldest one. */
   recordedTestRuns: 10_000,

@@ -11,7 +11,7 @@ import { foldersFrom, isMissing, isWithin } from './places.ts';
 import type { ProjectFiles, ProjectRequest } from './project-files.ts';
 import { environmentsInUse } from './python-environments.ts';
 import { certificateExports, missingNames } from './variables.ts';
-import { expectUnneeded } from './withheld-paths.ts';
+import { expectUnneeded, withoutUnneeded } from './withheld-paths.ts';
 
 /** Explains what the user's shell has and workers lack. */
 
@@ -49,17 +49,28 @@ export function expectAllTests(request: ProjectRequest, files: ProjectFiles): vo
       const inside = listFolder(join(files.root, path));
       return inside.length === 0 || !inside.every(({ name }) => isOfTools(join(path, name)));
     });
-  if (paths.length === 0) return;
-  const code = [request.command.join(' '), ...readCode({ ...files, cwd: '' }, OWN_FILE)];
+  const undecided = withoutUnneeded(files, paths);
+  if (undecided.length === 0) return;
   const listsFiles = readCode(files, TEST_CODE).some((text) => LISTS_FILES.test(text));
   const isTest = ({ path }: { readonly path: string }): boolean => TEST_FILE.test(path) || TEST_FOLDER.test(path);
-  const mayBeRead = (path: string): boolean => {
+  const unnamed = listsFiles ? [] : unnamedAmong(undecided, request, files);
+  const mayBeRead = (path: string): boolean =>
+    !unnamed.includes(path) || isTest({ path }) || walk(files.root, path).take(LIMITS.treeEntries).some(isTest);
+  expectUnneeded(files, undecided.filter(mayBeRead), 'ignored, and large or likely secret');
+}
+
+/** Those of the paths that neither the command nor a file of the project mentions. */
+function unnamedAmong(paths: readonly string[], { command }: ProjectRequest, files: ProjectFiles): readonly string[] {
+  let unnamed = paths.map((path) => {
     const names = path.split('/').map((name) => new RegExp(`(?<!\\w)${RegExp.escape(name)}(?!\\w)`));
-    const signs = path.includes('.env') ? [...names, LOADS_ENV] : names;
-    if (listsFiles || isTest({ path }) || code.some((text) => signs.some((sign) => sign.test(text)))) return true;
-    return walk(files.root, path).take(LIMITS.treeEntries).some(isTest);
-  };
-  expectUnneeded(files, paths.filter(mayBeRead), 'ignored, and large or likely secret');
+    return { path, signs: path.includes('.env') ? [...names, LOADS_ENV] : names };
+  });
+  for (const texts of [[command.join(' ')], readCode({ ...files, cwd: '' }, OWN_FILE)])
+    for (const text of texts) {
+      unnamed = unnamed.filter(({ signs }) => !signs.some((sign) => sign.test(text)));
+      if (unnamed.length === 0) return [];
+    }
+  return unnamed.map(({ path }) => path);
 }
 
 /** Whether the path is a file of variables that workers all get in another way. */
@@ -96,8 +107,11 @@ function variablesOfTests(files: ProjectFiles): readonly string[] {
     ({ path }) => !OF_LIBRARY.test(path) && (TEST_CODE.test(path) || TEST_CONFIGURATION.test(path)),
   );
   const { shell = [], other = [] } = Object.groupBy(sources, ({ path }) => (NOT_SHELL.test(path) ? 'other' : 'shell'));
-  const read = (some: typeof sources): readonly string[] => readCode({ ...files, sources: some }, OWN_FILE);
-  return [...read(shell), ...read(other).map((text) => text.replaceAll(NO_READ, ' '))].flatMap(variablesIn);
+  const read = (some: typeof sources): IteratorObject<string> => readCode({ ...files, sources: some }, OWN_FILE);
+  return [
+    ...read(shell).flatMap(variablesIn),
+    ...read(other).flatMap((text) => variablesIn(text.replaceAll(NO_READ, ' '))),
+  ];
 }
 
 /** jest and vitest report the cases that `-t` leaves out as skipped. It may not apply to a labelled part of a script. */
@@ -126,8 +140,7 @@ export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonl
     ...(request.framework.name === 'command' ? [] : commandNotices(command)),
   ];
   if (site === 'local') return everywhere;
-  const code = [CONFIGURATION, TEST_CODE].flatMap((pattern) => readCode(files, pattern)).join('\n');
-  return [...everywhere, ...uploadNotices(request, files), ...environmentNotices(request, files, code)];
+  return [...everywhere, ...uploadNotices(request, files), ...environmentNotices(request, files)];
 }
 
 /** Not every private file looks like a secret, so this names the ignored paths that the user has not asked for. */
@@ -186,7 +199,8 @@ function missingAmong(names: readonly string[], { env, workers }: ProjectRequest
   return missingNames(env, present).filter((name) => names.includes(name) && !isExported(name));
 }
 
-function environmentNotices(request: ProjectRequest, files: ProjectFiles, code: string): readonly string[] {
+function environmentNotices(request: ProjectRequest, files: ProjectFiles): readonly string[] {
+  const named = [CONFIGURATION, TEST_CODE].values().flatMap((pattern) => readCode(files, pattern).flatMap(variablesIn));
   const { env, command, framework, workers } = request;
   const settings = files.withheld.filter((name) => uses(framework, 'java') === /JAVA|MAVEN|GRADLE/.test(name));
   const { places, environments } = files.corrections;
@@ -206,7 +220,7 @@ function environmentNotices(request: ProjectRequest, files: ProjectFiles, code: 
     !/venv|virtualenv|activate|--(?:user|target|prefix)| -t /.test(script);
   return [
     ...about(
-      missingAmong([...variablesIn(code), ...settings], request, files),
+      missingAmong([...named, ...settings], request, files),
       (list) =>
         `workers do not get ${list} from your shell, which may change the result; add --env NAME or --secret NAME`,
     ),
@@ -243,12 +257,13 @@ function settingsAbove({ root, framework, workers }: ProjectRequest): readonly s
     .filter(existsSync);
 }
 
-function readCode({ sources, cwd }: ProjectFiles, pattern: RegExp): readonly string[] {
-  let room: number = LIMITS.testScannedBytes;
+/** Reads one file at a time, so that a large project is searched completely. */
+function readCode({ sources, cwd }: ProjectFiles, pattern: RegExp): IteratorObject<string> {
   const isNear = (path: string) => isWithin(path, cwd) || isWithin(cwd, path.slice(0, -basename(path).length - 1));
   return sources
+    .values()
     .filter((entry) => entry.kind === 'file')
-    .filter(({ path, size }) => isNear(path) && pattern.test(path) && size <= room && (room -= size) >= 0)
+    .filter(({ path, size }) => isNear(path) && pattern.test(path) && size <= LIMITS.testScannedBytes)
     .map(({ source }) => readTextOrEmpty(source));
 }
 

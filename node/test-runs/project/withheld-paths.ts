@@ -15,7 +15,19 @@ const WITHOUT = '# quorate test: without ';
  * @param paths what workers do not get, relative to the root
  * @throws UsageError
  */
-export function expectUnneeded({ root, cwd }: ProjectFiles, paths: readonly string[], reason: string): void {
+export function expectUnneeded(files: ProjectFiles, paths: readonly string[], reason: string): void {
+  const undecided = withoutUnneeded(files, paths).toSorted();
+  const [first] = undecided;
+  if (first === undefined) return;
+  const fromHere = (path: string): string => relative(`/${files.cwd}`, `/${path}`);
+  throw new UsageError(
+    `tests may be left out, because workers do not get ${nameSome(undecided.map(fromHere))} (${reason})`,
+    `add --include ${formatCommand([fromHere(first)])}, or if no test needs it, add the line "${WITHOUT}${first}" to ${fromHere('.gitignore')}${undecided.length > 1 ? '; likewise for the others' : ''}`,
+  );
+}
+
+/** Without the paths that, according to the user, no test needs. */
+export function withoutUnneeded({ root }: ProjectFiles, paths: readonly string[]): readonly string[] {
   const patterns = ['.gitignore', '.git/info/exclude']
     .flatMap((name) => readTextOrEmpty(join(root, name)).split('\n'))
     .filter((line) => line.startsWith(WITHOUT))
@@ -27,12 +39,5 @@ export function expectUnneeded({ root, cwd }: ProjectFiles, paths: readonly stri
     );
   const isListed = (path: string): boolean =>
     path !== '' && patterns.some((pattern) => pattern === path || matchesGlob(path, pattern));
-  const undecided = paths.filter((path) => !foldersFrom(path).some(isListed)).toSorted();
-  const [first] = undecided;
-  if (first === undefined) return;
-  const fromHere = (path: string): string => relative(`/${cwd}`, `/${path}`);
-  throw new UsageError(
-    `tests may be left out, because workers do not get ${nameSome(undecided.map(fromHere))} (${reason})`,
-    `add --include ${formatCommand([fromHere(first)])}, or if no test needs it, add the line "${WITHOUT}${first}" to ${fromHere('.gitignore')}${undecided.length > 1 ? '; likewise for the others' : ''}`,
-  );
+  return paths.filter((path) => !foldersFrom(path).some(isListed));
 }

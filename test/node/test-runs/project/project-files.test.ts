@@ -313,6 +313,15 @@ describe('a worker on a cluster', () => {
     expect(await doubts({ workers: { env: { SLOW: '1' } } })).toEqual([]);
   });
 
+  it('searches all files of a large project for what workers lack', async () => {
+    const code = 'os.getenv("SLOW"); open(".env")';
+    const { top, open } = await machineWith({ '.gitignore': '.env', '.env': '', 'test_a.py': '', 'test_b.py': code });
+    truncateSync(join(top, 'test_a.py'), LIMITS.testScannedBytes);
+    const { request, files } = await open('', { env: { SLOW: '1' } });
+    expect(() => expectAllTests(request, files)).toThrow('get .env (');
+    expect(doubtsAbout([], request, files)).toEqual([expect.stringContaining('of SLOW from')]);
+  });
+
   it('does not pass with a skipped test after an unknown step, unless -t has left it out', async () => {
     const { open } = await machineWith({ a: '' });
     const { request, files } = await open('', { name: 'vitest', command: ['npx', 'vitest', '-t', '^a b$'] });
