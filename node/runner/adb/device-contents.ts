@@ -25,6 +25,10 @@ list() {
 }
 [ -d "$storage"Android ] && pm list packages -u --user 0 && echo ${SECTION} && list -type d && list ! -type d`;
 
+export function isApp(name: string): boolean {
+  return name.startsWith(APP);
+}
+
 export function isFolder(name: string): boolean {
   return name.endsWith('/');
 }
@@ -51,7 +55,7 @@ export async function removeContents(
   let script = 'logcat -c; logcat -b all -c\n';
   // This order has apps first, so that they write no more, and each folder after its files.
   for (const name of names.toSorted().toReversed()) {
-    const command = name.startsWith(APP)
+    const command = isApp(name)
       ? `pm uninstall ${quote(name.slice(APP.length))}\n`
       : `${isFolder(name) ? 'rmdir' : 'rm -f'} ${quote(name)}\n`;
     if (command.length > COMMAND_BYTES) continue;

@@ -1,12 +1,13 @@
 // Keeps the apps and files that one project has left on an Android device away from the next project.
 import { mkdir } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { basename, dirname } from 'node:path';
+import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import { DEVICE_SET_UP } from '../../../src/resources/devices.ts';
 import { FILE_MODE, OWN_FOLDER_MODE } from '../../platform/attempts/attempt-layout.ts';
 import { readIfPresent, writeDurably } from '../../platform/fs/files.ts';
 import { AdbFailure } from '../../platform/net/adb-connection.ts';
 import type { AndroidDevice } from './adb-session.ts';
-import { type Contents, isFolder, listContents, removeContents } from './device-contents.ts';
+import { type Contents, isApp, isFolder, listContents, removeContents } from './device-contents.ts';
 
 interface DeviceUse {
   readonly device: AndroidDevice;
@@ -27,6 +28,8 @@ interface DeviceRecord {
   readonly contents: readonly string[];
 }
 
+type Owner = 'job' | 'operator' | 'unknown';
+
 /** Records what the job has added. Call it as soon as the job has ended. @throws AdbFailure or a system error */
 export type EndUse = (signal: AbortSignal) => Promise<void>;
 
@@ -36,7 +39,7 @@ export async function beginUse(use: DeviceUse, signal: AbortSignal): Promise<End
   let record = (await readRecord(recordFile)) ?? { project, added: [], unclear: [], wasUsed: false, contents: [] };
   const before = await listContents(device, signal);
   signal.throwIfAborted();
-  if (before !== null) record = update(record, before, record.wasUsed ? 'unknown' : 'operator');
+  if (before !== null) record = update(record, before, ownerBetweenJobs(record));
   if (record.project !== project) {
     if (before === null) throw cannotList(device);
     record = await handOver(use, record, signal);
@@ -45,12 +48,23 @@ export async function beginUse(use: DeviceUse, signal: AbortSignal): Promise<End
   return async (endSignal) => {
     const after = await listContents(device, endSignal);
     if (after === null) throw cannotList(device);
-    await writeRecord(recordFile, update(record, after, before === null ? 'unknown' : 'job'));
+    await writeRecord(recordFile, update(record, after, before === null ? 'unknown' : ownerDuringJob(record, after)));
   };
 }
 
+/** An app that a job has left can still write files. */
+function ownerBetweenJobs({ wasUsed, added, unclear }: DeviceRecord): Owner {
+  return wasUsed || added.some(isApp) || unclear.some(isApp) ? 'unknown' : 'operator';
+}
+
+/** If a file of the operator is gone, any new one may be that file under another name. */
+function ownerDuringJob({ contents, added }: DeviceRecord, after: Contents): Owner {
+  const gone = new Set(contents).difference(new Set(added)).difference(after);
+  return gone.values().every((name) => isApp(name) || isFolder(name)) ? 'job' : 'unknown';
+}
+
 /** @param owner of all that the record does not have yet */
-function update(record: DeviceRecord, contents: Contents, owner: 'job' | 'operator' | 'unknown'): DeviceRecord {
+function update(record: DeviceRecord, contents: Contents, owner: Owner): DeviceRecord {
   const appeared = [...contents.difference(new Set(record.contents))];
   const exists = (name: string): boolean => contents.has(name);
   return {
@@ -68,8 +82,9 @@ async function handOver(use: DeviceUse, record: DeviceRecord, signal: AbortSigna
   await removeContents(device, record.added, signal);
   const contents = await listContents(device, signal);
   if (contents === null) throw cannotList(device);
-  const left = update(record, contents, 'operator');
-  if ([...left.added, ...left.unclear].every(isFolder)) return { ...left, project, added: [], unclear: [] };
+  const left = update(record, contents, ownerBetweenJobs(record));
+  // A folder stays if the operator has put files into it.
+  if (left.unclear.length === 0 && left.added.every(isFolder)) return { ...left, project, added: [] };
   await writeRecord(recordFile, left);
   // The next project must not see their names either.
   throw new AdbFailure(`${device.serial} may still have apps or files of another project; see ${DEVICE_SET_UP}`);
@@ -81,7 +96,11 @@ function cannotList({ serial }: AndroidDevice): AdbFailure {
 
 async function readRecord(file: string): Promise<DeviceRecord | null> {
   const bytes = await readIfPresent(file);
-  return bytes && (JSON.parse(bytes.toString('latin1')) as DeviceRecord);
+  if (bytes === null) return null;
+  // Operators edit it by hand.
+  const record = parseJsonOrNull(bytes.toString('latin1')) as DeviceRecord | null;
+  if ([record?.added, record?.unclear, record?.contents].every(Array.isArray)) return record;
+  throw new AdbFailure(`the device record ${basename(file)} is invalid JSON, or lacks a list; see ${DEVICE_SET_UP}`);
 }
 
 async function writeRecord(file: string, record: DeviceRecord): Promise<void> {

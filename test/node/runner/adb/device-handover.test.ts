@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -35,10 +35,12 @@ async function sharedDevice() {
     device: adb.plug('one'),
     start,
     operator: (script: string) => shell(adb.port, script),
+    damageRecord: () => appendFileSync(join(records, 'one.json'), ','),
     record: () => JSON.parse(readFileSync(join(records, 'one.json'), 'utf8')),
-    job(this: void, project: string, script: string) {
+    async job(this: void, project: string, script: string) {
       const { run, end } = start(project);
-      return run(script).finally(end);
+      await using _ = { [Symbol.asyncDispose]: end };
+      return await run(script);
     },
   };
 }
@@ -56,11 +58,11 @@ it("removes a project's files for the next project, and keeps those of the opera
 
 it('removes its apps, and refuses the next project until that succeeds', async () => {
   const { device, start, job } = await sharedDevice();
+  device.packages.add('com.operator');
   const shop = start('shop');
   await shop.run(':');
   device.packages.add('com.shop');
   await shop.end();
-  device.packages.add('com.operator');
   const pm = device.programs['pm']!;
   device.programs['pm'] = (call) => (call.args[0] === 'uninstall' ? 1 : pm(call));
   await expect(job('bank', ':')).rejects.toThrow(REFUSAL);
@@ -68,9 +70,22 @@ it('removes its apps, and refuses the next project until that succeeds', async (
   expect(await job('bank', 'pm list packages')).toEqual(['package:android', 'package:com.operator']);
 });
 
-it('neither removes nor shows a file whose owner is unclear after a crash of the runner', async () => {
+it.each<[string, (shared: Awaited<ReturnType<typeof sharedDevice>>) => Promise<unknown>]>([
+  ['the runner crashes', ({ start }) => start('shop').run('echo b >f')],
+  ['a job renames it', ({ job, operator }) => operator('echo b >e').then(() => job('shop', '/bin/mv e f'))],
+  [
+    'an app of a job may have written it',
+    async ({ device, start, operator }) => {
+      const shop = start('shop');
+      await shop.run(':');
+      device.packages.add('com.shop');
+      await shop.end();
+      await operator('echo b >f');
+    },
+  ],
+])('neither removes nor shows a file if %s', async (_, prepare) => {
   const shared = await sharedDevice();
-  await shared.start('shop').run('echo b >f');
+  await prepare(shared);
   for (const round of [1, 2]) {
     await expect(shared.job('bank', ':'), `round ${round}`).rejects.toThrow(REFUSAL);
     expect(shared.record().unclear).toEqual([expect.stringMatching(/\/f$/)]);
@@ -78,6 +93,14 @@ it('neither removes nor shows a file whose owner is unclear after a crash of the
   }
   await shared.operator('/bin/rm f');
   expect(await shared.job('bank', LIST)).toEqual([]);
+});
+
+it('refuses the next project for an unclear folder, and all for a damaged record', async () => {
+  const { start, job, damageRecord } = await sharedDevice();
+  await start('shop').run('/bin/mkdir secret');
+  await expect(job('bank', ':')).rejects.toThrow(REFUSAL);
+  damageRecord();
+  await expect(job('shop', ':')).rejects.toThrow('one.json is invalid');
 });
 
 it('hands over a device that a crash has left unchanged', async () => {
