@@ -72,7 +72,8 @@ export class RunningStep implements AsyncDisposable {
   paused(): Promise<EndedStep> {
     return (this.#paused ??= Promise.race([this.ended, this.#waits.promise]).then(async (ended) => {
       if (ended !== null) return ended;
-      return { ...(await this.workspace.mirror(join(this.#folder, 'mirror'))), ...this.#exceeded, exitCode: 0 };
+      const soFar = await this.workspace.mirror(join(this.#folder, 'mirror'));
+      return soFar === null ? this.ended : { ...soFar, ...this.#exceeded, exitCode: 0 };
     }));
   }
 
@@ -93,7 +94,7 @@ export class RunningStep implements AsyncDisposable {
         const mirrored = this.workspace.mirror(join(this.#folder, 'mirror'));
         // A lost worker may never answer.
         const soFar = await Promise.race([mirrored, this.ended.then(() => mirrored)]);
-        if (soFar.hasGrown) {
+        if (soFar?.hasGrown) {
           this.#timers.get('silence')?.refresh();
           await onGrowth(soFar);
         }

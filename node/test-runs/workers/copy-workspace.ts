@@ -128,7 +128,8 @@ exit "$_code"`;
   }
 
   async mirror(folder: string): ReturnType<Workspace['mirror']> {
-    const [out, mirrored] = [`${stepFolder(this.#steps)}/out`, this.#mirrored ?? new Map<string, number>()];
+    const [out, mirrored] = [`${stepFolder(this.#steps)}/out`, this.#mirrored];
+    if (mirrored === null) return null;
     const grown = [...(listingOf((await this.#control.run(listFolder(out))).toString()) ?? [])]
       .filter(([path, { kind }]) => kind === 'file' && !/^(?:coverage|final)/.test(path))
       .slice(0, MIRRORED.files)
@@ -139,7 +140,7 @@ exit "$_code"`;
       await mkdir(dirname(join(folder, path)), { recursive: true });
       await appendFile(join(folder, path), added);
       mirrored.set(path, offset + added.length);
-      if (this.#mirrored === null) break;
+      if (this.#mirrored !== mirrored) return null;
     }
     return { exitCode: null, output: '', folder, root: this.#root, hasGrown: grown.length > 0 };
   }

@@ -48,8 +48,11 @@ export interface Workspace extends AsyncDisposable {
   readonly mask: (text: string) => string;
   /** @param folder an empty one of this machine, for the files of the step @throws WorkerLost */
   run(step: Step, folder: string, control: StepControl): Promise<FinishedStep>;
-  /** Appends to the files in a folder of this machine what the running step has added to its own. @throws WorkerLost */
-  mirror(folder: string): Promise<StepResult & { readonly hasGrown: boolean }>;
+  /**
+   * Appends to the files in a folder of this machine what the running step has added to its own. @throws WorkerLost
+   * @returns null if the step has ended, which may leave the copy incomplete
+   */
+  mirror(folder: string): Promise<(StepResult & { readonly hasGrown: boolean }) | null>;
   /** Makes the project again as it was after preparing, compiling and `--setup`. @throws WorkerLost */
   reset(signal: AbortSignal): Promise<void>;
   /**

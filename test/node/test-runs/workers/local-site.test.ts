@@ -1,11 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ReturnedFiles } from '../../../../node/test-runs/files/returned-files.ts';
 import type { Framework } from '../../../../node/test-runs/frameworks/common/framework.ts';
 import { findProjectFiles } from '../../../../node/test-runs/project/project-files.ts';
 import { RunSecrets } from '../../../../node/test-runs/project/run-secrets.ts';
+import { ControlShell } from '../../../../node/test-runs/workers/control-shell.ts';
 import { openLocalSite } from '../../../../node/test-runs/workers/local-site.ts';
 import type { Workspace } from '../../../../node/test-runs/workers/workspace.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -64,6 +65,21 @@ describe('a worker without a cluster', () => {
 
   it('restores what --setup has left', () =>
     expectCleanRetries({}, '--setup', 'test "$(cat data/b)" = b && mv data/b c && printf b >data/b'));
+
+  it('does not return the partly copied results of a step that has ended meanwhile', async () => {
+    const { at, scratch, open } = await projectOf({ a: '' });
+    const [workspace] = await open();
+    const write = `cd $QUORATE_TEST_OUT; echo 1 | tee log code ${at('written')}`;
+    const ended = run(workspace, `${write}; until [ -e ${at('end')} ]; do sleep 0.01; done`);
+    await expect.poll(() => existsSync(at('written'))).toBe(true);
+    vi.spyOn(ControlShell.prototype, 'run').mockImplementationOnce(async function (this: ControlShell, script) {
+      vi.restoreAllMocks();
+      writeFileSync(at('end'), '');
+      await ended;
+      return this.run(script);
+    });
+    expect(await workspace.mirror(join(scratch, 'mirror'))).toBeNull();
+  });
 
   it('shares dependencies with other workers, but not with the user or with later runs', async () => {
     const { at, open, read } = await projectOf({ 'node_modules/p/index': 'p', 'packages/q/index': 'q' });
