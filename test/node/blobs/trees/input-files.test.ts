@@ -1,5 +1,5 @@
-import { globSync } from 'node:fs';
-import { chmod, link, lstat, readdir, readFile, rm, truncate, utimes, writeFile } from 'node:fs/promises';
+import { globSync, linkSync } from 'node:fs';
+import { chmod, lstat, readdir, readFile, rm, truncate, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -328,7 +328,7 @@ describe('the files of inputs', () => {
     const path = await place(files, 'text');
     let links = 0;
     try {
-      for (; links < 70_000; links += 1) await link(path, join(temp.path, `l${links}`));
+      for (; links < 70_000; links += 1) linkSync(path, join(temp.path, `l${links}`));
     } catch (error) {
       expect(error).toMatchObject({ code: 'EMLINK' });
       const copy = await place(files, 'text');
