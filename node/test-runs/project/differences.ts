@@ -35,6 +35,8 @@ const OF_TOOLS = /(?:^|\/)\.(?:npmrc|pypirc|git-credentials|\w*history|direnv|ne
 const PACKAGE_CACHE =
   /(?:^|\/)(?:\.(?:npm|yarn|pnpm-store|m2|cargo|rustup|go|terraform|s?ccache|(?:pip|uv|npm|yarn|go)[-_]?cache)|pkg\/mod|\.cache\/(?:pip|uv|pypoetry|pre-commit|go-build|yarn))(?:\/|$)/;
 const SKIPS = /skip|\b(?:runIf|assume\w+|EnabledIf\w*)\b/i;
+const SKIP_CALL = /\b(?:skip|runIf|assume|EnabledIf)\w*\(/i;
+const UPPER_CASE = /\b[A-Z][A-Z\d_]+\b/g;
 /** What builds and installers leave, and so is not worth a notice. */
 const GENERATED =
   /(?:^|\/)(?:dist|build|lib|out|coverage|vendor|\.husky|[^/]*\.egg-info)\/|lock(?:\.json|\.yaml)?$|\.(?:s?o|a|d|map)$/;
@@ -84,14 +86,19 @@ function isReplaced(path: string, { workers }: ProjectRequest, files: ProjectFil
 /** Why these cases do not show that the command passes. A test that is never defined leaves no trace in them. */
 export function doubtsAbout(cases: readonly CaseReport[], request: ProjectRequest, files: ProjectFiles): string[] {
   const { unknownSteps = [] } = request.framework;
+  const skipped = cases.filter((one) => one.verdict === 'skipped' && isSelected(one, request));
   // A command that reports no cases does not report its skips either.
   const mayHaveSkips = (): boolean =>
-    cases.some((one) => one.verdict === 'skipped' && isSelected(one, request)) ||
+    skipped.length > 0 ||
     (cases.some(({ test, suite, name }) => suite === test && test.endsWith(name)) &&
       readCode(files, TEST_CODE).some((text) => SKIPS.test(text)));
+  const variables = (): string[] => [
+    ...variablesOfTests(files),
+    ...(mayHaveSkips() ? namedBySkips(skipped, files) : []),
+  ];
   return [
     ...about(
-      request.site === 'local' ? [] : missingAmong(variablesOfTests(files), request, files),
+      request.site === 'local' ? [] : missingAmong(variables(), request, files),
       (list) => `${list} from your shell; add --env NAME or --secret NAME, or unset it`,
     ),
     ...about(
@@ -112,6 +119,16 @@ function variablesOfTests(files: ProjectFiles): readonly string[] {
     ...read(shell).flatMap(variablesIn),
     ...read(other).flatMap((text) => variablesIn(text.replaceAll(NO_READ, ' '))),
   ];
+}
+
+/** A helper may read a variable, or compute its name. Then only the condition or the reason of a skip shows it. */
+function namedBySkips(skipped: readonly CaseReport[], files: ProjectFiles): readonly string[] {
+  const sources = files.sources.filter(({ path }) => !OF_LIBRARY.test(path) && OWN_FILE.test(path));
+  const lines = readCode({ ...files, sources }, TEST_CODE).flatMap((text) => text.split('\n'));
+  const reasons = skipped.flatMap(({ attempts }) =>
+    attempts.flatMap(({ message = '', output = '' }) => [message, output]),
+  );
+  return [...reasons, ...lines.filter((line) => SKIP_CALL.test(line))].flatMap((text) => text.match(UPPER_CASE) ?? []);
 }
 
 /** jest and vitest report the cases that `-t` leaves out as skipped. It may not apply to a labelled part of a script. */

@@ -62,7 +62,8 @@ function caseOf(test, { failOnFlakyTests }) {
   const attachments = attachmentsOf(test);
   const ms = Math.max(test.results.at(-1).duration, 0);
   const common = { suite, name, file, ms, ...(attachments.length > 0 && { attachments }) };
-  if (outcome === 'skipped') return { ...common, status: outcome };
+  const reason = test.annotations.find(({ type }) => type === 'skip')?.description;
+  if (outcome === 'skipped') return { ...common, status: outcome, ...(reason && { message: String(reason) }) };
   if (outcome === 'expected') return { ...common, status: 'passed' };
   if (outcome === 'flaky' && !failOnFlakyTests)
     return { ...common, status: 'passed', message: 'it passed in a retry of Playwright' };

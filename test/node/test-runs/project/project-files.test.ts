@@ -313,6 +313,19 @@ describe('a worker on a cluster', () => {
     expect(await doubts({ workers: { env: { SLOW: '1' } } })).toEqual([]);
   });
 
+  it.each([
+    ['@mark.skipif(not settings.DB_URL)', 'no database', true],
+    ['@needs("db")', 'DB_URL is not set', true],
+    ['@mark.skip\nlog(settings.DB_URL, "skipping")', 'needs a container', false],
+  ])('finds a missing variable behind the skip %j with the reason %j: %s', async (code, message, isInDoubt) => {
+    const { open } = await machineWith({ 'test_a.py': code });
+    const { request, files } = await open('', { env: { DB_URL: 'x', container: 'x' } });
+    const attempts = [{ message }] as unknown as CaseReport['attempts'];
+    const one: CaseReport = { test: 'a', pool: '', suite: 'a', name: 'b', verdict: 'skipped', attempts };
+    expect(doubtsAbout([one], request, files)).toEqual(isInDoubt ? [expect.stringContaining('of DB_URL from')] : []);
+    expect(doubtsAbout([{ ...one, verdict: 'passed' }], request, files)).toEqual([]);
+  });
+
   it('searches all files of a large project for what workers lack', async () => {
     const code = 'os.getenv("SLOW"); open(".env")';
     const { top, open } = await machineWith({ '.gitignore': '.env', '.env': '', 'test_a.py': '', 'test_b.py': code });

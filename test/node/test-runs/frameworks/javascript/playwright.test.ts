@@ -56,6 +56,12 @@ describe('with Playwright', needs('playwright'), () => {
     expect(cases[0]).toMatchObject({ status: 'failed', output: expect.stringContaining('no login') });
   });
 
+  test('reports the reason of a skip', async () => {
+    const source = `${IMPORT} test('a', () => test.skip(true, 'needs DB_URL'));`;
+    const { cases } = await (await suiteOf({ 'a.spec.js': source }, ['playwright', 'test'])).run();
+    expect(cases).toMatchObject([{ status: 'skipped', message: 'needs DB_URL' }]);
+  });
+
   test('reports no result for a test that was left out after the failure of another', async () => {
     const source = `${IMPORT} test.beforeAll(() => { throw new Error('no'); }); test('a', () => {}); test('b', () => {});
     test.skip('c', () => {});`;
