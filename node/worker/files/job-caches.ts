@@ -144,8 +144,8 @@ export class JobCaches {
     const find = () => names.find(project, { name: cache.key, fallbacks: [] });
     let stored = await find();
     const isOvertaken = stored?.digest !== origin;
-    // It was removed while the job ran, perhaps because it is damaged.
-    if (stored === null && isOvertaken) return;
+    // It was removed or replaced while the job ran, perhaps because it is damaged.
+    if (origin !== undefined && isOvertaken) return;
     // Another job has stored much more meanwhile, so the next one is better off with that.
     if (stored !== null && isOvertaken && bytes * STORED_GROWTH < stored.bytes && !this.#suspect.has(stored.digest))
       return;
@@ -175,7 +175,7 @@ export class JobCaches {
     const { project } = plan;
     const current = () => names.find(project, { name, fallbacks: [] });
     const before = await current();
-    const isWhole = before !== null && !this.#suspect.delete(before.digest) && cache.mode !== 'write';
+    const isWhole = before !== null && !this.#suspect.has(before.digest) && cache.mode !== 'write';
     const owner = { job: id, kind: 'cache' } as const;
     const kept = await trees.keep({ ...places, project, owner, ...(isWhole && { stored: parseName(before.digest) }) });
     const root = kept === null ? null : await this.#folderAt(parseName(kept.rootDigest), segments);
@@ -184,8 +184,9 @@ export class JobCaches {
       throw new Rejection('notFound', `${path} is not a folder with files`);
     const [digest, ttlMs] = [formatName(root), parseDuration(ttl)];
     const known = await current();
-    if (known?.digest === digest && known.ttlMs === ttlMs && cache.mode !== 'resident') return names.recordUse(known);
-    await names.set({ project, name, digest, bytes: kept.bytes, ttlMs }, id);
+    if (known?.digest === digest && known.ttlMs === ttlMs && cache.mode !== 'resident') names.recordUse(known);
+    else await names.set({ project, name, digest, bytes: kept.bytes, ttlMs }, id);
+    if (before !== null && !isWhole) this.#suspect.delete(before.digest);
   }
 
   /** Null when there is no folder at this path of the tree. */

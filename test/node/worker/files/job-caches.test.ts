@@ -13,7 +13,7 @@ import {
 } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { TreeBlobs } from '../../../../node/blobs/api/job-trees.ts';
 import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
 import { readDirectory, readListed } from '../../../../node/blobs/trees/read-directory.ts';
@@ -149,7 +149,9 @@ describe('the caches of jobs', () => {
     expect(stored).toEqual(['a', 'b']);
     blobs.readMany = () => Promise.reject(new Fault('corrupt', 'lost'));
     await caches.restore(job, await makeWork('next'), never);
-    await caches.store(job, work, 'succeeded');
+    vi.spyOn(blobs, 'putMany').mockRejectedValueOnce(new Fault('peerUnreachable', 'cut'));
+    expect(await caches.store(job, work, 'succeeded')).toContain('cut');
+    for (let run = 0; run < 2; run += 1) await caches.store(job, work, 'succeeded');
     expect(stored).toEqual(['a', 'b', 'a', 'b']);
   });
 
@@ -354,11 +356,15 @@ describe('resident caches', () => {
   it('end with the stored cache', async () => {
     const { begin, core } = await openMachine();
     await (await begin()).end({ a: 100 });
-    const running = await begin();
+    const [running, slow] = [await begin(), await begin()];
     const deleted = [{ space: CACHE_SPACE, project: 'web', name: 'k' }];
     core.replica.system({ kind: 'changeNames', set: [], deleted, owner: null });
     await running.end();
-    expect((await begin()).files).toEqual([]);
+    const clean = await begin();
+    expect(clean.files).toEqual([]);
+    await clean.end({ b: 10 });
+    await slow.end();
+    expect((await begin()).files).toEqual(['b']);
   });
 
   it.each([{ isolation: 'process' }, { image: 'debian' }])('are copied from a sandbox to %j', async (other) => {
