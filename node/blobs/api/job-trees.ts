@@ -73,7 +73,7 @@ export interface TreeBlob {
 /** The blobs of the cluster as `JobTrees` uses them, in the blob thread. */
 export interface TreeBlobs {
   /** @throws Rejection `notFound` when no member has the blob; Fault while reading */
-  open(name: BlobName): Promise<{ readonly size: number; readonly stream: AsyncIterable<Uint8Array> }>;
+  open(digest: Digest): Promise<{ readonly size: number; readonly stream: AsyncIterable<Uint8Array> }>;
   /** Stores a batch of small files and of folders, or one large folder. */
   putMany(blobs: readonly TreeBlob[], options: KeepOptions): Promise<unknown>;
   /** The verified bytes of a `BlobBatch`, in its order. They may share buffers. @throws as `readListed` */

@@ -8,7 +8,10 @@ import type { TreeBlobs } from '../api/job-trees.ts';
 export const DIRECTORY_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The bytes of a folder. @throws Rejection `notFound` with the name of the blob, `invalidTree`; Fault */
-export async function readDirectory(blobs: Pick<TreeBlobs, 'open'>, name: BlobName): Promise<Uint8Array> {
+export async function readDirectory(
+  blobs: { open(name: BlobName): ReturnType<TreeBlobs['open']> },
+  name: BlobName,
+): Promise<Uint8Array> {
   const { size, stream } = await blobs.open(name).catch(rethrowMissing(name));
   if (size > DIRECTORY_BYTES_MAX) throw invalid(`${formatName(name)} is too large for a folder: ${size} bytes`);
   return concat(stream);

@@ -17,9 +17,11 @@ export interface RemoteTreeBlobsDependencies {
   readonly check: () => Promise<void>;
 }
 
-/** The routes to the blobs of a tree, by hash. */
+/** The routes to the blobs of a tree. */
 interface Routes {
+  /** By hash. */
   readonly folders: Map<string, Route>;
+  /** By `fileKey`. */
   readonly files: Map<string, Route<Digest>>;
 }
 
@@ -54,7 +56,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
       expectWithin('treeEntries', (entries += files.length + directories.length));
       // Members do not know a folder of this worker, so each of its files has a ticket.
       const parent = this.own.has(folder.name.hash) ? null : folder;
-      for (const { digest: name } of files) routes.files.set(name.hash, { name, parent });
+      for (const { digest: name } of files) routes.files.set(fileKey(name), { name, parent });
       for (const { digest: name } of directories) {
         if (routes.folders.has(name.hash)) continue;
         const route = { name, parent: folder };
@@ -78,11 +80,11 @@ export class RemoteTreeBlobs implements TreeBlobs {
     return { [Symbol.dispose]: () => void this.#trees.delete(routes) };
   }
 
-  async open(name: BlobName): ReturnType<TreeBlobs['open']> {
+  async open(name: Digest): ReturnType<TreeBlobs['open']> {
     const { downloads } = this.#dependencies;
     const known = this.inMemory(name);
     if (known !== undefined) return { size: known.length, stream: singleChunk(known) };
-    const route = this.#find(name, ({ files }) => files.get(name.hash));
+    const route = this.#find(name, ({ files }) => files.get(fileKey(name)));
     const { size } = route.name;
     if (size > LIMITS.batchedBlobBytes) return { size, stream: downloads.stream(route) };
     const bytes = await downloads.whole(route, size);
@@ -93,7 +95,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
     const known = digests.map((digest) => this.inMemory(digest));
     const routes = digests
       .filter((_, at) => known[at] === undefined)
-      .map((digest) => this.#find(digest, ({ files }) => files.get(digest.hash)));
+      .map((digest) => this.#find(digest, ({ files }) => files.get(fileKey(digest))));
     const read = (await this.#dependencies.downloads.many(routes)).values();
     return known.map((bytes) => bytes ?? read.next().value ?? new Uint8Array());
   }
@@ -148,6 +150,11 @@ export class RemoteTreeBlobs implements TreeBlobs {
     assert(upload !== undefined, 'a worker stores blobs only for a job');
     return upload;
   }
+}
+
+/** With the size, so that a wrong one in the tree of one job does not affect another. */
+function fileKey({ hash, size }: Digest): string {
+  return `${hash}/${size}`;
 }
 
 function bytesCache(maxSize: number): LRUCache<string, Uint8Array> {
