@@ -276,8 +276,8 @@ function masked({ results, error, problem, ...rest }: BatchResults, workspace: W
     ...one,
     name: workspace.mask(name),
     ...(message && { message: readable(message) }),
-    // Only failures keep their output, so that a large suite fits into memory.
-    ...(output && one.status === 'failed' && { output: readable(output) }),
+    // Passed cases lose their output, so that a large suite fits into memory. That of a skip may hold its reason.
+    ...(output && one.status !== 'passed' && { output: readable(output) }),
   });
   return {
     ...rest,

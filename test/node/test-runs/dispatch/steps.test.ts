@@ -26,7 +26,7 @@ run() {
   code=0
   for id; do
     status=passed; each $id || status=failed code=1
-    emit '{"event":"end","test":"'$id'","ms":1,"cases":[{"suite":"","name":"'$id'","status":"'$status'","ms":1}]}'
+    emit '{"event":"end","test":"'$id'","ms":1,"cases":[{"suite":"","name":"'$id'","status":"'$status'","ms":1,"output":"of '$id'"}]}'
   done
   after "$*" && exit $code
 }`;
@@ -94,6 +94,7 @@ async function runScenario(scenario: string, workers: number, options: Partial<S
     conclusion: scheduler.conclusion(),
     starts: readFileSync(join(folder, 'starts')).length,
     error: scheduler.report().cases.find(({ test }) => test === null)?.attempts[0]?.message,
+    outputs: scheduler.report().cases.flatMap(({ attempts }) => attempts[0]?.output ?? []),
     shown: events.map((event) => (event.kind === 'output' ? event.text : '')).join(''),
   };
 }
@@ -108,6 +109,10 @@ describe('steps in real shells', () => {
 
   it('start the framework once on each worker', async () => {
     expect(await runScenario(BOTH, 2)).toMatchObject({ conclusion: 'passed', starts: 2 });
+  });
+
+  it('keep the output of a skipped case, which may name a missing variable', async () => {
+    expect(await runScenario('each() { [ $1 = a ] || status=skipped; }', 1)).toMatchObject({ outputs: ['of b'] });
   });
 
   it('report results while the batch runs', async () => {

@@ -335,6 +335,14 @@ describe('a worker on a cluster', () => {
     expect(doubtsAbout([], request, files)).toEqual([expect.stringContaining('of SLOW from')]);
   });
 
+  it('searches a large file completely, also where its pieces meet', async () => {
+    const code = `${'\n'.repeat(LIMITS.testScannedBytes - 12)}os.getenv("SLOW"); open(".env")`;
+    const { open } = await machineWith({ '.gitignore': '.env', '.env': '', 'test_a.py': code });
+    const { request, files } = await open('', { env: { SLOW: '1' } });
+    expect(() => expectAllTests(request, files)).toThrow('get .env (');
+    expect(doubtsAbout([], request, files)).toEqual([expect.stringContaining('of SLOW from')]);
+  });
+
   it('does not pass with a skipped test after an unknown step, unless -t has left it out', async () => {
     const { open } = await machineWith({ a: '' });
     const { request, files } = await open('', { name: 'vitest', command: ['npx', 'vitest', '-t', '^a b$'] });
