@@ -116,7 +116,7 @@ export class Runner {
           this.#devices.stop(message.key, stopCause(message.why), message.graceMs),
         );
       case 'forget':
-        return this.#ifValid(message.key, () => this.#attempts.forget(message.key));
+        return this.#ifValid(message.key, () => this.#attempts.forget(message.key, message.keepMs));
       case 'renew':
         return this.#dependencies.lease.renew(message.ms, message.until);
       case 'shutdown':

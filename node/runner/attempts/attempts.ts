@@ -121,10 +121,10 @@ export class Attempts {
   }
 
   /** The end is committed, so only the log is still needed. */
-  forget(key: AttemptKey): void {
+  forget(key: AttemptKey, keepMs?: number): void {
     if (this.stateOf(key) !== 'ended') return;
     this.#held.delete(attemptName(key));
-    this.#dependencies.store.release(key);
+    this.#dependencies.store.release(key, keepMs);
   }
 
   // Special cases of the start and the end.

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, utimesSync } from 'node:fs';
 import type { Logger } from 'pino';
 import { assert, errorCode } from '../../../src/base/errors.ts';
 import {
@@ -141,8 +141,8 @@ export class AttemptStore {
     }
   }
 
-  /** Drops the outcome and the files of an attempt whose end is committed. */
-  release(key: AttemptKey): void {
+  /** Drops the outcome and the files of an attempt whose end is committed. @param keepMs limits the age of its log */
+  release(key: AttemptKey, keepMs = Infinity): void {
     const { slots, retention, logger } = this.#dependencies;
     const name = attemptName(key);
     const ended = this.#unconfirmed.get(name);
@@ -150,14 +150,18 @@ export class AttemptStore {
     this.#unconfirmed.delete(name);
     this.#unwritten.delete(ended);
     const hasFolder = ended.slot === null && !this.#reuseFolder(ended);
+    // Its age counts from now: a node that was away for long has not archived its log yet.
+    // A log that expires early is dated back, also on disk, where the next runner process reads its age.
+    const earlyMs = hasFolder ? Math.max(retention.ageMs - keepMs, 0) : 0;
+    const endedAt = Date.now() - earlyMs;
     try {
       if (ended.slot !== null) slots.free(ended.slot);
       if (hasFolder) this.#keepOnlyLog(ended.layout);
+      if (earlyMs > 0) utimesSync(ended.layout.forgotten, new Date(), new Date(endedAt));
     } catch (err) {
       logger.warn({ err, ...ended.key }, 'the folder of an attempt could not be cleaned up');
     }
-    // Its age counts from now, as after a restart: a node that was away for long has not archived its log yet.
-    retention.keep({ name, endedAt: Date.now(), bytes: ended.bytes, hasFolder });
+    retention.keep({ name, endedAt, bytes: ended.bytes, hasFolder });
   }
 
   /** Called several times per second. Repeats failed writes of outcomes, and removes old logs. */

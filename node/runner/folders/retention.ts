@@ -4,6 +4,8 @@ import type { Remover } from './remover.ts';
 
 /** Finding the oldest entry of a map passes all that were deleted before it, so they are removed in batches. */
 const EXCESS = 1.01;
+/** Attempts do not expire in the order in which they were added, so all are checked at this interval. */
+const AGE_CHECK_MS = 60_000;
 
 export interface RetentionLimits {
   readonly attempts: number;
@@ -21,6 +23,7 @@ export interface KeptAttempt {
 
 /** Keeps the outputs of the most recent attempts and removes the oldest ones when a limit is exceeded. */
 export interface Retention {
+  readonly ageMs: number;
   /** Whether the attempt with this name has ended and its output, possibly empty, is kept. */
   keeps(name: string): boolean;
   keep(attempt: KeptAttempt): void;
@@ -33,28 +36,37 @@ export function createRetention(
 ): Retention {
   const kept = new Map<string, KeptAttempt>();
   let bytes = 0;
+  let checkedAt = -Infinity;
 
-  function isPast(oldest: KeptAttempt, now: Timestamp): boolean {
-    return kept.size > limits.attempts || bytes > limits.bytes || now - oldest.endedAt > limits.ageMs;
+  function remove(attempt: KeptAttempt): void {
+    kept.delete(attempt.name);
+    bytes -= attempt.bytes;
+    if (attempt.hasFolder) remover.remove(join(folder, attempt.name));
   }
 
-  function removeOld(now: Timestamp): void {
+  function removeExcess(): void {
     for (const oldest of kept.values()) {
-      if (!isPast(oldest, now)) return;
-      kept.delete(oldest.name);
-      bytes -= oldest.bytes;
-      if (oldest.hasFolder) remover.remove(join(folder, oldest.name));
+      if (kept.size <= limits.attempts && bytes <= limits.bytes) return;
+      remove(oldest);
     }
   }
 
+  function removeOld(now: Timestamp): void {
+    removeExcess();
+    if (Math.abs(now - checkedAt) < AGE_CHECK_MS) return;
+    checkedAt = now;
+    for (const attempt of kept.values()) if (now - attempt.endedAt > limits.ageMs) remove(attempt);
+  }
+
   return {
+    ageMs: limits.ageMs,
     keeps: (name) => kept.has(name),
     keep(attempt) {
       // After a crash, an attempt of the silent list may also have a slot or a folder.
       if (!attempt.hasFolder && kept.has(attempt.name)) return;
       bytes += attempt.bytes - (kept.get(attempt.name)?.bytes ?? 0);
       kept.set(attempt.name, attempt);
-      if (bytes > limits.bytes || kept.size > limits.attempts * EXCESS) removeOld(attempt.endedAt);
+      if (bytes > limits.bytes || kept.size > limits.attempts * EXCESS) removeExcess();
     },
     removeOld,
   };

@@ -14,7 +14,8 @@ export type ToRunner =
   | { readonly kind: 'withdraw'; readonly key: AttemptKey }
   /** `graceMs` replaces the usual grace period. Versions before 0.3 would ignore it, and get no jobs that have one. */
   | { readonly kind: 'stop'; readonly key: AttemptKey; readonly why: 'cancelled' | 'lost'; readonly graceMs?: number }
-  | { readonly kind: 'forget'; readonly key: AttemptKey }
+  /** Versions before 0.4 ignore `keepMs`. */
+  | { readonly kind: 'forget'; readonly key: AttemptKey; readonly keepMs?: number }
   /** `until`: when these milliseconds end on the clock of `bootClockMs`. Absent in version 0.1. */
   | { readonly kind: 'renew'; readonly ms: number | null; readonly until?: number }
   /** Stop all jobs, then exit. */

@@ -129,8 +129,8 @@ export interface RunnerSupervisor {
   stop(attempt: AttemptKey, why: 'cancelled' | 'lost', graceMs?: number): void;
   /** Whether the runner process was given this attempt and has not reported its end. */
   mayHaveStarted(attempt: AttemptKey): boolean;
-  /** Call this when the end is committed: the runner drops the outcome. Logs are kept. */
-  forget(attempt: AttemptKey): void;
+  /** Call this when the end is committed: the runner drops the outcome. It keeps the log, at most for `keepMs`. */
+  forget(attempt: AttemptKey, keepMs?: number): void;
   /**
    * The runner stops all jobs as lost unless this is called again within `ms`; null removes the limit (for a single
    * node). There is no limit before the first call. After the time has expired, jobs that start before the next call

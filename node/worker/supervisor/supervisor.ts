@@ -146,10 +146,10 @@ class Supervisor implements RunnerSupervisor {
     return this.#live.has(attemptName(attempt));
   }
 
-  forget({ job, attempt }: AttemptKey): void {
+  forget({ job, attempt }: AttemptKey, keepMs?: number): void {
     const key = { job, attempt };
     this.#metrics.forget(key);
-    this.#link?.send({ kind: 'forget', key });
+    this.#link?.send({ kind: 'forget', key, ...(keepMs !== undefined && { keepMs }) });
   }
 
   renew(ms: number | null): void {

@@ -487,6 +487,22 @@ describe('the runner process', () => {
     expect(left()).toEqual([false, false, true, true]);
   });
 
+  test('removes the output of a job with a short retention early, also after a restart', async () => {
+    const dataDir = tempDataDir();
+    const node = await connectNode(dataDir);
+    const logs: string[] = [];
+    for (const keepMs of [undefined, 3_600_000, 0]) {
+      const key = node.start({ command: ['echo', 'a'] });
+      await node.ended(key);
+      node.supervisor.forget(key, keepMs);
+      logs.push(node.layout(key).stdout);
+    }
+    await node.supervisor.close('killJobs');
+    await connectNode(dataDir);
+    await until(() => !logs.every(existsSync));
+    expect(logs.map(existsSync)).toEqual([true, true, false]);
+  });
+
   test('reports the error output when it cannot start', async () => {
     const dataDir = tempDataDir();
     const { root, attempts } = layoutOf(dataDir);

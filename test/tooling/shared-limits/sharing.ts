@@ -90,7 +90,8 @@ const SEPARATE = [
   'lostWorkerKeptMs', 'workerUnits', 'workerMemoryBytes', 'workerDiskBytes', 'workerCustomUnits', 'workerOfferLength',
   'workerReservedMemoryBytes', 'workerReservedDiskBytes',
   'hostedWaitMaxMs', 'hostedLogPieceBytes', 'hostedArtifactBytes', 'httpHeaderBytes', 'logBytes', 'stopReportMs',
-  'drainWaitMs', 'execSilentMs', 'execResumeMs', 'execBufferBytes', 'keptAttemptsMs', 'workerOverdueMs',
+  'drainWaitMs', 'execSilentMs', 'execResumeMs', 'execBufferBytes', 'keptAttemptsMs', 'keptAttemptsMinMs',
+  'workerOverdueMs',
 ] as const;
 
 export const SHARING: Readonly<Record<LimitName, Sharing>> = {

@@ -12,3 +12,15 @@ test('only folders that exist are removed, also that of an attempt which is list
   expect(['silent', 'both', 'a'].map((name) => retention.keeps(name))).toEqual([false, false, true]);
   expect(removed).toEqual(['/f/both']);
 });
+
+test('an attempt expires although one that was added before it does not', () => {
+  const limits = { attempts: 3, ageMs: 100_000, bytes: 10 };
+  const retention = createRetention({ remover: { remove: () => true } }, { folder: '/f', limits });
+  retention.keep({ name: 'long', endedAt: 90_000, bytes: 1, hasFolder: true });
+  retention.keep({ name: 'short', endedAt: 0, bytes: 1, hasFolder: true });
+  const keptAt = (now: number) => {
+    retention.removeOld(now);
+    return ['long', 'short'].filter((name) => retention.keeps(name));
+  };
+  expect([90_000, 150_000, 210_000].map(keptAt)).toEqual([['long', 'short'], ['long'], []]);
+});

@@ -77,6 +77,7 @@ function setUp(
     level = 2,
     held = left.map(({ job, attempt }) => ({ job, attempt })),
     close = async (): Promise<void> => undefined,
+    forget = (): void => undefined,
     commit = async (commands: readonly Command[]): Promise<readonly unknown[]> => commands.map(() => ({ ok: true })),
   } = {},
 ) {
@@ -96,7 +97,7 @@ function setUp(
     start: ({ job }: { readonly job: JobId }) => void asked.push(`start ${job}`),
     stop: ({ job }: { readonly job: JobId }, why: string, graceMs?: number) =>
       void asked.push(`${why} ${job}${graceMs === undefined ? '' : ` within ${graceMs}`}`),
-    forget: () => undefined,
+    forget,
     renew: (ms: number | null) => void granted.push(ms),
     onEvent: (to: typeof listener) => (listener = to),
     mayHaveStarted: ({ job }: { readonly job: JobId }) => asked.includes(`start ${job}`),
@@ -381,6 +382,21 @@ describe('RunnerHost', () => {
     await expect.poll(() => proposed.map(({ kind }) => kind)).toEqual(['registerRunner', 'ended']);
     for (const command of proposed) cluster.system(command);
     expect([cluster.job(1).state, asked]).toEqual(['succeeded', []]);
+  });
+
+  it.each([
+    ['succeeded', '1h', 3_600_000],
+    ['failed', '1m', LIMITS.keptAttemptsMinMs],
+    ['lost', '1h', undefined],
+  ] as const)('limits the age of a local log: %s, retention %s', async (outcome, retention, keepMs) => {
+    const cluster = TestReplica.founded();
+    const { incarnation } = LEFT;
+    cluster.system(register(SELF, incarnation, amounts({ cpuMilli: 1000 })));
+    cluster.local(submit(1, { spec: { retention }, placement: { runner: SELF, incarnation } }));
+    const forget = vi.fn<() => void>();
+    const ended = { ...LEFT, job: jobId(1), end: { ...LEFT.end, outcome } };
+    await setUp([OTHER], [ended], { state: cluster.state, forget }).host.start();
+    await expect.poll(() => forget.mock.calls).toEqual([[{ job: jobId(1), attempt: 1 }, keepMs]]);
   });
 
   it('does not store outputs again when the runner repeats the end of an attempt that is over', async () => {
