@@ -11,7 +11,7 @@ import type { ReturnedFiles } from '../files/returned-files.ts';
 import { APP_REFUSED, DEVICE_LOST, type Framework, type Step } from '../frameworks/common/framework.ts';
 import { listedUnits, unexplainedExit } from '../frameworks/common/plugin-events.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
-import { nameSome, withRelativePaths } from '../results/describe-case.ts';
+import { clipOutput, nameSome, withRelativePaths } from '../results/describe-case.ts';
 import { StepFailed, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import { type EndedStep, RunningStep, type StepLimits } from './running-step.ts';
 
@@ -19,6 +19,7 @@ import { type EndedStep, RunningStep, type StepLimits } from './running-step.ts'
 const NOT_STARTED: readonly (number | null)[] = [126, 127];
 /** A device that needs longer to show its state is frozen. */
 const INSPECTION_MS = 60_000;
+const SKIP_OUTPUT_LENGTH = 512;
 
 export interface StepsOptions extends StepLimits {
   readonly secrets: Pick<RunSecrets, 'streamMask'>;
@@ -277,7 +278,8 @@ function masked({ results, error, problem, ...rest }: BatchResults, workspace: W
     name: workspace.mask(name),
     ...(message && { message: readable(message) }),
     // Passed cases lose their output, so that a large suite fits into memory. That of a skip may hold its reason.
-    ...(output && one.status !== 'passed' && { output: readable(output) }),
+    ...(output && one.status === 'failed' && { output: readable(output) }),
+    ...(output && one.status === 'skipped' && { output: clipOutput(readable(output), SKIP_OUTPUT_LENGTH) }),
   });
   return {
     ...rest,

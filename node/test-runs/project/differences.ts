@@ -1,4 +1,4 @@
-import { closeSync, existsSync, openSync, readSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, delimiter, dirname, join, relative } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { CaseReport } from '../../../src/testing/report.ts';
@@ -36,7 +36,6 @@ const PACKAGE_CACHE =
   /(?:^|\/)(?:\.(?:npm|yarn|pnpm-store|m2|cargo|rustup|go|terraform|s?ccache|(?:pip|uv|npm|yarn|go)[-_]?cache)|pkg\/mod|\.cache\/(?:pip|uv|pypoetry|pre-commit|go-build|yarn))(?:\/|$)/;
 const SKIPS = /skip|\b(?:runIf|assume\w+|EnabledIf\w*)\b/i;
 const SKIP_CALL = /\b(?:skip|runIf|assume|EnabledIf)\w*\(/i;
-const OVERLAP_BYTES = 4096;
 const UPPER_CASE = /\b[A-Z][A-Z\d_]+\b/g;
 /** What builds and installers leave, and so is not worth a notice. */
 const GENERATED =
@@ -282,20 +281,8 @@ function readCode({ sources, cwd }: ProjectFiles, pattern: RegExp): IteratorObje
     .values()
     .filter((entry) => entry.kind === 'file')
     .filter(({ path }) => isNear(path) && pattern.test(path))
-    .flatMap(({ source, size }) => (size <= LIMITS.testScannedBytes ? [readTextOrEmpty(source)] : readPieces(source)));
-}
-
-/** Overlapping pieces of a large text. Binary data of this size would contain every short name by chance. */
-function* readPieces(path: string): Generator<string, void> {
-  if (!existsSync(path)) return;
-  using cleanup = new DisposableStack();
-  const file = cleanup.adopt(openSync(path, 'r'), closeSync);
-  const buffer = Buffer.allocUnsafe(LIMITS.testScannedBytes);
-  for (let position = 0; ; position += buffer.length - OVERLAP_BYTES) {
-    const piece = buffer.subarray(0, readSync(file, buffer, { position }));
-    if (piece.length === 0 || piece.includes(0)) return;
-    yield piece.toString();
-  }
+    .filter(({ path, size }) => size <= LIMITS.testScannedBytes || NOT_SHELL.test(path))
+    .map(({ source }) => readTextOrEmpty(source));
 }
 
 /** Relative to the folder of the command, as `--include` needs them. */

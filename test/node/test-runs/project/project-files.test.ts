@@ -335,8 +335,8 @@ describe('a worker on a cluster', () => {
     expect(doubtsAbout([], request, files)).toEqual([expect.stringContaining('of SLOW from')]);
   });
 
-  it('searches a large file completely, also where its pieces meet', async () => {
-    const code = `${'\n'.repeat(LIMITS.testScannedBytes - 12)}os.getenv("SLOW"); open(".env")`;
+  it('searches source code of any size', async () => {
+    const code = `${'\n'.repeat(LIMITS.testScannedBytes)}os.getenv("SLOW"); open(".env")`;
     const { open } = await machineWith({ '.gitignore': '.env', '.env': '', 'test_a.py': code });
     const { request, files } = await open('', { env: { SLOW: '1' } });
     expect(() => expectAllTests(request, files)).toThrow('get .env (');
