@@ -238,7 +238,7 @@ export const LIMITS = {
   testFileBytes: 8 * 1024 * 1024,
   /** The manifest or one dex file of an APK. */
   testApkEntryBytes: 256 * 1024 * 1024,
-  /** A binary file of a project that is searched for what workers lack. Larger text is searched in pieces. */
+  /** A file of a project, other than source code, that is searched for the variables and paths that workers lack. */
   testScannedBytes: 16 * 1024 * 1024,
   /** Test runs that the cluster remembers. Above it, the project with most loses its oldest one. */
   recordedTestRuns: 10_000,
@@ -510,9 +510,9 @@ export const LIMITS = {
   execBufferBytes: 1024 * 1024,
   /** Ended attempts whose output one machine keeps; the oldest are removed first. */
   keptAttempts: 20_000,
-  /** How long one machine keeps the output of an ended attempt, unless its job's `retention` is shorter. */
+  /** How long one machine keeps the output of an ended attempt. A job's last one usually goes with the job. */
   keptAttemptsMs: 7 * 24 * 60 * 60 * 1000,
-  /** How long it keeps that output even if the `retention` is shorter. */
+  /** How long it keeps that output even if the job's `retention` is shorter. */
   keptAttemptsMinMs: 10 * 60 * 1000,
   /** Output of ended attempts that one machine keeps; the oldest is removed first. */
   keptLogBytes: 20 * 1024 * 1024 * 1024,

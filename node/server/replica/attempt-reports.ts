@@ -1,9 +1,11 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { followOn, type FollowOnOptions } from '../../../src/scheduling/follow-on.ts';
 import { type EndedCommand, type StartedCommand, toStoredEnd } from '../../../src/state/commands/attempts.ts';
 import type { Command, CommandResult } from '../../../src/state/proposal.ts';
 import { levelOf } from '../../../src/state/tables/cluster-level.ts';
+import type { ReportResult } from '../../worker/control/control.ts';
 import type { Replica } from './replica.ts';
 
 export type StartReport = Omit<StartedCommand, 'kind'>;
@@ -49,13 +51,21 @@ export class AttemptReports {
   async ended(
     reports: readonly EndReport[],
     next?: FollowOnOptions & { readonly runner: NodeId },
-  ): Promise<readonly CommandResult[]> {
+  ): Promise<readonly ReportResult[]> {
     const { replica, propose, ends } = this.#dependencies;
     const reported = reports.flatMap((report) => endCommands(report, levelOf(replica.state)));
     const commands = ends === undefined ? reported : await ends.withLogs(reported);
     const jobs = reports.map(({ job }) => job);
+    const retentions = new Map(jobs.map((job) => [job, replica.state.jobs.get(job)?.plan.retentionMs]));
     const results = await propose(commands, next && (() => followOn(replica.state, next.runner, jobs, next)));
-    return results.filter((_, at) => commands[at]?.kind === 'ended');
+    return results.flatMap((result, at): ReportResult | [] => {
+      const command = commands[at];
+      if (command?.kind !== 'ended') return [];
+      const keepMs = Math.max(retentions.get(command.job) ?? Infinity, LIMITS.keptAttemptsMinMs);
+      // `withLogs` replaces an end whose log it could not store. Then the machine has the only copy.
+      const isOver = result.ok && command === reported[at] && !replica.state.jobs.has(command.job);
+      return isOver && keepMs < LIMITS.keptAttemptsMs ? { ok: true, keepMs } : result;
+    });
   }
 
   /** Returns jobs that have not started to the queue, unless they have changed since `index`. */

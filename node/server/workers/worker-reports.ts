@@ -191,7 +191,7 @@ export class WorkerReports {
     return checked.map((item) => {
       const result = 'ok' in item ? item : results.shift();
       assert(result !== undefined, 'each command has a result');
-      if (result.ok) return OK;
+      if (result.ok) return result.keepMs === undefined ? OK : result;
       this.#dependencies.refused(worker, call, result);
       return result;
     });

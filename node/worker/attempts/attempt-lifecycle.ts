@@ -1,7 +1,6 @@
 import type { Logger } from 'pino';
 import { levelHas } from '../../../src/base/features.ts';
 import type { Incarnation, JobId } from '../../../src/base/ids.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { Job, LiveJob, UnfinishedJob } from '../../../src/jobs/job.ts';
 import { cancelGraceMsOf } from '../../../src/jobs/plan.ts';
@@ -51,8 +50,6 @@ export class AttemptLifecycle {
   readonly #unreported = new Set<string>();
   /** The jobs of ended attempts whose outputs are being stored, which may take any time. The keys are attempts. */
   readonly #storing = new Map<string, JobId>();
-  /** How long to keep the logs of attempts whose end is being reported. Once it is committed, the job is unknown. */
-  readonly #keepMs = new Map<string, number>();
   /** Nothing is started any more; ends may still be reported. */
   #isStopping = false;
 
@@ -70,7 +67,7 @@ export class AttemptLifecycle {
       incarnation: () => (this.#isStopping ? null : runner.incarnation()),
       failed: (event) => this.#reports.ended(event, this.#startQueue.ended(event)),
     });
-    this.#reports = new Reports({ ...dependencies, settled: (event) => this.#committed(event) });
+    this.#reports = new Reports({ ...dependencies, settled: (event, keepMs) => this.#committed(event, keepMs) });
     this.plannedEnd = new PlannedEnd(dependencies, {
       unreported: () => this.uncommittedEnds,
       report: (event) => {
@@ -124,19 +121,14 @@ export class AttemptLifecycle {
     // A new runner process may have listed it again meanwhile.
     this.#unreported.delete(name);
 
-    // The log of a lost attempt is stored only after its end, so this machine may have the only copy for long.
-    if (job !== undefined && end.silent !== true && end.outcome !== 'lost')
-      this.#keepMs.set(name, Math.max(job.plan.retentionMs, LIMITS.keptAttemptsMinMs));
     this.#reports.ended({ ...event, end }, room);
     this.#starter.ended(event);
   }
 
   /** 5. The cluster has committed or refused its end, so the runner process may drop the outcome. */
-  #committed({ job, attempt, startedAt, end }: EndedEvent): void {
+  #committed({ job, attempt, startedAt, end }: EndedEvent, keepMs?: number): void {
     const { supervisor, logs } = this.#dependencies;
-    const name = attemptName({ job, attempt });
-    supervisor.forget({ job, attempt }, this.#keepMs.get(name));
-    this.#keepMs.delete(name);
+    supervisor.forget({ job, attempt }, keepMs);
     if (startedAt !== null && end.silent !== true) logs.ended({ job, attempt });
   }
 

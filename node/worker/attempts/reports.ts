@@ -45,7 +45,7 @@ export interface ReportsDependencies {
   readonly assignments: Pick<Assignments, 'count' | 'job'>;
   readonly reports: Pick<ReportSink, 'started' | 'ended'>;
   /** Called once the end is committed or refused. */
-  readonly settled: (event: EndedEvent) => void;
+  readonly settled: (event: EndedEvent, keepMs?: number) => void;
   readonly logger: Logger;
 }
 
@@ -243,7 +243,7 @@ export class Reports {
         const result = results[i];
         if (result?.ok === false) this.#logger.info({ ...logFields(event), code: result.code }, 'an end was refused');
         this.#proposing.delete(key);
-        this.#settled(event);
+        this.#settled(event, result?.ok ? result.keepMs : undefined);
       }
     } catch (error) {
       this.#logger.warn({ err: error, count: ends.length }, 'ends could not be committed; trying again');

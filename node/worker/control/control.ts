@@ -70,7 +70,8 @@ export interface Registration {
   readonly ended: readonly JobId[];
 }
 
-export type ReportResult = { readonly ok: true } | Refusal;
+/** `keepMs`: the end has made a job with a short retention final, so its log is not needed after this time. */
+export type ReportResult = { readonly ok: true; readonly keepMs?: number } | Refusal;
 
 /**
  * Each method resolves once a quorum has stored the reports, with a result for each of them. It throws a `Fault` if

@@ -387,17 +387,22 @@ describe('RunnerHost', () => {
   it.each([
     ['succeeded', '1h', 3_600_000],
     ['failed', '1m', LIMITS.keptAttemptsMinMs],
+    ['succeeded', '8d', undefined],
     ['lost', '1h', undefined],
-  ] as const)('limits the age of a local log: %s, retention %s', async (outcome, retention, keepMs) => {
-    const cluster = TestReplica.founded();
-    const { incarnation } = LEFT;
-    cluster.system(register(SELF, incarnation, amounts({ cpuMilli: 1000 })));
-    cluster.local(submit(1, { spec: { retention }, placement: { runner: SELF, incarnation } }));
-    const forget = vi.fn<() => void>();
-    const ended = { ...LEFT, job: jobId(1), end: { ...LEFT.end, outcome } };
-    await setUp([OTHER], [ended], { state: cluster.state, forget }).host.start();
-    await expect.poll(() => forget.mock.calls).toEqual([[{ job: jobId(1), attempt: 1 }, keepMs]]);
-  });
+  ] as const)(
+    'limits the age of a local log once its job is final: %s, retention %s',
+    async (outcome, retention, keepMs) => {
+      const cluster = TestReplica.founded();
+      const { incarnation } = LEFT;
+      cluster.system(register(SELF, incarnation, amounts({ cpuMilli: 1000 })));
+      cluster.local(submit(1, { spec: { retention }, placement: { runner: SELF, incarnation } }));
+      const forget = vi.fn<() => void>();
+      const ended = { ...LEFT, job: jobId(1), end: { ...LEFT.end, outcome } };
+      const commit = async (commands: readonly Command[]) => cluster.system(...commands);
+      await setUp([OTHER], [ended], { state: cluster.state, forget, commit }).host.start();
+      await expect.poll(() => forget.mock.calls).toEqual([[{ job: jobId(1), attempt: 1 }, keepMs]]);
+    },
+  );
 
   it('does not store outputs again when the runner repeats the end of an attempt that is over', async () => {
     const cluster = TestReplica.founded();
