@@ -64,10 +64,14 @@ export class Eviction {
   /** Spares the newest fresh blobs. @returns the bytes freed */
   async #evictUnkept(bytes: number): Promise<number> {
     const spared = this.#dependencies.index.bytes * this.#limits.freshPart;
-    const freed = await this.#evict('idle', ANYONE, bytes);
-    if (freed >= bytes) return freed;
-    const surplus = (await this.#freshBytes(spared + bytes - freed)) - spared;
-    return surplus > 0 ? freed + (await this.#evict('fresh', ANYONE, surplus)) : freed;
+    let freed = await this.#evict('idle', ANYONE, bytes);
+    // All fresh blobs are counted only if some of the oldest ones have to stay.
+    for (const most of [spared + bytes - freed, Infinity]) {
+      const surplus = freed < bytes ? (await this.#freshBytes(most)) - spared : 0;
+      if (surplus <= 0) break;
+      freed += await this.#evict('fresh', ANYONE, bytes - freed, surplus);
+    }
+    return freed;
   }
 
   /** The size of the fresh blobs that nothing needs yet, or `most` if that is less. */
@@ -105,16 +109,22 @@ export class Eviction {
     return freed;
   }
 
-  /** @returns the bytes freed */
-  async #evict(kind: Kind, victims: Victims, bytes: number): Promise<number> {
+  /** @param within only the oldest blobs of this total size are considered @returns the bytes freed */
+  async #evict(kind: Kind, victims: Victims, bytes: number, within = Infinity): Promise<number> {
     const { needed } = this.#dependencies;
     let freed = 0;
+    let considered = 0;
     for await (const batch of this.#batches(kind)) {
-      const left = batch.filter((blob) => !needed.has(blob.name, blob.size) && victims.has(projectOf(blob)));
+      const left: UsedBlob[] = [];
+      for (const blob of batch) {
+        if (considered >= within || needed.has(blob.name, blob.size) || !victims.has(projectOf(blob))) continue;
+        considered += blob.size;
+        left.push(blob);
+      }
       while (left.length > 0 && freed < bytes) {
         freed += await this.#evictFrom(takeEnough(left, bytes - freed), victims, bytes - freed);
       }
-      if (freed >= bytes) break;
+      if (freed >= bytes || considered >= within) break;
     }
     return freed;
   }
@@ -131,7 +141,8 @@ export class Eviction {
       const batch: readonly UsedBlob[] = await index.leastUsed(this.#limits.evictionBatch, after, times);
       after = batch.at(-1) ?? null;
       if (after === null) return;
-      yield batch;
+      // An upload that has arrived since the start is in the range of the kept blobs.
+      yield kind === 'kept' ? batch.filter(({ lastUse }) => lastUse > now()) : batch;
     }
   }
 

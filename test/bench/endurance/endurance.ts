@@ -17,22 +17,22 @@ type Sample = Readonly<Record<string, number>>;
 const SAMPLES = 60;
 /** From the third quarter of the run to the last. Steady growth from nothing would be 40 %. */
 const LEVEL_GROWTH = 0.05;
-const SMALL_STORE = ['--blob-space', '32MiB'];
+const smallStore = (run: BenchRun): string[] => ['--blob-space', `${Math.ceil(32 * run.size('pace', 1))}MiB`];
 /** Their size is fixed, and large enough to hide the growth of the rest. */
 const WITHOUT_FIXED_FILES = ['--exclude=reserve', '--exclude=command-line'];
 const MB_PER_KIB = 1024 / 1e6;
 
 /**
  * Mixed work on three members and a worker, with short retention and small stores. The machine may be busy with other
- * work. The sizes are `minutes`, and `pace`, which multiplies the work per minute.
+ * work. The sizes are `minutes`, and `pace`, which multiplies the work per minute and the stores.
  */
 export const endurance: Table = {
   name: 'endurance',
   heading: 'Endurance',
   columns: ['three members and a worker together', 'first quarter', 'second', 'third', 'last', 'levels off'],
   measure: (run) =>
-    withCluster(run, { size: 3, flags: [...SMALL_STORE, ...STEADY_LEADER, ...LONG_LEASE] }, async (cluster) => {
-      const worker = await cluster.launchWorker({ flags: SMALL_STORE });
+    withCluster(run, { size: 3, flags: [...smallStore(run), ...STEADY_LEADER, ...LONG_LEASE] }, async (cluster) => {
+      const worker = await cluster.launchWorker({ flags: smallStore(run) });
       await cluster.runnerOf(worker);
       await cluster.untilOffered('sandbox');
       const stop = new AbortController();

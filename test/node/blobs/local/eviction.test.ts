@@ -240,3 +240,49 @@ it('pins blobs for some time and then forgets them', () => {
   pins.add(names[0]!, 1000);
   expect(pins.size).toBe(1);
 });
+
+describe('the newest upload stays', () => {
+  function storeOf(uses: readonly number[], { pinned = [] as number[], onScan = (_from?: number) => {} } = {}) {
+    const blobOf = (lastUse: number): UsedBlob => ({
+      name: blobName('sha256', String(lastUse).padStart(64, '0')),
+      size: 10,
+      lastUse,
+      inline: false,
+      project: null,
+    });
+    const store = { now: NOW, uses: new Set(uses) };
+    const index = indexOf(() => [...store.uses].toSorted((a, b) => a - b).map(blobOf));
+    const eviction = new Eviction(
+      {
+        index: { ...index, leastUsed: (...query) => (onScan(query[2]?.from), index.leastUsed(...query)) },
+        needed: { mark: async () => true, has: () => false, forgetStale: () => false },
+        now: () => store.now,
+        quotas: () => new Map(),
+        mayEvict: async (names) => names.map(() => true),
+        remove: async ({ hash }) => !pinned.includes(Number(hash)) && store.uses.delete(Number(hash)),
+      },
+      { ...BLOB_LIMITS, freshPart: 1 / 4 },
+    );
+    return { store, free: () => eviction.free(shortage(10, { room: -Infinity })) };
+  }
+
+  it.each([
+    [[NOW - 2], NOW - 1],
+    [[NOW - 2, NOW - 1], NOW + 99],
+  ])('if older ones are pinned: %j', async (pinned, evicted) => {
+    const uses = [NOW - 2, NOW - 1, NOW, NOW + 99];
+    const { store, free } = storeOf(uses, { pinned });
+    await free();
+    expect(uses.filter((use) => !store.uses.has(use))).toEqual([evicted]);
+  });
+
+  it('if it arrives while the outputs are read', async () => {
+    const onScan = (from = 0): void => {
+      if (from > store.now) store.uses.add((store.now += 1));
+    };
+    const { store, free } = storeOf([NOW + 99], { onScan });
+    await free();
+    expect(store.uses).not.toContain(NOW + 99);
+    expect(store.uses.size).toBe(store.now - NOW);
+  });
+});
