@@ -189,7 +189,7 @@ export function hintsFor({ env, site }: ProjectRequest, files: ProjectFiles, out
     ...about(
       programs.flatMap((name) => here.map((bin) => join(bin, name)).find(existsSync) ?? []),
       (list) =>
-        `workers have the programs of their machines, not ${list}; use --image or --prepare, or --env PATH if they have the same folders`,
+        `workers have the programs of their machines, not ${list}; use --image or --prepare, or --env PATH if they have the same folders (sandboxes need their node's --sandbox-path)`,
     ),
   ];
 }
