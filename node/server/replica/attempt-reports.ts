@@ -1,4 +1,5 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
+import { levelHas } from '../../../src/base/features.ts';
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { followOn, type FollowOnOptions } from '../../../src/scheduling/follow-on.ts';
@@ -53,7 +54,8 @@ export class AttemptReports {
     next?: FollowOnOptions & { readonly runner: NodeId },
   ): Promise<readonly ReportResult[]> {
     const { replica, propose, ends } = this.#dependencies;
-    const reported = reports.flatMap((report) => endCommands(report, levelOf(replica.state)));
+    const level = levelOf(replica.state);
+    const reported = reports.flatMap((report) => endCommands(report, level));
     const commands = ends === undefined ? reported : await ends.withLogs(reported);
     const jobs = reports.map(({ job }) => job);
     const retentions = new Map(jobs.map((job) => [job, replica.state.jobs.get(job)?.plan.retentionMs]));
@@ -61,6 +63,7 @@ export class AttemptReports {
     return results.flatMap((result, at): ReportResult | [] => {
       const command = commands[at];
       if (command?.kind !== 'ended') return [];
+      if (!levelHas(level, 'localLogRetention')) return result;
       const keepMs = Math.max(retentions.get(command.job) ?? Infinity, LIMITS.keptAttemptsMinMs);
       // `withLogs` replaces an end whose log it could not store. Then the machine has the only copy.
       const isOver = result.ok && command === reported[at] && !replica.state.jobs.has(command.job);

@@ -385,14 +385,16 @@ describe('RunnerHost', () => {
   });
 
   it.each([
-    ['succeeded', '1h', 3_600_000],
-    ['failed', '1m', LIMITS.keptAttemptsMinMs],
-    ['succeeded', '8d', undefined],
-    ['lost', '1h', undefined],
+    ['succeeded', '1h', 4, 3_600_000],
+    ['failed', '1m', 4, LIMITS.keptAttemptsMinMs],
+    ['succeeded', '8d', 4, undefined],
+    ['lost', '1h', 4, undefined],
+    ['succeeded', '1h', 3, undefined],
   ] as const)(
-    'limits the age of a local log once its job is final: %s, retention %s',
-    async (outcome, retention, keepMs) => {
+    'limits the age of a local log once its job is final: %s, retention %s, level %i',
+    async (outcome, retention, level, keepMs) => {
       const cluster = TestReplica.founded();
+      cluster.system({ kind: 'raiseLevel', level });
       const { incarnation } = LEFT;
       cluster.system(register(SELF, incarnation, amounts({ cpuMilli: 1000 })));
       cluster.local(submit(1, { spec: { retention }, placement: { runner: SELF, incarnation } }));
