@@ -1,7 +1,15 @@
-import { execFileSync } from 'node:child_process';
-import { cp } from 'node:fs/promises';
+import { execFileSync, fork } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { cp, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { BazelWorkspace, processesOf, remoteFlags, whyNoBazel } from '../support/workloads/bazel-workspace.ts';
+import {
+  BazelWorkspace,
+  processesOf,
+  remoteFlags,
+  remoteFlagsAt,
+  whyNoBazel,
+} from '../support/workloads/bazel-workspace.ts';
 import { TestCluster } from '../support/nodes/cluster.ts';
 import { fetchDebianSource } from '../support/workloads/debian-source.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -10,9 +18,10 @@ import type { NodeProcess } from '../support/nodes/node-process.ts';
 
 /**
  * Real input: BearSSL from Debian's sources, a library of 277 C files, with its command and its tests, built and tested by
- * an unchanged Bazel: in its own sandbox, then on a cluster of three, then once more from the cluster's cache.
+ * an unchanged Bazel: in its own sandbox, on a cluster of three, from the cluster's cache, and on the lower bound.
  */
 
+const BOUND = new URL('../bench/bounds/remote-execution.ts', import.meta.url);
 const FOLDERS = ['inc', 'src', 'tools', 'test'];
 const TESTED = ['SHA256', 'AES_ct64', 'ChaCha20_ct', 'GCM', 'EC_p256_m31'];
 const SANDBOXED = ['--spawn_strategy=sandboxed'];
@@ -56,6 +65,15 @@ async function test(
   });
 }
 
+async function testOnBound(bazel: BazelWorkspace, folder: string): Promise<BuildTime> {
+  await mkdir(folder);
+  using server = fork(BOUND, { cwd: folder });
+  const token = randomUUID();
+  server.send(token);
+  const [port] = (await once(server, 'message')) as [number];
+  return await test(bazel, [], remoteFlagsAt(`127.0.0.1:${port}`, token));
+}
+
 const absent = whyNoBazel();
 if (absent !== null) throw new Error(absent);
 const temp = await makeTempFolder('bearssl');
@@ -65,6 +83,7 @@ try {
   const sources = given ?? (await fetchDebianSource('bearssl', temp.path));
   for (const folder of FOLDERS) await cp(join(sources, folder), join(bazel.folder, folder), { recursive: true });
   await bazel.write('BUILD', BUILD);
+  printBuild('Bazel’s sandbox, with a new server', await test(bazel, [], SANDBOXED));
   const local = await test(bazel, [], SANDBOXED);
   printBuild('Bazel’s sandbox', local);
 
@@ -80,8 +99,7 @@ try {
   }
   const key = execFileSync(bazel.built('brssl'), ['skey', '-text', '-gen', 'ec:secp256r1'], { encoding: 'utf8' });
   console.log(`\nbrssl skey -gen ec:secp256r1: ${key.split('\n').at(0)}`);
-  // The first build also warms up Bazel's server, which favours the cluster.
-  printBuild('Bazel’s sandbox again', await test(bazel, [], SANDBOXED), local);
+  printBuild('the lower bound', await testOnBound(bazel, join(temp.path, 'bound')), local);
 } finally {
   await bazel.close();
   await temp.remove();
