@@ -32,7 +32,7 @@ export const FEATURES = {
   rewordedTexts: 3,
   /** The state can hold short logs. */
   keptLogs: 4,
-  /** The answer to an end tells the machine how long to keep the log. */
+  /** The response to the final report of an attempt tells its machine how long to keep the log. */
   localLogRetention: 4,
   /** Members and workers resume a command in a running job instead of starting it again. */
   resumableExec: 4,

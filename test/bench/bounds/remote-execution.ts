@@ -17,7 +17,7 @@ import { OperationSchema } from '../../../node/layers/bazel/protocol/gen/google/
 import { Semaphore } from '../../../src/async/semaphore.ts';
 
 /**
- * The least that three nodes do for Bazel, in one process: it hashes each blob and syncs it twice, links the inputs of an
+ * A minimal model of three nodes for Bazel, in one process: it hashes each blob and syncs it twice, links the inputs of an
  * action into a new folder, runs the command, and syncs the end three times. It has no action cache, leader or
  * encryption, and copies nothing between nodes. An output must be a file below 4 MiB.
  */
