@@ -48,15 +48,11 @@ export class BatchPuts {
 
   /** @returns the blobs that were new */
   async #write(blobs: readonly HeldBlob[], options: BatchOptions): Promise<ReadonlySet<HeldBlob>> {
-    const { index, stored, packs, now } = this.#dependencies;
-    const lastUse = Math.max(now(), options.keepUntil ?? 0);
-    const rows = await index.rows(blobs.map(({ name }) => name));
+    const { stored, packs } = this.#dependencies;
+    const lastUse = stored.lastUseFor(options);
+    const names = blobs.map(({ name }) => name);
+    const rows = await stored.useLocked(names, options);
     const absent = blobs.filter((_, at) => rows[at] === null);
-    const used = blobs.flatMap(({ name }, at): RowChange[] => {
-      const before = rows[at] ?? null;
-      return before === null || stored.isNoted(before, lastUse) ? [] : [{ name, before, row: { ...before, lastUse } }];
-    });
-    if (used.length > 0) await index.setAll(used, { project: options.project, sync: false });
     if (this.#isWorthPack(absent, options)) {
       await packs.add(
         absent.map(({ name, bytes }) => ({ name, bytes, lastUse, before: null })),

@@ -220,15 +220,6 @@ export class BlobIndex {
     await this.#change([...putRow(name, row, project), { type: 'put', key: bytesKey(name), value }], NO_BLOBS, true);
   }
 
-  /** Records one use of many blobs in a single write. The caller must prevent other changes to them meanwhile. */
-  async touch(used: readonly IndexedBlob[], lastUse: number): Promise<void> {
-    const operations = used.flatMap(({ name, ...row }): Operation[] => [
-      { type: 'del', key: useKey(name, row.lastUse) },
-      ...putRow(name, { ...row, lastUse }),
-    ]);
-    if (operations.length > 0) await this.#change(operations, NO_BLOBS);
-  }
-
   async remove(name: BlobName, row: BlobRow): Promise<void> {
     await this.#writes.add({
       operations: [

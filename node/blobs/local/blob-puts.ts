@@ -22,8 +22,6 @@ export interface BlobPutsDependencies {
   readonly locks: KeyedLock<BlobName>;
   readonly space: Space;
   readonly unsynced: Unsynced;
-  /** Milliseconds since the epoch. */
-  readonly now: () => number;
 }
 
 /** Small blobs that are made durable together share a sync; each of the others needs an open file. */
@@ -37,20 +35,18 @@ export class BlobPuts {
   readonly #files: BlobFiles;
   readonly #locks: KeyedLock<BlobName>;
   readonly #space: Space;
-  readonly #now: () => number;
   readonly #limits: BlobLimits;
   readonly #putting = new SharedTasks<Stored>();
   readonly #unsynced: Unsynced;
 
   constructor(dependencies: BlobPutsDependencies, limits: BlobLimits) {
-    const { stored, disk, index, files, locks, space, now } = dependencies;
+    const { stored, disk, index, files, locks, space } = dependencies;
     this.#stored = stored;
     this.#disk = disk;
     this.#index = index;
     this.#files = files;
     this.#locks = locks;
     this.#space = space;
-    this.#now = now;
     this.#limits = limits;
     this.#unsynced = dependencies.unsynced;
   }
@@ -197,8 +193,9 @@ export class BlobPuts {
     add: (lastUse: number) => Promise<void>,
   ): Promise<Stored> {
     const isNew = await this.#locks.run(name, async () => {
-      if ((await this.#index.row(name)) !== null) return false;
-      await add(Math.max(this.#now(), options.keepUntil ?? 0));
+      const [row] = await this.#stored.useLocked([name], options);
+      if (row !== null) return false;
+      await add(this.#stored.lastUseFor(options));
       return true;
     });
     if (isNew) return { size, existed: false };
@@ -206,14 +203,11 @@ export class BlobPuts {
   }
 
   /** Null when the blob was removed in the meantime. */
-  async #useExisting(name: BlobName, { keepUntil, project, acknowledge }: PutOptions): Promise<Stored | null> {
-    if (acknowledge !== 'written') await this.makeDurable([name]);
-    const row = await this.#index.row(name);
+  async #useExisting(name: BlobName, options: PutOptions): Promise<Stored | null> {
+    const [row = null] = await this.#stored.use([name], options);
     if (row === null) return null;
-    const isUsed =
-      this.#stored.isNoted(row, Math.max(this.#now(), keepUntil ?? 0)) ||
-      (await this.#stored.use(name, keepUntil, project));
-    return isUsed ? { size: row.size, existed: true } : null;
+    if (options.acknowledge !== 'written') await this.makeDurable([name]);
+    return { size: row.size, existed: true };
   }
 
   async #sync(name: BlobName): Promise<void> {

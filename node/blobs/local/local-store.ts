@@ -12,7 +12,7 @@ import { BlobFiles, type BlobLayout } from './blob-files.ts';
 import type { BlobIndex } from './blob-index.ts';
 import { BlobPuts, Unsynced } from './blob-puts.ts';
 import { Eviction, type EvictionDependencies, Pins } from './eviction.ts';
-import { type BlobRow, hasFile } from './index-format.ts';
+import { hasFile } from './index-format.ts';
 import type { PackFiles } from './pack-files.ts';
 import { Packs } from './packs.ts';
 import { StoredBlobs } from './stored-blobs.ts';
@@ -68,7 +68,6 @@ export class LocalStore {
   readonly packs: Packs;
   readonly packFiles: PackFiles;
   readonly #batches: BatchPuts;
-  readonly #now: () => number;
   readonly #limits: BlobLimits;
   readonly #files: BlobFiles;
   readonly #locks = new KeyedLock(formatName);
@@ -83,7 +82,6 @@ export class LocalStore {
     this.layout = layout;
     this.index = index;
     this.disk = disk;
-    this.#now = now;
     this.#limits = limits;
     this.#files = new BlobFiles({ layout, disk }, limits);
     this.#pins = new Pins(now);
@@ -121,7 +119,7 @@ export class LocalStore {
         disk,
         folder: layout.folder,
         used: () => index.bytes,
-        evict: (shortage) => this.#evict(shortage),
+        evict: (shortage) => this.#stored.duringEviction(() => this.#evict(shortage)),
         expectShare: (project, part) => this.#hooks.expectShare(project, part),
       },
       { capacityBytes, limits },
@@ -198,7 +196,7 @@ export class LocalStore {
   /** Like `sizes`, and records a use of each blob that is present, because the caller relies on them. */
   async useAll(names: readonly BlobName[], acknowledge: Acknowledge): Promise<readonly (number | null)[]> {
     await this.#stored.recheckAfterLoss(names);
-    const rows = await this.#useRows(names);
+    const rows = await this.#stored.use(names);
     if (acknowledge === 'durable') await this.#puts.makeDurable(names.filter((_, at) => rows[at] !== null));
     return rows.map((row) => row?.size ?? null);
   }
@@ -208,7 +206,7 @@ export class LocalStore {
    * or larger than `shortBytes`. The results may share buffers, and the caller limits their sum.
    */
   async readMany(names: readonly WantedBlob[]): Promise<readonly (Uint8Array | null)[]> {
-    const rows = await this.#useRows(names);
+    const rows = await this.#stored.use(names);
     const wanted = names.map((name, at) => (isWanted(name, rows[at]?.size ?? null) ? (rows[at] ?? null) : null));
     return await this.#stored.readMany(names, wanted);
   }
@@ -224,27 +222,6 @@ export class LocalStore {
    */
   async putMany(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
     return await this.#batches.put(blobs, options);
-  }
-
-  async #useRows(names: readonly BlobName[]): Promise<readonly (BlobRow | null)[]> {
-    const { usesAtOnce } = this.#limits;
-    const now = this.#now();
-    const isStale = (row: BlobRow | null | undefined): row is BlobRow =>
-      row !== null && row !== undefined && !this.#stored.isNoted(row, now);
-    const rows = await this.#stored.rows(names);
-    const stale = names.filter((_, at) => isStale(rows[at]));
-    for (let from = 0; from < stale.length; from += usesAtOnce) {
-      const some = stale.slice(from, from + usesAtOnce);
-      await this.#locks.runAll(some, async () => {
-        const found = await this.index.rows(some);
-        const used = some.flatMap(({ function: by, hash }, at) => {
-          const row = found[at];
-          return isStale(row) ? [{ name: { function: by, hash }, ...row }] : [];
-        });
-        await this.index.touch(used, now);
-      });
-    }
-    return rows;
   }
 
   /**
@@ -279,11 +256,10 @@ export class LocalStore {
 
   /** Like `open`, but returns null instead of throwing `notFound`. */
   async openIfHere(name: BlobName, range: ByteRange): Promise<OpenBlob | null> {
-    const row = await this.#stored.find(name);
+    const [row = null] = await this.#stored.use([name]);
     if (row === null || !(await this.#stored.isInPlace(name, row))) return null;
     const { size } = row;
     const { start, end } = clampRange(range, size);
-    if (!this.#stored.isNoted(row, this.#now())) await this.use(name, null);
     if (size <= this.#limits.shortBytes) {
       const bytes = await this.#stored.readSmall(name, row);
       return bytes === null ? null : { size, stream: singleChunk(bytes.subarray(start, end)) };
@@ -302,7 +278,8 @@ export class LocalStore {
 
   /** Records a use now, or until `keepUntil` for the project. @returns false when the blob is absent */
   async use(name: BlobName, keepUntil: number | null, project?: string): Promise<boolean> {
-    return await this.#stored.use(name, keepUntil, project);
+    const [row] = await this.#stored.use([name], { keepUntil, project });
+    return row !== null;
   }
 
   /**
@@ -318,11 +295,11 @@ export class LocalStore {
     });
   }
 
-  /** @returns false when another node relies on the blob or it is absent */
+  /** @returns false when the blob is absent, or a client or another node has just come to rely on it */
   async remove(name: BlobName): Promise<boolean> {
     return await this.#locks.run(name, async () => {
       const row = await this.index.row(name);
-      if (row === null || this.#pins.has(name)) return false;
+      if (row === null || this.#pins.has(name) || this.#stored.wasUsedDuringEviction(name)) return false;
       // The row goes first, so that the index never lists a blob without bytes.
       await this.index.remove(name, row);
       if (hasFile(row)) await this.#files.remove(name);

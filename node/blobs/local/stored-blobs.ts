@@ -1,7 +1,8 @@
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import type { KeyedLock } from '../../../src/async/keyed-lock.ts';
-import { errorCode, Fault, Rejection } from '../../../src/base/errors.ts';
-import type { BlobName } from '../../../src/content/cas/digest.ts';
+import { assert, errorCode, Fault, Rejection } from '../../../src/base/errors.ts';
+import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import type { PutOptions } from '../api/blob-store.ts';
 import type { ByteRange } from '../bytes/blob-bytes.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
@@ -22,6 +23,8 @@ export interface StoredBlobsDependencies {
   readonly onLost: (name: BlobName, size: number) => void;
 }
 
+type Keeping = Pick<PutOptions, 'keepUntil' | 'project'>;
+
 const NOTHING: Uint8Array = new Uint8Array();
 const CHECKS_AT_ONCE = 16;
 
@@ -40,6 +43,9 @@ export class StoredBlobs {
   /** Until the folders are checked, there may be blobs that the index does not contain. */
   #checked = false;
   #damaged = 0;
+  /** The number of evictions that have ended. */
+  #evictions = 0;
+  #usedDuringEviction: Set<string> | null = null;
   /** Milliseconds since the epoch. */
   #lastLoss = Number.NEGATIVE_INFINITY;
 
@@ -63,15 +69,62 @@ export class StoredBlobs {
     this.#checked = true;
   }
 
-  /** Records a use now, or until `keepUntil` for the project. @returns false when the blob is absent */
-  async use(name: BlobName, keepUntil: number | null, project?: string): Promise<boolean> {
-    const lastUse = Math.max(this.#now(), keepUntil ?? 0);
-    return await this.#locks.run(name, async () => {
-      const row = await this.#index.row(name);
-      if (row === null) return false;
-      if (!this.isNoted(row, lastUse)) await this.#index.set(name, { ...row, lastUse }, row, project);
-      return true;
+  /** Records a use now, or until `keepUntil` for the project. @returns the rows, null for each blob that is absent */
+  async use(names: readonly BlobName[], keeping: Keeping = { keepUntil: null }): Promise<readonly (BlobRow | null)[]> {
+    const { usesAtOnce } = this.#limits;
+    const evictions = this.#evictions;
+    const rows = [...(await this.rows(names))];
+    const lastUse = this.lastUseFor(keeping);
+    const mayBeEvicted = this.#usedDuringEviction !== null || this.#evictions !== evictions;
+    const open = names.flatMap((name, at) => {
+      const row = rows[at] ?? null;
+      return row !== null && (mayBeEvicted || !this.#isRecorded(row, lastUse)) ? { name, at } : [];
     });
+    for (let from = 0; from < open.length; from += usesAtOnce) {
+      const some = open.slice(from, from + usesAtOnce);
+      const locked = some.map(({ name }) => name);
+      const found = await this.#locks.runAll(locked, () => this.useLocked(locked, keeping));
+      for (const [position, { at }] of some.entries()) rows[at] = found[position] ?? null;
+    }
+    return rows;
+  }
+
+  /** Like `use`, for a caller that holds the locks of the names. */
+  async useLocked(names: readonly BlobName[], keeping: Keeping): Promise<readonly (BlobRow | null)[]> {
+    const lastUse = this.lastUseFor(keeping);
+    const rows = await this.#index.rows(names);
+    const changes = names.flatMap((name, at) => {
+      const before = rows[at] ?? null;
+      return before === null || this.#isRecorded(before, lastUse) ? [] : { name, before, row: { ...before, lastUse } };
+    });
+    if (changes.length > 0) await this.#index.setAll(changes, { project: keeping.project, sync: false });
+    for (const name of names) this.#usedDuringEviction?.add(formatName(name));
+    return rows;
+  }
+
+  /** In milliseconds since the epoch. */
+  lastUseFor({ keepUntil }: Keeping): number {
+    return Math.max(this.#now(), keepUntil ?? 0);
+  }
+
+  /**
+   * Runs one eviction at a time. It waits for other members between choosing a blob and removing it, and a job may store
+   * the same blob meanwhile. The index cannot show that, because it does not record every use.
+   */
+  async duringEviction<Result>(evict: () => Promise<Result>): Promise<Result> {
+    assert(this.#usedDuringEviction === null, 'evictions do not overlap');
+    this.#usedDuringEviction = new Set();
+    try {
+      return await evict();
+    } finally {
+      this.#usedDuringEviction = null;
+      this.#evictions += 1;
+    }
+  }
+
+  /** The caller holds the lock of the name. */
+  wasUsedDuringEviction(name: BlobName): boolean {
+    return this.#usedDuringEviction?.has(formatName(name)) === true;
   }
 
   /**
@@ -123,7 +176,7 @@ export class StoredBlobs {
   }
 
   /** Whether the row need not be written again for this use, in milliseconds since the epoch. */
-  isNoted(row: BlobRow, use: number): boolean {
+  #isRecorded(row: BlobRow, use: number): boolean {
     return use - row.lastUse < this.#limits.touchEveryMs;
   }
 

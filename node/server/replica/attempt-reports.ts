@@ -65,7 +65,7 @@ export class AttemptReports {
       if (command?.kind !== 'ended') return [];
       if (!levelHas(level, 'localLogRetention')) return result;
       const keepMs = Math.max(retentions.get(command.job) ?? Infinity, LIMITS.keptAttemptsMinMs);
-      // `withLogs` replaces an end whose log it could not store. Then the machine has the only copy.
+      // `withLogs` replaces an end whose log it could not store. Then the machine's copy may be the only one.
       const isOver = result.ok && command === reported[at] && !replica.state.jobs.has(command.job);
       return isOver && keepMs < LIMITS.keptAttemptsMs ? { ok: true, keepMs } : result;
     });
