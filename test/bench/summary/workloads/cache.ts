@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Setting, Workload } from '../workload.ts';
 import { BOUND, filesBound } from './files-bound.ts';
-import { secondsAfterSync, secondsOfJob, startWorkers } from './files.ts';
+import { secondsWhenSettled, secondsOfJob, startWorkers } from './files.ts';
 
 const PACKAGES = join(import.meta.dirname, '../../../../node_modules');
 const TAR = '`tar` through a pipe';
@@ -57,7 +57,7 @@ export const cache: Workload = {
       Promise.resolve(async (round) => {
         const source = copyPackages(setting, round);
         const script = 'mkdir "$0-copy" && tar -C "$0" -c . | tar -C "$0-copy" -x';
-        const seconds = await secondsAfterSync(() => promisify(execFile)('sh', ['-c', script, source]));
+        const seconds = await secondsWhenSettled(() => promisify(execFile)('sh', ['-c', script, source]));
         return { store: seconds, member: seconds, worker: seconds, distant: seconds };
       }),
   },

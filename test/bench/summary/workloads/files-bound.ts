@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Contender, Setting } from '../workload.ts';
-import { syncDisks } from './files.ts';
+import { settle } from './files.ts';
 
 const run = promisify(execFile);
 const PROGRAM = join(import.meta.dirname, '../../bounds/files.ts');
@@ -17,9 +17,9 @@ export function filesBound(storeKey: string, makeFolder: (setting: Setting, roun
     return async (round) => {
       const source = makeFolder(setting, round);
       const urls = holders.map((url) => `${url}/${round}`);
-      await syncDisks();
+      await settle();
       const stored = await runBound('store', source, urls);
-      await syncDisks();
+      await settle();
       return { [storeKey]: stored, worker: await runBound('load', `${source}-copy`, urls) };
     };
   };

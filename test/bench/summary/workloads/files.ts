@@ -7,6 +7,7 @@ import { runQuorate } from '../../../support/command-line/command-line.ts';
 import type { TestCluster } from '../../../support/nodes/cluster.ts';
 import type { NodeProcess } from '../../../support/nodes/node-process.ts';
 import { distantPlace } from '../../support/distant-place.ts';
+import { untilIdle } from '../../support/machine.ts';
 import { secondsOf } from '../../support/timing.ts';
 import type { Setting, Values } from '../workload.ts';
 
@@ -25,13 +26,14 @@ export function makeSmallFiles(folder: string, count: number, round: number): vo
   }
 }
 
-export async function syncDisks(): Promise<void> {
+/** Waits until earlier work has ended and its files are on the disk. */
+export async function settle(): Promise<void> {
   await promisify(execFile)('sync');
+  await untilIdle();
 }
 
-/** The seconds of the work, which does not include writing earlier files to the disk. */
-export async function secondsAfterSync(work: () => Promise<unknown>): Promise<number> {
-  await syncDisks();
+export async function secondsWhenSettled(work: () => Promise<unknown>): Promise<number> {
+  await settle();
   return await secondsOf(work);
 }
 
@@ -50,7 +52,7 @@ export async function upload(
 
 /** The seconds from the submission of a job for that machine to its success. */
 export function secondsOfJob(cluster: TestCluster, host: string, spec: object): Promise<number> {
-  return secondsAfterSync(() => runJob(cluster, host, spec));
+  return secondsWhenSettled(() => runJob(cluster, host, spec));
 }
 
 export async function runJob(cluster: TestCluster, host: string, spec: object): Promise<void> {

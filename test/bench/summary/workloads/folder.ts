@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Setting, Workload } from '../workload.ts';
 import { BOUND, filesBound } from './files-bound.ts';
-import { makeSmallFiles, secondsAfterSync, secondsOfJob, startWorkers, upload } from './files.ts';
+import { makeSmallFiles, secondsWhenSettled, secondsOfJob, startWorkers, upload } from './files.ts';
 
 const FILES = 10_000;
 const COPY = '`cp -r`';
@@ -41,7 +41,7 @@ export const folder: Workload = {
     return async (round) => {
       const source = makeFolder(setting, round);
       const spec = { command: ['true'] };
-      const seconds = await secondsAfterSync(async () => {
+      const seconds = await secondsWhenSettled(async () => {
         Object.assign(spec, { inputs: await upload(cluster, cluster.node(1), source) });
       });
       const jobAt = (host: string): Promise<number> => secondsOfJob(cluster, host, spec);
@@ -59,7 +59,7 @@ export const folder: Workload = {
     [COPY]: (setting) =>
       Promise.resolve(async (round) => {
         const source = makeFolder(setting, round);
-        const seconds = await secondsAfterSync(() => promisify(execFile)('cp', ['-r', source, `${source}-copy`]));
+        const seconds = await secondsWhenSettled(() => promisify(execFile)('cp', ['-r', source, `${source}-copy`]));
         return { upload: seconds, member: seconds, worker: seconds, distant: seconds, next: seconds };
       }),
   },

@@ -8,7 +8,7 @@ import { quantileOf, sum } from '../../support/statistics.ts';
 import { repeat, secondsOf } from '../../support/timing.ts';
 import type { Setting, Workload } from '../workload.ts';
 import { BOUND, runBound, startHolders } from './files-bound.ts';
-import { hasWorkers, runJob, syncDisks, upload } from './files.ts';
+import { hasWorkers, runJob, settle, upload } from './files.ts';
 
 const WORKERS = 20;
 const FOLDERS = 50;
@@ -56,7 +56,7 @@ export const newWorkers: Workload = {
     const uninvolved = await startMembers(setting);
     const spec = { command: ['test', '-s', '0/0'], inputs: await upload(cluster, cluster.node(1), makeTree(setting)) };
     return async () => {
-      await syncDisks();
+      await settle();
       const [stopOwn, stopOther] = [await watch(cluster), await watch(uninvolved)];
       await loadAtOnce(async () =>
         runJob(cluster, (await cluster.launchWorker({ program, place: BACKGROUND })).name, spec),
@@ -78,7 +78,7 @@ export const newWorkers: Workload = {
       const holders = await startHolders(setting);
       await runBound('store', makeTree(setting), holders);
       return async () => {
-        await syncDisks();
+        await settle();
         const load = (n: number) =>
           runBound('load', join(setting.folder, String(n)), holders.slice(n % holders.length));
         return { rate: perMinute(await secondsOf(() => loadAtOnce(load))) };

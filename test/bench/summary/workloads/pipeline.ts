@@ -7,7 +7,7 @@ import { DEFAULT_PATH } from '../../../../node/runner/launch/job-environment.ts'
 import { findCommand } from '../../../../node/runner/system/find-command.ts';
 import { runQuorate } from '../../../support/command-line/command-line.ts';
 import type { Contender, Setting, Workload } from '../workload.ts';
-import { secondsAfterSync } from './files.ts';
+import { secondsWhenSettled } from './files.ts';
 
 /** Its package has sources and tests but no lock file, so a date fixes the versions of its dependencies. */
 const PROJECT = { name: 'fastq', version: '1.19.1', before: '2025-03-01' } as const;
@@ -112,7 +112,7 @@ function withProject(
     return async () => {
       // Only caches remain. Otherwise the time of the shell would include removing the previous packages.
       await run('git', ['clean', '-fdxq', '--exclude=.npm', `--exclude=.${LOCAL}`], project);
-      return { run: await secondsAfterSync(runPipeline) };
+      return { run: await secondsWhenSettled(runPipeline) };
     };
   };
 }
