@@ -18,7 +18,7 @@ import type { NodeProcess } from '../support/nodes/node-process.ts';
 
 /**
  * Real input: BearSSL from Debian's sources, a library of 277 C files, with its command and its tests, built and tested by
- * an unchanged Bazel: in its own sandbox, on a cluster of three, from the cluster's cache, and on the lower bound.
+ * an unchanged Bazel: in its own sandbox, on the lower bound, on a new cluster of three, and from the cluster's cache.
  */
 
 const BOUND = new URL('../bench/bounds/remote-execution.ts', import.meta.url);
@@ -86,6 +86,9 @@ try {
   printBuild('Bazel’s sandbox, with a new server', await test(bazel, [], SANDBOXED));
   const local = await test(bazel, [], SANDBOXED);
   printBuild('Bazel’s sandbox', local);
+  // Bazel compiles its code for remote execution during the first such build, as it did that for its sandbox.
+  printBuild('the lower bound, as a warm-up', await testOnBound(bazel, join(temp.path, 'warm-up')), local);
+  printBuild('the lower bound', await testOnBound(bazel, join(temp.path, 'bound')), local);
 
   const cluster = await TestCluster.start({ size: 3 });
   try {
@@ -99,7 +102,6 @@ try {
   }
   const key = execFileSync(bazel.built('brssl'), ['skey', '-text', '-gen', 'ec:secp256r1'], { encoding: 'utf8' });
   console.log(`\nbrssl skey -gen ec:secp256r1: ${key.split('\n').at(0)}`);
-  printBuild('the lower bound', await testOnBound(bazel, join(temp.path, 'bound')), local);
 } finally {
   await bazel.close();
   await temp.remove();

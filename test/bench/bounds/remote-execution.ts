@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
-import { linkSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { linkSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
@@ -17,12 +17,13 @@ import { OperationSchema } from '../../../node/layers/bazel/protocol/gen/google/
 import { Semaphore } from '../../../src/async/semaphore.ts';
 
 /**
- * A minimal model of three nodes for Bazel, in one process: it hashes each blob and syncs it twice, links the inputs of an
- * action into a new folder, runs the command, and syncs the end three times. It has no action cache, leader or
- * encryption, and copies nothing between nodes. An output must be a file below 4 MiB.
+ * The least that three nodes do for Bazel, in one process: it hashes each blob and writes it twice, links the inputs of an
+ * action into a new folder, runs as many commands as the nodes have processors, and syncs each end three times. Like them,
+ * it syncs only large blobs. It has no action cache, leader or encryption. An output must be a file below 4 MiB.
  */
 
 const NODES = 3;
+const UNSYNCED_BYTES_MAX = 256 * 1024;
 const FRAME_HEADER_BYTES = 5;
 const STATUS = { ok: 0, notFound: 5, internal: 13 };
 
@@ -41,7 +42,9 @@ async function store(content: Buffer): Promise<api.Digest> {
   if (!blobs.has(name)) {
     blobs.set(name, content);
     writeFileSync(name, content, { mode: 0o555 });
-    await syncTo(logs.slice(0, 2), content);
+    const holders = logs.slice(0, 2);
+    if (content.length > UNSYNCED_BYTES_MAX) await syncTo(holders, content);
+    else for (const { fd } of holders) writeSync(fd, content);
   }
   return create(api.DigestSchema, { hash: name, sizeBytes: BigInt(content.length) });
 }
@@ -75,7 +78,7 @@ async function execute({ actionDigest }: api.ExecuteRequest): Promise<api.Execut
       .map(async (path) => ({ path, isExecutable: true, digest: await store(readFileSync(join(cwd, path))) })),
   );
   await syncTo(logs, Buffer.from(cwd));
-  rmSync(cwd, { recursive: true });
+  setImmediate(() => rmSync(cwd, { recursive: true }));
   return create(api.ExecuteResponseSchema, { result: { outputFiles, stdoutRaw: stdout } });
 }
 
