@@ -17,7 +17,7 @@ export const REPLICA_LIMITS = {
   unwrittenEntries: 4096,
   unwrittenBytes: 16 * 1024 * 1024,
   /** The log is compacted when this much was added since the last compaction. */
-  compactEntries: 20_000,
+  compactEntries: 10_000,
   compactBytes: 64 * 1024 * 1024,
   /** A compaction keeps this many entries for slow followers. */
   keptEntries: 5_000,
