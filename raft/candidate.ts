@@ -54,7 +54,7 @@ export function countOwnVote(core: Core): void {
 
 /** No new term starts before the last one is durable, so that terms do not pile up on a slow disk. */
 function canCampaign(core: Core): boolean {
-  return core.mayCampaign && core.disk === 'working' && core.durability.promiseIsDurable;
+  return core.mayCampaign && core.diskStalls === 0 && core.durability.promiseIsDurable;
 }
 
 function campaign(core: Core, reason: VoteRequest['reason']): void {

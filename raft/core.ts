@@ -45,8 +45,8 @@ export class Core {
   heardTick: number | null = null;
   /** Contacts before this tick do not count for a lease, because the caller's clock had stopped. */
   stalledTick = 0;
-  /** `stalled` from the report of a stalled disk until a write completes. Such a node must not lead. */
-  disk: 'working' | 'stalled' = 'working';
+  /** The reports of a stalled disk since a write last completed. A node with any must not campaign. */
+  diskStalls = 0;
   /** The log is known to match that of this term's leader up to here. */
   verifiedIndex: Index;
   out = new Outbox();
@@ -224,12 +224,12 @@ export class Core {
 
   /** The write may have completed before this report arrives. Then the disk is not stalled. */
   diskStalled(): void {
-    if (this.durability.persistedSeq < this.durability.issuedSeq) this.disk = 'stalled';
+    if (this.durability.persistedSeq < this.durability.issuedSeq) this.diskStalls += 1;
   }
 
   persisted(seq: number): void {
     this.durability.persisted(seq);
-    this.disk = 'working';
+    this.diskStalls = 0;
     for (const [key, { seq: awaited, message }] of this.#held) {
       if (awaited > this.durability.persistedSeq) continue;
       this.#held.delete(key);

@@ -31,7 +31,7 @@ export type Input =
   | { readonly kind: 'snapshotResult'; readonly peer: NodeId; readonly result: 'delivered' | 'failed' }
   /** The log up to `index` is no longer needed, because the state machine is durable up to there. */
   | { readonly kind: 'compact'; readonly index: Index }
-  /** A sync takes longer than an election timeout. A leader then steps down, unless it is the only voter. */
+  /** A sync has taken another election timeout. A leader may then step down. */
   | { readonly kind: 'diskStalled' };
 
 /**

@@ -11,6 +11,9 @@ import { followMembership, isRecentlyActive, replicate } from './replication.ts'
 import type { Configuration, Entry, Index, MembershipChange, NodeId, RequestId } from './types.ts';
 import { quorumContactTick } from './voting.ts';
 
+/** A leader steps down after this many reports in any case: a follower may need a snapshot from its disk. */
+const DISK_STALLS_MAX = 10;
+
 export function becomeLeader(core: Core): void {
   const { log } = core;
   const lead = new Leadership(log.lastIndex + 1, core.commitIndex, core.tick);
@@ -84,11 +87,15 @@ export function transfer(core: Core, lead: Leadership, to: NodeId): void {
   lead.transfer = { to, startedTick: core.tick, state: 'catchingUp' };
 }
 
-/** Steps down because of a stalled disk, unless there is no other voter. */
+/**
+ * Steps down if a quorum has stored what this node's disk has not. If their disks stall too, as shared storage does, an
+ * election would only lengthen the pause. The only voter never steps down.
+ */
 export function stepDownIfDiskStalled(core: Core, lead: Leadership): void {
   const { voters, outgoing } = core.log.configuration;
-  const others = [...voters, ...outgoing].filter((voter) => voter !== core.id);
-  if (core.disk === 'stalled' && others.length > 0) stepDown(core, lead);
+  if (core.diskStalls === 0 || [...voters, ...outgoing].every((voter) => voter === core.id)) return;
+  const isOvertaken = core.commitIndex > core.durability.stableIndex;
+  if (isOvertaken || core.diskStalls >= DISK_STALLS_MAX) stepDown(core, lead);
 }
 
 /** Whether a peer has all entries that were committed an election timeout ago (based on dissertation §4.2.1). */

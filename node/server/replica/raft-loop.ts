@@ -51,7 +51,7 @@ export class RaftLoop {
   readonly #clock: TickClock;
   /** Null when reads do not depend on a lease. */
   readonly #watch: TickWatch | null;
-  #persisting: { readonly since: number; reported: boolean }[] = [];
+  #persisting: { readonly since: number; reportAt: number }[] = [];
   #requests = 0;
   #restoring: Index | null = null;
   #stopped = false;
@@ -154,16 +154,18 @@ export class RaftLoop {
 
   #ticksUntilDiskIsSlow(): number {
     const oldest = this.#persisting[0];
-    if (oldest === undefined || oldest.reported) return Number.POSITIVE_INFINITY;
-    const { electionMs, tickMs } = this.#timing;
-    return Math.floor((oldest.since + electionMs - this.#dependencies.runtime.now()) / tickMs);
+    if (oldest === undefined) return Number.POSITIVE_INFINITY;
+    return Math.floor((oldest.reportAt - this.#dependencies.runtime.now()) / this.#timing.tickMs);
   }
 
   #watchDisk(now: number): void {
     const oldest = this.#persisting[0];
-    if (oldest === undefined || oldest.reported || now - oldest.since < this.#timing.electionMs) return;
-    oldest.reported = true;
-    this.#dependencies.logger.warn({ ms: Math.round(now - oldest.since) }, 'the disk is slow to sync the log');
+    if (oldest === undefined || now < oldest.reportAt) return;
+    const { electionMs } = this.#timing;
+    if (oldest.reportAt === oldest.since + electionMs) {
+      this.#dependencies.logger.warn({ ms: Math.round(now - oldest.since) }, 'the disk is slow to sync the log');
+    }
+    oldest.reportAt = now + electionMs;
     this.step({ kind: 'diskStalled' });
   }
 
@@ -202,7 +204,8 @@ export class RaftLoop {
   }
 
   async #persist(request: PersistRequest, restore: SnapshotMeta | null): Promise<void> {
-    const running = { since: this.#dependencies.runtime.now(), reported: false };
+    const since = this.#dependencies.runtime.now();
+    const running = { since, reportAt: since + this.#timing.electionMs };
     this.#persisting.push(running);
     try {
       await this.#dependencies.log.persist(request);

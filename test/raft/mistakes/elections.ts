@@ -67,8 +67,8 @@ export const ELECTIONS_MISTAKES: readonly Mistake[] = [
   {
     what: 'terms pile up while the disk is slow',
     file: 'raft/candidate.ts',
-    find: "core.disk === 'working' && core.durability.promiseIsDurable;",
-    replace: "core.disk === 'working';",
+    find: 'core.diskStalls === 0 && core.durability.promiseIsDurable;',
+    replace: 'core.diskStalls === 0;',
     script: 'election-no-second-term-before-the-first-is-durable',
   },
   {

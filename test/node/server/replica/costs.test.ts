@@ -11,11 +11,12 @@ import type { NodeId } from '../../../../src/base/ids.ts';
 
 const VOTERS = ['a', 'b', 'c'] as NodeId[];
 
-/** Three loops in fake time, of which `a` leads. `seen` lists what they do. */
+/** Three loops in fake time, of which `a` leads. `seen` lists what they do, and `stalls` delays their syncs. */
 async function setUp() {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const seen: string[] = [];
+  const stalls = new Map<string, number>();
   const receivers = new Map<NodeId, (from: NodeId, frame: Uint8Array) => void>();
   const start = (self: NodeId, position: number): RaftLoop => {
     const network: Partial<PeerNetwork> = {
@@ -26,7 +27,13 @@ async function setUp() {
         return 'sent';
       },
     };
-    const log: Partial<LogStore> = { persist: async () => void seen.push(`${self} syncs`) };
+    const log: Partial<LogStore> = {
+      async persist() {
+        const stallMs = stalls.get(self);
+        if (stallMs !== undefined) await new Promise((resolve) => setTimeout(resolve, stallMs));
+        seen.push(`${self} syncs`);
+      },
+    };
     const runtime: Runtime = {
       ...SYSTEM_RUNTIME,
       random: () => position / VOTERS.length,
@@ -62,7 +69,7 @@ async function setUp() {
   await vi.advanceTimersByTimeAsync(1050);
   expect(loops[0].core.role).toBe('leader');
   seen.length = 0;
-  return { loops, seen };
+  return { loops, seen, stalls };
 }
 
 describe('costs', () => {
@@ -97,5 +104,24 @@ describe('costs', () => {
     expect(next.core.role).toBe('follower');
     await vi.advanceTimersByTimeAsync(20);
     expect(next.core.role).toBe('leader');
+  });
+});
+
+describe('a stall of the leader’s disk', () => {
+  it.each([
+    ['costs no election if the other disks stall as long', 3000, [1, 1, 1]],
+    ['makes it hand over if the others end theirs earlier', 1000, [1, 2, 2]],
+  ])('%s', async (_, othersMs, expected) => {
+    const { loops, stalls } = await setUp();
+    stalls.set('a', 3000).set('b', othersMs).set('c', othersMs);
+    loops[0].step({ kind: 'propose', id: 1, data: Uint8Array.of(1) });
+    await vi.advanceTimersByTimeAsync(1);
+    stalls.clear();
+    const terms: number[] = [];
+    for (const ms of [900, 500, 5000]) {
+      await vi.advanceTimersByTimeAsync(ms);
+      terms.push(loops[1].core.term);
+    }
+    expect(terms).toEqual(expected);
   });
 });
